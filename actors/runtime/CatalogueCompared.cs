@@ -12,7 +12,8 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Runtime;
 
 /// <summary>
-/// Published on the event stream once this host has applied a catalogue and journaled the resulting changes.
+/// Published in-process once this host has applied the cluster's list of networks and block owners (the catalogue) and
+/// journaled the resulting changes.
 /// </summary>
 public sealed record CatalogueCompared(long Version) : INoSerializationVerificationNeeded
 {

@@ -57,7 +57,7 @@ public sealed record KernelReport(
     public KernelProblem? GetNetworkProblem(NetworkId network) =>
         Problems.FirstOrDefault(p => p.Endpoint is null && p.Networks.Contains(network));
 
-    /// <summary>Returns the report of a run that failed, which keeps the findings of this one.</summary>
+    /// <summary>Returns a copy of this report for a later reconciliation that failed, keeping the findings.</summary>
     public KernelReport WithFailure(Exception cause) =>
         this with
         {

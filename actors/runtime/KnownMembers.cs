@@ -9,8 +9,8 @@ namespace IpvlanActors.Runtime;
 internal static class KnownMembers
 {
     /// <summary>
-    /// Returns the journaled hosts. Older journals lack them, so it falls back to the catalogue, which stores no
-    /// addresses.
+    /// Returns the hosts recorded in the local journal. Older journals have none, so this falls back to the registry's
+    /// host list, which stores no addresses.
     /// </summary>
     public static ImmutableArray<KnownMember> GetAll(ReadModels models) =>
         models.View.Current.Host.Cluster is { Members.IsEmpty: false } known ? known.Members : FromCatalogue(models);

@@ -139,7 +139,7 @@ public sealed record MergedReply(
 /// <summary>Moves the registry to this host.</summary>
 public sealed record PromoteHostCommand : INodeCommand<PromotedReply>;
 
-/// <param name="WaitingFor">Names of absent hosts that must report or be forgotten before the registry grants.</param>
+/// <param name="WaitingFor">Absent hosts that must return or be removed before the registry accepts changes.</param>
 public sealed record PromotedReply(string Host, ImmutableArray<string> WaitingFor);
 
 /// <summary>

@@ -59,15 +59,15 @@ public sealed record ReadModels(HostViewStore View)
         return condition();
     }
 
-    /// <summary>The latest catalogue compared with the journal since the node started.</summary>
+    /// <summary>The latest version of the cluster's network list that this host has applied since it started.</summary>
     public Latest<CatalogueCompared> Compared { get; } = new(new CatalogueCompared(0));
 
     /// <summary>The status of the route to each peer block, and this host's own advertisements.</summary>
     public Latest<RouteReadModel> Routes { get; } = new(RouteReadModel.Empty);
 
     /// <summary>
-    /// The routes to this host's own blocks, which other programs may export. There are none while the host is fenced,
-    /// since the blocks may be another host's.
+    /// The routes to this host's own blocks, which other programs may export. There are none while address allocation
+    /// is suspended (fenced), since the blocks may be another host's.
     /// </summary>
     public IEnumerable<(Prefix Block, HopAdvertisement Ad)> OwnRoutes =>
         from ad in IsFenced ? [] : Routes.Current.Own
@@ -92,7 +92,7 @@ public sealed record ReadModels(HostViewStore View)
     /// </summary>
     public ImmutableArray<Ip> OwnAddresses => [.. Kernel.Current.Observed.Addresses.Select(a => a.Address.Address)];
 
-    /// <summary>Addresses of other hosts, and whose each is: see <see cref="HostAddresses"/>.</summary>
+    /// <summary>Maps other hosts' IP addresses to their host IDs. See <see cref="HostAddresses"/>.</summary>
     public Latest<ImmutableDictionary<Ip, HostId>> OtherHosts { get; } = new([]);
 
     /// <summary>The registry's latest response to this host's registration.</summary>
@@ -135,7 +135,9 @@ public sealed record ReadModels(HostViewStore View)
 
     public bool IsFenced => Fence is not null;
 
-    /// <summary>The fencing rule. Tests disable it to verify that the resulting violations are detected.</summary>
+    /// <summary>
+    /// Decides when to suspend address allocation. Tests disable it to verify that the resulting faults are detected.
+    /// </summary>
     public Func<HostState, ClusterReadModel, RegistrationReadModel, Refusal?> FenceRule { get; init; } =
         Runtime.Fence.Evaluate;
 
@@ -247,7 +249,7 @@ public sealed record ClusterMember(
 
 /// <param name="Refusal">The registry's refusal, or null if it accepted this host or has not replied yet.</param>
 /// <param name="NewerIncarnation">
-/// The incarnation recorded by the registry if it is ahead of this journal, otherwise 0.
+/// This host's start count as recorded by the registry if it is ahead of the local journal, otherwise 0.
 /// </param>
 public sealed record RegistrationReadModel(Refusal? Refusal, long NewerIncarnation)
 {

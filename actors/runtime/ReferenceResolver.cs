@@ -40,8 +40,8 @@ public static class ReferenceResolver
     }
 
     /// <summary>
-    /// Explains why this host cannot tell whether a network exists, or returns null if it has its cluster's catalogue.
-    /// A catalogue that lists no other host may be left over from standalone use.
+    /// Explains why this host cannot tell whether a network exists, or returns null if it has the cluster's network
+    /// list. A cached list that names no other host may be left over from standalone use.
     /// </summary>
     public static Refusal? CheckCatalogueAvailable(string network, ReadModels models)
     {
@@ -64,7 +64,9 @@ public static class ReferenceResolver
         );
     }
 
-    /// <summary>Like <see cref="ResolveNetwork"/>, but also matches a network that a conflict keeps unlisted.</summary>
+    /// <summary>
+    /// Like <see cref="ResolveNetwork"/>, but also finds a network hidden because of a merge conflict.
+    /// </summary>
     public static (NetworkId Network, Refusal? Refusal) ResolveNetworkToRemove(string text, ReadModels models)
     {
         var listed = ResolveNetwork(text, models);
@@ -218,7 +220,9 @@ public static class ReferenceResolver
                 .Distinct(),
         ];
 
-    /// <summary>Matches the other IDs of unified and recovered networks.</summary>
+    /// <summary>
+    /// Finds networks by an alternative ID left by a cluster merge or by restoring a removed network.
+    /// </summary>
     private static ImmutableArray<NetworkId> FindByAlias(string text, Catalogue catalogue)
     {
         var aliases = catalogue.Tombstones.Aliases;

@@ -52,7 +52,7 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
             ForwardToHost(request, host);
     }
 
-    /// <summary>Resolves the target host. The local name resolves even if it is not in the catalogue.</summary>
+    /// <summary>Resolves the target host. This host's own name resolves even before it has registered.</summary>
     private (HostId Host, Refusal? Refusal) ResolveHost(Wire.Request request)
     {
         if (request.Needs > ClientProtocol.NodeLevel)
@@ -153,8 +153,9 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
         };
 
     /// <summary>
-    /// Identifies a client without a certificate, which is trusted like a host, by its address. The receptionist names
-    /// its proxy after the client's path. Clients with a certificate were already identified by the transport.
+    /// Identifies a client without a certificate by its address, and trusts it like a host. The address is parsed from
+    /// the sender's name, because Akka names the proxy actor for a client after that client's path. Clients with a
+    /// certificate were already identified by the transport.
     /// </summary>
     private Wire.Asker IdentifyAnonymousClient()
     {
@@ -162,7 +163,9 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
         return new() { Name = $"service at {path.Address.HostPort()}", MayChange = true };
     }
 
-    /// <summary>Runs a watch request. An oversized reply is retried from the same marks with half the limit.</summary>
+    /// <summary>
+    /// Runs a watch request. If the reply is too large, repeats the request with half the item limit.
+    /// </summary>
     private async Task<Wire.Reply> RunWatch(Wire.Follow follow)
     {
         var command = ClientCommands.FromProto(follow);

@@ -153,7 +153,7 @@ internal static class ClientReplies
     public static IEnumerable<Wire.Pair> ToPairs(IEnumerable<KeyValuePair<string, string>> pairs) =>
         pairs.Select(p => new Wire.Pair { Key = p.Key, Value = p.Value });
 
-    /// <summary>Strips the protocol and actor system name, leaving the address format of a contact point.</summary>
+    /// <summary>Reduces an Akka address to host:port, the form that clients connect to.</summary>
     public static string ToHostPort(string address) => address[(address.IndexOf('@', StringComparison.Ordinal) + 1)..];
 
     public static Wire.Reply ToProto(Refused refused) =>

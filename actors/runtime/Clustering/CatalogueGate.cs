@@ -8,8 +8,8 @@ using IpvlanActors.Runtime.Protocol;
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>
-/// Passes catalogues from the feed to the host. A catalogue that lacks state known to this host is held back until
-/// the registry has merged the host's report.
+/// Delivers each received catalogue (the cluster's networks and block owners) to this host's actors. If it lacks
+/// something that this host knows, it is held back until the registry has merged in this host's state.
 /// </summary>
 /// <remarks>
 /// <see cref="Runtime.Feeds.FeedsActor"/> and <see cref="ClusterNodeActor"/> share it under a lock. An actor would add
@@ -21,13 +21,15 @@ internal sealed class CatalogueGate(NodeContext node, ClusterListeners host)
     private Catalogue? _delivered;
     private Catalogue? _pending;
 
-    /// <summary>The first catalogue version that includes this host's report, until it has been delivered.</summary>
+    /// <summary>
+    /// The first catalogue version that includes the state reported by this host. Null once it has been delivered.
+    /// </summary>
     private long? _mergedVersion;
 
     private (Catalogue, HostView, ILookup<NetworkId, Ip>)? _lastCheckInputs;
     private HashSet<NetworkId> _unexplained = [];
 
-    /// <returns>Whether the registry now needs this host's report.</returns>
+    /// <returns>Whether the registry now needs to fetch this host's state.</returns>
     public bool Offer(Catalogue catalogue)
     {
         lock (_lock)
@@ -49,7 +51,7 @@ internal sealed class CatalogueGate(NodeContext node, ClusterListeners host)
         }
     }
 
-    /// <summary>Returns whether the registry must merge this host's report. Called once per registration.</summary>
+    /// <summary>Returns whether the registry must merge in this host's state. Called once per registration.</summary>
     public bool NeedsMerge()
     {
         lock (_lock)
@@ -91,7 +93,10 @@ internal sealed class CatalogueGate(NodeContext node, ClusterListeners host)
         host.Routes.Tell(update);
     }
 
-    /// <summary>Requires a mismatch in two consecutive checks, as a grant can arrive before its catalogue.</summary>
+    /// <summary>
+    /// Returns whether a local network disagreed with the catalogue in two consecutive checks. One is not enough,
+    /// because a host can receive a block before the catalogue that lists it.
+    /// </summary>
     private bool HasUnexplainedState()
     {
         if (_delivered is null)

@@ -32,7 +32,7 @@ internal sealed class ClusterConnection(
 {
     private static readonly TimeSpan MinBackoff = TimeSpan.FromSeconds(1);
 
-    /// <summary>Must exceed Akka's retry-gate-closed-for.</summary>
+    /// <summary>Must exceed retry-gate-closed-for, the time for which Akka avoids a peer after a failure.</summary>
     private static readonly TimeSpan BackoffAfterAbort = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(10);
@@ -128,7 +128,6 @@ internal sealed class ClusterConnection(
         ((ExtendedActorSystem)Cluster!.System).Abort();
     }
 
-    /// <summary>Resets the backoff.</summary>
     public void ResetBackoff() => _backoff = MinBackoff;
 
     /// <summary>Leaves gracefully. Terminates after a timeout if no peer confirms the removal.</summary>

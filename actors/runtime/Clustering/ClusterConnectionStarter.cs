@@ -27,7 +27,7 @@ internal sealed class ClusterConnectionStarter(
     /// <summary>The member to join at the next start, or null to use the seeds.</summary>
     private JoinInstead? _joinTarget;
 
-    /// <summary>The registry's database, if it answered too late for the last start.</summary>
+    /// <summary>The ID of the registry's database, if it arrived only after the connection had been opened.</summary>
     private string? _lateDatabaseId;
 
     private Func<Task>? _whileClosed;

@@ -24,8 +24,9 @@ internal sealed class ClusterDirectory(ActorSystem system) : IHostDirectory
     }
 
     /// <summary>
-    /// An unconfirmed host yields to any member with its ID, which may be partitioned and still allocating addresses.
-    /// Other hosts yield only to an older, reachable member.
+    /// Finds another member with a stronger right to the host ID. If the claimant's journal was copied or restored, any
+    /// member with that ID wins, since it may be partitioned and still allocating addresses. Otherwise only an older,
+    /// reachable member wins.
     /// </summary>
     public Address? FindDuplicate(HostId host, Address claimant, bool mustConfirm)
     {

@@ -10,8 +10,8 @@ using IpvlanActors.Runtime.Membership;
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>
-/// Tracks the other clusters that this host sees. It previews each one periodically, starts a merge if that needs no
-/// command, and otherwise publishes the conflict. Runs inside <see cref="ClusterSupervisor"/>.
+/// Tracks other clusters that this host has detected, and periodically previews a merge with each. Starts the merge if
+/// it needs no operator command, and otherwise reports a conflict. Runs inside <see cref="ClusterSupervisor"/>.
 /// </summary>
 internal sealed class ClusterMergeCoordinator(
     NodeContext node,
@@ -85,7 +85,7 @@ internal sealed class ClusterMergeCoordinator(
         Update();
     }
 
-    /// <summary>Makes every host of the other cluster see this one, not only those that this host lists.</summary>
+    /// <summary>Announces this cluster to every host of the other one, not only to seeds and known peers.</summary>
     public void Announce()
     {
         foreach (var candidate in _candidates.Values)
@@ -96,7 +96,9 @@ internal sealed class ClusterMergeCoordinator(
         }
     }
 
-    /// <summary>Drops contacts that are gone or have become members, and publishes the remaining conflicts.</summary>
+    /// <summary>
+    /// Forgets other clusters' hosts that went silent or joined this cluster, and publishes the remaining conflicts.
+    /// </summary>
     public void Update()
     {
         var (models, own) = (node.ReadModels, node.View.Current.Host.Cluster?.Id ?? default);
@@ -125,7 +127,9 @@ internal sealed class ClusterMergeCoordinator(
             models.ClusterConflicts.Current = conflicts;
     }
 
-    /// <summary>Runs outside the actor. Only a host that may join needs the reports of all hosts.</summary>
+    /// <summary>
+    /// Previews a merge, outside the actor. Fetches every host's state only if this host may merge automatically.
+    /// </summary>
     private async Task<SurveyCompleted> RunSurvey(MergeSurvey survey, SurveyCompleted result)
     {
         if (await survey.QueryContact(result.Address) is not { } check)

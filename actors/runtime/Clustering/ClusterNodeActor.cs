@@ -191,7 +191,7 @@ internal sealed class ClusterNodeActor(
         }
     }
 
-    /// <summary>Waits for the first scan of the kernel, without which running containers could be missing.</summary>
+    /// <summary>Sends this host's state, but only after the first kernel scan has found all containers.</summary>
     private void SendReport(HostReportRequest request)
     {
         var scanned = node.ReadModels.Kernel.NextChange;
@@ -202,7 +202,8 @@ internal sealed class ClusterNodeActor(
     }
 
     /// <summary>
-    /// Downs a lost host without waiting for the registry, which cannot move while its previous host is still a member.
+    /// Marks a lost host as down if no registry is available. The registry cannot move to another host while its
+    /// previous host is still a member.
     /// </summary>
     private void DownWithoutRegistry(HostId lost)
     {

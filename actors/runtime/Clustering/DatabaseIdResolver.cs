@@ -23,7 +23,7 @@ internal sealed class DatabaseIdResolver(
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>Shorter, because routes are not updated during the wait.</summary>
+    /// <summary>A shorter timeout for a host that has peer routes, which are not updated during the wait.</summary>
     private static readonly TimeSpan TimeoutWithRoutes = TimeSpan.FromSeconds(5);
 
     /// <summary>

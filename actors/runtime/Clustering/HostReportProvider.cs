@@ -4,19 +4,21 @@ using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>Builds this host's registration and serves its report.</summary>
+/// <summary>Builds this host's registration request, and reports its networks and addresses on request.</summary>
 internal sealed class HostReportProvider(NodeContext node)
 {
     private ImmutableArray<HostReportPart> _parts = [];
 
     public static HostReport Build(ReadModels models)
     {
-        // Read the view last: it must include every container that was allocated or adopted before the other two.
+        // Read the journal view last, so that it has every container added before the catalogue and orphans were read.
         var (catalogue, orphans) = (models.Catalogue.Current, models.Kernel.Current.Orphans);
         return HostReport.Create(models.View.Current, catalogue, orphans.ByNetwork);
     }
 
-    /// <summary>A request for part 0 takes a new report. All later parts come from that one.</summary>
+    /// <summary>
+    /// Returns one part of the report. Part 0 takes a new snapshot, from which later parts are served.
+    /// </summary>
     public HostReportPart GetPart(HostReportRequest request)
     {
         if (request.Part > 0 && request.Part < _parts.Length)
@@ -47,8 +49,8 @@ internal sealed class HostReportProvider(NodeContext node)
     }
 
     /// <summary>
-    /// Returns 0 if the catalogue may be from another cluster. A registry of version 0.9 or older would treat a higher
-    /// version as its own lost history, and remove every network that the catalogue lacks.
+    /// Returns the catalogue's version, or 0 if the catalogue may be from another cluster. In ipvland 0.9 and older, a
+    /// higher version makes the registry assume that it lost data and remove every network that this catalogue lacks.
     /// </summary>
     private long GetComparableVersion()
     {

@@ -52,7 +52,10 @@ internal sealed class HostRequestHandler(NodeContext node, IActorRef networks)
 
     private NetworkId ToLocalId(NetworkId network) => node.ReadModels.Catalogue.Current.GetKey(network);
 
-    /// <summary>The journal alone does not prove that a network is unused while this host is recovering.</summary>
+    /// <summary>
+    /// Returns why this host cannot release the network's blocks, or null. During recovery, the journal alone does not
+    /// prove that the network is unused.
+    /// </summary>
     private Refusal? CheckCanSurrender(NetworkId network)
     {
         var (catalogue, kernel) = (node.ReadModels.Catalogue.Current, node.ReadModels.Kernel.Current);

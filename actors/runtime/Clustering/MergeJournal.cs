@@ -22,7 +22,8 @@ internal sealed class MergeJournal(NodeContext node, ClusterListeners listeners)
     {
         var (check, other) = (merge.Check, merge.Check.Other);
 
-        // At the next start, a catalogue without a cluster ID would be attributed to the remembered cluster.
+        // Tag the cached catalogue with a placeholder cluster ID, or the next start would take it for the new
+        // cluster's.
         if (
             check is { MustFollow: false, Joining: [var own, ..] }
             && own.Catalogue.Cluster == default
@@ -53,7 +54,9 @@ internal sealed class MergeJournal(NodeContext node, ClusterListeners listeners)
         );
     }
 
-    /// <summary>Removes an unused network from a single host that waits for a merge, where no registry runs.</summary>
+    /// <summary>
+    /// Removes an unused network locally, for a lone host that has no registry while it awaits a merge.
+    /// </summary>
     public async Task<IClusterMessage> Remove(RemoveNetworkRequest request)
     {
         var id = request.Network;
@@ -63,7 +66,7 @@ internal sealed class MergeJournal(NodeContext node, ClusterListeners listeners)
         };
         var (_, _, refusal) = await new HostRequestHandler(node, listeners.Networks).Handle(new SurrenderRequest(id));
 
-        // If this host's own registry runs again, the higher version makes it recover and apply the tombstone.
+        // If this host runs its own registry again, the higher version makes that registry pick up the removal.
         refusal ??= await Amend(c =>
             c with
             {

@@ -19,7 +19,7 @@ internal sealed record GetMergeState : IMergeMessage;
 internal sealed record MergeState(MergeSurvey? Survey, ImmutableArray<string> Contacts, bool IsMerging)
     : INoSerializationVerificationNeeded;
 
-/// <summary>Starts an approved merge. Replies once it is journaled, or a refusal.</summary>
+/// <summary>Starts an approved cluster merge. Replies once the merge is journaled or has been refused.</summary>
 internal sealed record StartMerge(MergeCheck Check, ImmutableArray<Prefix> Shared, Stamp Stamp)
     : IMergeMessage,
         IRequest<Done>;

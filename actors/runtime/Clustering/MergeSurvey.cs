@@ -12,8 +12,8 @@ using IpvlanActors.Runtime.Protocol;
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>
-/// Fetches the reports that a merge preview needs. It uses plain remoting and changes nothing on either side. All
-/// addresses have the form host:port.
+/// Fetches the state of both clusters' hosts for a merge preview, without joining or changing anything. All addresses
+/// have the form host:port.
 /// </summary>
 internal sealed class MergeSurvey(NodeContext node, ActorSystem system)
 {
@@ -34,7 +34,7 @@ internal sealed class MergeSurvey(NodeContext node, ActorSystem system)
                 + "ipvland.cluster.bind address, and that both hosts trust the same CA."
         );
 
-    /// <summary>Queries only this host and the contact. Returns null if the contact does not respond.</summary>
+    /// <summary>Queries this host and one host of the other cluster. Returns null if either does not respond.</summary>
     public async Task<MergeCheck?> QueryContact(string address)
     {
         if (await FetchReport(address) is not { } contact || await FetchReport(Self) is not { } self)
@@ -64,7 +64,7 @@ internal sealed class MergeSurvey(NodeContext node, ActorSystem system)
     {
         var sides = await Task.WhenAll(WithPeers(check.Joining[0], check), WithPeers(check.Target[0], check));
 
-        // During a merge, a host is listed on both sides. It belongs to the one whose catalogue it has.
+        // During a merge, both clusters may list a host. Count it in the cluster whose network list it holds.
         var joining = sides[0].RemoveAll(r => !r.IsLegacy && r.Catalogue.Cluster != sides[0][0].Catalogue.Cluster);
         var target = sides[1]
             .RemoveAll(r => r.Host != check.Target[0].Host && !r.IsLegacy && joining.Any(j => j.Host == r.Host));

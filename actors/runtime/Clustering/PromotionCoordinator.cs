@@ -13,7 +13,9 @@ internal sealed record StartPromotion(Stamp Stamp) : INoSerializationVerificatio
 /// <param name="Refusal">The failure, or null if the promotion is journaled.</param>
 internal sealed record PromotionPersisted(Promotion Promotion, Refusal? Refusal) : INoSerializationVerificationNeeded;
 
-/// <summary>Validates and journals promotions of this host. Runs inside <see cref="ClusterSupervisor"/>.</summary>
+/// <summary>
+/// Validates and journals requests to move the registry to this host. Runs inside <see cref="ClusterSupervisor"/>.
+/// </summary>
 internal sealed class PromotionCoordinator(
     NodeContext node,
     ClusterConnection connection,

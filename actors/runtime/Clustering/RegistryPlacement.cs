@@ -17,10 +17,10 @@ namespace IpvlanActors.Runtime.Clustering;
 /// <param name="isShared">The registry is in PostgreSQL, where a promotion only reorders the candidates.</param>
 internal sealed class RegistryPlacement(NodeContext node, ClusterConnection connection, IActorRef host, bool isShared)
 {
-    /// <summary>Takes effect without the journal, so that a host with a full disk can hand the registry over.</summary>
+    /// <summary>Whether this host gave up the registry. Kept in memory, so that it works with a full disk.</summary>
     private bool _hasSteppedDown;
 
-    /// <summary>A promotion of this host that has not joined the cluster yet.</summary>
+    /// <summary>The request to move the registry here, until this host has rejoined the cluster with it.</summary>
     private Promotion? _pending;
 
     /// <summary>Sets the registry roles for the next connection.</summary>
@@ -29,7 +29,7 @@ internal sealed class RegistryPlacement(NodeContext node, ClusterConnection conn
         var state = node.View.Current.Host;
         var isConfigured = MembershipSettings.HasRegistry(config);
         var isReplaced = _hasSteppedDown || state.IsReplaced;
-        // Clear an override that has no effect, so that a later change of the configuration applies.
+        // Clear an obsolete journaled override of the registry role, so that later configuration changes apply.
         if (isShared ? isReplaced || state.Promotion is not null : isReplaced && !isConfigured)
             host.Tell(new SetRegistryAllowed(IsAllowed: true));
 
@@ -75,7 +75,7 @@ internal sealed class RegistryPlacement(NodeContext node, ClusterConnection conn
         );
     }
 
-    /// <summary>Acts on the promotions that members advertise. May close the connection.</summary>
+    /// <summary>Moves the registry to the most recently promoted member. May close the connection.</summary>
     public void Update(Cluster cluster, Member self)
     {
         _pending = null;
@@ -99,7 +99,7 @@ internal sealed class RegistryPlacement(NodeContext node, ClusterConnection conn
             DownPredecessors(cluster, own);
     }
 
-    /// <summary>The singleton cannot start here while its previous host is still a member.</summary>
+    /// <summary>Marks unreachable former registry hosts as down. Until then, the registry cannot start here.</summary>
     private static void DownPredecessors(Cluster cluster, Promotion own)
     {
         foreach (var lost in cluster.State.Unreachable.Where(m => m.HasRole(MemberRoles.Registry)))
@@ -121,7 +121,10 @@ internal sealed class RegistryPlacement(NodeContext node, ClusterConnection conn
         HandOver();
     }
 
-    /// <summary>The oldest candidate runs the registry. They rejoin youngest first, so that it moves once.</summary>
+    /// <summary>
+    /// Rejoins so that the promoted host becomes the oldest eligible member, which is where Akka runs the registry.
+    /// Older members rejoin youngest first, so that the registry moves only once.
+    /// </summary>
     private void YieldToSuccessor(Member self, Member successor, List<Member> candidates)
     {
         if (

@@ -22,7 +22,7 @@ internal sealed class RegistryRequestQueue(ClusterConnection connection, Cluster
             SendNow(new(request, replyTo));
     }
 
-    /// <summary>Sends the queued claims if the connection is open, or refuses those that have timed out.</summary>
+    /// <summary>Sends the queued block requests if the connection is open, or refuses those that timed out.</summary>
     public void Flush()
     {
         while (

@@ -10,12 +10,15 @@ namespace IpvlanActors.Runtime.Clustering;
 /// </summary>
 internal sealed class UnresponsivePeerPolicy(ClusterConnection connection)
 {
-    /// <summary>One attempt can hit the same race again, but a frozen member must not cause endless attempts.</summary>
+    /// <summary>A reconnect may need repeating, but a frozen member must not cause endless reconnects.</summary>
     private const int MaxAttemptsPerMember = 3;
 
     private readonly Dictionary<UniqueAddress, int> _attempts = [];
 
-    /// <summary>Peers that caused a reconnect during the current search, when their instance is unknown.</summary>
+    /// <summary>
+    /// Peers that have already caused a reconnect while this host searches for its cluster. Keyed by address, because
+    /// their instance IDs are unknown.
+    /// </summary>
     private readonly HashSet<Address> _hosts = [];
 
     public void Handle(MemberUnresponsive peer)

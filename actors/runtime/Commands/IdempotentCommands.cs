@@ -113,8 +113,8 @@ internal sealed class IdempotentCommands(
         );
 
     /// <summary>
-    /// Never change these texts: ids of existing endpoints and networks contain their hashes. The first line is what
-    /// the record printed in the first version.
+    /// Builds the text that is hashed to recognize a retry. Never change either overload's format: existing endpoint
+    /// and network IDs contain the hash. The first line reproduces the record's ToString() in the first version.
     /// </summary>
     private static string Serialize(JoinEndpointCommand c) =>
         string.Join(

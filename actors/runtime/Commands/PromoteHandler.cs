@@ -30,7 +30,9 @@ internal sealed class PromoteHandler(NodeContext node, IActorRef cluster)
 
     private RegistrationReadModel Registration => node.ReadModels.Registration.Current;
 
-    /// <summary>Omits this host's own earlier identity, which remains listed after a loss of its data.</summary>
+    /// <summary>
+    /// Unreachable hosts' names, except this host's old entry from before it lost its data directory.
+    /// </summary>
     private ImmutableArray<string> Missing =>
         KnownMembers.GetMissingNames(node.ReadModels).RemoveAll(n => n == node.HostName);
 

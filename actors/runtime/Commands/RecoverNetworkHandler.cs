@@ -34,7 +34,9 @@ internal sealed class RecoverNetworkHandler(NodeContext node, CommandBackend bac
         NetworkId LocalId() => models.Catalogue.Current.GetKey(granted.Value.Network);
     }
 
-    /// <summary>The registry grants nothing until every host has reported, so do not start while one is down.</summary>
+    /// <summary>
+    /// Refuses if any host is down, because a recovery suspends the registry until every host has sent its state.
+    /// </summary>
     private Refusal? CheckHostsReachable()
     {
         var reachable = node

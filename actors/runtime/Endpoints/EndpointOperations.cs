@@ -115,7 +115,10 @@ internal sealed class EndpointOperations(
         return RefusalCodes.HasStopped(refusal?.Code) ? RestoreLinkIfJoined(refusal) : new(refusal, HasEnded: true);
     }
 
-    /// <summary>Excludes journal failures: their outcome is unknown, so the addresses must stay allocated.</summary>
+    /// <summary>
+    /// Returns whether the command was definitely rejected. After a journal failure the outcome is unknown, so the
+    /// addresses must stay allocated.
+    /// </summary>
     private static bool IsRejection(Refusal? refusal) => refusal is not null && !RefusalCodes.HasStopped(refusal.Code);
 
     /// <param name="isFresh">Whether the endpoint was not yet joined, so that its link cannot exist.</param>

@@ -8,9 +8,9 @@ using IpvlanActors.Runtime.Telemetry;
 namespace IpvlanActors.Runtime.EventSourcing;
 
 /// <summary>
-/// Hosts a decider: recovers its state from events, decides commands, and replies only after the resulting events are
-/// persisted. Commands that arrive during a write are decided against the pending state and batched into the next
-/// write, so a busy actor does not need one fsync per command.
+/// Base class for event-sourced actors: recovers state from events, turns commands into events, and replies only after
+/// they are persisted. Commands that arrive during a write are validated against the pending state and batched into the
+/// next write, so a busy actor does not need one fsync per command.
 /// </summary>
 public abstract class DeciderActor<TDecider, TCommand, TEvent, TState>(string persistenceId)
     : SnapshottingActor<TState>(persistenceId)
@@ -52,8 +52,8 @@ public abstract class DeciderActor<TDecider, TCommand, TEvent, TState>(string pe
     protected override SupervisorStrategy SupervisorStrategy() => Akka.Actor.SupervisorStrategy.StoppingStrategy;
 
     /// <summary>
-    /// Decides a command. <paramref name="callback"/> receives the error, or null, once all events that the result
-    /// depends on are persisted. It runs synchronously only if there is nothing to write.
+    /// Turns a command into events. <paramref name="callback"/> receives the error, or null, once all events that the
+    /// result depends on are persisted. It runs synchronously only if there is nothing to write.
     /// </summary>
     /// <returns>Whether the command was accepted.</returns>
     protected bool Decide(TCommand command, Action<Refusal?> callback)

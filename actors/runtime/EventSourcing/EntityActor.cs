@@ -5,7 +5,7 @@ using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Runtime.EventSourcing;
 
-/// <summary>A decider actor whose requests are handled by async operations. See <see cref="ActorTask"/>.</summary>
+/// <summary>An event-sourced actor that handles requests with async methods. See <see cref="ActorTask"/>.</summary>
 internal abstract class EntityActor<TDecider, TCommand, TEvent, TState>(string persistenceId)
     : DeciderActor<TDecider, TCommand, TEvent, TState>(persistenceId),
         IEntity<TCommand, TState>

@@ -9,13 +9,13 @@ internal interface IEntity<in TCommand, out TState>
     /// <summary>The persisted state.</summary>
     TState State { get; }
 
-    /// <summary>The state including pending writes. Commands are decided against this state.</summary>
+    /// <summary>The state including pending writes. Commands are validated against this state.</summary>
     TState PendingState { get; }
 
     ILoggingAdapter Log { get; }
 
     /// <summary>
-    /// Decides a command immediately. Completes with null or the refusal once the events are on disk.
+    /// Validates a command immediately. Completes with the refusal, or with null once its events are on disk.
     /// </summary>
     ActorTask<Refusal?> Execute(TCommand command);
 

@@ -7,7 +7,7 @@ using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Feeds;
 
-/// <summary>Finds the members that hold feeds, and each feed's writer.</summary>
+/// <summary>Finds the member that publishes a feed (data replicated to all hosts), and members with a copy.</summary>
 internal sealed class FeedMembers(Cluster cluster)
 {
     public void Subscribe(IActorRef subscriber) =>
@@ -30,7 +30,10 @@ internal sealed class FeedMembers(Cluster cluster)
     /// </summary>
     public bool IsWriter(FeedId feed, Address address) => FindWriter(feed)?.Address == address;
 
-    /// <summary>Picks the writer for two of every three attempts if it is reachable, otherwise peers in turn.</summary>
+    /// <summary>
+    /// Picks the member to request missing data from: the feed's publisher, if reachable, for two of every three
+    /// attempts, and otherwise each peer in turn.
+    /// </summary>
     public Member? SelectSource(FeedId feed, int attempt)
     {
         var peers = GetReachablePeers().ToList();

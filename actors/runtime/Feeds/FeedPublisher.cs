@@ -12,8 +12,9 @@ using IpvlanActors.Runtime.Routes;
 namespace IpvlanActors.Runtime.Feeds;
 
 /// <summary>
-/// The feeds that this host writes: its next hops, and the catalogue if the registry runs here. A change is sent
-/// straight to every other host, and the feed's digest is gossiped. Runs inside <see cref="FeedsActor"/>.
+/// Publishes the data sets (feeds) that this host replicates: its next hops and, if the registry runs here, the
+/// cluster's network list. Changes go directly to every host, while each feed's version and hash spread by gossip. Runs
+/// inside <see cref="FeedsActor"/>.
 /// </summary>
 internal sealed class FeedPublisher(HostId self, FeedMembers members, FeedOutbox outbox, IActorRef replicator)
 {

@@ -12,8 +12,8 @@ namespace IpvlanActors.Runtime.Feeds;
 internal sealed record AppliedFeedUpdate(Feed Current, bool IsFirst, ImmutableArray<FeedChange> Changes);
 
 /// <summary>
-/// Holds copies of other hosts' feeds. Requests missing data from the writer, or from any peer if the writer is
-/// unreachable. Runs inside <see cref="FeedsActor"/>.
+/// Holds copies of the data sets (feeds) that other hosts publish. Requests missing data from the publisher, or from
+/// any peer if the publisher is unreachable. Runs inside <see cref="FeedsActor"/>.
 /// </summary>
 internal sealed class FeedReplicas(
     IActorRef self,
@@ -53,11 +53,11 @@ internal sealed class FeedReplicas(
         }
     }
 
-    /// <summary>Resets the reader to a feed that this host already holds.</summary>
+    /// <summary>Replaces the local copy of a feed and resets its replication state.</summary>
     public void Replace(FeedId feed, Feed current) =>
         _readers[feed] = FeedReader.Create(_readers[feed].MaxItems) with { Replica = current };
 
-    /// <summary>Handles a gossiped digest.</summary>
+    /// <summary>Records a feed's version and hash received by gossip, and requests any missing changes.</summary>
     public void OnDigest(FeedId feed, FeedDigest digest)
     {
         if (!_readers.TryGetValue(feed, out var reader))

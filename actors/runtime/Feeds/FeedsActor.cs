@@ -29,7 +29,7 @@ internal sealed class FeedsActor(HostId self, ClusterListeners host, Action<Cata
 {
     public const string Name = "feeds";
 
-    /// <summary>At two hops per network, this exceeds any real feed but still bounds memory use on peers.</summary>
+    /// <summary>Limits the memory used for one host's next hops. At two per network, no real host reaches it.</summary>
     private const int MaxHops = 20_000;
     private const int MaxCatalogueItems = 1_000_000;
 
@@ -44,7 +44,7 @@ internal sealed class FeedsActor(HostId self, ClusterListeners host, Action<Cata
     private FeedReplicas _replicas = null!;
     private Catalogue _catalogue = Catalogue.Empty;
 
-    /// <summary>The catalogue hosts whose feeds are followed, or null if the set must be recomputed.</summary>
+    /// <summary>The registered hosts whose next hops are replicated here, or null if this must be recomputed.</summary>
     private SortedMap<HostId, KnownHost>? _subscribedHosts;
     private bool _admitted;
 
@@ -199,7 +199,7 @@ internal sealed class FeedsActor(HostId self, ClusterListeners host, Action<Cata
         UpdateSubscriptions(catalogue.Hosts);
     }
 
-    /// <summary>Follows only the feeds of members and of hosts in the catalogue.</summary>
+    /// <summary>Subscribes to the next hops of registered hosts, and drops those of hosts that are gone.</summary>
     private void UpdateSubscriptions(SortedMap<HostId, KnownHost> hosts)
     {
         if (ReferenceEquals(_subscribedHosts, hosts))

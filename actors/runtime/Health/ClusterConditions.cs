@@ -32,7 +32,9 @@ internal static class ClusterConditions
         }
     }
 
-    /// <summary>Applies to the registry's host. Other hosts learn of an outage when they next register.</summary>
+    /// <summary>
+    /// Checks the database on the registry's host. Other hosts learn of an outage when they next register.
+    /// </summary>
     private static IEnumerable<HealthCondition> CheckDatabase(ReadModels models)
     {
         var database = models.Database.Current;

@@ -148,8 +148,8 @@ internal sealed class HostActor(NodeContext node)
     }
 
     /// <summary>
-    /// Handles acceptance by the registry. A recorded incarnation at or above the current one belongs to another
-    /// instance, unless this instance was already accepted with it.
+    /// Handles a successful registration. If the registry already has this start count (incarnation) or a higher one,
+    /// another process ran with this host's ID, unless this process registered that count itself.
     /// </summary>
     private void OnAccepted(HostKnown known)
     {
@@ -174,7 +174,7 @@ internal sealed class HostActor(NodeContext node)
         var hasCurrentMembers = _accepted && isCurrent && node.ReadModels.Cluster.Current.Registry is not null;
         var members = hasCurrentMembers ? KnownMembers.FromCatalogue(node.ReadModels) : State.Cluster?.Members ?? [];
 
-        // A founder can be accepted before its first catalogue. With an empty list it could never re-form its cluster.
+        // The first host may register before it receives a host list. It must list itself to re-form the cluster later.
         if (members.IsEmpty && _accepted && node.ReadModels.Cluster.Current.Members is [{ IsSelf: true } self])
             members = [new(node.Host, node.HostName, KnownMembers.HostPort(self.Address))];
         if (hasCurrentMembers || cluster != default)
@@ -184,7 +184,9 @@ internal sealed class HostActor(NodeContext node)
         }
     }
 
-    /// <summary>Writes one batch, so that a crash cannot leave a second registry in the new cluster.</summary>
+    /// <summary>
+    /// Journals the new cluster and registry host atomically, so a crash cannot leave two registries.
+    /// </summary>
     private void Merge(PersistMerge merge, IActorRef replyTo) =>
         PersistAsBatch(() =>
         {
@@ -211,7 +213,7 @@ internal sealed class HostActor(NodeContext node)
     }
 
     /// <summary>
-    /// Logs and publishes changes of the fence. When it is lifted, advertises the routes that were withheld.
+    /// Logs and publishes when address allocation is suspended (fenced) or resumes. On resuming, advertises routes.
     /// </summary>
     private void UpdateFence()
     {
@@ -230,7 +232,7 @@ internal sealed class HostActor(NodeContext node)
         Context.System.EventStream.Publish(OwnRoutesChanged.Instance);
     }
 
-    /// <summary>Records a start. The reply is the <see cref="HostState"/> of the new incarnation.</summary>
+    /// <summary>Increments the host's start count. The reply is the updated <see cref="HostState"/>.</summary>
     internal sealed class Start : INoSerializationVerificationNeeded, IRequest<HostState>
     {
         public static readonly Start Instance = new();

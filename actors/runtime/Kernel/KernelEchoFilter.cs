@@ -24,8 +24,8 @@ internal sealed class KernelEchoFilter(ITimerScheduler timers)
     private const string Run = "run";
 
     /// <summary>
-    /// The delay before the next run. A run verifies each parent link that we create; when many are created in a row,
-    /// runs are limited to one per second.
+    /// The delay before the next reconciliation. Each parent link that we create triggers one, so when many are created
+    /// in a row, reconciliations are limited to one per second.
     /// </summary>
     public TimeSpan RunDelay =>
         timers.IsTimerActive(Parent) && timers.IsTimerActive(Run) ? SuppressionWindow : DebounceDelay;
@@ -38,7 +38,7 @@ internal sealed class KernelEchoFilter(ITimerScheduler timers)
     public void RecordRun() => StartWindow(Run);
 
     /// <summary>
-    /// Schedules a run for one second after the last route change, to verify routes and repair external changes.
+    /// Schedules a reconciliation one second after the last route change, to verify routes and undo external changes.
     /// </summary>
     public void RecordRouteChange() =>
         timers.StartSingleTimer(Routes, new RunRequested(WithSandboxes: false), SuppressionWindow);

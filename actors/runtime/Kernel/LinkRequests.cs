@@ -55,7 +55,7 @@ internal sealed class LinkRequests(NodeContext node, NetlinkWorkerPool netlink, 
         );
     }
 
-    /// <returns>True if the link was or is being deleted, so a run must re-create it.</returns>
+    /// <returns>True if the link was or is being deleted, so the reconciler must re-create it.</returns>
     public bool CancelDelete(EndpointId endpoint) => _leaving.Remove(endpoint);
 
     public void OnCompleted(SlaveHandled handled)
@@ -74,7 +74,7 @@ internal sealed class LinkRequests(NodeContext node, NetlinkWorkerPool netlink, 
     }
 
     /// <summary>
-    /// Tracks a request. Runs wait for all active requests, so even a faulted task reports completion.
+    /// Notifies the reconciler when the operation ends, even on failure, because a full reconciliation waits for it.
     /// </summary>
     private void Track(EndpointId endpoint, IActorRef replyTo, Task<OpsApplied> operation)
     {
@@ -103,7 +103,7 @@ internal sealed class LinkRequests(NodeContext node, NetlinkWorkerPool netlink, 
         using var span = Spans.Start("kernel", trace);
         var applied = fresh ? await netlink.Apply([new PlugSlave(slave)]) : await CreateOrRepair(slave);
         if (fresh && applied.Faults is [{ Class: FaultClass.Exists }])
-            applied = await CreateOrRepair(slave); // a run created it after the join was persisted
+            applied = await CreateOrRepair(slave); // the reconciler created it after the join was persisted
         if (!IsJoined(slave)) // the caller gave up while the link was being created
             await netlink.Unplug([new UnplugSlave(slave.Network, slave.Endpoint, slave.Sandbox)]);
         return applied;

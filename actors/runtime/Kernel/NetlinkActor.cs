@@ -38,7 +38,7 @@ public sealed record ObserveSandboxes(ImmutableArray<Sandbox> Sandboxes) : INoSe
 
 public sealed record SandboxesObserved(ImmutableArray<ObservedSandbox> Sandboxes) : INoSerializationVerificationNeeded;
 
-/// <summary>Scans all namespaces for our slaves. The reply is <see cref="SandboxesFound"/>.</summary>
+/// <summary>Scans all namespaces for our ipvlan links. The reply is <see cref="SandboxesFound"/>.</summary>
 public sealed record DiscoverSandboxes(ImmutableHashSet<ulong> ExcludedInodes) : INoSerializationVerificationNeeded;
 
 public sealed record SandboxesFound(ImmutableArray<ObservedSandbox> Sandboxes) : INoSerializationVerificationNeeded;

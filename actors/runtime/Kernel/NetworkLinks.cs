@@ -10,7 +10,7 @@ namespace IpvlanActors.Runtime.Kernel;
 /// </summary>
 internal static class NetworkLinks
 {
-    /// <returns>False if a full run is required.</returns>
+    /// <returns>False if a full reconciliation is required.</returns>
     public static async Task<bool> TryCreate(NetlinkWorkerPool netlink, HostNetworkState network, NodeContext node) =>
         KernelDelta.ForNetwork(network, await netlink.Find(network.Parent!.Name), node.Fabric) is { } ops
         && AllSucceeded(await netlink.Apply(node.Announcements.Apply(ops)));

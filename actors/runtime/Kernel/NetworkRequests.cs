@@ -8,14 +8,16 @@ namespace IpvlanActors.Runtime.Kernel;
 internal sealed class NetworkRequests(NodeContext node, NetlinkWorkerPool netlink, KernelEchoFilter echo)
 {
     /// <summary>
-    /// Networks attached since the last run. Deduplicates the requests from the create command and the catalogue
-    /// update.
+    /// Networks attached since the last full reconciliation. Both the create command and the registry's broadcast
+    /// request the same attachment, which must run only once.
     /// </summary>
     private readonly Dictionary<NetworkId, Task<bool>> _attached = [];
 
     public void OnRunStarted() => _attached.Clear();
 
-    /// <returns>A task that reports whether the update succeeded, or null if a full run is required.</returns>
+    /// <returns>
+    /// A task that reports whether the update succeeded, or null if a full reconciliation is required.
+    /// </returns>
     public Task<bool>? Sync(SyncNetwork request)
     {
         var network = request.DetachedState ?? node.View.Current.Networks.GetValueOrDefault(request.Network);

@@ -72,7 +72,7 @@ internal static class OrphanScanner
     private static bool IsUnexpected(ObservedSlave slave, HostView view) =>
         Ownership.IsSlaveAlias(slave.Link.Alias, out _, out var endpoint) && !view.Endpoints.ContainsKey(endpoint);
 
-    /// <summary>Returns the inodes of the namespaces that regular runs already scan.</summary>
+    /// <summary>Returns the inodes of the namespaces that periodic reconciliation already scans.</summary>
     private static ImmutableHashSet<ulong> GetKnownInodes(NodeContext node)
     {
         var joined = node.View.Current.Endpoints.Values.Where(e => e is { IsJoined: true, IsHandedOver: false });

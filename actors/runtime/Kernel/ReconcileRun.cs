@@ -47,8 +47,7 @@ internal sealed class ReconcileRun(
             stale ??= previous.Host.MustConfirm ? StaleEndpoints.Find(previous, observed.Sandboxes) : [];
         var found = await OrphanScanner.Scan(netlink, node, observed.Sandboxes, withSandboxes);
 
-        // Read the view after the kernel. Every observed slave then has its event in the view, so none is mistaken for
-        // an orphan.
+        // Read the journal view after the kernel, so that a newly created link is never mistaken for an orphan.
         var view = node.View.Current;
         observed = observed with
         {

@@ -13,7 +13,7 @@ using IpvlanActors.Domain.Routes;
 
 namespace IpvlanActors.Runtime.Kernel;
 
-/// <summary>A request for one link, network or route. It is stashed while a run is in progress.</summary>
+/// <summary>A request for one link, network or route. It waits while a full reconciliation is running.</summary>
 public interface IKernelRequest : INoSerializationVerificationNeeded;
 
 /// <summary>Creates a slave whose join is already persisted. The reply is <see cref="SlaveHandled"/>.</summary>
@@ -24,8 +24,8 @@ public sealed record PlugEndpoint(Slave Slave, bool Fresh) : IKernelRequest
 }
 
 /// <summary>
-/// Deletes a slave. Runs do not re-create it while the leave is being persisted. The reply is
-/// <see cref="SlaveHandled"/>.
+/// Deletes an endpoint's ipvlan link. The reconciler does not re-create it while the leave is being persisted. The
+/// reply is <see cref="SlaveHandled"/>.
 /// </summary>
 /// <param name="IsHandedOver">Whether the link may be in either the host namespace or the sandbox.</param>
 public sealed record UnplugEndpoint(NetworkId Network, EndpointId Endpoint, Sandbox Sandbox, bool IsHandedOver = false)
@@ -35,7 +35,8 @@ public sealed record UnplugEndpoint(NetworkId Network, EndpointId Endpoint, Sand
 public sealed record CancelUnplug(EndpointId Endpoint) : IKernelRequest;
 
 /// <summary>
-/// Creates a slave for a container runtime after the handover is persisted. The reply is <see cref="SlaveHandled"/>.
+/// Creates an ipvlan link for a container runtime to move into a container. Sent after the request is journaled. The
+/// reply is <see cref="SlaveHandled"/>.
 /// </summary>
 /// <param name="Fresh">True if the link cannot exist yet. Otherwise both namespaces are checked first.</param>
 public sealed record PrepareRuntimeLink(RuntimeLink Slave, Sandbox Sandbox, bool Fresh) : IKernelRequest;
@@ -55,7 +56,7 @@ public sealed record Reconcile(bool WithSandboxes) : INoSerializationVerificatio
 /// <param name="DetachedState">The last state of a detached network, or null if the network was attached.</param>
 public sealed record SyncNetwork(NetworkId Network, HostNetworkState? DetachedState = null) : IKernelRequest;
 
-/// <param name="IsDone">False if the caller must request a full run, which reports any problem.</param>
+/// <param name="IsDone">False if the caller must request a full reconciliation, which reports any problem.</param>
 public sealed record NetworkSynced(bool IsDone) : INoSerializationVerificationNeeded;
 
 /// <summary>
@@ -78,7 +79,9 @@ public sealed class ResendPeerRoutes : INoSerializationVerificationNeeded
 /// <summary>Adds or removes one local route after a journal event, without scanning the routing table.</summary>
 public sealed record OwnRoute(Route Route, bool IsDesired = true) : IKernelRequest;
 
-/// <summary>Published when the host is fenced or unfenced, so that its announcements to routers are updated.</summary>
+/// <summary>
+/// Published when address allocation is suspended (fenced) or resumes, so that announcements to routers are updated.
+/// </summary>
 public sealed class FenceChanged : INoSerializationVerificationNeeded
 {
     private FenceChanged() { }

@@ -21,9 +21,7 @@ internal sealed class LegacyMemberProbe(Cluster cluster, IActorContext context)
     /// <summary>When each address was first found to run an older version.</summary>
     private readonly Dictionary<string, TimeSpan> _legacySince = [];
 
-    /// <summary>
-    /// Probes an address that has no membership actor, since Akka reports the same for a host that is down.
-    /// </summary>
+    /// <summary>Checks whether a host without a membership actor is down or just runs an older version.</summary>
     public void Probe(string address) =>
         context.ActorSelection(address + AkkaClusterPath).Tell(new Identify(MemberProbePrefix + address), context.Self);
 

@@ -9,9 +9,9 @@ using IpvlanActors.Runtime.Protocol;
 namespace IpvlanActors.Runtime.Membership;
 
 /// <summary>
-/// Controls joining, because Akka would found a new cluster whenever a seed times out. A non-member searches
+/// Controls joining, because Akka would create a new cluster whenever a seed times out. A non-member searches
 /// indefinitely with <see cref="ClusterSearch"/>. A member asks the known hosts that it cannot reach whether they have
-/// joined another membership, because Akka never merges memberships.
+/// formed a separate Akka cluster, because Akka never merges those itself.
 /// </summary>
 /// <param name="supervisor">Receives the search status and requests to join elsewhere.</param>
 /// <param name="host">Persists the cluster's identity.</param>
@@ -23,7 +23,7 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
 
     private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>How long to try joining a member of an older version, which cannot be ranked.</summary>
+    /// <summary>How long to try joining a host whose version is too old to answer membership queries.</summary>
     private static readonly TimeSpan LegacyJoinTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Akka retries a join only for a limited time.</summary>
@@ -138,7 +138,7 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
             );
         if (IsMember)
         {
-            // A reinstalled founder whose only seed is itself learns of its cluster from incoming queries.
+            // A reinstalled host whose only seed is itself finds its old cluster when a member queries it.
             if (
                 sentAt is null
                 && own.IsPristine

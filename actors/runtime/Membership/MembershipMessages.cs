@@ -39,10 +39,10 @@ internal sealed class RemovedFromCluster : INoSerializationVerificationNeeded
     public static readonly RemovedFromCluster Instance = new();
 }
 
-/// <summary>Tells the supervisor that a member has quarantined this actor system.</summary>
+/// <summary>Tells the supervisor that a member rejects this actor system for good (Akka quarantine).</summary>
 internal sealed record QuarantinedByPeer(Address By) : INoSerializationVerificationNeeded;
 
-/// <summary>Tells the supervisor to join the membership at this address.</summary>
+/// <summary>Tells the supervisor to leave its cluster partition and join the one at this address.</summary>
 /// <param name="IsLegacy">The peer runs an older version that responds only to Akka's own messages.</param>
 internal sealed record JoinInstead(Address Address, bool IsLegacy = false) : INoSerializationVerificationNeeded;
 
@@ -51,14 +51,16 @@ internal sealed record JoinInstead(Address Address, bool IsLegacy = false) : INo
 /// <param name="Successor">Set if this is expected, because this host is joining from a cluster of its own.</param>
 internal sealed record RegistryReplaced(string ReportedBy, Promotion? Successor) : INoSerializationVerificationNeeded;
 
-/// <summary>Tells the supervisor that this host has journaled its own promotion and must rejoin.</summary>
+/// <summary>Tells the supervisor that this host has taken the registry back and must rejoin to run it.</summary>
 internal sealed record RegistryReclaimed : INoSerializationVerificationNeeded;
 
 /// <summary>Tells the host actor which cluster it is about to join.</summary>
 internal sealed record ClusterDiscovered(Guid Id, long Term, string RegistryMachine = "")
     : INoSerializationVerificationNeeded;
 
-/// <summary>Tells the host actor that an operator forgot a host while no registry was available.</summary>
+/// <summary>
+/// Tells the host actor that 'ipvlanctl cluster forget' removed a host while no registry was running.
+/// </summary>
 internal sealed record MemberGone(HostId Host) : INoSerializationVerificationNeeded;
 
 /// <summary>Tells the host actor whether the registry may run here.</summary>
@@ -72,5 +74,7 @@ internal sealed record OtherCluster(string Address, Guid Id, bool IsListed) : IN
 /// <summary>Makes the membership actor query these hosts, so that they notice this host's cluster.</summary>
 internal sealed record Announce(ImmutableArray<string> Addresses) : INoSerializationVerificationNeeded;
 
-/// <summary>Asks the host actor to journal a promotion. The reply is <see cref="Done"/> or a refusal.</summary>
+/// <summary>
+/// Asks the host actor to journal the registry's new host. The reply is <see cref="Done"/> or a refusal.
+/// </summary>
 internal sealed record PersistPromotion(RecordPromotion Command) : INoSerializationVerificationNeeded, IRequest<Done>;

@@ -7,7 +7,9 @@ using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Membership;
 
-/// <summary>Builds this host's membership reports and search inputs.</summary>
+/// <summary>
+/// Describes this host's cluster state, for peers and for deciding whether to join or form a cluster.
+/// </summary>
 internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster, MembershipSettings settings)
 {
     public bool IsMember => cluster.State.Members.Any(m => m.UniqueAddress == cluster.SelfUniqueAddress);
@@ -55,7 +57,7 @@ internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster,
         var remembered = KnownMembers.GetAll(models);
         var isFounder = settings.IsFounder(cluster.SelfAddress);
         var mayForm = remembered.IsEmpty ? memory is null && isFounder : !IsNew || isFounder;
-        // Counters from standalone use must not outrank those of hosts that are re-forming their cluster.
+        // A previously standalone host reports zeros, so that it is not elected over hosts re-forming their cluster.
         var (term, version) = IsNew && !IsMember ? (0, 0) : (memory?.Term ?? 0, catalogue.Version);
         if (catalogue.Cluster != default && catalogue.Cluster != memory?.Id)
             version = 0; // a merge is in progress, and the catalogue is still the previous cluster's

@@ -5,20 +5,21 @@ using IpvlanActors.Domain.Clustering;
 namespace IpvlanActors.Runtime.Membership;
 
 /// <summary>
-/// Tracks hosts in other memberships and decides which membership yields. Runs inside <see cref="MembershipActor"/>.
+/// Detects that the cluster has split into separate Akka clusters, and decides which side must join the other. Runs
+/// inside <see cref="MembershipActor"/>.
 /// </summary>
 internal sealed class PartitionResolver(Cluster cluster, IActorRef supervisor)
 {
     /// <summary>Allows for gossip delay, so that a joining host is not mistaken for a member elsewhere.</summary>
     public static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(2);
 
-    /// <summary>When each address was first seen in another membership.</summary>
+    /// <summary>When each address was first seen in another partition.</summary>
     private readonly Dictionary<string, TimeSpan> _firstSeenAt = [];
 
     public bool IsSettled(string address, TimeSpan now, TimeSpan settleTime) =>
         !_firstSeenAt.TryAdd(address, now) && now - _firstSeenAt[address] >= settleTime;
 
-    /// <param name="reachable">Members of this host's own membership.</param>
+    /// <param name="reachable">The reachable members of this host's own partition.</param>
     public void RemoveRejoined(HashSet<string> reachable, TimeSpan now)
     {
         foreach (
@@ -30,8 +31,8 @@ internal sealed class PartitionResolver(Cluster cluster, IActorRef supervisor)
     }
 
     /// <summary>
-    /// Decides which of two memberships yields. Both sides reach the same result. If only one host lists the other as a
-    /// member, the unlisted host has been removed and rejoins.
+    /// Decides which of two partitions must join the other. Both sides reach the same result. If only one of two hosts
+    /// lists the other as a member, the unlisted host has been removed and rejoins.
     /// </summary>
     /// <param name="isReply">The report is a reply. Only then does its sender know this host's instance.</param>
     public void Compare(Address address, MembershipReport own, MembershipReport other, bool isReply, TimeSpan now)

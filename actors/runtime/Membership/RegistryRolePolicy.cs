@@ -5,8 +5,8 @@ using IpvlanActors.Domain.Clustering;
 namespace IpvlanActors.Runtime.Membership;
 
 /// <summary>
-/// Decides whether a host joins with the SQLite registry. It gives the role up if another machine has taken it over,
-/// and takes it back if the registry last ran on this machine in a term that the host's journal has lost.
+/// Decides whether a joining host runs the SQLite registry. It gives the role up if another machine has taken over, and
+/// takes it back if peers report that the registry last ran here although the local journal has no record of that.
 /// </summary>
 internal sealed class RegistryRolePolicy(
     NodeContext node,
@@ -24,14 +24,14 @@ internal sealed class RegistryRolePolicy(
     private TimeSpan? _waitingSince;
     private Promotion? _reclaimed;
 
-    /// <summary>The reported registry host while it is unconfirmed, otherwise null.</summary>
+    /// <summary>The host that peers name as running the registry, until that is confirmed. Otherwise null.</summary>
     public HostId? UnconfirmedHost { get; private set; }
 
     /// <summary>Returns an identity that survives the loss of the data directory, or an empty string.</summary>
     public static string GetMachineId(NodeContext node) =>
         node.Machine.Length > 0 ? $"{node.HostName}@{node.Machine}" : "";
 
-    /// <summary>Returns the member's registry if it belongs to another cluster, or null.</summary>
+    /// <summary>Returns the registry host of the cluster that this previously standalone host joins, or null.</summary>
     public Promotion? GetSuccessor(MembershipReport member) =>
         member.Cluster != default
         && node.View.Current.Host is { HasHadPeers: false } host
@@ -48,7 +48,7 @@ internal sealed class RegistryRolePolicy(
             return null;
         if (!settings.OwnsRegistry || node.View.Current.Host.Cluster is not { } known)
             return true;
-        // Unless a later term has begun, a promoted host joins and RegistryPlacement decides among the members.
+        // A promoted host joins with the role unless a newer takeover happened. RegistryPlacement picks the winner.
         if (member.Cluster == known.Id && node.View.Current.Host.Promotion is { } promotion)
             return member.Term <= Math.Max(known.Term, promotion.Term);
         if (member.Cluster == known.Id && member.Term > known.Term)
@@ -67,8 +67,9 @@ internal sealed class RegistryRolePolicy(
     }
 
     /// <summary>
-    /// Journals the lost term, so that the registry recovers in a higher one, and a promotion if the host lacks the
-    /// role. Returns true while the join must wait.
+    /// Takes the registry back after this machine lost its journal. Records the leadership term that peers report, so
+    /// that the registry restarts in a higher one, and promotes this host if needed. Returns true while joining must
+    /// wait.
     /// </summary>
     private bool IsReclaiming(MembershipReport member, ClusterSearch search, TimeSpan now)
     {
@@ -103,7 +104,10 @@ internal sealed class RegistryRolePolicy(
             && report.RegistryMachine == GetMachineId(node);
     }
 
-    /// <summary>A host that knows the current term and lacks the role gave it up deliberately.</summary>
+    /// <summary>
+    /// Returns whether the journal lacks the registry's current leadership term. A host that knows the term but has no
+    /// registry role gave the role up deliberately.
+    /// </summary>
     private bool HasLostTerm(MembershipReport member) =>
         !settings.IsShared
         && (

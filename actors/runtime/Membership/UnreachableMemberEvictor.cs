@@ -4,9 +4,9 @@ using Akka.Event;
 namespace IpvlanActors.Runtime.Membership;
 
 /// <summary>
-/// Downs unreachable members that block a rejoin when there is no split brain resolver. Akka removes no member while
-/// another is unreachable, and does not admit a host until its previous instance is removed. Downed hosts rejoin when
-/// they return.
+/// Marks unreachable members as down if they block a rejoin and there is no split brain resolver. Akka removes no
+/// member while another is unreachable, and does not admit a host until its previous instance is removed. Hosts marked
+/// as down rejoin when they return.
 /// </summary>
 internal sealed class UnreachableMemberEvictor(Cluster cluster, bool hasResolver, ILoggingAdapter log)
 {

@@ -21,7 +21,7 @@ internal sealed class UnresponsiveMemberProbe(Cluster cluster, IActorContext con
 
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Must exceed Akka's retry-gate-closed-for.</summary>
+    /// <summary>Must exceed retry-gate-closed-for, the time for which Akka avoids a peer after a failure.</summary>
     private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan ProbeWindow = TimeSpan.FromMinutes(1);
 

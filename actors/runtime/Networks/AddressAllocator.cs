@@ -30,7 +30,7 @@ internal sealed class AddressAllocator(
         );
 
     /// <param name="createCommand">Called for each attempt, because the state may change in between.</param>
-    /// <returns>The holder, once its addresses are persisted.</returns>
+    /// <returns>The ID of the endpoint or reservation, once its addresses are persisted.</returns>
     public async ActorTask<Result<EndpointId>> Allocate(Func<AllocateAddresses> createCommand)
     {
         var retry = AllocationRetryState.None;
@@ -60,7 +60,7 @@ internal sealed class AddressAllocator(
         return NotAttached;
     }
 
-    /// <param name="requested">One address for each: see <see cref="RequestedAddresses"/>.</param>
+    /// <param name="requested">One prefix per address to allocate. See <see cref="RequestedAddresses"/>.</param>
     /// <param name="caller">See <see cref="Stamp.Asker"/>.</param>
     public AllocateAddresses CreateCommand(
         EndpointId endpoint,
@@ -71,7 +71,7 @@ internal sealed class AddressAllocator(
 
     private AllocateAddresses Prepare(Func<AllocateAddresses> createCommand, AllocationRetryState retry)
     {
-        // Read the conflicts first: the catalogue that ends one may also take a block away.
+        // Read conflicts before checking block ownership: the update that resolves one may also reassign a block.
         var conflicts = node.ReadModels.Conflicts;
         ownership.CompareIfChanged();
         var command = createCommand();

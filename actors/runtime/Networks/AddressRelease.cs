@@ -24,8 +24,8 @@ internal sealed class AddressRelease(IHostNetwork network, NodeContext node, End
     }
 
     /// <summary>
-    /// Releases addresses left without an endpoint by a crash between the two journal writes, or by a failure of
-    /// either. The view covers both journals. Pending allocations are not orphans: once their addresses are persisted,
+    /// Releases addresses that have no endpoint, which happens after a crash or failure between the writes to the
+    /// network's and the endpoint's journals. Allocations in progress are skipped: once their addresses are persisted,
     /// a new endpoint has an actor and a reservation has a timer.
     /// </summary>
     public void ReleaseOrphans()

@@ -24,8 +24,8 @@ internal sealed class BlockClaims(IHostNetwork network, NodeContext node, Networ
     public bool HasPending => _pending.Count > 0;
 
     /// <summary>
-    /// The reason this host cannot surrender its blocks now, or null. A pending claim could be granted after the host
-    /// has reported that it owns no blocks.
+    /// Why this host cannot release all its blocks now, or null. A pending block request could be granted after the
+    /// host has reported that it owns none.
     /// </summary>
     public Refusal? SurrenderRefusal =>
         !HasPending
@@ -38,7 +38,7 @@ internal sealed class BlockClaims(IHostNetwork network, NodeContext node, Networ
 
     public bool IsPending(BlockNeed need) => _pending.ContainsKey(need);
 
-    /// <summary>Claims a block. Concurrent callers with the same need share one claim.</summary>
+    /// <summary>Requests a block. Concurrent callers for the same subnet and address share one request.</summary>
     /// <returns>Null once this host owns the block, or the refusal.</returns>
     public ActorTask<Refusal?> Claim(BlockNeed need)
     {

@@ -37,7 +37,9 @@ internal sealed class BlockOwnership(
     /// <summary>Makes the next <see cref="CompareIfChanged"/> run even if the catalogue is unchanged.</summary>
     public void Invalidate() => _comparedEntry = null;
 
-    /// <summary>Catches up with a catalogue whose notification is still in the mailbox.</summary>
+    /// <summary>
+    /// Checks block ownership now if the registry's data changed, without waiting for the notification.
+    /// </summary>
     public void CompareIfChanged()
     {
         if (!ReferenceEquals(_comparedEntry, network.Entry))
@@ -145,9 +147,9 @@ internal sealed class BlockOwnership(
     }
 
     /// <summary>
-    /// Releases blocks that the catalogue lists for this host but the journal does not. Skipped during a claim, which
-    /// may account for such a block, and while fenced, because a copied journal may be stale or another host's. Blocks
-    /// used by containers that are missing from the journal are kept.
+    /// Releases blocks that the registry assigns to this host but the local journal lacks. Skipped while a block
+    /// request is pending, which may explain the difference, and while allocation is suspended, because a copied
+    /// journal may be stale or another host's. Blocks used by containers that are missing from the journal are kept.
     /// </summary>
     private void ReleaseUnheld(CatalogueEntry entry, IEnumerable<Prefix> unverified)
     {

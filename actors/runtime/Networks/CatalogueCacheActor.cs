@@ -99,7 +99,8 @@ internal sealed class CatalogueCacheActor(NodeContext node) : UntypedPersistentA
     {
         var (cached, cluster) = (node.ReadModels.Catalogue.Current, node.View.Current.Host.Cluster?.Id ?? default);
 
-        // A host without networks remembers a new cluster before it has received that cluster's catalogue.
+        // A joining host without networks records the new cluster's ID early, while the cache is still from the old
+        // one.
         var isJoining =
             cached is { Networks.IsEmpty: true, Hosts.Count: 1 }
             && node.View.Current.Host.Cluster is { Members.IsEmpty: true };

@@ -23,7 +23,7 @@ internal sealed class ClusterLeave(NodeContext node, RecentNetworkChanges change
     private const int MaxListedEndpoints = 5;
     private static readonly TimeSpan DetachTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>The catalogue to apply if leaving fails.</summary>
+    /// <summary>The cluster's latest network list, used to reattach the networks if leaving fails.</summary>
     private Catalogue _newest = Catalogue.Empty;
 
     public static Refusal LeavingRefusal { get; } =

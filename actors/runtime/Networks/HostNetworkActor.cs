@@ -153,7 +153,7 @@ internal sealed class HostNetworkActor
                 Run(_admission.Join(join), ForwardToEndpoint);
                 break;
             case Adopt adopt:
-                _ownership.Compare(); // takes the container's block from the catalogue
+                _ownership.Compare(); // recovers the container's block if it is assigned to this host
                 Run(_admission.Adopt(adopt.Link), ForwardToEndpoint);
                 break;
             case Reserve reserve:

@@ -26,7 +26,7 @@ public sealed record Detach(NetworkId Network) : INetworkMessage;
 /// <summary>Nothing of the network is left in this host's kernel.</summary>
 public sealed record DetachResult(NetworkId Network) : INoSerializationVerificationNeeded;
 
-/// <summary>Surrenders all blocks.</summary>
+/// <summary>Releases all of this host's address blocks in a network that is being removed.</summary>
 public sealed record Surrender(NetworkId Network) : INetworkMessage, IRequest<SurrenderResult>;
 
 public sealed record SurrenderResult(ImmutableArray<Claim> Claims) : INoSerializationVerificationNeeded;
@@ -34,7 +34,7 @@ public sealed record SurrenderResult(ImmutableArray<Claim> Claims) : INoSerializ
 /// <summary>Lends an address from a local block to another host.</summary>
 public sealed record Lend(NetworkId Network, Ip Address, HostId To, long Epoch) : INetworkMessage, IRequest<Done>;
 
-/// <summary>Compares this host's blocks with the new catalogue in the read model. There is no reply.</summary>
+/// <summary>Checks this host's blocks against the registry's latest assignments. There is no reply.</summary>
 public sealed record CompareBlocks(NetworkId Network) : INetworkMessage;
 
 /// <summary>Surrenders all blocks and detaches the network because this host is leaving the cluster.</summary>

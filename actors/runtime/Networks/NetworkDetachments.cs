@@ -4,8 +4,8 @@ using IpvlanActors.Domain.Addressing;
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>
-/// Tracks detachments inside <see cref="NetworksActor"/>. Both the removal command and the next catalogue request one,
-/// so it runs once and every caller receives the reply.
+/// Tracks network detachments inside <see cref="NetworksActor"/>. Both the removal command and the registry's next
+/// broadcast request the same detachment, so it runs once and every caller receives the reply.
 /// </summary>
 internal sealed class NetworkDetachments(NodeContext node, HostNetworkActors networks)
 {

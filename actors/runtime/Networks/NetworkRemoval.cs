@@ -28,7 +28,7 @@ internal sealed class NetworkRemoval(
         if (claims.SurrenderRefusal is { } busy)
             return busy;
 
-        // If the removal fails, blocks beyond this limit are released when the next catalogue still lists them.
+        // The reply lists at most MaxClaims blocks. If the removal fails, a later ownership check releases the rest.
         ImmutableArray<Claim> released =
         [
             .. network

@@ -39,7 +39,7 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
             ShouldRedeliver = static message => message is INetworkMessage or NetworkGranted or LeaveAll,
         };
 
-    /// <summary>Stops a failed child instead of restarting it, as decider actors do.</summary>
+    /// <summary>Stops a failed child instead of restarting it. It recovers from its journal on next use.</summary>
     protected override SupervisorStrategy SupervisorStrategy() => Akka.Actor.SupervisorStrategy.StoppingStrategy;
 
     protected override void PreStart()
@@ -243,7 +243,7 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
         }
     }
 
-    /// <summary>Returns whether the last compared catalogue is recent enough to list the network.</summary>
+    /// <summary>Returns whether the last applied network list is recent enough to include this network.</summary>
     private bool IsCompared(NetworkId id) =>
         !ReferenceEquals(_compared, Catalogue.Empty) && changes.Granted.GetValueOrDefault(id) <= _compared.Version;
 

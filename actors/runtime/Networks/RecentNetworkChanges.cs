@@ -5,9 +5,9 @@ using IpvlanActors.Runtime.Endpoints;
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>
-/// Records network grants and removals that may arrive ahead of the catalogue, so that a stale catalogue cannot undo
-/// them. Survives restarts of <see cref="NetworksActor"/>, which would otherwise treat a newly created network as
-/// removed.
+/// Records network creations and removals that the cluster's network list (catalogue) may not show yet, so that a stale
+/// list cannot undo them. Survives restarts of <see cref="NetworksActor"/>, which would otherwise treat a newly created
+/// network as removed.
 /// </summary>
 internal sealed class RecentNetworkChanges
 {
@@ -16,7 +16,7 @@ internal sealed class RecentNetworkChanges
     /// <summary>Networks that were removed, and that the newest catalogue still has.</summary>
     private readonly HashSet<NetworkId> _stillListed = [];
 
-    /// <summary>Granted networks that are newer than the catalogue, with the first version to list each.</summary>
+    /// <summary>Newly created networks, each with the first catalogue version that will list it.</summary>
     public Dictionary<NetworkId, long> Granted { get; } = [];
 
     /// <summary>Whether this host is leaving or has left the cluster.</summary>
@@ -40,8 +40,8 @@ internal sealed class RecentNetworkChanges
     }
 
     /// <summary>
-    /// Returns the networks to recheck: all for the first catalogue, then only changed ones, since every block claim
-    /// produces a catalogue. Newly granted networks are included because they may already have been removed again.
+    /// Returns the networks to recheck: all on the first update, then only changed ones, since every block assignment
+    /// causes an update. Newly created networks are included because they may already have been removed again.
     /// </summary>
     public List<NetworkId> GetNetworksToCheck(Catalogue previous, Catalogue next, IEnumerable<NetworkId> local)
     {

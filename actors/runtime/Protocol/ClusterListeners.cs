@@ -28,7 +28,7 @@ internal sealed class MembersUpdated : INoSerializationVerificationNeeded
 }
 
 /// <summary>
-/// Signals that this host is a compatible member. Until then it exchanges no feeds and does not contact the registry.
+/// Signals that this host is a compatible member. Until then it replicates no data and does not contact the registry.
 /// </summary>
 internal sealed class Admitted : INoSerializationVerificationNeeded
 {

@@ -41,7 +41,7 @@ public sealed record RegisterHostRequest(
     /// <summary>The cluster that <see cref="SeenVersion"/> belongs to, or default if it is unknown.</summary>
     public Guid Cluster { get; init; }
 
-    /// <summary>The host has state that the catalogue lacks. The registry merges its report first.</summary>
+    /// <summary>The host has state that the registry lacks, which the registry must fetch and merge first.</summary>
     public bool NeedsMerge { get; init; }
 }
 
@@ -65,7 +65,7 @@ public sealed record CreateNetworkRequest(
 public sealed record RemoveNetworkRequest(Stamp Stamp, NetworkId Network) : IRegistryRequest<NetworkGone>;
 
 /// <summary>Requests an address block.</summary>
-/// <param name="SeenEpoch">The highest epoch that the host ever held in this network.</param>
+/// <param name="SeenEpoch">The highest block assignment number that the host has held in this network.</param>
 public sealed record ClaimBlockRequest(
     Stamp Stamp,
     NetworkId Network,
@@ -97,7 +97,7 @@ public sealed record AccessChanged(long Version) : IClusterMessage;
 
 /// <param name="Version">The catalogue version at the time of the reply.</param>
 /// <param name="LaterIncarnation">
-/// An equal or higher incarnation recorded for another instance of this host, or 0.
+/// An equal or higher start count that another process registered with this host's ID, or 0.
 /// </param>
 /// <param name="At">The registry's clock time, or null if not reported. Informational only.</param>
 public sealed record HostKnown(HostId Host, long Version = 0, long LaterIncarnation = 0, DateTimeOffset? At = null)
@@ -106,7 +106,7 @@ public sealed record HostKnown(HostId Host, long Version = 0, long LaterIncarnat
     /// <summary>The cluster ID, or default if the registry's version assigns none.</summary>
     public Guid Cluster { get; init; }
 
-    /// <summary>The registry term, incremented at each takeover.</summary>
+    /// <summary>The leadership term, incremented each time a new registry takes over.</summary>
     public long Term { get; init; }
 
     /// <inheritdoc cref="ClusterMemory.RegistryMachine"/>
@@ -155,7 +155,7 @@ public sealed record SurrenderRequest(NetworkId Network) : IClusterMessage;
 /// <param name="Refusal">Why the host keeps the blocks, or null if it has journaled their release.</param>
 public sealed record BlocksSurrendered(NetworkId Network, HostId Host, Refusal? Refusal) : IClusterMessage
 {
-    /// <summary>The claims released by this request. Others may have been released earlier.</summary>
+    /// <summary>The block assignments released by this request. Others may have been released earlier.</summary>
     public ImmutableArray<Claim> Claims { get; init; } = [];
 }
 
@@ -165,7 +165,7 @@ public sealed record BlocksSurrendered(NetworkId Network, HostId Host, Refusal? 
 /// </summary>
 public sealed record LendRequest(NetworkId Network, Ip Address, HostId To, long Epoch) : IClusterMessage;
 
-/// <param name="Refusal">Why the loan was refused, or null if the owner has journaled it.</param>
+/// <param name="Refusal">Why the owner will not lend the address, or null if it has journaled the loan.</param>
 public sealed record AddressLoan(NetworkId Network, Ip Address, long Epoch, Refusal? Refusal) : IClusterMessage;
 
 /// <summary>
@@ -181,12 +181,15 @@ public sealed record HostReportRequest(int Part) : IClusterMessage
 }
 
 /// <param name="Part">
-/// A part of the delta that encodes the host's full catalogue and its journaled holdings. If the requested part does
-/// not exist, the host starts over and returns part 0.
+/// One chunk of the host's cached cluster state and its own blocks and addresses. If the requested part does not exist,
+/// the host starts over and returns part 0.
 /// </param>
 public sealed record HostReportPart(HostId Host, FeedPart Part) : IClusterMessage;
 
-/// <summary>The full catalogue, used within a host and as a reply. Hosts replicate it as a feed.</summary>
+/// <summary>
+/// The cluster's full list of networks, hosts and block owners. Used within a host and as a reply; replication between
+/// hosts sends deltas instead.
+/// </summary>
 public sealed record CatalogueUpdate(Catalogue Catalogue) : IClusterMessage;
 
 /// <summary>Requests the full catalogue. The reply is <see cref="CatalogueUpdate"/>.</summary>

@@ -3,7 +3,7 @@ using IpvlanActors.Domain.Feeds;
 
 namespace IpvlanActors.Runtime.Protocol;
 
-/// <summary>One part of a delta, sent by the feed's writer or a relay.</summary>
+/// <summary>One chunk of an update to replicated data, sent by its publisher or relayed by a peer.</summary>
 public sealed record FeedUpdate(FeedPart Part) : IClusterMessage
 {
     /// <summary>Caches the serialized message, so that it is encoded once for all recipients.</summary>

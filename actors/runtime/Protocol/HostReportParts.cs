@@ -10,7 +10,7 @@ using IpvlanActors.Runtime.Protocol.Mapping;
 
 namespace IpvlanActors.Runtime.Protocol;
 
-/// <summary>Splits a host report into messages in the format of feeds, and reassembles it.</summary>
+/// <summary>Splits a host's state report into chunks in the replication format, and reassembles it.</summary>
 internal static class HostReportParts
 {
     public const int MaxItems = 1_000_000;

@@ -21,7 +21,7 @@ public static class MemberRoles
     internal const string ProtocolPrefix = "speaks-";
     internal const string StorePrefix = "store-";
 
-    /// <summary>Marks a registry host whose version hands the registry over to a promoted member.</summary>
+    /// <summary>The role of a registry host whose ipvland is new enough to hand the registry to another host.</summary>
     internal const string SupportsHandover = "hands-over";
 
     private const string PromotedPrefix = "promoted-";
@@ -34,7 +34,7 @@ public static class MemberRoles
     // advertise only next hops
     private const int ProtocolVersion = 5;
 
-    /// <summary>The role of members that are not hosts.</summary>
+    /// <summary>The role of client applications that join the cluster to use its API.</summary>
     internal const string Service = ClientProtocol.ServiceRole;
 
     private const string HostPrefix = ClientProtocol.HostRole;
@@ -131,7 +131,7 @@ public static class MemberRoles
     internal static string PromotionRole(Promotion promotion) =>
         PromotedPrefix + promotion.Term.ToString(CultureInfo.InvariantCulture);
 
-    /// <summary>Returns the promotion that a member advertises, or null if it has none.</summary>
+    /// <summary>Returns the registry takeover that a member advertises in its roles, or null.</summary>
     internal static Promotion? GetPromotion(Member member) =>
         member.Roles.FirstOrDefault(r => r.StartsWith(PromotedPrefix, StringComparison.Ordinal)) is { } role
         && long.TryParse(role.AsSpan(PromotedPrefix.Length), CultureInfo.InvariantCulture, out var term)

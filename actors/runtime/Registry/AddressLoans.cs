@@ -18,7 +18,7 @@ internal sealed class AddressLoans(IClusterNetwork network, NodeContext node, IH
         if (await network.Execute(new OfferAddress(claim.Stamp, claim)) is { } unavailable)
             return unavailable;
         node.CrashPoint("loan.offered");
-        network.NotifyRegistry(); // Publish first: the owner uses the catalogue to detect the loan's end.
+        network.NotifyRegistry(); // Publish first: the lender takes back addresses not listed as lent.
 
         var loan = network.State.Loans[claim.RequestedAddress!.Value];
         if (await network.WaitFor(RequestLoan(loan)) is { Refusal: { } declined })

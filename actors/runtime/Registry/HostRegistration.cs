@@ -46,7 +46,7 @@ internal sealed class HostRegistration(
         if (!isStale)
             _instances[host] = instance;
         var (laterIncarnation, isKnown) = (isStale ? recorded : 0, registry.PendingState.Hosts.ContainsKey(host));
-        if (isKnown && !recovery.IsAwaiting(host)) // otherwise only its report shows which cluster its version is from
+        if (isKnown && !recovery.IsAwaiting(host)) // otherwise the host's version may be from another cluster
             recovery.CheckVersion(request);
         var hasHistory =
             (!isKnown && request.SeenVersion > 0)
@@ -59,7 +59,9 @@ internal sealed class HostRegistration(
         );
     }
 
-    /// <summary>Refuses unregistered hosts, because their grants could never be reclaimed by host name.</summary>
+    /// <summary>
+    /// Refuses unregistered hosts, because an operator could not name them to free their blocks later.
+    /// </summary>
     public Refusal? CheckRegistered(HostId host)
     {
         if (registry.PendingState.Hosts.ContainsKey(host))
@@ -76,7 +78,9 @@ internal sealed class HostRegistration(
             );
     }
 
-    /// <param name="laterIncarnation">A recorded incarnation that the host's journal has not reached, or 0.</param>
+    /// <param name="laterIncarnation">
+    /// The registry's start count for the host if the host's journal is stale, or 0.
+    /// </param>
     private void OnRegistered(HostId host, long laterIncarnation, bool needsMerge, IActorRef replyTo)
     {
         var isSuccessor =

@@ -74,7 +74,8 @@ internal sealed class HostRemoval(IRegistry registry, NodeContext node, IHostDir
     }
 
     /// <summary>
-    /// Forgets a lost host. If only its data directory was lost, its containers still run under a new host ID.
+    /// Removes an unreachable host. If it only lost its data directory, its containers still run under a new host ID,
+    /// whose state is merged first.
     /// </summary>
     private void ForgetLost(Stamp stamp, HostId host, IActorRef replyTo)
     {

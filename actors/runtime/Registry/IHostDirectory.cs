@@ -22,8 +22,8 @@ public interface IHostDirectory
     PeerCertificate? GetCertificate(Address address) => null;
 
     /// <summary>
-    /// Downs the unreachable members of a host that is dead or has moved. Until they are down, no member can leave or
-    /// finish joining.
+    /// Marks the unreachable members of a dead or moved host as down. Until then, no member can leave or finish
+    /// joining.
     /// </summary>
     /// <param name="except">The host's current address, which is excluded.</param>
     /// <returns>Whether there was such a member.</returns>

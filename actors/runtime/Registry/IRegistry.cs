@@ -35,7 +35,7 @@ internal interface IRegistry
     IActorRef GetNetworkActor(NetworkId network);
 
     /// <summary>
-    /// Decides a command. <paramref name="then"/> runs once the events are on disk, with null or the refusal.
+    /// Executes a command. <paramref name="then"/> runs once the events are on disk, with null or the refusal.
     /// </summary>
     void Decide(RegistryCommand command, Action<Refusal?> then);
 

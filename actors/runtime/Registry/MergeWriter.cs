@@ -7,8 +7,8 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Runtime.Registry;
 
 /// <summary>
-/// Journals a merge: the networks' events first, then the registry's. If any of them changed in the meantime, the merge
-/// is computed again. If a journal fails, the registry restarts and hosts report again.
+/// Journals the result of merging hosts' state into the registry: the networks' events first, then the registry's. If
+/// their state changed meanwhile, the merge is recomputed. If a write fails, the registry restarts and hosts resend.
 /// </summary>
 internal sealed class MergeWriter(
     IRegistry registry,

@@ -10,7 +10,7 @@ using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Registry;
 
-/// <summary>Owns a network's cluster-wide block assignments, and processes claims one at a time.</summary>
+/// <summary>Owns a network's cluster-wide block assignments, and processes block requests one at a time.</summary>
 internal sealed class NetworkActor
     : EntityActor<NetworkDecider, NetworkCommand, NetworkEvent, NetworkState>,
         IClusterNetwork
@@ -131,7 +131,9 @@ internal sealed class NetworkActor
             }));
     }
 
-    /// <summary>Restamps a request, because block cooldowns use the registry's clock and not the caller's.</summary>
+    /// <summary>
+    /// Replaces the caller's timestamp, because the delay before block reuse uses the registry's clock.
+    /// </summary>
     private Stamp Restamp(Stamp stamp) => new(_node.Now().At, stamp.Host) { Asker = stamp.Asker };
 
     private void WriteMerge(ApplyNetworkMerge merge) => Decide(merge, refusal =>

@@ -22,7 +22,7 @@ internal sealed record NetworkDeleted(NetworkId Network, long EventCount, IActor
 /// <param name="Stamp">Identifies the host itself if it released everything voluntarily.</param>
 internal sealed record ReclaimHostBlocks(Stamp Stamp, HostId Host) : INoSerializationVerificationNeeded, IRequest<Done>;
 
-/// <summary>A host's claim, with the conflicts that the registry currently has.</summary>
+/// <summary>A host's request for an address block, with the unresolved conflicts that may prevent it.</summary>
 internal sealed record CheckedClaim(ClaimBlockRequest Request, ImmutableArray<Conflict> Conflicts)
     : INoSerializationVerificationNeeded;
 

@@ -31,7 +31,7 @@ internal sealed class RegisteredNetworks(
     /// </summary>
     private readonly HashSet<NetworkId> _recovering = [default];
 
-    /// <summary>Reads the journals of networks that have a name.</summary>
+    /// <summary>Starts replaying the journal of each network whose name is reserved in the registry.</summary>
     public void Recover()
     {
         _recovering.UnionWith(registry.State.Networks.Keys);
@@ -64,7 +64,7 @@ internal sealed class RegisteredNetworks(
         if (isNamed)
             registry.Networks.UpdateEntry(network);
 
-        // A crash occurred between the two journal writes. No caller has had a reply, so free the name.
+        // A crash left a reserved name without a network. No caller has had a reply, so free the name.
         if (isNamed && _recovering.Contains(network) && !state.Exists && !IsBeingRecovered(changed))
             ReleaseName(new(network, changed.EventCount, ActorRefs.Nobody));
         MarkRecovered(network);
@@ -128,7 +128,9 @@ internal sealed class RegisteredNetworks(
             }));
     }
 
-    /// <summary>Returns whether <see cref="RecoverNetwork"/> reserved the name, and the merge is still due.</summary>
+    /// <summary>
+    /// Returns whether <see cref="RecoverNetwork"/> reserved the name but has not restored the network yet.
+    /// </summary>
     private bool IsBeingRecovered(NetworkChanged changed) =>
         changed.EventCount == 0 && registry.State.Tombstones.Aliases.ContainsValue(changed.Network);
 
@@ -139,7 +141,7 @@ internal sealed class RegisteredNetworks(
             .Networks.Journals.GetValueOrDefault(registry.State.Tombstones.Resolve(claim.Network))
             ?.State;
         if (state is { Exists: true } && claim.SeenEpoch > state.Granted.GetValueOrDefault(host))
-            recovery.MergeHostReport(host); // a new grant would mark the claim that this journal lacks as ended
+            recovery.MergeHostReport(host); // the host has a block unknown here, which a new grant would invalidate
         if (recovery.IsAwaiting(host))
             replyTo.Tell(MergeInProgress);
         else

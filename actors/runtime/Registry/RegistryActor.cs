@@ -209,7 +209,7 @@ internal sealed class RegistryActor
             Version
         );
 
-        // A journal that is new, or that another registry has superseded, continues the host's cluster in a new term.
+        // A new or outdated registry journal keeps this host's cluster ID and starts a new leadership term.
         var known = _node.View.Current.Host.Cluster ?? ClusterMemory.Empty;
         PersistAsBatch(() =>
         {

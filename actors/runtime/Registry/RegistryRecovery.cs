@@ -66,7 +66,9 @@ internal sealed class RegistryRecovery
         );
     }
 
-    /// <summary>Starts a full recovery if a known host has a later catalogue of this cluster.</summary>
+    /// <summary>
+    /// Starts a full recovery if a registering host has seen newer cluster state than the registry has.
+    /// </summary>
     public void CheckVersion(RegisterHostRequest request)
     {
         if (GetStaleReason(request.Name, request.Cluster, request.SeenVersion) is { } reason)
@@ -81,7 +83,7 @@ internal sealed class RegistryRecovery
         _collector.Request(host);
     }
 
-    /// <summary>Requests the reports needed for a recovery or an open conflict. Called at every registration.</summary>
+    /// <summary>Requests the host's state if a recovery or a conflict needs it. Called at every registration.</summary>
     public void Poll(HostId host)
     {
         var isRecovering = _registry.PendingState.IsDoubted;
@@ -107,7 +109,7 @@ internal sealed class RegistryRecovery
         Writer.Start();
     }
 
-    /// <summary>Merges again after a removal, which may end a conflict or the wait for a host.</summary>
+    /// <summary>Repeats the merge after a host or network is removed, which may end a conflict or a recovery.</summary>
     public void Reevaluate(Action onMerged)
     {
         if (_registry.PendingState is { IsDoubted: false, Conflicts.IsEmpty: true })

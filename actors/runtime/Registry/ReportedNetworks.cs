@@ -17,7 +17,7 @@ internal sealed class ReportedNetworks
     /// <summary>The total length of the journals.</summary>
     public long EventCount { get; private set; }
 
-    /// <summary>The networks of the catalogue. A removed one stays until its tombstone has been journaled.</summary>
+    /// <summary>The networks published to hosts. A removed one stays until the registry journals its removal.</summary>
     public SortedMap<NetworkId, CatalogueEntry> Entries { get; private set; } =
         SortedMap<NetworkId, CatalogueEntry>.Empty;
 

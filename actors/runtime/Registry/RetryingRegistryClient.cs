@@ -38,7 +38,10 @@ internal sealed class RetryingRegistryClient(IActorRef registry)
         }
     }
 
-    /// <summary>Block claims are also retried during shutdown or recovery, as container starts need them.</summary>
+    /// <summary>
+    /// Returns whether to retry. Block requests are also retried while the registry stops or recovers, because starting
+    /// containers depend on them.
+    /// </summary>
     private static bool IsTransient(IRegistryRequest request, IClusterMessage reply) =>
         (reply as RegistryRefused)?.Reason.Code switch
         {

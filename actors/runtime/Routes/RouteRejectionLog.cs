@@ -13,8 +13,8 @@ public sealed record RouteRejected(string Origin, string Subject, string Code, s
     : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Counts, publishes and logs route rejections, with rate-limited logging. Catalogue updates arrive separately and may
-/// lag, such as after a host restart, so a rejection that one could resolve counts only if it lasts several checks.
+/// Counts, publishes and logs route rejections, with rate-limited logging. Block ownership data may lag behind routes,
+/// such as after a host restart, so a rejection that newer data could resolve counts only if it lasts several checks.
 /// </summary>
 internal sealed class RouteRejectionLog(EventStream events, ILoggingAdapter log)
 {

@@ -9,7 +9,10 @@ using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Routes;
 
-/// <summary>Signals that local routes may have changed because of a block or a first or last endpoint.</summary>
+/// <summary>
+/// Signals that this host's routes may have changed: it gained or lost a block, or a network gained its first local
+/// endpoint or lost its last.
+/// </summary>
 public sealed class OwnRoutesChanged : INoSerializationVerificationNeeded
 {
     private OwnRoutesChanged() { }
@@ -18,7 +21,7 @@ public sealed class OwnRoutesChanged : INoSerializationVerificationNeeded
 }
 
 /// <summary>All next hops that this host advertises, and the changes since the previous version.</summary>
-/// <param name="Version">Starts at 1 in each incarnation and has no gaps.</param>
+/// <param name="Version">Restarts at 1 each time the host starts, and has no gaps.</param>
 public sealed record OwnRoutes(
     long Incarnation,
     long Version,
@@ -168,7 +171,7 @@ public sealed class RouteTableActor : UntypedActor, IWithTimers
         };
 
     /// <summary>
-    /// Advertises changed next hops. A fenced host neither advertises nor withdraws, as its ownership is unconfirmed.
+    /// Advertises changed next hops. Sends nothing while this host's block ownership is unconfirmed (fenced).
     /// </summary>
     private void AdvertiseHops()
     {

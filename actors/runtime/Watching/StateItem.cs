@@ -81,7 +81,7 @@ public sealed record HostStateItem(
     /// </summary>
     public string State { get; init; } = "";
 
-    /// <summary>Why it is not live; empty otherwise.</summary>
+    /// <summary>Why the host's state is not <c>live</c>; empty otherwise.</summary>
     public string Reason { get; init; } = "";
 }
 

@@ -74,7 +74,7 @@ internal sealed class StateTable(uint instance, int maxTombstones = 10_000)
         PruneTombstones();
     }
 
-    /// <param name="since">The watcher's mark, or null for the full state.</param>
+    /// <param name="since">The watcher's last position, or null for the full state.</param>
     public StateDelta GetChangesSince(StateMark? since, int limit, Func<StateItem, bool> filter)
     {
         var canResume =

@@ -5,8 +5,8 @@ using IpvlanActors.Domain.Deciding;
 namespace IpvlanActors.Runtime.Watching;
 
 /// <summary>
-/// Long-polls a node for changes since a mark. The <see cref="WatchReply"/> is sent as soon as there are changes, or
-/// empty after <see cref="Wait"/>. The watcher then polls again with the reply's marks. The node keeps no per-watcher
+/// Long-polls a node for changes since a cursor. The <see cref="WatchReply"/> is sent as soon as there are changes, or
+/// empty after <see cref="Wait"/>. The watcher then polls again with the reply's cursors. The node keeps no per-watcher
 /// state, so a slow watcher uses no resources and a disconnected one simply retries.
 /// </summary>
 /// <remarks>
@@ -30,7 +30,7 @@ public sealed record WatchCommand : INodeCommand<WatchReply>
     /// </summary>
     public string? Events { get; init; }
 
-    /// <summary>The mark to resume state from, or <see cref="Now"/>. Null requests no state.</summary>
+    /// <summary>The cursor to resume state changes from, or <see cref="Now"/>. Null requests no state.</summary>
     public string? State { get; init; }
 
     /// <summary>Filters by network name, ID or unique prefix.</summary>
@@ -60,7 +60,7 @@ public sealed record WatchReply(ImmutableArray<JournalChange> Events, ImmutableA
     /// </summary>
     public string? EventsMark { get; init; }
 
-    /// <summary>The mark to resume from, if state was requested.</summary>
+    /// <summary>The cursor to resume from, if state was requested.</summary>
     public string? StateMark { get; init; }
 
     /// <summary>

@@ -10,7 +10,7 @@ using static IpvlanActors.Runtime.Protocol.Mapping.ValuesMapping;
 namespace IpvlanActors.Runtime.Protocol.Mapping;
 
 /// <summary>
-/// Encodes each host, network and block as a separate feed item, so that a claim does not resend the catalogue.
+/// Encodes each host, network and block as a separate replicated item, so that assigning a block does not resend all.
 /// </summary>
 internal static class CatalogueItems
 {
@@ -61,7 +61,7 @@ internal static class CatalogueItems
     {
         var (hosts, networks, revoked) = (catalogue.Hosts, catalogue.Networks, catalogue.Revoked);
         var blocks = new Dictionary<NetworkId, PrefixMap<BlockOwner>>();
-        // Networks come before their blocks, and a tombstone is dropped before its successor is added.
+        // Apply networks before their blocks, and delete an old removal record before adding its replacement.
         foreach (var change in changes.OrderByDescending(c => (ReadTag(c.Key), c.Value is null)))
         {
             var id =

@@ -7,7 +7,7 @@ using IpvlanActors.Domain.Routes;
 
 namespace IpvlanActors.Runtime.Protocol.Mapping;
 
-/// <summary>The items of a host's feed of next hops.</summary>
+/// <summary>Encodes and parses a host's advertised next hops as replicated key-value items.</summary>
 internal static class HopItems
 {
     private const int NetworkBytes = 16;

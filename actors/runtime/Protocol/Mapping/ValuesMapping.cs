@@ -119,7 +119,7 @@ internal static class ValuesMapping
             : throw new SerializationException($"timestamp {milliseconds} ms is out of range");
     }
 
-    /// <summary>Validates a version, epoch or incarnation.</summary>
+    /// <summary>Rejects a negative counter, such as a version or a start count.</summary>
     public static long CheckCounter(long number, string field) =>
         number >= 0 ? number : throw new SerializationException($"{field} must not be negative, got {number}");
 
