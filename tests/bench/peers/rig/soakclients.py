@@ -56,7 +56,7 @@ class Client(threading.Thread):
         self.last = None  # the last POST: key, path, body
 
     def run(self):
-        work = ((self.create, 2), (self.remove, 2), (self.join, 8), (self.leave, 8), (self.look, 2), (self.inspect, 4), (self.repeat, 2))
+        work = ((self.create, 2), (self.remove, 2), (self.join_endpoint, 8), (self.leave, 8), (self.look, 2), (self.inspect, 4), (self.repeat, 2))
         while not self.over.is_set():
             self.guarded(self.dice.choices([w[0] for w in work], [w[1] for w in work])[0])
             self.over.wait(self.dice.random() * .2)
@@ -91,7 +91,7 @@ class Client(threading.Thread):
             self.insist("DELETE", f"/v1/networks/{name}", good=(204, 404))
             self.free_options.append(self.networks.pop(name)["free"])
 
-    def join(self):
+    def join_endpoint(self):
         if not self.free_sandboxes:
             return
         network = self.dice.choice([COMMON, *self.networks])
