@@ -27,14 +27,17 @@ internal sealed class KernelHost : IDisposable
     public KernelHost()
     {
         AddNamespace(_name);
-        Ip("link add eth0 type veth peer name peer0");
         // An automatic link-local address would cause a netlink notification a second later, when DAD completes.
-        foreach (var link in (string[])["eth0", "peer0"])
-            Ip($"link set {link} addrgenmode none");
-        Ip("link set peer0 up");
-        Ip("link set eth0 up");
-        Ip("addr add 10.0.0.1/24 dev eth0");
-        Ip("addr add 2001:db8::1/64 dev eth0 nodad");
+        const string Setup = """
+            link add eth0 type veth peer name peer0
+            link set eth0 addrgenmode none
+            link set peer0 addrgenmode none
+            link set peer0 up
+            link set eth0 up
+            addr add 10.0.0.1/24 dev eth0
+            addr add 2001:db8::1/64 dev eth0 nodad
+            """;
+        Run($"-n {_name} -batch -", Setup + "\n");
         Kernel = RunInNamespace($"/run/netns/{_name}", () => new LinuxKernel());
     }
 
@@ -80,7 +83,7 @@ internal sealed class KernelHost : IDisposable
     /// <param name="output">The combined stdout and stderr.</param>
     public bool TryTc(string arguments, out string output)
     {
-        using var process = Start($"netns exec {_name} tc {arguments}");
+        using var process = Start($"-n {_name} {arguments}", "tc");
         output = process.StandardOutput.ReadToEnd();
         output += process.StandardError.ReadToEnd(); // Cannot deadlock: stderr fits in the pipe buffer.
         process.WaitForExit();
@@ -165,17 +168,24 @@ internal sealed class KernelHost : IDisposable
         _namespaces.Add(name);
     }
 
-    private static string Run(string arguments)
+    private static string Run(string arguments, string input = "")
     {
         using var process = Start(arguments);
+        process.StandardInput.Write(input);
+        process.StandardInput.Close();
         var output = process.StandardOutput.ReadToEnd();
         var error = process.StandardError.ReadToEnd(); // Cannot deadlock: stderr fits in the pipe buffer.
         process.WaitForExit();
         return process.ExitCode == 0 ? output : throw new InvalidOperationException($"ip {arguments}: {error}");
     }
 
-    private static Process Start(string arguments) =>
+    private static Process Start(string arguments, string program = "ip") =>
         Process.Start(
-            new ProcessStartInfo("ip", arguments) { RedirectStandardOutput = true, RedirectStandardError = true }
+            new ProcessStartInfo(program, arguments)
+            {
+                RedirectStandardInput = true,
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+            }
         )!;
 }
