@@ -53,8 +53,26 @@ public class KillTests(KillTests.UnderlayFixture fixture) : IClassFixture<KillTe
         }
     }
 
+    // The default run covers these crash points. The theories below cover all of them.
+    [LabFact]
+    public Task Node_recovers_from_a_crash_after_creating_a_parent_link() =>
+        Node_recovers_from_a_crash_during_network_creation("network-create.linked");
+
+    [LabFact]
+    public Task Node_recovers_from_a_crash_after_journaling_a_join() =>
+        Node_recovers_from_a_crash_during_a_join("endpoint-join.journaled");
+
+    [LabFact]
+    public Task Node_recovers_from_a_crash_after_deleting_a_container_link() =>
+        Node_recovers_from_a_crash_during_a_leave("endpoint-leave.unplugged");
+
+    [LabFact]
+    public Task Node_recovers_from_a_crash_after_the_registry_removes_a_network() =>
+        Node_recovers_from_a_crash_during_network_removal("network-rm.removed");
+
     [LabTheory]
     [MemberData(nameof(Create))]
+    [Trait("run", "full")]
     public async Task Node_recovers_from_a_crash_during_network_creation(string point)
     {
         await _host.Daemon.Start(point);
@@ -74,6 +92,7 @@ public class KillTests(KillTests.UnderlayFixture fixture) : IClassFixture<KillTe
 
     [LabTheory]
     [MemberData(nameof(Join))]
+    [Trait("run", "full")]
     public async Task Node_recovers_from_a_crash_during_a_join(string point)
     {
         await _host.Daemon.Start(point);
@@ -91,6 +110,7 @@ public class KillTests(KillTests.UnderlayFixture fixture) : IClassFixture<KillTe
 
     [LabTheory]
     [MemberData(nameof(Leave))]
+    [Trait("run", "full")]
     public async Task Node_recovers_from_a_crash_during_a_leave(string point)
     {
         await _host.Daemon.Start(point);
@@ -108,6 +128,7 @@ public class KillTests(KillTests.UnderlayFixture fixture) : IClassFixture<KillTe
 
     [LabTheory]
     [MemberData(nameof(Remove))]
+    [Trait("run", "full")]
     public async Task Node_recovers_from_a_crash_during_network_removal(string point)
     {
         await _host.Daemon.Start(point);

@@ -58,9 +58,18 @@ public sealed class TwoHostKillTests(TwoHostKillTests.ShortCooldownFixture pair)
         }
     }
 
+    // The default run covers these crash points. The theories below cover all of them.
+    [LabFact]
+    public Task Cluster_recovers_from_a_crash_of_the_lender() =>
+        Cluster_recovers_from_a_crash_while_lending_an_address("loan.lent-out");
+
+    [LabFact]
+    public Task Leaving_host_recovers_from_a_crash_after_releasing_its_blocks() =>
+        Host_recovers_from_a_crash_while_leaving_the_cluster("cluster-leave.surrendered");
+
     [LabTheory]
-    [Trait("run", "first")]
     [MemberData(nameof(Lend))]
+    [Trait("run", "full")]
     public async Task Cluster_recovers_from_a_crash_while_lending_an_address(string point)
     {
         var victim = point == "loan.lent-out" ? H2 : H1;
@@ -78,6 +87,7 @@ public sealed class TwoHostKillTests(TwoHostKillTests.ShortCooldownFixture pair)
 
     [LabTheory]
     [MemberData(nameof(Release))]
+    [Trait("run", "full")]
     public async Task Cluster_recovers_from_a_crash_while_returning_an_address(string point)
     {
         var victim = point == "block-release.surrendered" ? H2 : H1;
@@ -99,6 +109,7 @@ public sealed class TwoHostKillTests(TwoHostKillTests.ShortCooldownFixture pair)
 
     [LabTheory]
     [MemberData(nameof(Forget))]
+    [Trait("run", "full")]
     public async Task Registry_recovers_from_a_crash_while_forgetting_a_host(string point)
     {
         await KillAndWaitForUnreachable(H2);
@@ -128,6 +139,7 @@ public sealed class TwoHostKillTests(TwoHostKillTests.ShortCooldownFixture pair)
 
     [LabTheory]
     [MemberData(nameof(Fence))]
+    [Trait("run", "full")]
     public async Task Forgotten_host_finishes_fencing_its_endpoints_after_a_crash(string point)
     {
         await KillAndWaitForUnreachable(H2);
@@ -153,6 +165,7 @@ public sealed class TwoHostKillTests(TwoHostKillTests.ShortCooldownFixture pair)
 
     [LabTheory]
     [MemberData(nameof(LeaveCluster))]
+    [Trait("run", "full")]
     public async Task Host_recovers_from_a_crash_while_leaving_the_cluster(string point)
     {
         foreach (var container in H2.Containers.ToArray())

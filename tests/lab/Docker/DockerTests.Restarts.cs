@@ -15,6 +15,7 @@ public partial class DockerTests
         "network create -d ipvland --ipam-driver ipvland --subnet=10.6.0.0/24 -o parent=eth0.40 -o ipvlan_mode=l3 net";
 
     [DockerFact]
+    [Trait("run", "full")]
     public async Task Nothing_leaks_when_ipvland_or_dockerd_is_killed()
     {
         await Docker.RunChecked(CreateNetworkCommand);
