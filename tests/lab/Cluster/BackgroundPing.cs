@@ -52,13 +52,17 @@ internal sealed partial class BackgroundPing : IAsyncDisposable
     }
 
     /// <summary>
-    /// Stops pinging and returns the lost sequence numbers. Ignores those after the last reply, which may be in flight.
+    /// Waits for five more replies, stops pinging and returns the lost sequence numbers.
     /// </summary>
     public async Task<IReadOnlyList<int>> Stop()
     {
+        var last = GetLastReply() + 5;
+        var waited = Stopwatch.StartNew();
+        while (GetLastReply() < last && waited.Elapsed < Machine.ScaleTimeout(5))
+            await Task.Delay(100);
         await DisposeAsync();
         lock (_lock)
-            return _replies.Count == 0 ? [1] : [.. Enumerable.Range(1, _replies.Max).Except(_replies)];
+            return [.. Enumerable.Range(1, Math.Max(last, _replies.Max)).Except(_replies)];
     }
 
     public async ValueTask DisposeAsync()
@@ -69,6 +73,12 @@ internal sealed partial class BackgroundPing : IAsyncDisposable
     }
 
     public override string ToString() => _description;
+
+    private int GetLastReply()
+    {
+        lock (_lock)
+            return _replies.Max;
+    }
 
     private void OnOutputLine(string line)
     {

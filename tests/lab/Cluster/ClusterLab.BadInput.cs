@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using IpvlanActors.Tests.Lab.Support;
 
 namespace IpvlanActors.Tests.Lab.Cluster;
@@ -48,18 +49,21 @@ internal sealed partial class ClusterLab
         var script =
             $"exec 3<>{tcpPath} && (printf '{MalformedFrames[number % MalformedFrames.Length]}'; head -c 4096 "
             + "/dev/urandom) >&3; timeout 1 cat <&3 >/dev/null; :";
+        var sender = Regex.Escape(GetAddress(Uplink(IndexOf(from), from.AddressSet)));
         var before = target.Host.Daemon.Log.Length;
-        var result = await RecordSideEffects(target, $"garbage from {from.Name}", Send, _ =>
-            target.Host.Daemon.Log[before..].Trim()
-        );
+        var result = await RecordSideEffects(target, $"garbage from {from.Name}", Send, _ => FindReport());
         return result.Err.Length > 0 ? result.Err.Trim() : "sent";
+
+        // Matches a warning or error about a connection from an ephemeral port of the sender.
+        string FindReport() =>
+            Regex.Match(target.Host.Daemon.Log[before..], $@"Z (warn|error) .*{sender}\]?:\d{{5}}.*").Value;
 
         async Task<ShellResult> Send()
         {
             var sendResult = await from.Host.Namespace.Run("bash", "-c", script);
             for (
                 var until = DateTimeOffset.UtcNow + Machine.ScaleTimeout(5);
-                target.Host.Daemon.Log.Length == before && DateTimeOffset.UtcNow < until;
+                FindReport().Length == 0 && DateTimeOffset.UtcNow < until;
 
             )
             {

@@ -73,7 +73,7 @@ internal sealed partial class ClusterLab
         var from = DateTimeOffset.UtcNow;
         await (number % 2 == 0 ? site.Host.Daemon.Kill() : site.Host.Daemon.Stop());
         await site.Host.Daemon.Start();
-        await Task.Delay(TimeSpan.FromSeconds(1));
+        await Reconcile(site);
         var lostPings = ping is null ? [] : await ping.Stop();
         var peers = _cuts > 0 ? [] : _sites.Where(s => s.ActiveFaults.Count == 0).Select(s => s.Name);
         _recorder.Restarts.Add(

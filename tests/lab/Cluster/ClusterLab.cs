@@ -10,6 +10,12 @@ namespace IpvlanActors.Tests.Lab.Cluster;
 /// </summary>
 internal sealed partial class ClusterLab : IAsyncDisposable
 {
+    /// <summary>The minimum duration of a fault, long enough for peers to miss three probes and react.</summary>
+    private static readonly TimeSpan StepInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>Long enough to include writes that follow the reconciler's one-second timers.</summary>
+    private static readonly TimeSpan MinQuietPeriod = TimeSpan.FromSeconds(2);
+
     private readonly Underlay _underlay;
     private readonly List<ClusterMachine> _sites;
     private readonly Recorder _recorder;
@@ -61,7 +67,7 @@ internal sealed partial class ClusterLab : IAsyncDisposable
         foreach (var step in schedule.Steps)
         {
             await Execute(step);
-            await Task.Delay(TimeSpan.FromSeconds(1)); // Let the snapshot include delayed effects of the step.
+            await Task.Delay(StepInterval);
             await _recorder.TakeSnapshot();
         }
 
@@ -207,13 +213,35 @@ internal sealed partial class ClusterLab : IAsyncDisposable
     /// </summary>
     private async Task RecordQuietPeriod()
     {
-        await Task.Delay(TimeSpan.FromSeconds(2));
+        await Task.WhenAll(_sites.Select(Reconcile)); // Flushes writes that belong to the convergence.
         var from = DateTimeOffset.UtcNow;
-        foreach (var site in _sites)
-            await site.Host.Namespace.Ip("addr add 203.0.113.1/24 dev others", "addr del 203.0.113.1/24 dev others");
-        await Task.Delay(TimeSpan.FromSeconds(3));
+        while (DateTimeOffset.UtcNow - from < MinQuietPeriod)
+            await Task.WhenAll(_sites.Select(Reconcile));
+        await Task.WhenAll(_sites.Select(Reconcile)); // Starts after the minimum period, however slow the machine is.
         _recorder.QuietTimes.Add(new(from, DateTimeOffset.UtcNow));
         await _recorder.TakeSnapshot();
+    }
+
+    /// <summary>Triggers a reconciliation and waits until its kernel changes, if any, have been recorded.</summary>
+    private async Task Reconcile(ClusterMachine site)
+    {
+        const string Marker = "203.0.113.1/24";
+        var before = 0L;
+        // The metrics port opens after the daemon reports that it is ready.
+        await Eventually.Holds(async () => before = await site.Host.CountReconciliations(), seconds: 10, site.Host);
+        await site.Host.Namespace.Ip($"addr add {Marker} dev others");
+        await Eventually.Holds(
+            async () => Assert.True(await site.Host.CountReconciliations() > before, "No reconciliation ran."),
+            seconds: 10,
+            site.Host
+        );
+        var since = DateTimeOffset.UtcNow;
+        await site.Host.Namespace.Ip($"addr del {Marker} dev others");
+        await Eventually.IsTrue(
+            () => _recorder.HasSeenDeletion(site, Marker, since),
+            $"'ip monitor' on {site.Name} stopped reporting changes.",
+            seconds: 10
+        );
     }
 
     /// <summary>

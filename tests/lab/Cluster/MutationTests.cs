@@ -5,10 +5,10 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Cluster;
 
 /// <summary>Verifies that the checker detects bugs deliberately injected into the daemons.</summary>
+[Trait("run", "full")]
 public class MutationTests
 {
     [LabFact]
-    [Trait("run", "first")]
     public async Task Checker_detects_injected_kernel_faults()
     {
         var injectedBugs = new Dictionary<string, string>
@@ -19,7 +19,7 @@ public class MutationTests
         };
         var schedule = Schedule.Parse(3, "Create h1; Join h1; Join h2; Restart h1; Remove h1");
 
-        var (violations, report) = await ScheduleRunner.Run(
+        var (violations, report, _) = await ScheduleRunner.Run(
             schedule,
             "injected kernel faults",
             injectedBugs,
@@ -49,7 +49,7 @@ public class MutationTests
             "Create h1; Join h1; Join h2; PowerOff h2; Forget h1 h2; Boot h2; Join h2; Clone h1 h3; Join h1; Join h3"
         );
 
-        var (violations, report) = await ScheduleRunner.Run(
+        var (violations, report, _) = await ScheduleRunner.Run(
             schedule,
             "fencing disabled",
             injectedBugs,

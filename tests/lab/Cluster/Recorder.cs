@@ -91,6 +91,19 @@ internal sealed class Recorder(IReadOnlyList<ClusterMachine> sites) : IAsyncDisp
         return round;
     }
 
+    public bool HasSeenDeletion(ClusterMachine site, string address, DateTimeOffset since)
+    {
+        lock (_logLock)
+        {
+            return _log.Exists(l =>
+                l.Host == site.Name
+                && l.At >= since
+                && l.Text.Contains("Deleted ", StringComparison.Ordinal)
+                && l.Text.Contains(address, StringComparison.Ordinal)
+            );
+        }
+    }
+
     public ImmutableArray<RecordedHost> GetHistories() => [.. sites.Select(s => s.GetHistory())];
 
     public Evidence GetEvidence()

@@ -166,7 +166,7 @@ public sealed partial record Schedule(int Hosts, ImmutableArray<Step> Steps)
             ]
         );
 
-    /// <summary>A three-host schedule containing every kind of step. Part of every lab run.</summary>
+    /// <summary>A three-host schedule containing every kind of step.</summary>
     public static Schedule AllActions { get; } =
         Parse(
             3,

@@ -9,8 +9,8 @@ internal static class ScheduleRunner
     private const double DefaultTimeoutSeconds = 30;
 
     /// <param name="injectedBugs">The IPVLAND_BREAK value for each host.</param>
-    /// <returns>The violations, and a report that includes the command to reproduce them.</returns>
-    public static async Task<(IReadOnlyList<Violation> Violations, string Told)> Run(
+    /// <returns>The violations, a report that includes the command to reproduce them, and the evidence.</returns>
+    public static async Task<(IReadOnlyList<Violation> Violations, string Report, Evidence Evidence)> Run(
         Schedule schedule,
         string name,
         IReadOnlyDictionary<string, string>? injectedBugs = null,
@@ -20,10 +20,11 @@ internal static class ScheduleRunner
         await using var lab = await ClusterLab.CreateAsync(schedule.Hosts, injectedBugs);
         try
         {
-            var violations = Checker.Check(await lab.Run(schedule, timeoutSeconds));
+            var evidence = await lab.Run(schedule, timeoutSeconds);
+            var violations = Checker.Check(evidence);
             var report = FormatReport(schedule, name, lab, violations);
             SaveReport(name, report);
-            return (violations, report);
+            return (violations, report, evidence);
         }
         catch (Exception failure)
         {
@@ -45,7 +46,7 @@ internal static class ScheduleRunner
             --- steps and outcomes ---
             {string.Join("\n", lab.StepLog)}
             --- to reproduce ---
-            IPVLAND_HOSTS={schedule.Hosts} IPVLAND_SCHEDULE="{schedule}" ./tests/run lab {nameof(ScheduleTests)}
+            IPVLAND_HOSTS={schedule.Hosts} IPVLAND_SCHEDULE="{schedule}" ./tests/run lab A_random_schedule
             {(violations.Count == 0 ? "" : lab.Logs())}
             """;
 

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using IpvlanActors.Tests.Lab.Cluster.Checking;
 using IpvlanActors.Tests.Lab.Support;
 using Xunit;
 
@@ -15,10 +16,34 @@ public class ScheduleTests
 
     [LabFact]
     [Trait("run", "first")]
-    public Task A_schedule_with_every_kind_of_fault_breaks_no_invariant() =>
-        AssertInvariants(Schedule.AllActions, "everything");
+    public async Task A_short_schedule_with_a_crash_and_a_partition_breaks_no_invariant()
+    {
+        var schedule = Schedule.Parse(
+            3,
+            "Create h2; Join h2; Join h1; Join h3; Noise h2 h3; Restart h2; Isolate h3; Join h3; Mend h1; Meddle h1"
+        );
+
+        var evidence = await AssertInvariants(schedule, "short");
+
+        Assert.Equal(["h1", "h2", "h3"], GetHostsWithJoins(evidence));
+        Assert.NotEmpty(Assert.Single(evidence.Restarts).Ping);
+        Assert.Single(evidence.InvalidInputs);
+    }
 
     [LabFact]
+    [Trait("run", "full")]
+    public async Task A_schedule_with_every_kind_of_fault_breaks_no_invariant()
+    {
+        var evidence = await AssertInvariants(Schedule.AllActions, "everything");
+
+        Assert.Equal(["h1", "h2", "h3"], GetHostsWithJoins(evidence));
+        Assert.NotEmpty(Assert.Single(evidence.Restarts).Ping);
+        Assert.Equal(2, evidence.InvalidInputs.Length);
+        Assert.Single(evidence.Mismatches);
+    }
+
+    [LabFact]
+    [Trait("run", "full")]
     public async Task A_random_schedule_of_work_and_faults_breaks_no_invariant()
     {
         var (hosts, steps) = (ReadSetting("IPVLAND_HOSTS", 3), ReadSetting("IPVLAND_STEPS", 12));
@@ -31,19 +56,32 @@ public class ScheduleTests
         var seed = ReadSetting("IPVLAND_SEED", Seed);
         var minutes = ReadSetting("IPVLAND_SOAK_MINUTES", 0);
         var stopwatch = Stopwatch.StartNew();
-        await AssertInvariants(Schedule.Random(seed, hosts, steps), $"seed {seed}");
-        while (stopwatch.Elapsed.TotalMinutes < minutes)
+        var hasJoined = false;
+        do
         {
+            var evidence = await AssertInvariants(Schedule.Random(seed, hosts, steps), $"seed {seed}");
+            hasJoined |= GetHostsWithJoins(evidence).Length > 0;
             seed = System.Random.Shared.Next();
-            await AssertInvariants(Schedule.Random(seed, hosts, steps), $"seed {seed}");
-        }
+        } while (stopwatch.Elapsed.TotalMinutes < minutes);
+
+        Assert.True(hasJoined, "No join succeeded, so the invariants were not exercised.");
     }
 
-    private static async Task AssertInvariants(Schedule schedule, string name)
+    private static async Task<Evidence> AssertInvariants(Schedule schedule, string name)
     {
-        var (violations, report) = await ScheduleRunner.Run(schedule, name);
+        var (violations, report, evidence) = await ScheduleRunner.Run(schedule, name);
         Assert.True(violations.Count == 0, report);
+        return evidence;
     }
+
+    private static string[] GetHostsWithJoins(Evidence evidence) =>
+        [
+            .. evidence
+                .Acknowledged.Where(a => a.Operation == AcknowledgedOperation.EndpointJoined)
+                .Select(a => a.Host)
+                .Distinct()
+                .Order(StringComparer.Ordinal),
+        ];
 
     private static int ReadSetting(string variable, int fallback) =>
         int.TryParse(

@@ -248,10 +248,13 @@ public class CniTests(SingleHostFixture fixture) : SingleHostTestBase(fixture)
         var containers = new List<Container>();
         for (var n = 0; n < ContainerCount; n++)
             containers.Add(await Host.NewContainer());
-        var addTask = Task.WhenAll(containers.Select(c => _runtime.Run("ADD", conf, c)));
-        await Eventually.Holds(async () => Assert.NotEmpty(await Host.Ctl.Endpoints()), 10, Host);
-        await Host.Daemon.Kill();
-        var added = await addTask;
+        var first = (await _runtime.Run("ADD", conf, containers[0])).EnsureSuccess();
+        var last = (await _runtime.Run("ADD", conf, containers[^1])).EnsureSuccess();
+        Host.Daemon.SetCrashPoint("endpoint-join.plugged");
+        var concurrent = await Task.WhenAll(containers[1..^1].Select(c => _runtime.Run("ADD", conf, c)));
+        Assert.Equal(137, await Host.Daemon.WaitForExit(seconds: 5));
+        Assert.Contains(concurrent, a => a.ExitCode != 0);
+        ShellResult[] added = [first, .. concurrent, last];
         Assert.All(added.Where(a => a.ExitCode != 0), a => Assert.Equal(11, (int)JsonNode.Parse(a.Out)!["code"]!));
 
         // Run DEL for half of the containers while the node is down. Their namespaces still exist.

@@ -31,8 +31,20 @@ public class L3Tests(SingleHostFixture fixture) : SingleHostTestBase(fixture)
     {
         await Host.CreateNetwork(Ipnet210);
         var container = await Host.RunContainer("ipnet210 --ip=192.168.214.10");
+        await Host.RunContainer("ipnet210 --ip=10.1.214.10");
 
-        await container.AssertCannotPing("192.168.1.1", "192.168.1.250");
+        await container.AssertCanPing("10.1.214.10");
+        // Without a return route, the router's reply would be lost even if the network were not isolated.
+        await Router.Ip("route add 192.168.214.0/24 via 192.168.1.250");
+        try
+        {
+            await container.AssertCannotPing("192.168.1.1", "192.168.1.250");
+        }
+        finally
+        {
+            await Router.Ip("route del 192.168.214.0/24");
+        }
+
         Assert.Equal("l3", (await container.Snapshot()).Link("eth0").Mode);
         Assert.Contains("NOARP", (await container.Snapshot()).Link("eth0").Flags);
     }

@@ -19,62 +19,78 @@ public class RefusalTests(RefusalTests.ExistingNetworkFixture fixture)
             // options
             { "--subnet=192.168.113.0/24 -o parent=eth0 -o ipvlan_mode=bogus bad", "bogus", "l2.*l3" },
             { "--subnet=192.168.113.0/24 -o parent=eth0 -o ipvlan_flag=bogus bad", "bogus", "bridge.*private.*vepa" },
-            { "--subnet=192.168.113.0/24 -o parent=eth0 -o bogus=1 bad", "bogus", "option" },
-            { "--subnet=192.168.113.0/24 -o parent=eth0 -o mtu=12 bad", "12", "mtu|MTU" },
-            { "--subnet=192.168.113.0/24 -o parent=eth0 -o mtu=abc bad", "abc", "mtu|MTU" },
+            { "--subnet=192.168.113.0/24 -o parent=eth0 -o bogus=1 bad", "bogus", "unknown network option" },
+            { "--subnet=192.168.113.0/24 -o parent=eth0 -o mtu=12 bad", "12", "68 to 65535" },
+            { "--subnet=192.168.113.0/24 -o parent=eth0 -o mtu=abc bad", "abc", "68 to 65535" },
             // parents, which are validated before any change is made
-            { "--subnet=192.168.113.0/24 -o parent=lo bad", "lo", "loopback" },
-            { "--subnet=192.168.113.0/24 -o parent=lo.10 bad", "lo", "loopback" },
-            { "--subnet=192.168.113.0/24 -o parent=nope bad", "nope", "exist|not found|no link" },
-            { "--subnet=192.168.113.0/24 -o parent=nope.10 bad", "nope", "exist|not found|no link" },
+            { "--subnet=192.168.113.0/24 -o parent=lo bad", "parent=lo", "loopback" },
+            { "--subnet=192.168.113.0/24 -o parent=lo.10 bad", "lo.10", "loopback" },
+            { "--subnet=192.168.113.0/24 -o parent=nope bad", "nope", "not found" },
+            { "--subnet=192.168.113.0/24 -o parent=nope.10 bad", "nope", "base interface nope was not found" },
             { "--subnet=192.168.113.0/24 -o parent=eth0.0 bad", "eth0.0", "1.*4094" },
             { "--subnet=192.168.113.0/24 -o parent=eth0.4095 bad", "4095", "1.*4094" },
-            { "--subnet=192.168.113.0/24 -o parent=eth0.abc bad", "abc", "VLAN|vlan|exist|not found|no link" },
+            { "--subnet=192.168.113.0/24 -o parent=eth0.abc bad", "abc", "valid vlan id" },
             { "--subnet=192.168.113.0/24 -o parent=averylongname0.10 bad", "averylongname0.10", "15" },
             // subnets, gateways, ranges and auxiliary addresses
-            { "--subnet=192.168.113.0/33 -o parent=eth0 bad", "192.168.113.0/33", "subnet|prefix" },
-            { "--subnet=nonsense -o parent=eth0 bad", "nonsense", "subnet" },
+            { "--subnet=192.168.113.0/33 -o parent=eth0 bad", "192.168.113.0/33", "CIDR" },
+            { "--subnet=nonsense -o parent=eth0 bad", "nonsense", "CIDR" },
             {
                 "--subnet=192.168.113.0/24 --subnet=192.168.113.128/25 -o parent=eth0 bad",
                 "192.168.113.128/25",
                 "overlap"
             },
-            { "--subnet=192.168.113.0/24 --gateway=192.168.114.1 -o parent=eth0 bad", "192.168.114.1", "subnet" },
+            {
+                "--subnet=192.168.113.0/24 --gateway=192.168.114.1 -o parent=eth0 bad",
+                "192.168.114.1",
+                "no matching subnet"
+            },
             {
                 "--subnet=192.168.113.0/24 --gateway=192.168.113.1 --gateway=192.168.113.2 -o parent=eth0 bad",
                 "192.168.113.2",
-                "gateway"
+                "only one per subnet"
             },
             {
                 "--subnet=192.168.113.0/24 --gateway=192.168.113.255 -o parent=eth0 bad",
                 "192.168.113.255",
                 "broadcast"
             },
-            { "--subnet=192.168.113.0/24 --gateway=2001:db8::1 -o parent=eth0 bad", "2001:db8::1", "subnet" },
-            { "--subnet=192.168.113.0/24 --gateway=nonsense -o parent=eth0 bad", "nonsense", "gateway|address" },
+            {
+                "--subnet=192.168.113.0/24 --gateway=2001:db8::1 -o parent=eth0 bad",
+                "2001:db8::1",
+                "no matching subnet"
+            },
+            { "--subnet=192.168.113.0/24 --gateway=nonsense -o parent=eth0 bad", "nonsense", "must be an IP address" },
             {
                 "--subnet=192.168.113.0/24 --ip-range=192.168.114.0/25 -o parent=eth0 bad",
                 "192.168.114.0/25",
-                "subnet"
+                "no matching subnet"
             },
             {
                 "--subnet=192.168.113.0/24 --ip-range=192.168.112.0/22 -o parent=eth0 bad",
                 "192.168.112.0/22",
-                "subnet"
+                "bigger than"
             },
             {
                 "--subnet=192.168.113.0/24 --aux-address=r1=192.168.114.9 -o parent=eth0 bad",
                 "192.168.114.9",
-                "subnet"
+                "no matching subnet"
             },
-            { "--subnet=192.168.113.0/24 --aux-address=r1=nonsense -o parent=eth0 bad", "nonsense", "address" },
-            { "--ipv4=false -o parent=eth0 bad", "ipv4", "IPv6|address|subnet" },
-            { "--ipv4=false --subnet=192.168.113.0/24 -o parent=eth0 bad", "192.168.113.0/24", "ipv4|IPv4" },
+            {
+                "--subnet=192.168.113.0/24 --aux-address=r1=nonsense -o parent=eth0 bad",
+                "nonsense",
+                "not an IP address"
+            },
+            { "--ipv4=false -o parent=eth0 bad", "ipv4", "requires an IPv6 subnet" },
+            { "--ipv4=false --subnet=192.168.113.0/24 -o parent=eth0 bad", "192.168.113.0/24", "cannot be combined" },
             // conflicts with the existing network "there"
             { "--subnet=192.168.113.0/24 -o parent=eth0 there", "there", "exists|taken|in use" },
             { "--subnet=192.168.60.128/25 -o parent=eth0 bad", "192.168.60.128/25", "overlap" },
-            { "--subnet=192.168.113.0/24 -o parent=eth0.60 -o ipvlan_mode=l3 bad", "eth0.60", "mode" },
-            { "--subnet=192.168.113.0/24 -o parent=eth0.60 -o ipvlan_flag=private bad", "eth0.60", "flag" },
+            { "--subnet=192.168.113.0/24 -o parent=eth0.60 -o ipvlan_mode=l3 bad", "eth0.60", "requires l3/bridge" },
+            {
+                "--subnet=192.168.113.0/24 -o parent=eth0.60 -o ipvlan_flag=private bad",
+                "eth0.60",
+                "requires l2/private"
+            },
         };
 
     /// <summary>
@@ -84,19 +100,19 @@ public class RefusalTests(RefusalTests.ExistingNetworkFixture fixture)
     public static TheoryData<string, string, string> BadJoins =>
         new()
         {
-            { "nosuch", "nosuch", "network" },
-            { "there --ip=192.168.61.5", "192.168.61.5", "subnet" },
-            { "there --ip=192.168.60.2", "192.168.60.2", "use|taken" },
-            { "there --ip=192.168.60.1", "192.168.60.1", "gateway|use|reserved" },
-            { "there --ip=192.168.60.0", "192.168.60.0", "network address|reserved" },
-            { "there --ip=192.168.60.255", "192.168.60.255", "broadcast|reserved" },
-            { "there --ip=192.168.60.9", "192.168.60.9", "aux|reserved|use" },
-            { "there --ip=nonsense", "nonsense", "address" },
-            { "there --ip6=2001:db8::1", "2001:db8::1", "subnet|IPv6" },
-            { "there --ip6=fe80::1", "fe80::1", "link-local|subnet|IPv6" },
+            { "nosuch", "nosuch", "network nosuch not found" },
+            { "there --ip=192.168.61.5", "192.168.61.5", "no configured subnet" },
+            { "there --ip=192.168.60.2", "192.168.60.2", "already in use" },
+            { "there --ip=192.168.60.1", "192.168.60.1", "reserved as the gateway" },
+            { "there --ip=192.168.60.0", "192.168.60.0", "is the network address" },
+            { "there --ip=192.168.60.255", "192.168.60.255", "is the broadcast address" },
+            { "there --ip=192.168.60.9", "192.168.60.9", "auxiliary address" },
+            { "there --ip=nonsense", "nonsense", "invalid IPv4 address" },
+            { "there --ip6=2001:db8::1", "2001:db8::1", "no configured subnet" },
+            { "there --ip6=fe80::1", "fe80::1", "link-local" },
             { "there --ip=2001:db8::1", "2001:db8::1", "IPv4" },
             { "there --ifname=averylongname016", "averylongname016", "15" },
-            { "there --ifname=lo", "lo", "exists|use|name" },
+            { "there --ifname=lo", "--ifname lo", "must not be 'lo'" },
         };
 
     [LabTheory]
@@ -121,12 +137,13 @@ public class RefusalTests(RefusalTests.ExistingNetworkFixture fixture)
         );
 
     [LabFact]
-    public Task A_network_with_endpoints_is_not_removed() => AssertRejected("network rm there", "there", "endpoint");
+    public Task A_network_with_endpoints_is_not_removed() =>
+        AssertRejected("network rm there", "there", "has active endpoints");
 
     [LabTheory]
-    [InlineData("network rm nosuch", "network")]
-    [InlineData("endpoint rm nosuch", "endpoint")]
-    [InlineData("endpoint leave nosuch", "endpoint")]
+    [InlineData("network rm nosuch", "network nosuch not found")]
+    [InlineData("endpoint rm nosuch", "endpoint nosuch not found")]
+    [InlineData("endpoint leave nosuch", "endpoint nosuch not found")]
     public Task Removing_an_unknown_object_is_rejected(string line, string rule) =>
         AssertRejected(line, "nosuch", rule);
 

@@ -42,7 +42,7 @@ public sealed class MonitorTests : IDisposable
         Assert.Equal(KernelChanges.Links, NextChange());
     }
 
-    [KernelFact]
+    [KernelFact(Needs.Ipvlan)]
     public void Monitor_detects_slave_changes_in_other_namespaces_through_the_parent()
     {
         var web = _host.AddSandbox("web");

@@ -9,12 +9,13 @@ public sealed class ProbeTests : IDisposable
 
     public void Dispose() => _host.Dispose();
 
-    [KernelFact]
+    [MissingModuleFact]
     public void Probe_suggests_modprobe_for_each_missing_module()
     {
         var features = _host.Kernel.Probe();
         bool[] supported = [features.Ipvlan, features.Vlan, features.Dummy];
         Assert.Equal(supported.Count(isSupported => !isSupported), features.Problems.Length);
+        Assert.NotEmpty(features.Problems);
         Assert.All(features.Problems, p => Assert.Contains("modprobe", p, StringComparison.Ordinal));
     }
 
@@ -26,5 +27,13 @@ public sealed class ProbeTests : IDisposable
     {
         _host.Kernel.Probe();
         Assert.Equal(["eth0", "peer0"], _host.GetLinkNames());
+    }
+
+    private sealed class MissingModuleFactAttribute : FactAttribute
+    {
+        public MissingModuleFactAttribute() =>
+            Skip = Requires.GetSkipReason(Needs.Ipvlan | Needs.Vlan | Needs.Dummy) is null
+                ? "needs a kernel that lacks ipvlan, 802.1q or dummy links"
+                : Requires.GetSkipReason(Needs.Root);
     }
 }

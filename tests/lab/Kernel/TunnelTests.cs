@@ -43,7 +43,10 @@ public sealed class TunnelTests : IDisposable
         var tunnels = HostTunnels.Create(self, CreateRoutes("2001:db8:7::1"), [(Subnet4, KernelHost.Eth0)])!;
         _host.ApplyChecked([new SetTunnels(tunnels), .. CreateRoutes("2001:db8:7::1").Select(r => new AddRoute(r))]);
         Assert.Equal(tunnels, _host.Kernel.Observe([]).Tunnels);
-        Assert.All(_host.Kernel.Observe([]).Routes, r => Assert.Equal(Ip.Parse("2001:db8:7::1"), r.Tunnel));
+        Assert.Equal(
+            CreateRoutes("2001:db8:7::1").Select(r => r.Tunnel),
+            _host.Kernel.Observe([]).Routes.Select(r => r.Tunnel)
+        );
     }
 
     [KernelFact(Needs.Tunnels)]

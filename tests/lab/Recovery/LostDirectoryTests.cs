@@ -1,3 +1,5 @@
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Tests.Lab.Support;
 using IpvlanActors.Tests.Lab.TwoHosts;
 using Xunit;
@@ -15,7 +17,6 @@ public sealed class LostDirectoryTests : TwoHostFixture
     protected override string ExtraConfig => "addresses { rest = 0s, block-rest = 1s }";
 
     [LabFact]
-    [Trait("run", "first")]
     public async Task Address_of_a_running_container_is_not_reallocated_to_another_host()
     {
         await H1.CreateNetwork("--subnet=10.77.0.0/27 -o parent=eth0 -o ipvlan_mode=l3 -o block_size=30 small");
@@ -28,7 +29,12 @@ public sealed class LostDirectoryTests : TwoHostFixture
         await H2.Daemon.Start();
         await WaitForCluster(40);
 
-        await H1.Ctl.Run($"cluster forget {old}"); // The registry may already have done this automatically.
+        var forget = await H1.Ctl.Run($"cluster forget {old}"); // The registry may already have done this.
+        Assert.True(
+            forget.ExitCode == Support.Ctl.Success
+                || forget.Err.Contains(RefusalCodes.HostUnknown, StringComparison.Ordinal),
+            forget.ToString()
+        );
 
         await Eventually.Holds(
             async () => Assert.Equal([address], (await H2.Ctl.Endpoint(container.Id)).Addresses),
@@ -36,7 +42,18 @@ public sealed class LostDirectoryTests : TwoHostFixture
             H1,
             H2
         );
-        await Task.Delay(TimeSpan.FromSeconds(35)); // Wait out the cooldown of a forcibly reclaimed block.
+        // The block must have an owner again. An unowned block is protected only until its cooldown ends.
+        var current = (await H2.Ctl.Status()).HostId;
+        var ip = InterfaceAddress.Parse(address).Address;
+        await Eventually.Holds(
+            async () =>
+                Assert.Contains((await H1.Ctl.Network("small")).Blocks, b =>
+                    b.HostId == current && Prefix.Parse(b.Block).Contains(ip)
+                ),
+            seconds: 20,
+            H1,
+            H2
+        );
         for (var n = 0; n < 16; n++)
             Assert.NotEqual(
                 address,

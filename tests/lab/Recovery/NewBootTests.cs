@@ -33,6 +33,15 @@ public class NewBootTests(SingleHostFixture fixture) : SingleHostTestBase(fixtur
             before.Links.Select(l => l.ToString()),
             (await Host.Namespace.Snapshot()).Links.Select(l => l.ToString())
         );
+        await Eventually.Holds(
+            async () =>
+                Lines.AssertEquivalent(
+                    before.OurRoutes.Select(r => r.Text),
+                    (await Host.Namespace.Snapshot()).OurRoutes.Select(r => r.Text)
+                ),
+            seconds: 10,
+            Host
+        );
         var container = await Host.RunContainer("ipvlan20");
         await container.AssertCanPing("192.168.20.1");
     }
@@ -79,6 +88,7 @@ public class NewBootTests(SingleHostFixture fixture) : SingleHostTestBase(fixtur
         await Host.RunContainer("ipnet110");
         await KernelConsistency.AssertEventually(Host);
         var routes = (await Host.Namespace.Snapshot()).OurRoutes.ToArray();
+        Assert.NotEmpty(routes);
 
         await Host.Namespace.Ip("route flush table all proto 213");
 

@@ -1,3 +1,6 @@
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Tests.Lab.Support;
+
 namespace IpvlanActors.Tests.Lab.Rounds;
 
 /// <summary>Implements the actions. Each one ends its own fault, except that retired machines stay off.</summary>
@@ -137,8 +140,12 @@ internal sealed partial class RoundsLab
         while (true)
         {
             var result = await machine.Ctl.Run($"cluster forget {host}");
-            if (result.ExitCode == Support.Ctl.Success || DateTimeOffset.UtcNow > until)
+            if (result.ExitCode == Support.Ctl.Success)
                 return;
+            if (result.Err.Contains(RefusalCodes.HostUnknown, StringComparison.Ordinal))
+                return; // The registry has already forgotten the host, or has lost its record of it.
+            if (DateTimeOffset.UtcNow > until)
+                throw new LabException($"Failed to forget {host} within {FailureDetectionTimeout}: {result}");
             await Task.Delay(1000);
         }
     }

@@ -88,7 +88,7 @@ internal sealed partial class RoundsLab : IAsyncDisposable
         foreach (var action in round.Actions)
         {
             actions.Add(Apply(action));
-            await Task.Delay(TimeSpan.FromSeconds(1));
+            await Task.Delay(TimeSpan.FromSeconds(1)); // Staggers the faults, which are meant to overlap.
         }
 
         try

@@ -34,9 +34,11 @@ public class RoundsTests
             var rounds = Rounds(seed, withDatabase);
             await using var lab = await RoundsLab.CreateAsync(withDatabase);
             log.Begin($"{profile}, seed {seed}");
-            foreach (var round in rounds.TakeWhile(_ => stopwatch.Elapsed.TotalMinutes < minutes))
+            foreach (var round in rounds)
             {
                 if (!log.Record(await lab.Run(round), lab))
+                    break;
+                if (ScheduleText.Length == 0 && stopwatch.Elapsed.TotalMinutes >= minutes)
                     break;
             }
 

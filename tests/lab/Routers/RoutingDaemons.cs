@@ -66,7 +66,8 @@ internal sealed class RoutingDaemons : IAsyncDisposable
                     .. extraArguments,
                 ]
             );
-            await Eventually.Holds(() => Task.FromResult(File.Exists($"{daemons._folder}/{name}.vty")), 10);
+            var socket = $"{daemons._folder}/{name}.vty";
+            await Eventually.IsTrue(() => File.Exists(socket), $"{name} did not create {socket}.", seconds: 10);
         }
 
         return daemons;

@@ -33,5 +33,9 @@ internal static class Eventually
         }
     }
 
+    /// <summary>Polls a condition until it is true. On timeout, throws with <paramref name="failure"/>.</summary>
+    public static Task IsTrue(Func<bool> condition, string failure, double seconds, params LabHost[] hosts) =>
+        Holds(() => condition() ? Task.CompletedTask : throw new LabException(failure), seconds, hosts);
+
     private static string Logs(LabHost[] hosts) => string.Join("\n", hosts.Select(h => h.Daemon.LogTail()));
 }

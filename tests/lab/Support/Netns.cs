@@ -1,3 +1,5 @@
+using IpvlanActors.Tests.Lab.Kernel;
+
 namespace IpvlanActors.Tests.Lab.Support;
 
 /// <summary>A network namespace of this run: a host, a container, a switch or a router.</summary>
@@ -50,6 +52,9 @@ public sealed class Netns : IAsyncDisposable
 
     /// <summary>Runs any program in this namespace.</summary>
     public Task<ShellResult> Run(params string[] command) => Shell.Run("nsenter", [$"--net={Path}", .. command]);
+
+    /// <summary>Calls a function in this namespace without starting a process.</summary>
+    public T Enter<T>(Func<T> function) => KernelHost.RunInNamespace(Path, function);
 
     public async Task<string> Sysctl(string file) =>
         (await Run("cat", $"/proc/sys/net/{file}")).EnsureSuccess().Out.Trim();

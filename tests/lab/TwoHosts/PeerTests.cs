@@ -37,7 +37,7 @@ public class PeerTests(TwoHostFixture pair) : IClassFixture<TwoHostFixture>, IAs
             seconds: 10,
             pair.H1
         );
-        Assert.All(await GetRoutesToH2(), r => Assert.Equal(("withdrawn", "-"), (r.State, r.Kernel)));
+        await AssertRoutesToH2("withdrawn", "-");
         Assert.Contains((await pair.H1.Ctl.Status()).Problems, p =>
             p.Contains("next hop 10.0.0.2 of host h2", StringComparison.Ordinal)
         );
@@ -56,9 +56,9 @@ public class PeerTests(TwoHostFixture pair) : IClassFixture<TwoHostFixture>, IAs
         var (c1, remoteAddresses) = await JoinContainers();
 
         await pair.H2.Daemon.Kill();
-        await WaitForRouteState("suspect", seconds: 30); // By now, echo probes have been failing for seconds.
-        await Task.Delay(TimeSpan.FromSeconds(3));
-        Assert.All(await GetRoutesToH2(), r => Assert.Equal(("suspect", "installed"), (r.State, r.Kernel)));
+        await WaitForRouteState("suspect", seconds: 30);
+        await pair.H2.WaitForUnansweredProbes(peers: 1);
+        await AssertRoutesToH2("suspect", "installed");
         await c1.AssertCanPing(remoteAddresses);
 
         await pair.H2.Daemon.Start();
@@ -133,18 +133,12 @@ public class PeerTests(TwoHostFixture pair) : IClassFixture<TwoHostFixture>, IAs
     }
 
     private Task WaitForRouteState(string state, double seconds) =>
-        Eventually.Holds(
-            async () =>
-            {
-                var routes = await GetRoutesToH2();
-                Assert.Equal(2, routes.Length); // IPv4 and IPv6
-                Assert.All(routes, r => Assert.Equal((state, "installed"), (r.State, r.Kernel)));
-            },
-            seconds,
-            pair.H1,
-            pair.H2
-        );
+        Eventually.Holds(() => AssertRoutesToH2(state, "installed"), seconds, pair.H1, pair.H2);
 
-    private async Task<Daemon.Http.Contract.RouteDetail[]> GetRoutesToH2() =>
-        [.. (await pair.H1.Ctl.Routes()).Where(r => r.Host == "h2")];
+    private async Task AssertRoutesToH2(string state, string kernel)
+    {
+        var routes = (await pair.H1.Ctl.Routes()).Where(r => r.Host == "h2").ToArray();
+        Assert.Equal(2, routes.Length); // IPv4 and IPv6
+        Assert.All(routes, r => Assert.Equal((state, kernel), (r.State, r.Kernel)));
+    }
 }

@@ -64,6 +64,8 @@ public class RouteTests(TwoHostFixture pair) : IClassFixture<TwoHostFixture>, IA
     public async Task Routes_are_removed_with_their_network()
     {
         var (c1, c2) = await JoinContainers();
+        await WaitForRoutesVia(pair.H1, "10.0.0.2");
+        await WaitForRoutesVia(pair.H2, "10.0.0.1");
         await pair.H1.RemoveContainer(c1);
         await pair.H2.RemoveContainer(c2);
 
@@ -138,6 +140,11 @@ public class RouteTests(TwoHostFixture pair) : IClassFixture<TwoHostFixture>, IA
     {
         await pair.H1.CreateNetwork("--subnet=10.78.0.0/16 --internal -o ipvlan_mode=l3 inside");
         var container = await pair.H1.RunContainer("inside");
+        await Eventually.Holds(() => pair.H2.Ctl.ReadyNetwork("inside"), seconds: 10, pair.H1, pair.H2);
+        // Once h2 has a route that h1 advertised later, it would have one for the internal network too.
+        await pair.H1.CreateNetwork(NetworkArguments);
+        await pair.H1.RunContainer("wide");
+        await WaitForRoutesVia(pair.H2, "10.0.0.1");
         await KernelConsistency.AssertEventually(pair.H1);
 
         Assert.DoesNotContain((await pair.H2.Namespace.Snapshot()).OurRoutes, r =>

@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using IpvlanActors.Tests.Lab.Kernel;
 using IpvlanActors.Tests.Lab.Support;
 using Xunit;
@@ -46,18 +48,6 @@ public sealed class TlsTests : IAsyncLifetime
             await host.Daemon.Start();
         await Eventually.Holds(AssertOnlyTrustedHostsJoined, seconds: 30, [.. _hosts]);
 
-        var untrustedHost = _underlay!.Hosts[2];
-        foreach (var junk in (string[])["GET / HTTP/1.1\\r\\n\\r\\n", "\\x00\\x00\\x00\\x10junk"])
-        {
-            (
-                await untrustedHost.Run(
-                    "bash",
-                    "-c",
-                    $"exec 3<>/dev/tcp/10.0.0.1/4053; printf '{junk}' >&3; timeout 5 cat <&3 > /dev/null; true"
-                )
-            ).EnsureSuccess();
-        }
-
         await Eventually.Holds(
             async () => // The host reports which peer it rejects and why.
                 Assert.Contains((await _hosts[2].Ctl.Status()).Problems, p =>
@@ -74,7 +64,12 @@ public sealed class TlsTests : IAsyncLifetime
         Assert.DoesNotContain((await _hosts[1].Ctl.Status()).Problems, p =>
             p.Contains("registry", StringComparison.Ordinal)
         );
-        Assert.DoesNotContain("malicious", _hosts[1].Daemon.Log, StringComparison.Ordinal);
+        // Akka.Remote logs a failed handshake as "malicious traffic". The daemon suppresses this for TCP probes and
+        // rejected certificates, but not for data that is not TLS.
+        Assert.All(_hosts[..2], h => Assert.DoesNotContain("malicious", h.Daemon.Log, StringComparison.Ordinal));
+        await AssertPlaintextIsRejected("GET / HTTP/1.1\r\n\r\n"u8.ToArray());
+        await AssertPlaintextIsRejected("\0\0\0\u0010junk"u8.ToArray());
+        await Eventually.Holds(AssertOnlyTrustedHostsJoined, seconds: 30, [.. _hosts]);
         Assert.Contains(
             "h1.pem is valid for another",
             (await _hosts[0].Ctl.Run("doctor")).Out,
@@ -82,9 +77,12 @@ public sealed class TlsTests : IAsyncLifetime
         );
     }
 
-    /// <summary>The certificate is signed by the cluster's CA but has the client role.</summary>
+    /// <summary>
+    /// The host rejects its own certificate, although the cluster's CA signed it. The unit tests in ClientTlsTests
+    /// cover the role check on the receiving host.
+    /// </summary>
     [KernelFact]
-    public async Task Host_cannot_join_with_a_client_certificate()
+    public async Task Host_configured_with_a_client_certificate_reports_it_and_does_not_join()
     {
         await CreateCertificates("ours", "--role", "client", "ci");
         var client = _hosts[2];
@@ -101,6 +99,27 @@ public sealed class TlsTests : IAsyncLifetime
             client
         );
         await AssertOnlyTrustedHostsJoined();
+    }
+
+    /// <summary>Sends data from h3 to h1's cluster port and waits for h1 to log the rejected connection.</summary>
+    private async Task AssertPlaintextIsRejected(byte[] data)
+    {
+        using var client = _hosts[2].Namespace.Enter(() => new TcpClient(AddressFamily.InterNetwork));
+        await client.ConnectAsync("10.0.0.1", 4053);
+        var source = $":{((IPEndPoint)client.Client.LocalEndPoint!).Port}]";
+        await client.GetStream().WriteAsync(data);
+        await Eventually.IsTrue(
+            () =>
+                _hosts[0]
+                    .Daemon.Log.Split('\n')
+                    .Any(line =>
+                        line.Contains(source, StringComparison.Ordinal)
+                        && line.Contains("malicious", StringComparison.Ordinal)
+                    ),
+            $"h1 did not reject the connection from {client.Client.LocalEndPoint}.",
+            seconds: 10,
+            _hosts[0]
+        );
     }
 
     private async Task AssertOnlyTrustedHostsJoined()

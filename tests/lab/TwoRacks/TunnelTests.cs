@@ -53,7 +53,7 @@ public sealed class TunnelTests(TwoRackFixture racks) : IClassFixture<TwoRackFix
         Assert.True(await c1.Namespace.CanReach(remoteAddress, 20));
 
         await racks.H3.Daemon.Kill();
-        await Task.Delay(Machine.ScaleTimeout(2));
+        await racks.H3.WaitForUnansweredProbes(peers: 2);
         await c1.AssertCanPing(remoteAddress);
         await racks.H1.Daemon.Kill();
         await c1.AssertCanPing(remoteAddress);

@@ -21,6 +21,9 @@ public class TwoRackFixture : IAsyncLifetime
     /// <summary>The hosts' cluster addresses, which are also their tunnel endpoints.</summary>
     protected virtual string[] Addresses => ["10.1.0.1", "10.1.0.2", "10.2.0.3"];
 
+    /// <summary>The reason to skip setup, or null. xUnit creates a fixture even if its tests are skipped.</summary>
+    protected virtual string? SkipReason => Machine.SkipReason;
+
     /// <summary>The routers of h1's segment and h3's segment, in that order.</summary>
     public IReadOnlyList<Netns> Routers { get; private set; } = [];
 
@@ -43,7 +46,7 @@ public class TwoRackFixture : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        if (Machine.SkipReason is not null)
+        if (SkipReason is not null)
             return;
         _segments.Add(
             await Underlay.Create(("h1", ["10.1.0.1/24", "fd01::1/64"]), ("h2", ["10.1.0.2/24", "fd01::2/64"]))

@@ -7,9 +7,19 @@ namespace IpvlanActors.Tests.Lab.TwoRacks;
 /// <summary>Racks whose hosts form a WireGuard mesh and use its addresses as their cluster addresses.</summary>
 public sealed class WireGuardRackFixture : TwoRackFixture
 {
-    public const string Program = "/usr/bin/wireguard-go";
+    private const string Program = "/usr/bin/wireguard-go";
 
     protected override string[] Addresses => ["10.99.0.1", "10.99.0.2", "10.99.0.3"];
+
+    protected override string? SkipReason => GetSkipReason();
+
+    public static string? GetSkipReason() =>
+        Machine.SkipReason
+        ?? (
+            File.Exists(Program) && File.Exists("/usr/bin/wg")
+                ? null
+                : "WireGuard not found. Run 'apt-get install wireguard-go wireguard-tools', or run 'tests/run' as root."
+        );
 
     protected override async Task Prepare(IReadOnlyList<(Netns Space, string Address)> hosts)
     {
@@ -81,13 +91,6 @@ public sealed class WireGuardTests(WireGuardRackFixture racks) : IClassFixture<W
 
     private sealed class WireGuardFactAttribute : FactAttribute
     {
-        public WireGuardFactAttribute() =>
-            Skip = Machine.SkipReason
-                ?? (
-                    File.Exists(WireGuardRackFixture.Program)
-                        ? null
-                        : $"{WireGuardRackFixture.Program} not found. Run 'apt-get install wireguard-go "
-                            + "wireguard-tools', or run 'tests/run' as root."
-                );
+        public WireGuardFactAttribute() => Skip = WireGuardRackFixture.GetSkipReason();
     }
 }

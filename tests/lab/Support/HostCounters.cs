@@ -1,0 +1,62 @@
+using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+using Xunit;
+
+namespace IpvlanActors.Tests.Lab.Support;
+
+/// <summary>Reads counters that show background work, so that tests can wait for work that changes nothing.</summary>
+internal static class HostCounters
+{
+    private const int WebPort = 7440;
+
+    /// <summary>Returns the number of completed reconciliations from the daemon's metrics.</summary>
+    public static async Task<long> CountReconciliations(this LabHost host)
+    {
+        using var timeout = new CancellationTokenSource(Machine.ScaleTimeout(10));
+        using var client = host.Namespace.Enter(() => new TcpClient(AddressFamily.InterNetwork));
+        try
+        {
+            await client.ConnectAsync(IPAddress.Loopback, WebPort, timeout.Token);
+        }
+        catch (SocketException e)
+        {
+            throw new LabException($"Failed to connect to the metrics port: {e.Message}", e);
+        }
+
+        var request = "GET /metrics HTTP/1.0\r\nHost: localhost\r\n\r\n"u8.ToArray();
+        await client.GetStream().WriteAsync(request, timeout.Token);
+        using var response = new StreamReader(client.GetStream());
+        Assert.Equal("HTTP/1.1 200 OK", await response.ReadLineAsync(timeout.Token));
+        return (await response.ReadToEndAsync(timeout.Token))
+            .Split('\n')
+            .Where(line => line.StartsWith("ipvland_reconcile_duration_seconds_count", StringComparison.Ordinal))
+            .Sum(line => ParseColumn(line, 1));
+    }
+
+    /// <summary>
+    /// Waits until the host, whose daemon must be down, has dropped five times as many probes as its peers need to
+    /// consider it failed.
+    /// </summary>
+    public static async Task WaitForUnansweredProbes(this LabHost host, int peers)
+    {
+        const int ProbesPerPeer = 15;
+        var expected = CountDatagramsToClosedPorts(host) + (peers * ProbesPerPeer);
+        await Eventually.IsTrue(
+            () => CountDatagramsToClosedPorts(host) >= expected,
+            "The peers stopped sending probes.",
+            seconds: 20,
+            host
+        );
+    }
+
+    private static long CountDatagramsToClosedPorts(LabHost host)
+    {
+        const int NoPortsColumn = 2;
+        var lines = host.Namespace.Enter(() => File.ReadAllLines("/proc/thread-self/net/snmp"));
+        return ParseColumn(lines.Last(line => line.StartsWith("Udp:", StringComparison.Ordinal)), NoPortsColumn);
+    }
+
+    private static long ParseColumn(string line, int column) =>
+        long.Parse(line.Split(' ')[column], CultureInfo.InvariantCulture);
+}
