@@ -11,6 +11,7 @@ namespace IpvlanActors.Tests.Lab.Docker;
 public partial class DockerTests(DockerHostFixture fixture) : DockerHostTestBase(fixture)
 {
     [DockerFact]
+    [Trait("run", "first")]
     public async Task L2_containers_on_the_host_link_reach_each_other_by_name()
     {
         await Docker.RunChecked(
@@ -36,6 +37,7 @@ public partial class DockerTests(DockerHostFixture fixture) : DockerHostTestBase
     }
 
     [DockerFact]
+    [Trait("run", "full")]
     public async Task VLAN_sub_interface_is_created_and_deleted_with_its_network()
     {
         await Docker.RunChecked(
@@ -98,6 +100,7 @@ public partial class DockerTests(DockerHostFixture fixture) : DockerHostTestBase
     }
 
     [DockerFact]
+    [Trait("run", "full")]
     public async Task Without_a_parent_a_network_is_isolated()
     {
         await Docker.RunChecked("network create -d ipvland --subnet=192.168.10.0/24 isolated1");

@@ -4,6 +4,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Docker;
 
 /// <summary>Tests a network that spans two Docker hosts and is auto-created on the second.</summary>
+[Trait("run", "first")]
 public sealed class TwoDockersTests() : TwoDockerHostsTestBase(autoCreate: false)
 {
     [DockerFact]

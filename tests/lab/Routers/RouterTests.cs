@@ -34,6 +34,7 @@ public class RouterTests(TwoHostFixture pair) : IClassFixture<TwoHostFixture>, I
     }
 
     [RouterFact]
+    [Trait("run", "first")]
     public async Task FRR_router_learns_routes_from_BIRD_and_tracks_withdrawals()
     {
         var (router, client) = await CreateRouterAndClient();

@@ -82,6 +82,7 @@ public sealed class TlsTests : IAsyncLifetime
     /// cover the role check on the receiving host.
     /// </summary>
     [KernelFact]
+    [Trait("run", "full")]
     public async Task Host_configured_with_a_client_certificate_reports_it_and_does_not_join()
     {
         await CreateCertificates("ours", "--role", "client", "ci");

@@ -18,6 +18,7 @@ public sealed class TunnelTests(TwoRackFixture racks) : IClassFixture<TwoRackFix
     }
 
     [LabFact]
+    [Trait("run", "first")]
     public async Task Traffic_is_tunnelled_between_racks_and_routed_natively_within_a_rack()
     {
         var (c1, c2, c3) = await JoinContainers(NetworkArguments);
@@ -46,6 +47,7 @@ public sealed class TunnelTests(TwoRackFixture racks) : IClassFixture<TwoRackFix
     }
 
     [LabFact]
+    [Trait("run", "full")]
     public async Task Tunnel_routes_survive_daemon_restarts_and_are_withdrawn_for_a_dead_host()
     {
         var (c1, _, c3) = await JoinContainers(NetworkArguments);
