@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text;
 using Akka.Actor.Setup;
+using Akka.Configuration;
 using Akka.Remote.Transport.DotNetty;
 using IpvlanActors.Client.Remoting;
 using IpvlanActors.Client.Security;
@@ -190,12 +191,17 @@ public sealed class TlsTests : IAsyncLifetime
     /// <summary>A host that uses the daemon's TLS setup and counts rejected certificates.</summary>
     private sealed class TlsHost : IAsyncDisposable
     {
+        /// <summary>A join timeout also restarts the connection, which tests would blame on TLS.</summary>
+        private static readonly Config NoJoinTimeout = ConfigurationFactory.ParseString(
+            "ipvland.membership.join-patience = 1 h"
+        );
+
         private readonly BareCluster _mesh;
         private int _refusals;
 
         /// <param name="credentials">Called each time the cluster connection starts.</param>
         public TlsHost(int port, int seed, Func<HostCredentials> credentials) =>
-            _mesh = new(port, seed, HoconFiles.ClusterTls, [], () => Setup(credentials()));
+            _mesh = new(port, seed, NoJoinTimeout.WithFallback(HoconFiles.ClusterTls), [], () => Setup(credentials()));
 
         public int Port => _mesh.Port;
 

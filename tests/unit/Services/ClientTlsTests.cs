@@ -104,7 +104,12 @@ public sealed class ClientTlsTests
         });
     }
 
-    private static Task<IActorRef> WaitForActor(ActorSelection target) => target.ResolveOne(TimeSpan.FromMinutes(1));
+    /// <summary>Retries, because an Identify that cannot be delivered gets a local reply with a null subject.</summary>
+    private static Task WaitForActor(ActorSelection target) =>
+        Eventually.True(
+            async () => await target.Ask<ActorIdentity>(new Identify(0), TimeSpan.FromMinutes(1)) is { Subject: { } },
+            $"{target.PathString} replies"
+        );
 
     private static async Task AssertRejected(int port, MeshCredentials? credentials, string logMessage)
     {
