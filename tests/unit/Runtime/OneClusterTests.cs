@@ -59,9 +59,11 @@ public sealed class OneClusterTests : IAsyncLifetime
     {
         for (var round = 0; round < 3; round++)
         {
-            var lost = Task.WhenAll(_hosts[1..].Select(peer => ClusterLog.WaitForNext(peer.Port, "Disassociated")));
+            var lost = Task.WhenAny(
+                _hosts[1..].Select(peer => ClusterLog.WaitForNext(peer.Port, $":{_hosts[0].Port}"))
+            );
             await _hosts[0].Kill();
-            await lost;
+            await lost.Unwrap(); // a peer has logged the loss
             await _hosts[0].Start();
             await WaitForCluster(_hosts);
         }

@@ -70,7 +70,7 @@ public sealed class RevocationListTests : IAsyncLifetime
         await watch.WaitAsync(TimeSpan.FromSeconds(90));
         Assert.Empty(conditions.Get(HealthCodes.RevocationListMissing));
         await AssertRevocationEnforced(_second);
-        Assert.Empty(await valid);
+        Assert.Empty(await ops.Networks());
         Assert.False(revoked.IsCompletedSuccessfully);
     }
 
