@@ -4,8 +4,9 @@ using System.Text.Json;
 namespace IpvlanActors.Cni;
 
 /// <summary>
-/// The <c>ipam</c> section for cluster-allocated addresses. It accepts the host-local keys that make sense across
-/// hosts, so migrating only requires changing the types, and a list shorthand for multiple subnets.
+/// The <c>ipam</c> section used when ipvland allocates the addresses. It accepts those keys of the host-local IPAM
+/// plugin that make sense across hosts, so migrating only requires changing the <c>type</c> fields. It also accepts a
+/// <c>subnets</c> list as a shorthand.
 /// </summary>
 internal sealed record BuiltInIpamConfig(
     IReadOnlyList<string> Subnets,
@@ -15,7 +16,8 @@ internal sealed record BuiltInIpamConfig(
 )
 {
     /// <summary>
-    /// One prefix per range set, each supplying one address. Empty unless a family has multiple sets.
+    /// The enclosing prefix of each range set (an entry of <c>ipam.ranges</c>). The container gets one address from
+    /// each. Empty unless an address family has multiple sets.
     /// </summary>
     public IReadOnlyList<string> Sets { get; private init; } = [];
 

@@ -9,6 +9,8 @@ internal sealed record CniEnvironment(Stream Input, Stream Output, Func<string, 
     /// <summary>The file used to detect whether the process runs in a user namespace.</summary>
     public string UidMapPath { get; init; } = "/proc/self/uid_map";
 
-    /// <summary>The timeout for node responses. Slightly longer than the node's own timeout.</summary>
+    /// <summary>
+    /// The timeout for a response from ipvland. Slightly longer than the daemon's own command timeout.
+    /// </summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(60);
 }

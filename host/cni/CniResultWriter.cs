@@ -49,7 +49,10 @@ internal static class CniResultWriter
             json.WriteEndArray();
         });
 
-    /// <summary>Writes the ADD result. It extends prevResult, or replaces it if we took over its addresses.</summary>
+    /// <summary>
+    /// Writes the ADD result. It extends the previous plugin's result (prevResult), or replaces it if our interface
+    /// uses that plugin's addresses.
+    /// </summary>
     public static void WriteAddResult(
         Stream output,
         Configuration configuration,
@@ -67,7 +70,7 @@ internal static class CniResultWriter
             WriteDns(json, configuration, ipamResult, previousResult);
         });
 
-    /// <returns>The index of our interface.</returns>
+    /// <returns>The index of the new container interface in the result's <c>interfaces</c> array.</returns>
     private static int WriteInterfaces(
         Utf8JsonWriter json,
         JsonElement previousResult,

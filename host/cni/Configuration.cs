@@ -23,7 +23,8 @@ internal sealed record Configuration(byte[] Bytes, JsonElement Root)
     public string Name => Root.ReadString("name");
 
     /// <summary>
-    /// The cluster network: the existing one given by <c>network</c>, or else one named after the configuration.
+    /// The name of the ipvland network to join: the <c>network</c> key, which selects an existing one, or else the CNI
+    /// configuration's <c>name</c>.
     /// </summary>
     public string Network => Root.ReadString("network") is { Length: > 0 } named ? named : Name;
 
@@ -107,7 +108,7 @@ internal sealed record Configuration(byte[] Bytes, JsonElement Root)
 
     /// <summary>Returns the parent link. <c>auto</c> selects the link of the default route.</summary>
     /// <param name="isCheck">
-    /// True for CHECK, where prevResult is our own ADD result and names the slave, not the parent.
+    /// True for CHECK, where prevResult is our own ADD result and names the container's interface, not its parent.
     /// </param>
     public string ResolveMaster(bool isCheck)
     {

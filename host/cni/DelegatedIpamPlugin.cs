@@ -19,7 +19,7 @@ internal sealed class DelegatedIpamPlugin(Configuration configuration, CniInvoca
         }
         catch (CniException) when (ignoreErrors)
         {
-            // This is cleanup. The runtime must see the original error.
+            // Ignore a failed rollback, so that the container runtime sees the error that caused the rollback.
         }
     }
 

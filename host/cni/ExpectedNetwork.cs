@@ -62,7 +62,8 @@ internal sealed record ExpectedNetwork(
             .Where(range => range.Address.Length > 0);
 
     /// <param name="ipamResult">
-    /// Externally allocated addresses. The network gets their subnets and the remaining host-local ranges.
+    /// Addresses allocated by another CNI plugin, or null. The network is created with their subnets, plus any other
+    /// subnets configured for the host-local IPAM plugin.
     /// </param>
     public WantedNetwork ToWantedNetwork(CniIpamResult? ipamResult)
     {

@@ -22,7 +22,8 @@ internal sealed class Plugin
     }
 
     /// <summary>
-    /// The caller, sent in an HTTP header. GC and STATUS have no container; other commands have validated its ID.
+    /// The caller's name, sent to ipvland in an HTTP header. Includes the validated container ID, except for GC and
+    /// STATUS, which have no container.
     /// </summary>
     private string Caller => _call.ContainerId.Length > 0 ? $"CNI, container {_call.ContainerId}" : "CNI";
 

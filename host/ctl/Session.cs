@@ -72,7 +72,7 @@ internal sealed class Session : IDisposable
 
     public static string Escape(string text) => Uri.EscapeDataString(text);
 
-    /// <summary>Creates a page for text that will eventually be written to standard output.</summary>
+    /// <summary>Creates an output target with the width and colour support of standard output.</summary>
     public OutputTarget CreateOutput(TextWriter output, bool noTruncate = false) =>
         Environment.Terminal() is { } terminal
             ? new(output, noTruncate ? null : terminal.Width, HasColours, noTruncate)
@@ -111,7 +111,7 @@ internal sealed class Session : IDisposable
                 Render(body, Json, c => types(c).Reply, (reply, page) => page.Out.WriteLine(Table.Sanitize(id(reply))))
         );
 
-    /// <summary>Sends a change request and echoes the name of its subject, as Docker does.</summary>
+    /// <summary>Sends a change request and prints the name of the affected object, as Docker does.</summary>
     /// <param name="getStatus">Returns the progress text for a terminal.</param>
     public async Task<int> Execute(
         HttpMethod method,

@@ -110,8 +110,8 @@ public static class UninstallCommand
     }
 
     /// <summary>
-    /// Returns the journaled and the named namespaces. If the journal is unreadable, the named ones are still cleaned
-    /// up.
+    /// Returns the network namespaces to clean up: those recorded in the journal, if it is readable, and those in
+    /// /run/netns and /run/docker/netns.
     /// </summary>
     private static ImmutableArray<Sandbox> FindSandboxes(string data, LinuxKernel kernel, TextWriter error)
     {

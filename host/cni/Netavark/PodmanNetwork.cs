@@ -11,8 +11,8 @@ internal static class PodmanNetwork
     private const string NameOption = "network";
 
     /// <summary>
-    /// Records the host on which Podman created the network. Podman does not report removals, so that node detects
-    /// them.
+    /// The label that names the host on which Podman created the network. Podman does not notify plugins when it
+    /// removes a network, so ipvland on that host uses the label to detect leftover networks.
     /// </summary>
     private const string CreatorLabel = "podman";
 

@@ -6,7 +6,9 @@ namespace IpvlanActors.Cni.Node;
 /// </summary>
 internal static class DeferredEndpointRemover
 {
-    /// <summary>Part of the contract with the node.</summary>
+    /// <summary>
+    /// Appended to the socket path to name the directory of pending removals. The daemon uses the same suffix.
+    /// </summary>
     private const string Suffix = ".removed";
 
     public static string GetMarkerDirectory(string socket) => socket + Suffix;
@@ -32,7 +34,7 @@ internal static class DeferredEndpointRemover
             }
             catch (CniException retryError) when (retryError.IsNodeUnreachable)
             {
-                // The node processes the marker at its next start.
+                // ipvland is still down. At its next start it finds the marker file and removes the endpoint.
             }
 
             return true;

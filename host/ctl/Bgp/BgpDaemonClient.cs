@@ -55,7 +55,9 @@ internal sealed class BgpDaemonClient(Func<string, IReadOnlyList<string>, Task<s
     private Task<string?> RunVtysh(string command) =>
         run("vtysh", ControlPath is null ? ["-c", command] : ["--vty_socket", ControlPath, "-c", command]);
 
-    /// <summary>Returns the sessions defined by the generated configuration.</summary>
+    /// <summary>
+    /// Parses <c>birdc show protocols</c>, keeping the BGP sessions that <c>ipvlanctl bgp config</c> defined.
+    /// </summary>
     internal static IEnumerable<(string Name, string State)> ParseBirdSessions(string protocols) =>
         from line in protocols.Split('\n')
         let words = line.Split(' ', StringSplitOptions.RemoveEmptyEntries)

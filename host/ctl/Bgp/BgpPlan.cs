@@ -73,7 +73,7 @@ internal sealed record BgpPlan(
 }
 
 /// <param name="Local">The source address used to reach the router.</param>
-/// <param name="Network">The subnet of that address, which also contains the other hosts.</param>
+/// <param name="Network">The subnet of the local source address, which also contains the other hosts.</param>
 internal sealed record BgpSession(IPAddress Router, IPAddress Local, string Network)
 {
     public AddressFamily Family => Router.AddressFamily;

@@ -23,7 +23,9 @@ internal sealed record Column(string Header, string Field, params IReadOnlyList<
 /// Implements a list command from a JSON row type and its columns, including --filter, --quiet, --no-trunc, --format
 /// and --watch.
 /// </summary>
-/// <param name="keys">Describes the first column's values, which --quiet prints.</param>
+/// <param name="keys">
+/// The help text's name for the first column's values, such as "IDs". --quiet prints only that column.
+/// </param>
 internal sealed class ListCommandBuilder<T>(
     Func<ContractJson, JsonTypeInfo<T>> type,
     string keys,

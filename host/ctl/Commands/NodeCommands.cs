@@ -76,11 +76,13 @@ internal static class NodeCommands
             .Add("Ready", FormattableString.Invariant($"after {node.ReadySeconds:0.###} s"))
             .Write(page);
 
-    /// <param name="conditions">Null if the node is too old to report them.</param>
+    /// <param name="conditions">The daemon's health conditions, or null if it is too old to report them.</param>
     private static string[] GetWarnings(IReadOnlyList<ConditionDetail>? conditions) =>
         [.. (conditions ?? []).Where(c => c.Severity == "warning").Select(c => c.Text)];
 
-    /// <param name="paths">Null if the node is too old to report them.</param>
+    /// <param name="paths">
+    /// The number of routes per forwarding path, or null if the daemon is too old to report it.
+    /// </param>
     private static string FormatPathCounts(IReadOnlyDictionary<string, int>? paths)
     {
         if (paths?.Keys.Any(p => p != "native") != true)
@@ -89,7 +91,9 @@ internal static class NodeCommands
         return $" ({string.Join(", ", counts)})";
     }
 
-    /// <param name="hosts">Null if the node is too old to report them.</param>
+    /// <param name="hosts">
+    /// The hosts whose certificates have no role, or null if the daemon is too old to report them.
+    /// </param>
     private static string FormatHostsWithoutRole(IReadOnlyList<string>? hosts) =>
         hosts is { Count: > 0 }
             ? $"{hosts.Count} without a role ({string.Join(", ", hosts)}). Run 'ipvlanctl doctor'"

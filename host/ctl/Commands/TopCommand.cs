@@ -22,7 +22,7 @@ internal static class TopCommand
             : s.Environment.Terminal() is null ? RunOnce(s)
             : RunLive(s));
 
-    /// <summary>Prints one line of JSON per state item.</summary>
+    /// <summary>Prints the current state as one line of JSON per item, such as a host, network or route.</summary>
     private static async Task<int> WriteJson(Session session)
     {
         var response = await session.Follow($"{Path}?only=state&follow=false", null, item =>

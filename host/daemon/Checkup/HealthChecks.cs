@@ -84,7 +84,10 @@ internal static class HealthChecks
         }
     }
 
-    /// <summary>Skips parents that the reconciler already reports, or has created since it last read links.</summary>
+    /// <summary>
+    /// Checks the networks' parent interfaces. Skips those for which the kernel reconciler already reports a problem,
+    /// and those created since it last listed the links.
+    /// </summary>
     private static IEnumerable<DoctorFinding> CheckWorkingParents(ReadModels models)
     {
         var (view, report) = (models.View.Current, models.Kernel.Current);

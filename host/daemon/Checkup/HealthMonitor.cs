@@ -5,7 +5,7 @@ using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Daemon.Checkup;
 
-/// <summary>Keeps the conditions of the disk, the journal, the database and the machine up to date.</summary>
+/// <summary>Periodically runs the health checks of the disk, the journal, the database and the machine.</summary>
 internal static class HealthMonitor
 {
     private static readonly TimeSpan DefaultInterval = TimeSpan.FromSeconds(5);

@@ -174,7 +174,9 @@ internal static class LinkChecks
         }
     }
 
-    /// <summary>Finds overlaps with host addresses that changed after the network was attached.</summary>
+    /// <summary>
+    /// Finds network subnets that overlap a host address, which may have changed after the network was set up here.
+    /// </summary>
     private static IEnumerable<DoctorFinding> CheckOverlaps(
         ObservedLink parent,
         IReadOnlyList<HostNetworkState> networks,

@@ -138,7 +138,7 @@ internal static class MachineChecks
     }
 
     /// <summary>
-    /// Checks clock synchronization. Decisions do not depend on it, but certificate validity and journal timestamps do.
+    /// Checks clock synchronization, which affects certificate validity and journal timestamps but not cluster logic.
     /// </summary>
     public static IEnumerable<DoctorFinding> CheckClock(MachineFiles machine)
     {

@@ -17,7 +17,9 @@ internal static class InstallCommand
 
     private static readonly string[] ConfigExtensions = [".conflist", ".conf", ".json"];
 
-    /// <summary>Packages keep all plugins in one directory, while a build has a separate one for this plugin.</summary>
+    /// <summary>
+    /// The CNI plugin's directory relative to the daemon binary, which differs between packages and source builds.
+    /// </summary>
     private static readonly string[] PluginFolders = ["../cni", "cni"];
 
     private const UnixFileMode Readable = UnixFileMode.UserRead | UnixFileMode.GroupRead | UnixFileMode.OtherRead;

@@ -71,7 +71,7 @@ internal static class ConfigCheck
         while (FindFirstError(config) is { } error)
         {
             var cause = error.Settings.Select(config.GetRaw).FirstOrDefault(v => v.Origin is not null);
-            // An error that involves a reset setting may be caused by the reset itself.
+            // Skip errors about a setting that this loop reset to its default, since the reset may cause them.
             if (!resetSettings.Overlaps(error.Settings))
                 problems.Add(cause is null ? error.Message : $"{cause.Origin}: {error.Message}");
             if (cause is null)

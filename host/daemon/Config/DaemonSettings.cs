@@ -41,7 +41,9 @@ public sealed record DaemonSettings(
     /// <summary>The routing table that exports this host's blocks to BGP, or 0 for only the main table.</summary>
     public uint BgpTable { get; private init; }
 
-    /// <summary>A single host merges into the cluster of its seeds without a command.</summary>
+    /// <summary>
+    /// Whether a previously standalone host joins the cluster of its seed hosts without <c>ipvlanctl cluster merge</c>.
+    /// </summary>
     public bool AutoMerge { get; private init; } = true;
 
     public Fabric Fabric { get; private init; } = Fabric.None;
@@ -165,7 +167,10 @@ public sealed record DaemonSettings(
         Journal.Validate(Registry);
     }
 
-    /// <summary>Resolves <c>registry = auto</c> from the seed list, so that all hosts can share one file.</summary>
+    /// <summary>
+    /// Returns whether this host may run the registry under <c>registry = auto</c>. The seed list decides, so all hosts
+    /// can share one configuration file.
+    /// </summary>
     private static bool IsRegistrySeed(SettingValues config, RegistryJournal journal)
     {
         var self = new IPEndPoint(config.Get(ClusterKeys.Bind), config.Get(ClusterKeys.Port));
@@ -176,7 +181,9 @@ public sealed record DaemonSettings(
         return seeds.Count == 0 || (journal.IsShared ? seeds.Contains(self) : self.Equals(seeds[0]));
     }
 
-    /// <summary>Reads the fabric settings. The tunnel endpoint is this host's cluster address.</summary>
+    /// <summary>
+    /// Reads the settings for traffic between racks. The local VXLAN endpoint is this host's cluster address.
+    /// </summary>
     private static Fabric ReadFabric(SettingValues config)
     {
         var bind = config.Get(ClusterKeys.Bind);

@@ -78,7 +78,10 @@ public static class HoconFiles
             ? $"Did you mean {setting}?"
             : $"See {ReferenceFile} for all settings.";
 
-    /// <summary>Finds unknown variables within known sections. Other variables may serve another purpose.</summary>
+    /// <summary>
+    /// Finds environment variables that have a known prefix, such as IPVLAND_CLUSTER_, but match no setting. Other
+    /// variables may serve another purpose.
+    /// </summary>
     private static IEnumerable<string> FindUnknownVariables(IDictionary environment)
     {
         var sections = SettingCatalog

@@ -33,7 +33,8 @@ public sealed record RegistryJournal(string Kind, string Connection)
     /// </summary>
     /// <param name="file">The host's own journal.</param>
     /// <param name="host">
-    /// The host whose registry will write, or empty for a tool that must not displace the active registry.
+    /// The name of the host that will write to the database as the registry. Empty for command-line tools, which must
+    /// not take write access away from the running registry.
     /// </param>
     public Akka.Configuration.Config GetPersistenceConfig(string file, string host = "") =>
         !IsShared || Connection.Length == 0 ? SqlitePersistence.ConfigFor(file)
@@ -89,7 +90,7 @@ public sealed record RegistryJournal(string Kind, string Connection)
     public Task<string?> GetUnavailableReason(TimeSpan timeout) =>
         PostgresPersistence.GetConnectionError(Connection, timeout);
 
-    /// <summary>Finds networks that have their own journal, excluding those already known.</summary>
+    /// <summary>Finds networks that have an event stream in the journal, except those the caller knows.</summary>
     /// <param name="file">The host's own journal.</param>
     public async Task<ImmutableArray<NetworkId>> FindNetworks(string file, Func<NetworkId, bool> isKnown) =>
         IsShared

@@ -7,8 +7,8 @@ using IpvlanActors.Runtime;
 namespace IpvlanActors.Daemon.Docker;
 
 /// <summary>
-/// Rebuilds bindings from dockerd's network list. Only this host's journal records them, so they are lost after a wipe,
-/// a restore or <c>network recover</c>.
+/// Rebuilds the mappings (bindings) from Docker networks to ipvland networks, using dockerd's network list. Only this
+/// host's journal records them, so they are lost if it is wiped or restored, and after <c>network recover</c>.
 /// </summary>
 internal sealed class DockerBindingRestorer(
     DockerCommands commands,
@@ -20,10 +20,12 @@ internal sealed class DockerBindingRestorer(
 {
     private HashSet<NetworkId> _unbound = [];
 
-    /// <summary>Whether the set of unbound networks has changed since the last poll.</summary>
+    /// <summary>Whether the set of ipvland networks without a Docker network has changed since the last poll.</summary>
     public bool NeedsSync => !_unbound.SetEquals(GetUnboundNetworks(models.View.Current));
 
-    /// <returns>False if the node rejected a binding and the caller should retry.</returns>
+    /// <returns>
+    /// False if a Docker network could not be mapped to its ipvland network, so the caller should retry.
+    /// </returns>
     /// <exception cref="HttpRequestException">dockerd is unreachable.</exception>
     public async Task<bool> Rebuild()
     {
@@ -55,7 +57,10 @@ internal sealed class DockerBindingRestorer(
         return isComplete;
     }
 
-    /// <summary>Returns whether the network already had its name when Docker's network was created.</summary>
+    /// <summary>
+    /// Returns whether the ipvland network's name referred to it, rather than to an earlier network of the same name,
+    /// when the Docker network was created.
+    /// </summary>
     internal static bool HadNameAt(NetworkId id, DateTimeOffset time, Catalogue catalogue)
     {
         if (!catalogue.Networks.TryGetValue(id, out var entry))
@@ -63,18 +68,23 @@ internal sealed class DockerBindingRestorer(
         var removed = catalogue.Tombstones.Networks;
         if (removed.Values.Where(n => n.Name == entry.Spec.Name && n.At >= time).MinBy(n => n.At) is { } holder)
             return catalogue.GetKey(holder.Network) == id;
-        // A unified network keeps the creation time of only one of its parts.
+        // When a cluster merge combines networks into one, only one of their creation times is kept.
         return entry.Created <= time || catalogue.GetIds(id).Count(part => !removed.ContainsKey(part)) > 1;
     }
 
-    /// <summary>Skips networks until the catalogue lists them, because matching depends on it.</summary>
+    /// <summary>
+    /// Returns the local networks that have no Docker network. Skips those not yet in the cluster's network list, which
+    /// is needed to match them to Docker's.
+    /// </summary>
     private IEnumerable<NetworkId> GetUnboundNetworks(HostView view) =>
         view
             .Networks.Where(n => n.Value is { Binding: null, Spec.Parents.InContainer: false })
             .Select(n => n.Key)
             .Where(models.Catalogue.Current.Networks.ContainsKey);
 
-    /// <summary>Finds the network that Docker's was created for. Names can be reused, so IDs take precedence.</summary>
+    /// <summary>
+    /// Finds the ipvland network that a Docker network was created for. Names can be reused, so IDs take precedence.
+    /// </summary>
     private NetworkId? Identify(DockerNetwork docker, HostView view)
     {
         var catalogue = models.Catalogue.Current;

@@ -16,7 +16,8 @@ internal sealed class DockerCommands(Node node)
         (await Send(command)).Match(reply => reply, refused => throw new RefusedException(refused));
 
     /// <summary>
-    /// Identifies the caller by sandbox, as shown by docker inspect. Docker does not pass the container.
+    /// Names the caller by its network sandbox, as shown by docker inspect, because Docker does not send the
+    /// container's ID to plugins.
     /// </summary>
     private static Principal GetPrincipal(INodeCommand command) =>
         new(

@@ -16,7 +16,10 @@ internal sealed class DockerNetworkMirror(ReadModels models, DockerApi api, stri
 {
     private const string Label = "ipvland.network";
 
-    /// <summary>A grace period, because a network that Docker creates is bound shortly after it is attached.</summary>
+    /// <summary>
+    /// Delays mirroring, because a network created through Docker appears on this host shortly before it is linked to
+    /// its Docker network.
+    /// </summary>
     private readonly MissingItemTracker<NetworkId> _unbound = new(TimeSpan.FromSeconds(1));
     private readonly Dictionary<string, string> _loggedErrors = [];
     private string? _lastFingerprint;

@@ -18,8 +18,8 @@ internal sealed class DockerPlugin
     private readonly Action _requestResync;
 
     /// <param name="requestResync">
-    /// Called when dockerd may have lost an endpoint: it restarted, or released an address that is still in use.
-    /// Also called when it uses a network that is not bound.
+    /// Schedules a comparison with dockerd's state. Called when dockerd restarts, releases an address that is still in
+    /// use, or uses a Docker network that is not mapped to an ipvland network.
     /// </param>
     public DockerPlugin(DockerCommands commands, ReadModels models, DockerVersion version, Action requestResync)
     {

@@ -16,10 +16,16 @@ internal sealed class DockerReconciler : IAsyncDisposable
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>The polling interval while an item is missing, or after dockerd released one that is in use.</summary>
+    /// <summary>
+    /// The shorter polling interval used while dockerd does not list one of our endpoints or networks, or after it
+    /// released an address that is in use.
+    /// </summary>
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(3);
 
-    /// <summary>dockerd lists what it creates within milliseconds; a machine under load may take seconds.</summary>
+    /// <summary>
+    /// How long an endpoint or network may be absent from dockerd's lists before it is released. New ones appear within
+    /// milliseconds, or seconds under load.
+    /// </summary>
     private static readonly TimeSpan MissingGracePeriod = TimeSpan.FromSeconds(5);
 
     private readonly DockerCommands _commands;

@@ -24,8 +24,8 @@ internal sealed class IpamDriver(DockerCommands commands, ReadModels models, Pen
     public async Task<JsonObject?> Handle(string method, string body) =>
         method switch
         {
-            // The journal needs no replay, but requesting it makes dockerd load the plugin at startup and report what
-            // it cleans up. Replayed requests get the same results as before.
+            // RequiresRequestReplay makes dockerd load the plugin at startup and report what it cleans up. ipvland
+            // stores its allocations, so the replayed requests simply get the same results as before.
             "GetCapabilities" => new() { ["RequiresMACAddress"] = false, ["RequiresRequestReplay"] = true },
             "GetDefaultAddressSpaces" => new()
             {

@@ -47,8 +47,8 @@ internal sealed class NetworkDriver(
             "DeleteEndpoint" => await DeleteEndpoint(Read(body, DockerJson.Default.EndpointCall)),
             "Join" => await Join(Read(body, DockerJson.Default.EndpointCall)),
             "EndpointOperInfo" => new() { ["Value"] = new JsonObject() },
-            // At Leave the link is still in the container, and it returns before DeleteEndpoint. External connectivity
-            // needs no firewall rules.
+            // Nothing to do: at Leave the link is still in the container, and Docker moves it back to the host before
+            // DeleteEndpoint. External connectivity needs no firewall rules.
             "Leave" or "ProgramExternalConnectivity" or "RevokeExternalConnectivity" => [],
             "AllocateNetwork" or "FreeNetwork" or "DiscoverNew" or "DiscoverDelete" => [],
             _ => null,
@@ -175,7 +175,9 @@ internal sealed class NetworkDriver(
         };
     }
 
-    /// <summary>Returns the pending pool, or null if another IPAM driver allocates the addresses.</summary>
+    /// <summary>
+    /// Returns the pool that Docker requested before creating the network, or null if it used another IPAM driver.
+    /// </summary>
     private PendingPool? GetPendingPool(IpamData data)
     {
         if (data.AddressSpace != IpamDriver.AddressSpace)
@@ -237,7 +239,7 @@ internal sealed class NetworkDriver(
         return new() { ["Interface"] = new JsonObject() };
     }
 
-    /// <returns>The endpoint's option, or null to use the network's setting.</returns>
+    /// <returns>The endpoint's default_route driver option, or null to use the network's setting.</returns>
     private static bool? WantsDefaultRoute(CreateEndpointCall call) =>
         call.Options?.GetValueOrDefault(NetworkOptions.DefaultRoute.Key).ToString() switch
         {

@@ -3,7 +3,7 @@ using IpvlanActors.Runtime;
 
 namespace IpvlanActors.Daemon.Http;
 
-/// <summary>/v1/access</summary>
+/// <summary>Serves /v1/access, which revokes and restores certificates and tokens.</summary>
 internal static class AccessApi
 {
     private const string Path = "/v1/access/revoked";

@@ -59,7 +59,9 @@ internal static class ApiServer
         return app;
     }
 
-    /// <summary>Routes that take no body never read one, so they use none of the budget.</summary>
+    /// <summary>
+    /// Limits the total size of concurrent request bodies. Routes that take no body never read one and are exempt.
+    /// </summary>
     private static async Task LimitBodies(HttpContext context, RequestDelegate next, BodyBudget budget)
     {
         if (context.GetEndpoint()?.Metadata.GetMetadata<Operation>()?.RequestType is null)

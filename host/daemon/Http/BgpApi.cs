@@ -6,7 +6,7 @@ using IpvlanActors.Runtime;
 
 namespace IpvlanActors.Daemon.Http;
 
-/// <summary>/v1/bgp</summary>
+/// <summary>Serves /v1/bgp, which lists the prefixes for this host's BGP daemon to announce.</summary>
 internal static class BgpApi
 {
     public static void Map(IEndpointRouteBuilder app, DaemonContext daemon) =>
@@ -40,8 +40,8 @@ internal static class BgpApi
         );
 
     /// <summary>
-    /// Returns the next hop for routers, which unlike peers need an address of the route's own family. It does not have
-    /// to be advertised yet.
+    /// Returns this host's next-hop address for BGP routers, which unlike ipvland hosts need one in the route's own
+    /// address family. Works before the host has advertised any route.
     /// </summary>
     private static string NextHop(NetworkId id, HostNetworkState network, IpFamily family, ReadModels models)
     {

@@ -8,7 +8,9 @@ using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Http;
 
-/// <summary>The daemon state that the status shows in addition to the read models.</summary>
+/// <summary>
+/// Process-wide state for the APIs and health checks: the node, settings, credentials and start time.
+/// </summary>
 /// <param name="startedTicks">Stopwatch ticks at the start of the process.</param>
 /// <param name="readyAt">When the APIs opened.</param>
 internal sealed class DaemonContext(Node node, DaemonSettings settings, long startedTicks, DateTimeOffset readyAt)

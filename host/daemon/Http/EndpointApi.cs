@@ -8,7 +8,7 @@ using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Daemon.Http;
 
-/// <summary>/v1/endpoints</summary>
+/// <summary>Serves /v1/endpoints, which manages container network interfaces.</summary>
 internal static class EndpointApi
 {
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(55);

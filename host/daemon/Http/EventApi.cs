@@ -85,8 +85,8 @@ internal static class EventApi
     }
 
     /// <summary>
-    /// Returns an initial refusal as a normal error response. A later failure can only end the stream, and the client
-    /// then reconnects.
+    /// Streams events to the client. If the first poll is rejected, returns a normal HTTP error. A later failure can
+    /// only end the stream, and the client then reconnects.
     /// </summary>
     private static async Task<IResult> StreamEvents(
         Node node,

@@ -7,7 +7,7 @@ using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Daemon.Http;
 
-/// <summary>Writes the node's watch replies as a text/event-stream response.</summary>
+/// <summary>Writes batches of journal events and state changes as a text/event-stream response.</summary>
 internal sealed class EventStream(HttpResponse response)
 {
     /// <summary>The reconnection delay. A node restarts within a second, but browsers default to three.</summary>

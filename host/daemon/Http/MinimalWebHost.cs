@@ -18,7 +18,9 @@ internal static class MinimalWebHost
     /// </summary>
     private const int ReadAhead = 4096;
 
-    /// <summary>The same limit for HTTP/2. This is the smallest flow-control window that Kestrel accepts.</summary>
+    /// <summary>
+    /// Limits the unread bytes buffered for HTTP/2. This is the smallest flow-control window that Kestrel accepts.
+    /// </summary>
     private const int Http2Window = 65_535;
 
     /// <summary>

@@ -8,7 +8,7 @@ using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Daemon.Http;
 
-/// <summary>/v1/networks</summary>
+/// <summary>Serves /v1/networks and /v1/removed-networks.</summary>
 internal static class NetworkApi
 {
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(55);

@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.WebUtilities;
 
 namespace IpvlanActors.Daemon.Http;
 
-/// <summary>Refusals as RFC 9457 problems.</summary>
+/// <summary>Converts rejected commands to HTTP error responses (RFC 9457 problem details).</summary>
 internal static class Problems
 {
     public const string ContentType = "application/problem+json";

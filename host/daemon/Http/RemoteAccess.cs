@@ -12,7 +12,10 @@ internal sealed class RemoteAccess(RevocationListState revocations)
         "this host has not received its cluster's revocation list, so it accepts no tokens or client certificates. "
         + "Use another host, or run 'ipvlanctl cluster status' on this one to find out why.";
 
-    /// <summary>Covers the time between opening the listeners and the first catalogue in a normal start.</summary>
+    /// <summary>
+    /// How long a request waits for the cluster's list of revoked credentials. In a normal start, the list arrives
+    /// within this time after the listeners open.
+    /// </summary>
     public static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(5);
 
     private const int MaxWaiting = 100;
@@ -29,7 +32,7 @@ internal sealed class RemoteAccess(RevocationListState revocations)
         if (!revocations.IsKnown && authenticate().Caller is not null)
             await WaitForList(context.RequestAborted);
 
-        // Read this first, so that a list arriving in between is not skipped.
+        // Read before authenticating, or a revocation list that arrives in between would count as checked.
         var hasList = revocations.IsKnown;
         var (caller, error) = authenticate();
         if (caller is null)
@@ -61,7 +64,8 @@ internal sealed class RemoteAccess(RevocationListState revocations)
     }
 
     /// <summary>
-    /// A stream checks <see cref="IsCredentialInvalid"/> before each write. The timer closes idle ones.
+    /// Serves an event stream and aborts it when its credential becomes invalid. The timer covers idle streams, while
+    /// active ones also check <see cref="IsCredentialInvalid"/> before each write.
     /// </summary>
     private static async Task ServeStream(HttpContext context, StreamCredential credential, RequestDelegate next)
     {

@@ -42,7 +42,9 @@ public sealed class HostHistory(string path) : IHistory
 
     public JournalChange ToChange(RecordedEvent recorded) => CreateChange(recorded);
 
-    /// <summary>Converts a single event. For an endpoint, only the first event identifies the network.</summary>
+    /// <summary>
+    /// Converts one journal entry to its API form. Among an endpoint's events, only EndpointCreated gets a network ID.
+    /// </summary>
     public static JournalChange ConvertEntry(JournalEntry entry) =>
         CreateChange(
             CreateRecord(entry, entry is { Event: EndpointCreated e } ? new() { [e.Endpoint] = e.Network } : [])

@@ -8,7 +8,10 @@ internal sealed class JournalShutdown(string path, TextWriter error) : IAsyncDis
     /// <summary>Less than TimeoutStopSec in the systemd unit.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>Set once the node has stopped. After a failed start, the journal may be another process's.</summary>
+    /// <summary>
+    /// Whether the node ran and then stopped. After a failed start, another process may own the journal, so disposal
+    /// does not wait for a checkpoint.
+    /// </summary>
     public bool IsNodeStopped { get; set; }
 
     public async ValueTask DisposeAsync()

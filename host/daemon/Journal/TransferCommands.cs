@@ -43,7 +43,7 @@ internal sealed class TransferCommands(
             async (parsed, _) =>
             {
                 var (journal, path) = ResolveJournal(parsed);
-                // A running registry could make further grants that the export would miss.
+                // A running registry could assign more address blocks, which the export would miss.
                 if (!journal.IsShared && parsed.GetValue(_registry) && File.Exists(path))
                     await EnsureNotInUse(path);
                 print(

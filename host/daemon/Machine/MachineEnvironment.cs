@@ -27,7 +27,10 @@ internal static class MachineEnvironment
     /// <summary>The link of the IPv4 default route with the lowest metric, else of the IPv6 one.</summary>
     public static LinkName? FindDefaultLink() => FindDefaultLink4(File.ReadLines(RoutePath)) ?? FindDefaultLink6();
 
-    /// <summary>RFC 1918's 172.16.0.0/12 is the second widest private range.</summary>
+    /// <summary>
+    /// Gateway routes with a shorter prefix are ignored when choosing a free subnet, because they can cover a whole RFC
+    /// 1918 range (10.0.0.0/8 or 172.16.0.0/12).
+    /// </summary>
     private const int MinRoutedPrefixLength = 13;
 
     /// <summary>

@@ -34,7 +34,10 @@ internal sealed class TunnelEchoActor(NodeContext node) : UntypedActor
             Unhandled(message);
     }
 
-    /// <summary>Queries the kernel directly, because a report shows the state before reconciling.</summary>
+    /// <summary>
+    /// Opens or closes the listener as the tunnel bridge appears or disappears. Queries the kernel directly, because a
+    /// KernelReport shows the state before the reconciler's changes.
+    /// </summary>
     private void UpdateListener()
     {
         var innerEndpoint = node.Fabric.LocalVtep is { } self ? TunnelInnerAddress.GetEndpoint(self) : null;
@@ -53,7 +56,7 @@ internal sealed class TunnelEchoActor(NodeContext node) : UntypedActor
         }
         catch (SocketException e)
         {
-            listener.Dispose(); // the next report tries again
+            listener.Dispose(); // Retried after the next kernel reconciliation.
             Context.GetLogger().Debug("failed to listen on {Address}: {Why}", innerEndpoint, e.Message);
         }
     }
@@ -67,7 +70,7 @@ internal sealed class TunnelEchoActor(NodeContext node) : UntypedActor
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
-            // The listener was closed or failed. The next report reopens it if needed.
+            // The listener was closed or failed. It is reopened if needed after the next kernel reconciliation.
         }
     }
 

@@ -7,7 +7,7 @@ namespace IpvlanActors.Daemon.Probe;
 /// <summary>The addresses of hosts inside the tunnels, used for tunnel tests.</summary>
 internal static class TunnelInnerAddress
 {
-    /// <returns>The host's inner endpoint, or null if there are no tunnels.</returns>
+    /// <returns>The host's IP address and port inside the tunnels, or null if there are no tunnels.</returns>
     public static IPEndPoint? GetEndpoint(TunnelEndpoint host) =>
         IPAddress.TryParse($"{host.InnerAddress}%{Ownership.TunnelBridge}", out var address) && address.ScopeId > 0
             ? new(address, host.Port)

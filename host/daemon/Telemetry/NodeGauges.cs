@@ -211,7 +211,9 @@ internal sealed class NodeGauges : IDisposable
         );
     }
 
-    /// <summary>Includes resolved conditions with a count of 0, so that no series keeps a stale value.</summary>
+    /// <summary>
+    /// Counts health problems by code and severity. Resolved ones report 0, so that no series keeps a stale value.
+    /// </summary>
     private List<Measurement<long>> ObserveConditions()
     {
         var counts = NodeHealth.Evaluate(ReadModels).CountBy(c => (c.Code, c.Level)).ToDictionary();
