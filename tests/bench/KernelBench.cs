@@ -50,7 +50,9 @@ internal static class KernelBench
         MeasureSlaves();
     }
 
-    /// <summary>Measures batched joins and leaves, with one sandbox each. Skipped if the kernel lacks ipvlan.</summary>
+    /// <summary>
+    /// Times batched creation and deletion of ipvlan links, one per namespace. Skipped if the kernel lacks ipvlan.
+    /// </summary>
     private static void MeasureSlaves()
     {
         using var kernel = new LinuxKernel();

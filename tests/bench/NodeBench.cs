@@ -172,7 +172,7 @@ internal sealed class BenchNode : IAsyncDisposable
     public string Netns => _netns;
 
     /// <param name="setupCommands">The <c>ip</c> commands that set up the host before the node starts.</param>
-    /// <param name="faults">The value of IPVLAND_BREAK.</param>
+    /// <param name="faults">The faults to inject, passed in the IPVLAND_BREAK variable.</param>
     public static async Task<BenchNode> Start(
         string program,
         string data,

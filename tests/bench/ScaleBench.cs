@@ -19,7 +19,7 @@ namespace IpvlanActors.Tests.Bench;
 
 /// <summary>
 /// Measures how per-host cost grows with cluster size by simulating one host of a very large cluster. Uses the real
-/// feeds, route table and serializer, without actors or network I/O.
+/// replication code (feeds), route table and serializer, without actors or network I/O.
 /// </summary>
 internal static class ScaleBench
 {
@@ -104,7 +104,7 @@ internal static class ScaleBench
         return writer.Advance(writer.Mark.Version + 1, CatalogueItems.Diff(empty, claimed));
     }
 
-    /// <summary>The state of one simulated host and its handling of feed updates.</summary>
+    /// <summary>The state of one simulated host and its handling of updates replicated from other hosts.</summary>
     private sealed class SimulatedHost
     {
         private FeedReader _reader = FeedReader.Create(1_000_000);
@@ -144,7 +144,7 @@ internal static class ScaleBench
         }
 
         /// <summary>
-        /// Yields actions that apply successive claims. The feed writer's work is outside the timed action.
+        /// Yields actions that each apply one new block assignment. The sender's work is outside the timed action.
         /// </summary>
         public IEnumerable<Action> Claims(Feed writer, HostId host, int first)
         {
@@ -165,7 +165,7 @@ internal static class ScaleBench
 
     /// <summary>
     /// Counts gossip rounds until convergence. In each round, every host compares digests with a random peer and
-    /// fetches missing data from the writer.
+    /// fetches missing data from the host that published it.
     /// </summary>
     private static int CountGossipRounds(int hosts, Feed writer, Feed before, double loss)
     {

@@ -38,7 +38,7 @@ internal sealed partial record NodeParts
             parts = parts with { Clock = new SkewedClock(file) };
         if (!EnabledFaults.IsEmpty)
             parts = parts with { Kernel = static kernel => new FaultyKernel(kernel) };
-        if (Has("skip-fence")) // Trust copied or restored journals, and never give up a block.
+        if (Has("skip-fence")) // Deliberate bug: trust copied or restored journals and keep revoked blocks.
             parts = parts with { Fence = static (_, _, _) => null, CheckBlocks = KeepAllBlocks };
     }
 

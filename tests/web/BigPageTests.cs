@@ -61,7 +61,7 @@ public sealed class BigPageTests(Browser browser, SyntheticCluster cluster) : IC
     }
 
     [BrowserFact]
-    public async Task Reachability_reasons_are_accessible_by_keyboard()
+    public async Task Selecting_a_host_by_keyboard_shows_whether_it_is_reachable_and_why()
     {
         var page = await browser.Open(cluster.Address);
         foreach (var (host, reason) in Reasons)
@@ -141,7 +141,7 @@ public sealed class BigPageTests(Browser browser, SyntheticCluster cluster) : IC
     }
 
     [BrowserFact]
-    public async Task Live_region_coalesces_rapid_headline_changes()
+    public async Task Rapid_status_changes_cause_at_most_two_screen_reader_announcements()
     {
         var page = await browser.Open(cluster.Address);
         await Expect(page.Locator("#live")).ToContainTextAsync("4 unreachable");
@@ -163,11 +163,11 @@ public sealed class BigPageTests(Browser browser, SyntheticCluster cluster) : IC
     [BrowserTheory]
     [InlineData(ColorScheme.Light)]
     [InlineData(ColorScheme.Dark)]
-    public async Task Axe_reports_no_violations_in_either_colour_scheme(ColorScheme scheme)
+    public async Task Axe_reports_no_accessibility_violations_in_either_colour_scheme(ColorScheme scheme)
     {
         var page = await browser.Open(cluster.Address, scheme, bypassCsp: true);
         await page.ScreenshotAsync(new() { Path = Path.Combine(Browser.ScreenshotDirectory, $"big-{scheme}.png") });
-        await page.FillAsync("#search", "h7"); // Keep a few items of each kind; a full scan takes a minute.
+        await page.FillAsync("#search", "h7"); // Filter the page, because axe takes a minute to scan all of it.
         await page.Locator("#problems summary").ClickAsync();
         await page.Locator(".legend summary").ClickAsync();
         await page.ClickAsync("#tab-routes");

@@ -105,7 +105,9 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
         Assert.Equal(HttpStatusCode.NotFound, (await http.GetAsync("/page/nothing.js")).StatusCode);
     }
 
-    /// <summary>All displayed text passes through <c>el</c> or <c>setText</c>.</summary>
+    /// <summary>
+    /// Tests the DOM functions <c>el</c> and <c>setText</c>, through which the page displays all text.
+    /// </summary>
     [BrowserFact]
     public async Task Bidirectional_control_characters_are_replaced_in_displayed_text()
     {

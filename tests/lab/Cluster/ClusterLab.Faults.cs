@@ -136,8 +136,8 @@ internal sealed partial class ClusterLab
     }
 
     /// <summary>
-    /// Changes the host's addresses while its daemon is stopped, as an operator would. Skips the seed, because the
-    /// other hosts are configured with its address.
+    /// Changes the host's addresses while its daemon is stopped, as an operator would. Skips the first host (the
+    /// cluster seed), because the other hosts are configured with its address.
     /// </summary>
     private async Task<string> Renumber(ClusterMachine site, int number)
     {
@@ -189,7 +189,8 @@ internal sealed partial class ClusterLab
     }
 
     /// <summary>
-    /// Runs <c>cluster forget</c> for a powered-off host. The invariants cannot hold if a running host is forgotten.
+    /// Runs <c>cluster forget</c> for a powered-off host. The command frees the host's address blocks, so the
+    /// invariants cannot hold if the host is still running.
     /// </summary>
     private static async Task<string> Forget(ClusterMachine site, ClusterMachine dead)
     {

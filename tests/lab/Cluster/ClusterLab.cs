@@ -31,7 +31,9 @@ internal sealed partial class ClusterLab : IAsyncDisposable
     /// <summary>The executed steps and their outcomes, one line each.</summary>
     public IReadOnlyList<string> StepLog => _stepLog;
 
-    /// <param name="injectedBugs">The IPVLAND_BREAK value for each host. See tests/faults/FaultInjection.cs.</param>
+    /// <param name="injectedBugs">
+    /// The bugs to inject (IPVLAND_BREAK), by host name. See tests/faults/FaultInjection.cs.
+    /// </param>
     public static async Task<ClusterLab> CreateAsync(
         int hosts,
         IReadOnlyDictionary<string, string>? injectedBugs = null
@@ -119,7 +121,7 @@ internal sealed partial class ClusterLab : IAsyncDisposable
         await _recorder.TakeSnapshot();
     }
 
-    /// <summary>Adds a foreign link and routes that the daemon must never modify. Idempotent.</summary>
+    /// <summary>Adds a link and routes that the daemon does not own and must never modify. Idempotent.</summary>
     private static async Task AddForeignState(ClusterMachine site)
     {
         if ((await site.Host.Namespace.Snapshot()).Find("others") is null)
@@ -208,16 +210,16 @@ internal sealed partial class ClusterLab : IAsyncDisposable
         SteadyStateInvariants.Check(await _recorder.TakeSnapshot(keep: false), _recorder.GetHistories()).Any();
 
     /// <summary>
-    /// Records a period in which the daemons must not write to the kernel, even though a foreign address change
-    /// triggers a reconciliation.
+    /// Records a period in which the daemons must not write to the kernel, even though an address change on an
+    /// unrelated link triggers a reconciliation.
     /// </summary>
     private async Task RecordQuietPeriod()
     {
-        await Task.WhenAll(_sites.Select(Reconcile)); // Flushes writes that belong to the convergence.
+        await Task.WhenAll(_sites.Select(Reconcile)); // Lets pending kernel writes finish before the period starts.
         var from = DateTimeOffset.UtcNow;
         while (DateTimeOffset.UtcNow - from < MinQuietPeriod)
             await Task.WhenAll(_sites.Select(Reconcile));
-        await Task.WhenAll(_sites.Select(Reconcile)); // Starts after the minimum period, however slow the machine is.
+        await Task.WhenAll(_sites.Select(Reconcile)); // Ensures that one run starts after MinQuietPeriod has elapsed.
         _recorder.QuietTimes.Add(new(from, DateTimeOffset.UtcNow));
         await _recorder.TakeSnapshot();
     }

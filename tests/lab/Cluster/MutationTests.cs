@@ -38,10 +38,11 @@ public class MutationTests
     }
 
     /// <summary>
-    /// Without fencing, a forgotten host keeps using its blocks and a clone uses those of the original host.
+    /// Disables the check that a host still owns its address blocks (fencing). A host removed by <c>cluster forget</c>
+    /// then keeps using its blocks, and a host with a cloned disk uses those of the original.
     /// </summary>
     [LabFact]
-    public async Task Checker_detects_nodes_that_ignore_fencing()
+    public async Task Checker_detects_hosts_that_allocate_from_blocks_they_do_not_own()
     {
         var injectedBugs = new Dictionary<string, string> { ["h2"] = "skip-fence", ["h3"] = "skip-fence" };
         var schedule = Schedule.Parse(

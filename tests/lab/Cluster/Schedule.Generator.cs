@@ -80,7 +80,7 @@ public sealed partial record Schedule
                 Act.Part or Act.Isolate or Act.PartOneWay or Act.PartAgents => _partitions == 0,
                 Act.Unclone => _clones.Contains(host) && IsUp(host),
                 Act.Fit => _misconfigured.Contains(host) && IsUp(host),
-                Act.Misfit => host > 0 && AreAllHealthy() && _partitions == 0, // A peer must be there to reject it.
+                Act.Misfit => host > 0 && AreAllHealthy() && _partitions == 0, // A peer must detect the mismatch.
                 Act.Blackout => AreAllHealthy(),
                 Act.Kill or Act.Stop or Act.PowerOff => IsHealthy(host) && _killed.Count + _off.Count == 0,
                 Act.Restart

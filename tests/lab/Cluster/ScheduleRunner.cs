@@ -8,7 +8,7 @@ internal static class ScheduleRunner
 {
     private const double DefaultTimeoutSeconds = 30;
 
-    /// <param name="injectedBugs">The IPVLAND_BREAK value for each host.</param>
+    /// <param name="injectedBugs">The bugs to inject (IPVLAND_BREAK), by host name.</param>
     /// <returns>The violations, a report that includes the command to reproduce them, and the evidence.</returns>
     public static async Task<(IReadOnlyList<Violation> Violations, string Report, Evidence Evidence)> Run(
         Schedule schedule,

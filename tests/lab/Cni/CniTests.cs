@@ -32,7 +32,8 @@ public class CniTests(SingleHostFixture fixture) : SingleHostTestBase(fixture)
         Assert.Equal((0, ""), await _runtime.Check(conf, result, c1));
         Assert.Equal((0, ""), await _runtime.RunForStatus("STATUS", conf));
 
-        // The reconciler run that follows the new VLAN can restore the address before CHECK runs, so retry both.
+        // Creating the VLAN triggers a reconciliation, which can restore the deleted address before CHECK runs. Retry
+        // both the deletion and CHECK.
         await Eventually.Holds(
             async () =>
             {
@@ -168,7 +169,7 @@ public class CniTests(SingleHostFixture fixture) : SingleHostTestBase(fixture)
     }
 
     [LabFact]
-    public async Task LinkInContainer_in_L3_uses_the_routes_of_the_container()
+    public async Task LinkInContainer_in_L3_picks_the_master_from_the_default_route_of_the_container()
     {
         var conf = _runtime.CreateConfig(
             "inside",
@@ -182,8 +183,8 @@ public class CniTests(SingleHostFixture fixture) : SingleHostTestBase(fixture)
         );
         await c1.Namespace.Ip("addr add 192.0.2.1/24 dev vif", "route add default via 192.0.2.2 dev vif");
         await c2.Namespace.Ip("addr add 192.0.2.2/24 dev vif", "route add default via 192.0.2.1 dev vif");
-        // Otherwise vif sends ARP requests for its gateway from a slave's address (see arp_solicit), and the NOARP
-        // slave receives and drops the reply.
+        // Without arp_announce, vif sends ARP requests for its gateway from a slave's address (see arp_solicit), and
+        // the NOARP slave receives and drops the reply.
         await c1.Namespace.SetSysctl("ipv4/conf/vif/arp_announce", "1");
         await c2.Namespace.SetSysctl("ipv4/conf/vif/arp_announce", "1");
         await _runtime.Add(conf, c1, "net1");
@@ -207,7 +208,7 @@ public class CniTests(SingleHostFixture fixture) : SingleHostTestBase(fixture)
     }
 
     [LabFact]
-    public async Task Output_redirected_to_a_file_respects_the_shared_file_offset()
+    public async Task Plugin_stdout_redirected_to_a_shared_file_does_not_overwrite_other_output()
     {
         var file = Path.GetTempFileName();
         (

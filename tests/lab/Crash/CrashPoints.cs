@@ -37,14 +37,15 @@ internal static class CrashPoints
     /// <summary>Crash points on the host that leaves the cluster.</summary>
     public static readonly TheoryData<string> LeaveCluster = ["cluster-leave.surrendered", "cluster-leave.forgotten"];
 
-    /// <summary>Crash points on the registry host while it forgets another host.</summary>
+    /// <summary>Crash points on the registry host while <c>cluster forget</c> removes another host.</summary>
     public static readonly TheoryData<string> Forget = ["host-forget.journaled", "host-forget.taken"];
 
-    /// <summary>Crash points on a host that returns after being forgotten.</summary>
+    /// <summary>Crash points on a host that returns after <c>cluster forget</c> removed it.</summary>
     public static readonly TheoryData<string> Fence = ["block-lost.journaled", "endpoint-fence.journaled"];
 
     /// <summary>
-    /// Crash points of an address loan. The second is on the block's owner, the others on the registry host.
+    /// Crash points while one host lends an address from its block to another. The second is on the lending host, the
+    /// others on the registry host.
     /// </summary>
     public static readonly TheoryData<string> Lend = ["loan.offered", "loan.lent-out", "loan.agreed", "loan.lent"];
 

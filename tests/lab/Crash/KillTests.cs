@@ -53,7 +53,7 @@ public class KillTests(KillTests.UnderlayFixture fixture) : IClassFixture<KillTe
         }
     }
 
-    // The default run covers these crash points. The theories below cover all of them.
+    // The default test run covers only a few crash points. The full run covers all, through the theories below.
     [LabFact]
     public Task Node_recovers_from_a_crash_after_creating_a_parent_link() =>
         Node_recovers_from_a_crash_during_network_creation("network-create.linked");

@@ -5,9 +5,10 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Crash;
 
 /// <summary>
-/// Kills a daemon at each crash point that involves two hosts: lending, releasing, leaving, being forgotten and
-/// returning. After the restart, a retry must succeed with the same result as without the crash, and no address may be
-/// allocated twice. The tests deliberately share two hosts, so each starts from the state the previous one left.
+/// Kills a daemon at each crash point that involves two hosts: lending an address, returning it, leaving the cluster,
+/// <c>cluster forget</c>, and rejoining afterwards. After the restart, a retry must succeed with the same result as
+/// without the crash, and no address may be allocated twice. The tests deliberately share two hosts, so each starts
+/// from the state the previous one left.
 /// </summary>
 public sealed class TwoHostKillTests(TwoHostKillTests.ShortCooldownFixture pair)
     : IClassFixture<TwoHostKillTests.ShortCooldownFixture>,
@@ -36,7 +37,7 @@ public sealed class TwoHostKillTests(TwoHostKillTests.ShortCooldownFixture pair)
     {
         if (Machine.SkipReason is not null)
             return;
-        foreach (var host in new[] { H1, H2 }.Where(h => !h.Daemon.Running)) // the test before may have failed
+        foreach (var host in new[] { H1, H2 }.Where(h => !h.Daemon.Running)) // Left down by a failed test.
             await host.Daemon.Start();
         if (!(await H1.Ctl.Networks()).Any())
             await H1.CreateNetwork(NetworkArguments);
@@ -58,9 +59,9 @@ public sealed class TwoHostKillTests(TwoHostKillTests.ShortCooldownFixture pair)
         }
     }
 
-    // The default run covers these crash points. The theories below cover all of them.
+    // The default test run covers only a few crash points. The full run covers all, through the theories below.
     [LabFact]
-    public Task Cluster_recovers_from_a_crash_of_the_lender() =>
+    public Task Cluster_recovers_when_a_host_crashes_while_lending_an_address_to_another() =>
         Cluster_recovers_from_a_crash_while_lending_an_address("loan.lent-out");
 
     [LabFact]
@@ -88,7 +89,7 @@ public sealed class TwoHostKillTests(TwoHostKillTests.ShortCooldownFixture pair)
     [LabTheory]
     [MemberData(nameof(Release))]
     [Trait("run", "full")]
-    public async Task Cluster_recovers_from_a_crash_while_returning_an_address(string point)
+    public async Task Borrowed_address_returns_to_its_owning_host_despite_a_crash(string point)
     {
         var victim = point == "block-release.surrendered" ? H2 : H1;
         var address = await FindFreeAddress(H1, 12);
@@ -110,7 +111,7 @@ public sealed class TwoHostKillTests(TwoHostKillTests.ShortCooldownFixture pair)
     [LabTheory]
     [MemberData(nameof(Forget))]
     [Trait("run", "full")]
-    public async Task Registry_recovers_from_a_crash_while_forgetting_a_host(string point)
+    public async Task Registry_recovers_from_a_crash_while_removing_a_dead_host(string point)
     {
         await KillAndWaitForUnreachable(H2);
         await RunUntilCrash(H1, point, H1, "cluster forget h2");
@@ -140,7 +141,7 @@ public sealed class TwoHostKillTests(TwoHostKillTests.ShortCooldownFixture pair)
     [LabTheory]
     [MemberData(nameof(Fence))]
     [Trait("run", "full")]
-    public async Task Forgotten_host_finishes_fencing_its_endpoints_after_a_crash(string point)
+    public async Task Host_removed_from_the_cluster_disconnects_its_containers_despite_a_crash(string point)
     {
         await KillAndWaitForUnreachable(H2);
         await RunWithRetry(H1, "cluster forget h2");
@@ -231,7 +232,8 @@ public sealed class TwoHostKillTests(TwoHostKillTests.ShortCooldownFixture pair)
     }
 
     /// <summary>
-    /// Returns an address in one of the host's blocks, waiting until any loan from the previous test has ended.
+    /// Returns an address in one of the host's blocks, waiting for its return if the previous test lent it to the other
+    /// host.
     /// </summary>
     private async Task<string> FindFreeAddress(LabHost host, uint number)
     {

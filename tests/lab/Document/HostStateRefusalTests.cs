@@ -35,7 +35,9 @@ public class HostStateRefusalTests(SingleHostFixture fixture) : SingleHostTestBa
         }
     }
 
-    /// <summary>In this case Docker leaks the VLAN link and later treats it as user-created.</summary>
+    /// <summary>
+    /// If the base link is down, Docker's built-in driver leaks the VLAN link and later treats it as user-created.
+    /// </summary>
     [LabFact]
     public async Task VLAN_on_a_down_link_is_rejected_and_leaks_no_link()
     {

@@ -7,7 +7,7 @@ namespace IpvlanActors.Tests.Lab.Document;
 public class L2Tests(SingleHostFixture fixture) : SingleHostTestBase(fixture)
 {
     [LabFact]
-    public async Task A_container_is_on_the_same_network_as_its_parent()
+    public async Task L2_container_gets_an_address_in_the_LAN_subnet_and_reaches_the_gateway()
     {
         await Host.CreateNetwork(
             "--subnet=192.168.1.0/24 --gateway=192.168.1.1 -o ipvlan_mode=l2 -o parent=eth0 db_net"

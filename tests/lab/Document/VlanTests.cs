@@ -144,7 +144,7 @@ public class VlanTests(SingleHostFixture fixture) : SingleHostTestBase(fixture)
         "10.1.0.0/16",
         "10.1.100.1"
     )]
-    public async Task Documented_VLAN_to_subnet_mappings_work_unmodified(
+    public async Task Containers_reach_their_gateway_in_each_VLAN_example_of_the_Docker_docs(
         string arguments,
         string address,
         string subnet,

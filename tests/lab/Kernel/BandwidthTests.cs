@@ -58,7 +58,7 @@ public sealed class BandwidthTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void Repair_restores_limits_and_keeps_foreign_filters()
+    public void Repair_restores_rate_limits_and_keeps_the_tc_filters_of_other_programs()
     {
         var web = _host.AddSandbox("web");
         var limits = new Bandwidth(new(100 * Mega, 10 * Mega), new(40_000 * Mega, 4000 * Mega));
@@ -100,7 +100,7 @@ public sealed class BandwidthTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void Foreign_limits_are_ignored_when_no_limit_is_configured()
+    public void Rate_limits_set_by_other_programs_are_kept_when_no_limit_is_configured()
     {
         var web = _host.AddSandbox("web");
         var slave = KernelHost.Slave('b', web, "10.1.0.2/16");

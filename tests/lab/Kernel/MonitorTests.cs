@@ -34,7 +34,7 @@ public sealed class MonitorTests : IDisposable
     }
 
     [KernelFact]
-    public void Monitor_ignores_foreign_routes()
+    public void Monitor_ignores_routes_added_by_other_programs()
     {
         using var watch = _host.Kernel.Watch(_changes.Add);
         _host.Ip("route add 10.2.0.0/26 via 10.0.0.2 proto 77");

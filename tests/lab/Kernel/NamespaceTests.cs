@@ -32,7 +32,7 @@ public sealed class NamespaceTests : IDisposable
     }
 
     [KernelFact]
-    public void Observing_a_sandbox_does_not_change_the_current_namespace()
+    public void Reading_a_container_namespace_leaves_the_calling_thread_in_its_own_namespace()
     {
         var web = _host.AddSandbox("web");
         var before = GetInode("/proc/thread-self/ns/net");
@@ -86,7 +86,7 @@ public sealed class NamespaceTests : IDisposable
     }
 
     [KernelFact]
-    public void Sandbox_from_a_previous_boot_is_treated_as_missing()
+    public void Namespace_recorded_in_a_previous_boot_is_treated_as_missing()
     {
         var web = _host.AddSandbox("web");
         AssertSandboxNotFound(web with { BootId = "00000000-0000-0000-0000-000000000000" });

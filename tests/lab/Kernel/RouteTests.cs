@@ -62,7 +62,8 @@ public sealed class RouteTests : IDisposable
     }
 
     /// <summary>
-    /// Covers remote and local blocks. The lower metric wins, regardless of which program added the route.
+    /// Covers routes for both remote and local address blocks. The route with the lower metric wins, regardless of
+    /// which program added the route.
     /// </summary>
     [KernelFact]
     public void Foreign_routes_that_shadow_ours_are_reported()

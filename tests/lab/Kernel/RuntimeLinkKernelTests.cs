@@ -16,7 +16,7 @@ public sealed class RuntimeLinkKernelTests : IDisposable
     public void Dispose() => _host.Dispose();
 
     [KernelFact(Needs.Ipvlan)]
-    public void Runtime_link_is_created_down_and_keeps_its_alias_when_moved()
+    public void Link_for_a_container_runtime_is_created_down_and_keeps_its_alias_in_another_namespace()
     {
         var slave = new RuntimeLink(
             KernelHost.Network,
@@ -44,7 +44,7 @@ public sealed class RuntimeLinkKernelTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void Failed_runtime_link_creation_leaks_no_link()
+    public void Failure_to_create_a_link_for_a_container_runtime_leaves_no_link_behind()
     {
         var slave = new RuntimeLink(
             KernelHost.Network,

@@ -15,7 +15,7 @@ public sealed class SlaveTests : IDisposable
     public void Dispose() => _host.Dispose();
 
     [KernelFact(Needs.Ipvlan)]
-    public void Slave_is_created_fully_configured_in_its_sandbox()
+    public void Slave_is_created_fully_configured_in_the_container_namespace()
     {
         var web = _host.AddSandbox("web");
         var slave = KernelHost.Slave('b', web, V4, V6) with { Mtu = 1400 };
@@ -60,7 +60,7 @@ public sealed class SlaveTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan | Needs.Dummy)]
-    public void Slave_can_use_a_parent_in_its_sandbox_and_unplugging_keeps_the_parent()
+    public void Slave_can_use_a_parent_link_inside_the_container_and_deleting_it_keeps_the_parent()
     {
         var web = _host.AddSandbox("web");
         _host.Ip("link add vif type dummy", web);
@@ -164,7 +164,9 @@ public sealed class SlaveTests : IDisposable
         Assert.Contains("via 198.51.100.1 dev eth0 onlink", _host.Ip("route show", web), StringComparison.Ordinal);
     }
 
-    /// <summary>Neighbours may still have the MAC address of the previous holder of the slave's addresses.</summary>
+    /// <summary>
+    /// Neighbours may still have cached the MAC address of the host that used the IP addresses before.
+    /// </summary>
     [KernelFact(Needs.Ipvlan)]
     public void L2_slave_announces_its_addresses_when_it_comes_up()
     {
@@ -195,7 +197,7 @@ public sealed class SlaveTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void Plug_fails_and_rolls_back_when_the_name_exists_in_the_sandbox()
+    public void Slave_creation_fails_and_rolls_back_when_the_container_has_a_link_of_that_name()
     {
         var web = _host.AddSandbox("web");
         _host.Ip("link add eth0 type veth peer name other", web);
@@ -209,7 +211,7 @@ public sealed class SlaveTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void Plug_fails_and_rolls_back_when_another_slave_has_the_address()
+    public void Slave_creation_fails_and_rolls_back_when_another_slave_has_the_address()
     {
         var (web, other) = (_host.AddSandbox("web"), _host.AddSandbox("two"));
         _host.ApplyChecked(new PlugSlave(KernelHost.Slave('b', web, V4, V6)));
@@ -223,7 +225,7 @@ public sealed class SlaveTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void Plug_rolls_back_when_any_step_fails()
+    public void Slave_creation_rolls_back_when_any_step_fails()
     {
         var web = _host.AddSandbox("web");
         var valid = KernelHost.Slave('b', web, V4);
@@ -249,7 +251,7 @@ public sealed class SlaveTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void Plug_fails_with_EBUSY_when_a_macvlan_uses_the_parent()
+    public void Slave_creation_fails_with_EBUSY_when_a_macvlan_uses_the_parent()
     {
         _host.Ip("link add link eth0 name mv0 type macvlan");
         var web = _host.AddSandbox("web");
@@ -261,7 +263,7 @@ public sealed class SlaveTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void Plug_does_not_modify_a_host_link_that_has_the_temporary_name()
+    public void Existing_host_link_is_unchanged_when_the_temporary_name_of_a_new_slave_collides_with_it()
     {
         var web = _host.AddSandbox("web");
         var slave = KernelHost.Slave('b', web, V4);
@@ -280,7 +282,7 @@ public sealed class SlaveTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void Batch_plug_continues_after_individual_failures()
+    public void Batch_creation_of_slaves_continues_after_individual_failures()
     {
         var sandboxes = Enumerable.Range(0, 6).Select(i => _host.AddSandbox($"s{i}")).ToArray();
         var slaves = sandboxes
@@ -310,7 +312,7 @@ public sealed class SlaveTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void Several_slaves_of_one_sandbox_are_unplugged_together()
+    public void Batch_deletion_of_slaves_keeps_the_other_links_of_the_container()
     {
         var web = _host.AddSandbox("web");
         var slaves = Enumerable

@@ -7,7 +7,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Kernel;
 
 /// <summary>
-/// Verifies that a node can discover the containers that have its links without any prior knowledge of them.
+/// Verifies that a node finds its ipvlan links by scanning all network namespaces, without using its journal.
 /// </summary>
 [Collection("kernel")]
 public sealed class SurveyTests : IDisposable
@@ -22,7 +22,7 @@ public sealed class SurveyTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void Survey_finds_slaves_in_all_namespaces_and_excludes_those_of_other_hosts()
+    public void Namespace_scan_finds_all_ipvlan_links_of_this_host_and_none_of_other_hosts()
     {
         var (web, db, foreign) = (_host.AddSandbox("web"), _host.AddSandbox("db"), _otherHost.AddSandbox("web"));
         _host.AddSandbox("empty");
@@ -45,7 +45,7 @@ public sealed class SurveyTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void Survey_finds_a_namespace_held_only_by_a_process()
+    public void Namespace_scan_finds_a_namespace_kept_alive_only_by_a_process()
     {
         var web = _host.AddSandbox("web");
         _host.ApplyChecked(new PlugSlave(KernelHost.Slave('b', web, "10.1.0.2/16")));

@@ -95,7 +95,7 @@ public sealed class TunnelTests : IDisposable
     [KernelTheory(Needs.Tunnels)]
     [InlineData("ipvland-tunnel")]
     [InlineData("ipvland-bridge")]
-    public void Foreign_link_with_a_tunnel_link_name_is_not_modified(string name)
+    public void Tunnel_setup_fails_and_changes_nothing_when_another_program_uses_its_link_name(string name)
     {
         _host.Ip($"link add {name} type dummy");
         var before = DumpState();

@@ -13,7 +13,7 @@ namespace IpvlanActors.Tests.Lab.Recovery;
 public class FollowTests(SingleHostFixture fixture) : SingleHostTestBase(fixture)
 {
     [LabFact]
-    public async Task Follower_receives_each_event_once_across_a_kill_and_a_restart()
+    public async Task Events_follow_command_prints_each_event_once_across_a_daemon_kill_and_restart()
     {
         using var follower = Follow();
         await Host.CreateNetwork("--subnet=192.168.110.0/24 -o parent=eth0 -o ipvlan_mode=l3 ipnet110");

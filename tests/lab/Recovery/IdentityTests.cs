@@ -65,7 +65,7 @@ public sealed class IdentityTests : IAsyncLifetime
     }
 
     [LabFact]
-    public async Task Restored_host_is_fenced_until_the_registry_confirms_it()
+    public async Task Host_restored_from_a_backup_rejects_new_containers_until_the_registry_is_back()
     {
         await H2.RunContainer("wide");
         await H2.Daemon.Stop();
@@ -88,10 +88,10 @@ public sealed class IdentityTests : IAsyncLifetime
     }
 
     [LabFact]
-    public async Task Cloned_host_is_fenced_and_the_original_keeps_working()
+    public async Task Host_with_a_cloned_disk_rejects_new_containers_and_the_original_keeps_working()
     {
         await H2.RunContainer("wide");
-        // Consistent snapshot.
+        // Suspend the daemon to get a consistent copy of its data directory.
         await H2.Daemon.WhileSuspended(() => Shell.Run("cp", ["-a", H2.Daemon.Data, H3.Daemon.Data]));
         await H3.Daemon.Start();
 

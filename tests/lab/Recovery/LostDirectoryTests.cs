@@ -7,12 +7,14 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Recovery;
 
 /// <summary>
-/// A host loses its data directory while its containers keep running, and an operator forgets its old host ID.
+/// A host loses its data directory while its containers keep running, and an operator removes its old host ID with
+/// <c>cluster forget</c>.
 /// </summary>
 public sealed class LostDirectoryTests : TwoHostFixture
 {
     /// <summary>
-    /// A one-second block cooldown. With four-address blocks, the other host soon claims every available block.
+    /// Makes a released block reusable after one second. With four-address blocks, the other host soon claims every
+    /// available block.
     /// </summary>
     protected override string ExtraConfig => "addresses { rest = 0s, block-rest = 1s }";
 
@@ -29,7 +31,7 @@ public sealed class LostDirectoryTests : TwoHostFixture
         await H2.Daemon.Start();
         await WaitForCluster(40);
 
-        var forget = await H1.Ctl.Run($"cluster forget {old}"); // The registry may already have done this.
+        var forget = await H1.Ctl.Run($"cluster forget {old}"); // The old ID may already have been removed.
         Assert.True(
             forget.ExitCode == Support.Ctl.Success
                 || forget.Err.Contains(RefusalCodes.HostUnknown, StringComparison.Ordinal),
@@ -42,7 +44,7 @@ public sealed class LostDirectoryTests : TwoHostFixture
             H1,
             H2
         );
-        // The block must have an owner again. An unowned block is protected only until its cooldown ends.
+        // h2 must own the container's address block again, or another host could get it once its reuse delay ends.
         var current = (await H2.Ctl.Status()).HostId;
         var ip = InterfaceAddress.Parse(address).Address;
         await Eventually.Holds(

@@ -12,7 +12,7 @@ public class NewBootTests(SingleHostFixture fixture) : SingleHostTestBase(fixtur
         "--subnet=192.168.110.0/24 --subnet=2001:db8:abc6::/64 -o parent=eth0 -o ipvlan_mode=l3 ipnet110";
 
     [LabFact]
-    public async Task Parent_links_and_guard_routes_are_restored_after_a_reboot()
+    public async Task Parent_links_and_routes_of_type_unreachable_are_restored_after_a_reboot()
     {
         await Host.CreateNetwork(Vlan);
         await Host.CreateNetwork(Isolated);

@@ -24,7 +24,8 @@ public class SlowStopTests(SingleHostFixture fixture) : SingleHostTestBase(fixtu
         await completed.BaseStream.WriteAsync("?"u8.ToArray());
 
         Assert.Equal("HTTP/1.1 400 Bad Request", await completed.ReadLineAsync(timeout.Token));
-        // The stalled request outlasts the two seconds after which System.CommandLine exits with 143 by default.
+        // By default, System.CommandLine exits with code 143 two seconds after SIGTERM. The stalled request delays
+        // shutdown for longer, to verify that this does not happen.
         Assert.Equal(0, await stop);
         Assert.True(stopping.Elapsed > TimeSpan.FromSeconds(2), $"Exited after {stopping.Elapsed.TotalSeconds:0.0} s");
         await Host.Daemon.Start();

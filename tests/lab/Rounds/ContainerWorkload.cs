@@ -114,8 +114,8 @@ internal sealed class ContainerWorkload(LabMachine machine, IReadOnlyList<(strin
     }
 
     /// <summary>
-    /// Picks an address near the start of one of the first four blocks. Usually another host must lend it, and would
-    /// soon allocate it again if it forgot the loan.
+    /// Picks an address near the start of one of the first four blocks. The block usually belongs to another host,
+    /// which must lend the address and would soon allocate a duplicate if it lost track of that.
     /// </summary>
     private static string FixedAddress(string subnet)
     {

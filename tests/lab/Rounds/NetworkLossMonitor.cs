@@ -28,7 +28,7 @@ internal static class NetworkLossMonitor
         }
         catch (LabException)
         {
-            return null; // Inspection reports a daemon that stays down.
+            return null; // RoundChecker reports a daemon that stays down.
         }
     }
 }

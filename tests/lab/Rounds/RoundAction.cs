@@ -42,7 +42,7 @@ public enum Act
     /// <summary>Saves a backup for a later <see cref="Revert"/>.</summary>
     Backup,
 
-    /// <summary>Restores the last saved backup. The first dates from the machine's installation.</summary>
+    /// <summary>Restores the last saved backup. An initial backup is saved when the machine is installed.</summary>
     Revert,
 
     /// <summary>Removes a network and its containers, and creates it again with the same name and subnet.</summary>

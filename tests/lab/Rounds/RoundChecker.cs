@@ -89,7 +89,10 @@ internal sealed class RoundChecker(
         $"{member.Host} {SplitBrainMonitor.ParseAddress(member.Address)} "
         + $"{member.Status}{(member.Reachable ? "" : " unreachable")}";
 
-    /// <summary>Creates a network on one host and joins it on all, which claims blocks from the registry.</summary>
+    /// <summary>
+    /// Creates a network on one host and adds a container to it on every host, so that each must request an address
+    /// block from the registry.
+    /// </summary>
     private async Task<string?> CheckRegistry()
     {
         var name = $"r{round}";
@@ -160,7 +163,10 @@ internal sealed class RoundChecker(
         return null;
     }
 
-    /// <summary>Matches by sandbox, because a daemon that lost its journal may adopt endpoints under new IDs.</summary>
+    /// <summary>
+    /// Describes what the kernel or daemon has lost of a container, or returns null. Matches endpoints by namespace,
+    /// because a daemon that lost its journal may give them new IDs.
+    /// </summary>
     private static string? FindMissing(
         WorkloadContainer container,
         IEnumerable<string> kernel,

@@ -3,7 +3,9 @@ using IpvlanActors.Tests.Lab.Support;
 
 namespace IpvlanActors.Tests.Lab.Rounds;
 
-/// <summary>Implements the actions. Each one ends its own fault, except that retired machines stay off.</summary>
+/// <summary>
+/// Injects the faults of a round. Each action also undoes its fault, except that retired machines stay off.
+/// </summary>
 internal sealed partial class RoundsLab
 {
     private static readonly TimeSpan FailureDetectionTimeout = TimeSpan.FromSeconds(60);
@@ -97,7 +99,7 @@ internal sealed partial class RoundsLab
         await machine.Daemon.Start();
     }
 
-    /// <returns>The ID of the previous installation.</returns>
+    /// <returns>The host ID that the machine had before its disk was wiped.</returns>
     private static async Task<string> Reinstall(LabMachine machine)
     {
         var old = (await machine.Ctl.Status()).HostId;

@@ -48,8 +48,8 @@ internal sealed partial class RoundsLab
     }
 
     /// <summary>
-    /// Starts a machine that has no data standalone, with one network to import and one to unify. Then restarts it with
-    /// its cluster configuration.
+    /// Runs a new machine outside the cluster and creates two networks: one unique to it, and one that the other hosts
+    /// also create. Then restarts it with its cluster configuration, so that both are merged into the cluster.
     /// </summary>
     private async Task JoinAfterStandaloneUse(LabMachine machine)
     {
@@ -61,7 +61,8 @@ internal sealed partial class RoundsLab
         await Create(machine, own);
         await Create(machine, Wide);
 
-        // The first hosts share a block. Later ones avoid it, because the cluster has allocated from it since.
+        // The initial hosts pick addresses in the same block. Replacement hosts avoid that block, because the cluster
+        // has allocated from it since.
         var address = run < Hosts ? $"10.51.100.{60 - run}" : $"10.51.{101 + (run % 150)}.60";
         if ((await clients.Join(own) ?? await clients.Join(Wide, address)) is { } error)
             throw new LabException($"A join failed on standalone {machine.Name}: {error}");
@@ -112,7 +113,8 @@ internal sealed partial class RoundsLab
         if (_database is not null || Running.Any(m => round.KeepsNetworks(m.Number)))
             return;
 
-        // No host is certain to remember the promotion. A wiped host cannot be promoted until it has registered.
+        // Repeat "cluster promote", because every host may have lost its record of the registry's move. A wiped host
+        // cannot be promoted until it has registered.
         if (_promoted)
         {
             if (Running.FirstOrDefault(m => !round.Affects(m.Number, Act.Lose, Act.Replace, Act.Merge)) is { } restored)
@@ -125,7 +127,7 @@ internal sealed partial class RoundsLab
             await Promote(_registry!);
         }
 
-        // No current copy of the networks is left, so they are created again and get new containers.
+        // Every host has lost its current network list, so remove the containers and re-create the networks.
         await StopClients();
         foreach (var clients in _clients)
         {

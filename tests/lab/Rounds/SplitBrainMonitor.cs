@@ -14,7 +14,7 @@ internal sealed class SplitBrainMonitor(IReadOnlyList<LabMachine> machines) : IA
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Gossip takes a second or two on a busy machine.</summary>
+    /// <summary>How long a split is tolerated. Membership changes take 1-2 s to spread on a busy machine.</summary>
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(4);
 
     private readonly CancellationTokenSource _end = new();

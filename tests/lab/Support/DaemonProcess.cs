@@ -6,13 +6,14 @@ using System.Threading.Channels;
 namespace IpvlanActors.Tests.Lab.Support;
 
 /// <param name="Cluster">
-/// The body of the cluster block, or empty for a single host that seeds itself on loopback.
+/// The configuration's "cluster" section, or empty for a standalone host that listens on loopback.
 /// </param>
-/// <param name="Security">The body of the security block. Used only for clustered hosts.</param>
+/// <param name="Security">The configuration's "security" section. Used only for clustered hosts.</param>
 public sealed record DaemonConfig(string Host, string Cluster = "", string Security = "insecure-remoting = true")
 {
     /// <summary>
-    /// The body of the docker block. The plugin is disabled by default because all namespaces share its directory.
+    /// The configuration's "docker" section. The plugin is disabled by default because all namespaces share its
+    /// directory.
     /// </summary>
     public string Docker { get; init; } = "enabled = off";
 

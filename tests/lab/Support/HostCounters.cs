@@ -5,7 +5,9 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Support;
 
-/// <summary>Reads counters that show background work, so that tests can wait for work that changes nothing.</summary>
+/// <summary>
+/// Reads reconciliation and probe counters, so that tests can wait for work with no other visible effect.
+/// </summary>
 internal static class HostCounters
 {
     private const int WebPort = 7440;

@@ -74,7 +74,7 @@ internal static class KernelConsistency
     }
 
     /// <summary>
-    /// Asserts that each of our routes is either a known peer route or a guard route for a block or subnet.
+    /// Asserts that each of our routes is either a known peer route or an "unreachable" route for a block or subnet.
     /// </summary>
     private static void AssertRoutes(
         NetnsSnapshot view,

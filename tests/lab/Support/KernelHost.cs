@@ -12,7 +12,7 @@ namespace IpvlanActors.Tests.Lab.Kernel;
 
 /// <summary>
 /// An isolated host for one test: a new network namespace with a veth <c>eth0</c> (10.0.0.1/24, 2001:db8::1/64) and a
-/// <see cref="LinuxKernel"/> bound to it. Disposing it also deletes its sandboxes.
+/// <see cref="LinuxKernel"/> bound to it. Disposing it also deletes its container namespaces.
 /// </summary>
 internal sealed class KernelHost : IDisposable
 {

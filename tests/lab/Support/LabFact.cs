@@ -35,7 +35,7 @@ public sealed class DockerTheoryAttribute : TheoryAttribute
 
 internal static class Machine
 {
-    /// <summary>In the lab kernel (one slow CPU) everything takes several times as long.</summary>
+    /// <summary>True under User-Mode Linux (one slow CPU), where everything takes several times as long.</summary>
     private static readonly bool IsSlow = Environment.GetEnvironmentVariable("UMLAB") is not null;
 
     private static readonly Lazy<string?> Reason = new(Probe);

@@ -32,7 +32,7 @@ public class SupportTests
     }
 
     [LabFact]
-    public async Task View_reports_links_addresses_and_routes_in_iproute2_syntax()
+    public async Task Namespace_snapshot_reports_links_addresses_and_routes_in_iproute2_syntax()
     {
         await using var underlay = await Underlay.Create(("h1", ["10.0.0.1/24", "fd00::1/64"]));
         var h1 = underlay.Hosts[0];

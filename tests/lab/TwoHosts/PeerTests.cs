@@ -68,7 +68,7 @@ public class PeerTests(TwoHostFixture pair) : IClassFixture<TwoHostFixture>, IAs
     }
 
     [LabFact]
-    public async Task Host_forgotten_while_disconnected_rejoins_automatically_with_its_endpoints_fenced()
+    public async Task Host_removed_while_unreachable_rejoins_automatically_and_disconnects_its_containers()
     {
         await JoinContainers();
         await pair.SetConnected(2, connected: false);

@@ -97,9 +97,11 @@ public class RouteTests(TwoHostFixture pair) : IClassFixture<TwoHostFixture>, IA
         await pair.WaitForCluster(); // Cleanup needs both hosts, because removing a network reclaims their blocks.
     }
 
-    /// <summary>A foreign route that conflicts with ours is left unchanged, and the conflict is reported.</summary>
+    /// <summary>
+    /// Another program's route that conflicts with ours is left unchanged, and the conflict is reported.
+    /// </summary>
     [LabFact]
-    public async Task A_foreign_route_at_the_same_prefix_survives()
+    public async Task Static_route_for_the_prefix_of_a_peer_is_kept_and_reported_as_a_conflict()
     {
         await pair.H1.CreateNetwork(NetworkArguments);
         var c2 = await JoinOnH2();
@@ -141,7 +143,7 @@ public class RouteTests(TwoHostFixture pair) : IClassFixture<TwoHostFixture>, IA
         await pair.H1.CreateNetwork("--subnet=10.78.0.0/16 --internal -o ipvlan_mode=l3 inside");
         var container = await pair.H1.RunContainer("inside");
         await Eventually.Holds(() => pair.H2.Ctl.ReadyNetwork("inside"), seconds: 10, pair.H1, pair.H2);
-        // Once h2 has a route that h1 advertised later, it would have one for the internal network too.
+        // Wait for the route of a second, routed network. Any route for the internal one would reach h2 before it.
         await pair.H1.CreateNetwork(NetworkArguments);
         await pair.H1.RunContainer("wide");
         await WaitForRoutesVia(pair.H2, "10.0.0.1");
@@ -160,7 +162,7 @@ public class RouteTests(TwoHostFixture pair) : IClassFixture<TwoHostFixture>, IA
         return (c1, await JoinOnH2());
     }
 
-    /// <summary>Joins a container on h2 once the network is ready there, shortly after the catalogue arrives.</summary>
+    /// <summary>Joins a container on h2 once the network is ready there, shortly after h2 learns of it.</summary>
     private async Task<Container> JoinOnH2(string network = "wide")
     {
         await Eventually.Holds(() => pair.H2.Ctl.ReadyNetwork(network), seconds: 10, pair.H1, pair.H2);

@@ -91,7 +91,7 @@ public sealed class ServiceTests : IAsyncLifetime
         var lineCount = _output.Count;
         await SendCommand($"remove {failed.Daemon.Config.Host} {(killed == 0 ? "one" : "two")}", "removed");
         await WaitForOutput($"{failed.Daemon.Config.Host} has nothing", lineCount);
-        // Created, joined, left, removed.
+        // Removal is the endpoint's fourth event, after created, joined and left.
         await WaitForOutput($"{failed.Daemon.Config.Host} event 4 EndpointRemoved of ");
         await Eventually.Holds(
             () =>

@@ -78,8 +78,8 @@ public sealed class TlsTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// The host rejects its own certificate, although the cluster's CA signed it. The unit tests in ClientTlsTests
-    /// cover the role check on the receiving host.
+    /// The host rejects its own certificate because it has the client role, although the cluster's CA signed it. The
+    /// unit tests in ClientTlsTests cover the role check on the receiving host.
     /// </summary>
     [KernelFact]
     [Trait("run", "full")]

@@ -102,7 +102,7 @@ public sealed class TunnelTests(TwoRackFixture racks) : IClassFixture<TwoRackFix
     }
 
     [LabFact]
-    public async Task Network_with_between_racks_routed_uses_no_tunnel()
+    public async Task No_tunnel_is_created_when_the_between_racks_option_is_set_to_routed()
     {
         var (c1, _, c3) = await JoinContainers(
             "--subnet=10.63.0.0/16 -o parent=eth0 -o ipvlan_mode=l3 -o between_racks=routed routed"

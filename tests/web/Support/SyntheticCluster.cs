@@ -173,8 +173,8 @@ public sealed class SyntheticCluster : IAsyncLifetime
 
     /// <summary>
     /// Populates the read models. The next hop of h3 is always dead. In a large cluster, h4 is also suspect, h5 is
-    /// stale, h6's routes are rejected, h7's conflict with kernel routes, h8's are missing from the kernel, h9
-    /// advertises nothing, and h10 is a clone of h11.
+    /// stale, h6's routes are rejected, h7's routes conflict with kernel routes, h8's routes are missing from the
+    /// kernel, h9 advertises nothing, and h10 is a clone of h11.
     /// </summary>
     private static void Populate(ReadModels models, int count)
     {

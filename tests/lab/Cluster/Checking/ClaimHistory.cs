@@ -8,8 +8,9 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Tests.Lab.Cluster.Checking;
 
 /// <summary>
-/// Reconstructs block ownership over time from the network journals and checks I2: a claim (block and epoch) has at
-/// most one owner, and a block never has two owners at the same time.
+/// Reconstructs block ownership over time from the network journals and checks invariant I2: a block assignment
+/// (identified by the block and its epoch number) has at most one owner, and a block never has two owners at the same
+/// time.
 /// </summary>
 internal sealed class ClaimHistory
 {
@@ -17,7 +18,7 @@ internal sealed class ClaimHistory
     private sealed record State(DateTimeOffset From, ImmutableSortedDictionary<Prefix, BlockOwner> Blocks);
 
     /// <summary>
-    /// A block allocated to a host, or an address lent to it, which is represented as a single-address prefix.
+    /// An address block assigned to a host, or one address (a /32 or /128) borrowed from another host's block.
     /// </summary>
     private sealed record Grant(NetworkId Network, Prefix Block, HostId Owner, long Epoch, DateTimeOffset At);
 
@@ -55,7 +56,8 @@ internal sealed class ClaimHistory
             : null;
 
     /// <summary>
-    /// Returns the epoch of the host's latest claim on this exact prefix up to the given time, or null if it had none.
+    /// Returns the sequence number (epoch) of the latest assignment of this exact prefix to the host up to the given
+    /// time, or null if there was none.
     /// </summary>
     public long? GetEpoch(string host, Prefix prefix, DateTimeOffset until)
     {
@@ -89,7 +91,8 @@ internal sealed class ClaimHistory
     }
 
     /// <summary>
-    /// Extracts the grant from an entry, using lab time because the registry's clock may be days ahead.
+    /// Returns the block or address assignment in a journal entry, or null. Uses the test's clock, because the
+    /// registry's may be days ahead.
     /// </summary>
     private static Grant? GetGrant(NetworkId network, ObservedEvent entry) =>
         entry.Event switch
@@ -101,7 +104,8 @@ internal sealed class ClaimHistory
         };
 
     /// <summary>
-    /// Records a grant and reports any overlap with another host's. A lent address may be inside another host's block.
+    /// Records an assignment and reports a violation if it overlaps another host's. A single borrowed address may be
+    /// inside another host's block.
     /// </summary>
     private void RecordGrant(Grant grant, State before)
     {
@@ -182,8 +186,8 @@ internal sealed class ClaimHistory
     }
 
     /// <summary>
-    /// Reports addresses allocated by a host that the registry did not list as their owner, which can lead to an I1
-    /// violation.
+    /// Reports addresses allocated by a host that the registry did not list as their owner, which can put one address
+    /// on two hosts (invariant I1).
     /// </summary>
     private IEnumerable<Violation> CheckAllocations(IEnumerable<RecordedHost> hosts) =>
         from host in hosts

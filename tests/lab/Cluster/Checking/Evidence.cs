@@ -53,7 +53,7 @@ public sealed record ObservedEvent(string PersistenceId, long SequenceNr, object
     /// <summary>The skew of the clock that produced the event's timestamp.</summary>
     public TimeSpan ClockSkew { get; init; }
 
-    /// <summary>The time of the event on the lab's clock.</summary>
+    /// <summary>The time of the event with the injected clock skew removed.</summary>
     public DateTimeOffset At => Timestamp - ClockSkew;
 
     private DateTimeOffset Timestamp =>
@@ -81,7 +81,7 @@ public sealed record ClusterObservation(
 /// <param name="Containers">The addresses in this host's containers.</param>
 /// <param name="Foreign">Links, addresses and routes not owned by ipvland, one line each.</param>
 /// <param name="ForeignBefore">
-/// The foreign state before the node started, plus any changes the test itself made.
+/// The links, addresses and routes that existed before the daemon started, plus any changes the test itself made.
 /// </param>
 public sealed record HostKernelSnapshot(
     string Host,
@@ -129,8 +129,8 @@ public enum AcknowledgedOperation
 }
 
 /// <summary>An invalid input that the node must reject without side effects.</summary>
-/// <param name="Events">The number of journal events before and after.</param>
-/// <param name="Kernel">The kernel state before and after.</param>
+/// <param name="Events">The number of journal events before and after the input was sent.</param>
+/// <param name="Kernel">The kernel state before and after the input was sent.</param>
 /// <param name="Report">The error, metric or log entry that reported the input, or empty if there was none.</param>
 public sealed record InvalidInputResult(
     string Host,
@@ -141,6 +141,6 @@ public sealed record InvalidInputResult(
 );
 
 /// <summary>The result of starting a host whose configuration is incompatible with the cluster.</summary>
-/// <param name="Participates">True if the host participated despite the mismatch.</param>
+/// <param name="Participates">True if the host took part in the cluster despite the mismatch.</param>
 /// <param name="Report">The problem that the host reported.</param>
 public sealed record Mismatch(string Host, string Description, bool Participates, string Report);

@@ -4,7 +4,8 @@ namespace IpvlanActors.Tests.Lab.Cluster.Checking;
 
 /// <summary>
 /// Checks the peer route invariants that hold even during faults. I3: the next hop is a current or former owner of the
-/// prefix, and a route never reverts to an older claim. I4: a host never routes its own block to a peer.
+/// prefix, and a route never reverts to an older assignment of its block. I4: a host never routes its own block to a
+/// peer.
 /// </summary>
 internal static class RouteInvariants
 {

@@ -4,8 +4,8 @@ namespace IpvlanActors.Tests.Lab.Cluster.Checking;
 
 /// <summary>
 /// Checks the converged state, with all hosts up and no active faults. A host holds only blocks that the registry
-/// assigned to it (I2) and has routes to exactly the live blocks of the other hosts. An extra route violates I3 if it
-/// points to the wrong host and I5 otherwise. A missing route violates I8.
+/// assigned to it (I2) and has routes to exactly the blocks that the other hosts advertise. An extra route violates I3
+/// if it points to the wrong host and I5 otherwise. A missing route violates I8.
 /// </summary>
 public static class SteadyStateInvariants
 {
@@ -78,8 +78,8 @@ public static class SteadyStateInvariants
     }
 
     /// <summary>
-    /// Lists a host's blocks. A block is live if its network is routed, the host has an endpoint in it (or always
-    /// originates routes), and the host has an address of the same family.
+    /// Lists a host's blocks. A block is live (peers need a route to it) if its network is routed, the host has an
+    /// endpoint in it (or always originates routes), and the host has an address of the same family.
     /// </summary>
     private static IEnumerable<Holding> GetHoldings(RecordedHost host) =>
         from network in host.View().Networks

@@ -4,9 +4,9 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Docker.Long;
 
 /// <summary>
-/// Ports of moby's ipvlan integration tests, under their original names. M13's usage counts, M15 and M17 to M20 are
-/// omitted because they need Docker 25 to 28; the built-in driver of 20.10 fails them too. Two containers run
-/// throughout and are connected to each test's network.
+/// Ports of moby's ipvlan integration tests, under their original names. Cases that need Docker 25 to 28 are omitted
+/// (M13's usage counts, M15 and M17 to M20); the built-in driver of 20.10 fails them too. Two containers run throughout
+/// and are connected to each test's network.
 /// </summary>
 [Trait("run", "by name")]
 public class MobyTests(DockerHostFixture fixture) : DockerHostTestBase(fixture), IAsyncLifetime
