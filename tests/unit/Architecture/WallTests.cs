@@ -115,7 +115,7 @@ public class WallTests
         );
     }
 
-    /// <summary>Message contents belong in the folders for links, addresses and routes.</summary>
+    /// <summary>Code for specific netlink messages belongs in the link, address and route folders.</summary>
     [Theory]
     [InlineData("Sockets")]
     [InlineData("Wire")]
@@ -189,7 +189,7 @@ public class WallTests
     [Fact]
     public void Only_the_netlink_project_contains_unsafe_code()
     {
-        // The other two projects allow unsafe blocks only for the code that LibraryImport generates.
+        // The CNI and CLI projects allow unsafe blocks only for the code that LibraryImport generates.
         Assert.Equal(
             ["IpvlanActors.Cni.csproj", "IpvlanActors.Ctl.csproj", "IpvlanActors.Netlink.csproj"],
             Repository
@@ -219,7 +219,7 @@ public class WallTests
     }
 
     [Fact]
-    public void Event_command_and_operation_hierarchies_are_closed_with_sealed_cases()
+    public void Event_command_and_kernel_operation_types_cannot_be_subclassed_by_other_assemblies()
     {
         Assert.Equal(ClosedHierarchies.Order(), Domain.GetTypes().Where(IsHierarchyRoot).Select(t => t.Name).Order());
         foreach (var family in Domain.GetTypes().Where(IsHierarchyRoot))
@@ -237,7 +237,7 @@ public class WallTests
     }
 
     [Fact]
-    public void Every_decider_is_a_sealed_type_without_instances()
+    public void Every_IDecider_implementation_is_sealed_and_has_no_public_constructor()
     {
         var deciders = Domain
             .GetTypes()
@@ -276,7 +276,7 @@ public class WallTests
             || t.Name == "KernelOp"
         );
 
-    // C# requires a record's copy constructor to be protected. It needs an existing instance of the hierarchy.
+    // Copy constructors are exempt: C# requires them to be protected, and they need an existing instance.
     private static bool IsCopyConstructor(ConstructorInfo c) =>
         c.GetParameters() is [var only] && only.ParameterType == c.DeclaringType;
 

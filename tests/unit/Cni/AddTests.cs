@@ -70,7 +70,7 @@ public sealed class AddTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Without_master_the_parent_is_the_link_of_the_default_route()
+    public async Task Parent_defaults_to_the_default_route_interface_when_the_master_key_is_omitted()
     {
         _cni.Host.Container("c1");
         await _cni.AddOrThrow(_cni.Conf(keys: ("master", null)), "c1");
@@ -90,7 +90,7 @@ public sealed class AddTests : IAsyncLifetime
     [Theory]
     [InlineData("l3")]
     [InlineData("l3s")]
-    public async Task In_L3_the_default_route_goes_to_the_device_in_both_families(string mode)
+    public async Task L3_modes_add_IPv4_and_IPv6_default_routes_without_a_gateway(string mode)
     {
         _cni.Host.Container("c1");
         var conf = _cni.Conf(
@@ -112,7 +112,7 @@ public sealed class AddTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Configured_routes_replace_the_network_routes()
+    public async Task Routes_in_the_ipam_section_replace_the_automatic_default_route()
     {
         _cni.Host.Container("c1");
         var ipam = CniNode.ParseObject(

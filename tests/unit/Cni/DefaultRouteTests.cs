@@ -10,7 +10,7 @@ public sealed class DefaultRouteTests : IAsyncLifetime
 
     public Task DisposeAsync() => _cni.DisposeAsync().AsTask();
 
-    /// <summary>Useful for a pod's secondary network, where the primary network provides the default route.</summary>
+    /// <summary>A pod's secondary network needs no default route, because its primary network provides one.</summary>
     [Fact]
     public async Task ADD_omits_the_default_route_when_defaultRoute_is_false()
     {

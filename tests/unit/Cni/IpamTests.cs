@@ -52,7 +52,7 @@ public sealed class IpamTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task IPAM_routes_keep_the_attributes_supported_by_the_reference_plugins()
+    public async Task IPAM_routes_keep_their_mtu_advmss_priority_and_table()
     {
         _cni.Host.Container("c1");
         const string Route =
@@ -121,7 +121,7 @@ public sealed class IpamTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task IPAM_address_already_in_use_is_released_without_side_effects()
+    public async Task ADD_fails_and_calls_IPAM_DEL_when_IPAM_returns_an_address_in_use()
     {
         _cni.Host.Container("c1");
         _cni.Host.Container("c2");

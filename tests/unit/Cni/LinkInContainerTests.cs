@@ -190,7 +190,7 @@ public sealed class LinkInContainerTests : IAsyncLifetime
             AssertSingleProblem(await _cni.Node.Reconcile()),
             StringComparison.Ordinal
         );
-        // A host-only pass neither adds nor clears container problems.
+        // A reconcile run that skips container namespaces neither adds nor clears their problems.
         AssertSingleProblem(await _cni.Node.Reconciler.Ask<KernelReport>(new Reconcile(WithSandboxes: false)));
         Assert.Contains(
             "parent vif does not exist in",

@@ -8,8 +8,8 @@ using Contract = IpvlanActors.Daemon.Http.Contract;
 namespace IpvlanActors.Tests.Unit.Cni;
 
 /// <summary>
-/// Verifies that the plugin's hand-written JSON code covers the node's whole contract. Adding a contract member fails a
-/// test until the plugin supports it.
+/// Verifies that the plugin's hand-written JSON code handles every property of the daemon's request and response types.
+/// Adding a property fails a test until the plugin supports it.
 /// </summary>
 public sealed class NodeJsonTests
 {

@@ -15,7 +15,7 @@ public sealed class OperationTests : IAsyncLifetime
     public Task DisposeAsync() => _cni.DisposeAsync().AsTask();
 
     [Fact]
-    public async Task Journal_attributes_events_to_the_container()
+    public async Task Journal_records_the_container_ID_as_the_caller_of_ADD_and_DEL()
     {
         _cni.Host.Container("c1");
         await _cni.AddOrThrow(_cni.Conf(), "c1");
@@ -50,7 +50,7 @@ public sealed class OperationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task CHECK_compares_prevResult_with_the_actual_state()
+    public async Task CHECK_fails_when_prevResult_differs_from_the_actual_state()
     {
         _cni.Host.Container("c1");
         _cni.Host.Container("c2");
@@ -75,12 +75,13 @@ public sealed class OperationTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// During CHECK, prevResult is this plugin's own result, so its eth0 is the container's interface.
+    /// During CHECK, prevResult is this plugin's own ADD result. The eth0 in it is the container's interface and must
+    /// not be used as the parent interface.
     /// </summary>
     [Theory]
     [InlineData(null)]
     [InlineData("""{"subnet":"10.1.0.0/16"}""")]
-    public async Task CHECK_does_not_mistake_the_container_interface_for_an_unspecified_master(string? ipam)
+    public async Task CHECK_succeeds_when_the_configuration_omits_the_master_key(string? ipam)
     {
         _cni.Host.Container("c1");
         var conf = _cni.Conf(keys: [("master", null), ("ipam", ipam is null ? null : CniNode.ParseObject(ipam))]);
@@ -102,7 +103,7 @@ public sealed class OperationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task STATUS_reports_one_exhausted_range_set_among_several_of_a_family()
+    public async Task STATUS_fails_when_one_of_two_IPv4_range_sets_has_no_free_address()
     {
         var conf = _cni.Conf(
             keys: (
@@ -119,7 +120,7 @@ public sealed class OperationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task STATUS_reports_a_range_set_only_when_all_its_subnets_are_exhausted()
+    public async Task STATUS_fails_only_when_every_subnet_of_a_range_set_is_exhausted()
     {
         var conf = _cni.Conf(
             keys: (
@@ -221,7 +222,7 @@ public sealed class OperationTests : IAsyncLifetime
         """{"subnet":"10.1.0.0/16","gateway":"10.1.0.9"}""",
         "has the gateway 10.1.0.1 in 10.1.0.0/16, not 10.1.0.9"
     )]
-    public async Task Configuration_that_conflicts_with_its_network_is_rejected_with_a_fix(
+    public async Task ADD_fails_with_advice_when_the_configuration_differs_from_the_existing_network(
         string key,
         string value,
         string difference

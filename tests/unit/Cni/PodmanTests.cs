@@ -191,7 +191,7 @@ public sealed class PodmanTests : IAsyncLifetime
     [Theory]
     [InlineData("""{"default_route":"no"}""", 0)]
     [InlineData("""{"default_route":"yes"}""", 1)]
-    public async Task The_default_route_is_chosen_for_each_network_of_a_container(string options, int routes)
+    public async Task Container_default_route_option_overrides_the_network_setting(string options, int routes)
     {
         var network = await CreateNetwork(
             """{"subnet":"10.1.0.0/16"}""",

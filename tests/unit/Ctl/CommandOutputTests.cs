@@ -115,7 +115,7 @@ public class CommandOutputTests
     }
 
     [Fact]
-    public async Task Endpoints_are_joined_listed_inspected_and_left()
+    public async Task Endpoint_join_ls_inspect_and_leave_call_the_API_and_print_its_response()
     {
         await using var node = await FakeNode.Start();
         var detail = new EndpointDetail(
@@ -319,7 +319,7 @@ public class CommandOutputTests
         );
 
     [Fact]
-    public async Task Join_resolves_a_systemd_machine_through_its_leader_process()
+    public async Task Endpoint_join_resolves_a_machinectl_name_to_the_namespace_of_its_main_process()
     {
         await using var node = await FakeNode.Start();
         var args = Tool.SplitArguments("endpoint join n --netns machine:web");

@@ -132,7 +132,7 @@ public class EventsTests
     }
 
     [Fact]
-    public async Task Top_without_a_terminal_is_drawn_once()
+    public async Task Top_command_prints_one_snapshot_when_output_is_not_a_terminal()
     {
         await using var node = await FakeNode.Start();
         node.On(

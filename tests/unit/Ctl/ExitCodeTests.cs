@@ -12,7 +12,7 @@ public class ExitCodeTests
         + "[unreachable]\n";
 
     [Fact]
-    public async Task Every_reason_of_a_refusal_has_a_line_with_its_code()
+    public async Task Rejected_request_prints_one_line_per_error_with_its_code()
     {
         await using var node = await FakeNode.Start();
         node.Refuse(
@@ -53,7 +53,7 @@ public class ExitCodeTests
     }
 
     [Fact]
-    public async Task All_names_are_processed_and_any_refusal_exits_with_1()
+    public async Task Removing_several_networks_continues_after_an_error_and_exits_with_1()
     {
         await using var node = await FakeNode.Start();
         node.OnNoContent("DELETE /v1/networks/a")

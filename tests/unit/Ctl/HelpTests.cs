@@ -44,7 +44,7 @@ public class HelpTests
         Assert.Empty(Usage.GetErrors(Root.Parse(words)));
     }
 
-    /// <summary>Takes the option list from the error for an unknown option.</summary>
+    /// <summary>Reads the valid driver options from the error message for an unknown option.</summary>
     [Fact]
     public async Task The_help_of_network_create_has_every_driver_option()
     {

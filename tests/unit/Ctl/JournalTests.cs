@@ -8,8 +8,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Ctl;
 
 /// <summary>
-/// The daemon binary implements <c>journal</c>, <c>uninstall</c> and, when no node responds, <c>doctor</c>. ipvlanctl
-/// locates the binary and execs it.
+/// Tests the commands that ipvlanctl delegates by locating and executing ipvland: <c>journal</c>, <c>uninstall</c> and,
+/// when no daemon responds, <c>doctor</c>.
 /// </summary>
 public sealed class JournalTests : IDisposable
 {
@@ -50,7 +50,7 @@ public sealed class JournalTests : IDisposable
     [InlineData("journal backup b.db", "journal backup --data /srv/second b.db")]
     [InlineData("journal verify", "journal verify --data /srv/second")]
     [InlineData("journal backup b.db --data=/d", "journal backup b.db --data /d")]
-    public async Task Socket_selects_the_data_directory_unless_one_is_specified(string line, string expected)
+    public async Task Data_directory_defaults_to_that_of_the_running_daemon(string line, string expected)
     {
         await File.WriteAllTextAsync(Path.Combine(_home, "ipvland"), "");
         await using var node = await FakeNode.Start();

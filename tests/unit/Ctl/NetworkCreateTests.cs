@@ -177,7 +177,8 @@ public class NetworkCreateTests
     }
 
     /// <summary>
-    /// Docker's documentation contains such a line. The shell passes the escaped space as an argument.
+    /// An example in Docker's documentation has a space after a line-continuation backslash. The shell passes that
+    /// space as an argument.
     /// </summary>
     [Fact]
     public async Task Blank_name_error_suggests_checking_for_a_space_after_a_backslash()

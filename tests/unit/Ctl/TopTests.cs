@@ -9,7 +9,7 @@ namespace IpvlanActors.Tests.Unit.Ctl;
 public class TopTests
 {
     [Fact]
-    public void Rates_cover_the_last_ten_seconds()
+    public void Event_rates_are_averaged_over_the_last_ten_seconds()
     {
         var now = 100.0;
         var model = new TopViewModel(() => now);

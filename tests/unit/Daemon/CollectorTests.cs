@@ -11,7 +11,7 @@ public class CollectorTests
     [InlineData("http://127.0.0.1:4318/", "http://127.0.0.1:4318/v1/traces")]
     [InlineData("https://otlp.example/otlp", "https://otlp.example/otlp/v1/traces")]
     [InlineData("https://otlp.example/a/b/", "https://otlp.example/a/b/v1/traces")]
-    public void Signal_path_is_appended_to_the_collector_URL(string collector, string endpoint) =>
+    public void OTLP_traces_path_is_appended_to_the_collector_URL(string collector, string endpoint) =>
         Assert.Equal(endpoint, NodeTelemetry.Endpoint(Read(collector)!, "v1/traces").ToString());
 
     [Theory]

@@ -283,7 +283,7 @@ public sealed class ConfigurationTests : IDisposable
     [InlineData("10.0.0.3", "sqlite", false)]
     [InlineData("10.0.0.2", "postgresql", true)]
     [InlineData("10.0.0.3", "postgresql", false)]
-    public void Hosts_with_the_same_file_agree_where_the_registry_runs(string self, string journal, bool runsHere)
+    public void Registry_auto_means_first_seed_or_all_seeds_if_Postgres(string self, string journal, bool runsHere)
     {
         File.WriteAllText(
             _file,
@@ -304,7 +304,7 @@ public sealed class ConfigurationTests : IDisposable
     }
 
     [Fact]
-    public void A_single_host_runs_its_registry()
+    public void Registry_setting_auto_enables_the_registry_on_a_standalone_host()
     {
         File.WriteAllText(_file, "ipvland.cluster.registry = auto");
         Assert.True(Read([]).Registry);

@@ -71,7 +71,7 @@ public sealed class DoctorLinkTests : DoctorTestBase
     /// A VLAN shares its base link's MAC address, and therefore its link-local address, but has its own MTU.
     /// </summary>
     [Fact]
-    public void Path_is_probed_over_the_outgoing_link_of_the_route()
+    public void Path_MTU_probe_uses_the_outgoing_interface_of_the_route_to_the_peer()
     {
         Scene.Kernel.AddLink("aaa0", "fe80::7/64");
         Scene.Kernel.SetMtu("aaa0", 9000);
@@ -151,7 +151,7 @@ public sealed class DoctorLinkTests : DoctorTestBase
     [Theory]
     [InlineData("macvlan", "error", "cannot have both")]
     [InlineData("ipvlan", "warning", "another program's")]
-    public void Other_users_of_the_parent_are_reported(string kind, string level, string expectedText)
+    public void Foreign_links_on_the_parent_interface_are_reported(string kind, string level, string expectedText)
     {
         var kernel = Scene.Kernel.Observe([]);
         var parent = kernel.Link(Link("eth0"))!;
@@ -189,7 +189,7 @@ public sealed class DoctorLinkTests : DoctorTestBase
     }
 
     [Fact]
-    public void Host_access_address_is_not_reported_as_an_overlap()
+    public void Address_of_the_host_on_its_own_ipvlan_link_is_not_reported_as_a_subnet_overlap()
     {
         Scene.Kernel.AddSlaveLink("ih-1", "eth0", Network('1'), Endpoint('a'));
         Scene.Kernel.AddAddress("ih-1", "10.1.0.4/32");
@@ -218,7 +218,7 @@ public sealed class DoctorLinkTests : DoctorTestBase
     }
 
     [Fact]
-    public void Cloud_address_filtering_is_reported_only_when_a_network_uses_the_link()
+    public void Cloud_VM_gets_an_address_filtering_warning_only_if_it_has_an_ipvlan_network()
     {
         WriteFile("/sys/class/dmi/id/sys_vendor", "Amazon EC2");
         AssertFinding(MachineChecks.CheckCloud(Machine, Scene.View), "cloud", "warning", "Amazon EC2", "provider");

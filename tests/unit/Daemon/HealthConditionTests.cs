@@ -49,7 +49,7 @@ public sealed class HealthConditionTests : IAsyncLifetime
     public Task DisposeAsync() => _host.DisposeAsync().AsTask();
 
     [Fact]
-    public async Task Full_journal_is_reported_everywhere_until_a_test_write_succeeds()
+    public async Task Full_journal_shows_in_status_doctor_metrics_and_readyz_until_it_is_writable()
     {
         const string Code = HealthCodes.JournalUnwritable;
         using var stop = new CancellationTokenSource();
@@ -87,7 +87,7 @@ public sealed class HealthConditionTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Node_is_ready_only_while_the_registry_responds_regardless_of_warnings()
+    public void Readiness_requires_a_reachable_registry_and_ignores_warnings()
     {
         var models = new ReadModels(new HostViewStore(HostView.Empty));
         models.Cluster.Current = new([], "10.0.0.1:4053");
@@ -103,7 +103,7 @@ public sealed class HealthConditionTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Unreachable_database_is_reported_although_the_registry_never_connected_to_it()
+    public async Task Unreachable_PostgreSQL_server_is_reported_even_before_the_first_connection()
     {
         var database = new RegistryJournal(
             "postgresql",
@@ -116,7 +116,7 @@ public sealed class HealthConditionTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Check_that_throws_is_an_error()
+    public void Health_check_that_throws_is_reported_as_an_error()
     {
         _daemon.Settings = _daemon.Settings with { Data = Path.Combine(_daemon.Settings.Data, "missing") };
         Assert.Empty(HealthChecks.RefreshDisk(_daemon));
@@ -124,7 +124,7 @@ public sealed class HealthConditionTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Blocked_packet_socket_is_an_error_before_any_probe_is_needed()
+    public async Task Doctor_reports_an_error_when_packet_sockets_are_not_permitted()
     {
         await KernelFeatureMonitor.Refresh(_daemon, () =>
             new(true, true, true, []) { PacketSocketFailure = "not permitted" }
@@ -164,6 +164,6 @@ public sealed class HealthConditionTests : IAsyncLifetime
     [InlineData("ipvland.service", "(?m)^CapabilityBoundingSet=.*CAP_NET_RAW")]
     [InlineData("config.json", "\"capabilities\":.*CAP_NET_RAW")]
     [InlineData("ipvland.yaml", "add:.*NET_RAW")]
-    public void Shipped_deployments_permit_the_address_probe(string name, string pattern) =>
+    public void Shipped_deployment_files_permit_raw_packet_sockets(string name, string pattern) =>
         Assert.Matches(pattern, File.ReadAllText(Repository.Files(name).Single()));
 }

@@ -37,9 +37,9 @@ public sealed class HealthTests : IAsyncLifetime
             Assert.Equal((HttpStatusCode.OK, "ipvland is responding.\n"), await Get(http, "/livez"));
         });
 
-    /// <summary>Liveness must succeed, because a restart does not help a fenced host.</summary>
+    /// <summary>Liveness must succeed, because a restart would not let the host allocate addresses again.</summary>
     [Fact]
-    public async Task Fenced_host_is_live_but_not_ready() =>
+    public async Task Host_barred_from_allocating_addresses_passes_liveness_but_fails_readiness() =>
         await WithWebServer(async http =>
         {
             _host.ReadModels.Registration.Current = new(new Refusal(RefusalCodes.Fenced, "it is a copy."), 0);
@@ -50,7 +50,7 @@ public sealed class HealthTests : IAsyncLifetime
         });
 
     [Fact]
-    public async Task Stopping_right_after_the_start_waits_for_the_cluster_actor_system()
+    public async Task Stop_right_after_startup_returns_only_when_the_cluster_actor_system_has_terminated()
     {
         await _host.Stop();
         Assert.True(KillSwitch.Systems[_host.Port].WhenTerminated.IsCompleted);

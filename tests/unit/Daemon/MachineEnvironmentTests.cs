@@ -3,11 +3,13 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Daemon;
 
-/// <summary>Tests the prefixes that a default subnet must avoid even though no link has an address in them.</summary>
+/// <summary>
+/// Tests discovery of the host's routes and name servers, which automatically chosen subnets must not overlap.
+/// </summary>
 public class MachineEnvironmentTests
 {
     [Fact]
-    public void Routed_prefixes_are_in_use_except_default_routes_and_whole_private_ranges()
+    public void Route_table_parser_skips_default_routes_and_routes_to_whole_private_ranges()
     {
         const string Routes = """
             Iface	Destination	Gateway 	Flags	RefCnt	Use	Metric	Mask		MTU	Window	IRTT

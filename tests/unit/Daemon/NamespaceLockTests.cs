@@ -6,8 +6,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Daemon;
 
 /// <summary>
-/// Verifies that the lock excludes a second node and that other users cannot block the first. Each test treats the
-/// current user as either root or an unprivileged user.
+/// Verifies that only one ipvland can run in a network namespace, and that an unprivileged user cannot block it by
+/// taking the lock. Each test treats the current user as either root or unprivileged.
 /// </summary>
 public class NamespaceLockTests
 {
@@ -45,7 +45,7 @@ public class NamespaceLockTests
         first.Listen();
         var second = Task.Run(() => NamespaceLock.Acquire(TimeSpan.FromSeconds(60), _name, root: _uid));
 
-        // Each failed attempt connects once to identify the holder.
+        // Each failed attempt to take the lock connects to the lock socket once to identify its owner.
         for (var attempt = 0; attempt < 2; attempt++)
             (await first.AcceptAsync().WaitAsync(TimeSpan.FromSeconds(30))).Dispose();
         Assert.False(second.IsCompleted);

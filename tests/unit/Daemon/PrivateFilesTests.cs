@@ -25,7 +25,7 @@ public sealed class PrivateFilesTests : IDisposable
         Assert.All(Directory.GetFiles(data), f => Assert.Equal(OwnerOnly, File.GetUnixFileMode(f)));
     }
 
-    /// <summary>Examples are /tmp and a home directory that a web server reads.</summary>
+    /// <summary>The data directory may be shared, such as /tmp or a home directory that a web server reads.</summary>
     [Fact]
     public void Shared_directory_keeps_its_permissions()
     {

@@ -26,7 +26,7 @@ public class ProbeLogFilterTests
     }
 
     [Fact]
-    public void Interleaved_log_lines_are_matched_by_peer()
+    public void TLS_rejection_line_is_suppressed_only_for_peers_whose_handshake_error_was_suppressed()
     {
         var filter = new ProbeLogFilter();
         Assert.True(filter.ShouldSuppress(CreateError(Failed + "Channel is closed")));

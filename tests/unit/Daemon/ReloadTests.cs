@@ -122,7 +122,7 @@ public sealed class ReloadTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Certificate_gauge_follows_a_reloaded_path()
+    public void Certificate_expiry_metric_reads_the_new_file_after_a_reload_changes_its_path()
     {
         var secondsLeft = new List<double>();
         using var listener = new MeterListener();

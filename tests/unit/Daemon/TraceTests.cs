@@ -20,7 +20,7 @@ public sealed class TraceTests : IAsyncLifetime
     public async Task DisposeAsync() => await _host.DisposeAsync();
 
     [Fact]
-    public async Task Join_is_one_trace_from_the_API_to_the_kernel()
+    public async Task Connecting_a_container_produces_one_trace_from_the_API_to_the_kernel()
     {
         await _node.Create("web", "10.1.0.0/24", ("parent", "eth0"));
         var command = TestNode.BuildJoin("web", _host.Container("c1"));
@@ -44,7 +44,7 @@ public sealed class TraceTests : IAsyncLifetime
         Assert.Equal("done", spans["JoinEndpointCommand"].GetTagItem(Instruments.OutcomeTag));
     }
 
-    /// <summary>Exemplars rely on this to link a slow histogram bucket to the trace of a slow command.</summary>
+    /// <summary>OpenTelemetry exemplars need the active trace to link a histogram bucket to a slow command.</summary>
     [Fact]
     public async Task Command_duration_is_recorded_within_its_trace()
     {

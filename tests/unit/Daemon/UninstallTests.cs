@@ -10,7 +10,7 @@ namespace IpvlanActors.Tests.Unit.Daemon;
 public class UninstallTests
 {
     /// <summary>
-    /// The journal records only a path for each of these containers, with no inode to distinguish them.
+    /// For Docker containers, the journal records only the namespace path, with no inode to distinguish them.
     /// </summary>
     [Fact]
     public void Uninstall_finds_links_in_every_running_Docker_container()

@@ -43,7 +43,8 @@ public class CapturedTests
         foreach (var (command, method, body, recorded) in Dockerd.Read(scenario))
         {
             var response = await dockerd.Replay(method, body, recorded);
-            // Unlike this plugin, the recorded IPAM driver refused the requests that dockerd repeats after a restart.
+            // The IPAM driver used for the recording rejected the requests that dockerd repeats after a restart.
+            // ipvland must accept them.
             var isRefused =
                 (recorded.ContainsKey("Err") || recorded.ContainsKey("Error"))
                 && !command.StartsWith("start dockerd", StringComparison.Ordinal);
@@ -62,7 +63,10 @@ public class CapturedTests
         await node.WaitUntilConsistent();
     }
 
-    /// <summary>Strips the headings of container namespaces, which dockerd removes, but keeps their contents.</summary>
+    /// <summary>
+    /// Removes the namespace heading lines from a fake kernel dump, because deleting container namespaces is up to
+    /// dockerd. Keeps the lines under each heading.
+    /// </summary>
     private static string StripHeadings(string kernel) =>
         string.Join('\n', kernel.Split('\n').Where(l => !l.StartsWith('#')));
 }

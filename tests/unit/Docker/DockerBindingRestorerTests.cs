@@ -36,7 +36,7 @@ public sealed class DockerBindingRestorerTests : DockerPluginTestBase
     }
 
     [Fact]
-    public async Task Network_that_Docker_created_is_rebound_when_it_arrives_after_the_first_poll()
+    public async Task Docker_network_is_rebound_when_its_cluster_network_appears_after_dockerd_was_polled()
     {
         await Node.Create("other", "10.2.0.0/24");
         await using var engine = await StartEngine();
@@ -53,7 +53,7 @@ public sealed class DockerBindingRestorerTests : DockerPluginTestBase
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Recovered_network_is_rebound_but_one_that_reuses_its_name_is_not(bool isLabelled)
+    public async Task Docker_is_rebound_to_an_undeleted_network_but_not_a_new_one_of_the_same_name(bool isLabelled)
     {
         var web = await Node.Create("web", Subnet);
         await using var engine = await StartEngine(label: isLabelled ? web : null);
@@ -76,7 +76,7 @@ public sealed class DockerBindingRestorerTests : DockerPluginTestBase
     [InlineData("ipvland:latest", Subnet, true)]
     [InlineData("ipvlan", Subnet, false)]
     [InlineData("ipvland", "10.2.0.0/24", false)]
-    public async Task Driver_and_subnet_must_match(string driver, string subnet, bool isBound)
+    public async Task Rebinding_requires_the_same_driver_and_subnet(string driver, string subnet, bool isBound)
     {
         var web = await Node.Create("web", subnet);
         await using var engine = await StartEngine(driver);
@@ -85,7 +85,7 @@ public sealed class DockerBindingRestorerTests : DockerPluginTestBase
     }
 
     [Fact]
-    public async Task Newer_network_matches_by_name_only_if_it_was_unified()
+    public async Task Network_newer_than_the_Docker_network_matches_by_name_only_after_a_cluster_merge()
     {
         var web = await Node.Create("web", Subnet);
         var catalogue = await Node.Catalogue();

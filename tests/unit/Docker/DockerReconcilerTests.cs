@@ -30,7 +30,7 @@ public class DockerReconcilerTests
         );
     }
 
-    /// <summary>Otherwise every host without Docker would report an error at startup.</summary>
+    /// <summary>Throwing instead would make every host without Docker report an error at startup.</summary>
     [Fact]
     public async Task Version_is_null_when_dockerd_is_absent()
     {

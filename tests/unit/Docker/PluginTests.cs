@@ -57,7 +57,7 @@ public sealed class PluginTests : DockerPluginTestBase
     }
 
     [Fact]
-    public async Task Binding_errors_describe_the_mismatch()
+    public async Task Docker_network_that_conflicts_with_its_cluster_network_is_rejected_with_the_reason()
     {
         await Node.Create("blue", "10.1.0.0/24", ("parent", "eth0"));
         Assert.Contains(
@@ -117,7 +117,7 @@ public sealed class PluginTests : DockerPluginTestBase
     }
 
     [Fact]
-    public async Task Address_from_Docker_IPAM_is_claimed_and_a_conflict_is_refused()
+    public async Task Address_chosen_by_Docker_IPAM_is_accepted_unless_it_is_in_use_or_reserved()
     {
         await CallOk(
             "NetworkDriver.CreateNetwork",
@@ -193,7 +193,7 @@ public sealed class PluginTests : DockerPluginTestBase
     }
 
     [Fact]
-    public async Task Allocation_from_a_pool_without_a_network_and_duplicate_subnets_are_refused()
+    public async Task Plugin_rejects_an_address_request_before_CreateNetwork_and_a_duplicate_subnet()
     {
         var pool = await CallOk("IpamDriver.RequestPool", Pool("10.1.0.0/24"));
         Assert.Contains(

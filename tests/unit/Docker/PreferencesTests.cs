@@ -10,7 +10,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Docker;
 
 /// <summary>
-/// Tests Docker user preferences, which are applied either by Docker (version 28 and later) or by ipvland.
+/// Tests default route selection (by Docker from version 28, otherwise by ipvland), published ports, automatic IPv6
+/// subnets and swarm networks.
 /// </summary>
 public sealed class PreferencesTests : DockerPluginTestBase
 {
@@ -33,9 +34,11 @@ public sealed class PreferencesTests : DockerPluginTestBase
         Assert.Equal(isNew ? [DefaultByDevice] : [], Routes(await StartContainer(secondPool, 'c', 'd', "10.2.0.2/24")));
     }
 
-    /// <summary>These subnets must stay reachable if Docker chooses another network's default route.</summary>
+    /// <summary>
+    /// All subnets of a network must stay reachable if Docker chooses another network's default route.
+    /// </summary>
     [Fact]
-    public async Task Other_subnets_get_explicit_routes_when_a_default_route_is_offered()
+    public async Task Join_returns_routes_to_the_other_subnets_of_the_network_as_well_as_a_gateway()
     {
         await CallOk("NetworkDriver.GwAllocCheck", Network('a', "10.1.0.0/24"));
         var creation = TestNode.BuildCreate("blue", "10.1.0.0/24", ("parent", "eth0"));
@@ -88,7 +91,7 @@ public sealed class PreferencesTests : DockerPluginTestBase
     }
 
     [Fact]
-    public async Task IPv6_without_a_subnet_uses_a_host_specific_pool()
+    public async Task IPv6_pool_requests_without_a_subnet_get_distinct_unique_local_prefixes()
     {
         var request = Pool("").Replace("\"V6\":false", "\"V6\":true", StringComparison.Ordinal);
         var (first, second) = (

@@ -45,7 +45,7 @@ public sealed class BodyBudgetTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Cni_plugin_receives_the_rejection_although_it_sends_its_whole_body_first()
+    public async Task CNI_plugin_receives_503_after_uploading_a_body_that_exceeds_the_memory_budget()
     {
         await Fill(BodyBudget.MaxTotalForLarge, ApiServer.MaxBodyBytes);
 
@@ -56,7 +56,7 @@ public sealed class BodyBudgetTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Small_bodies_are_bounded_too_and_status_still_responds()
+    public async Task Exhausted_memory_budget_rejects_even_small_bodies_but_GET_status_still_succeeds()
     {
         await Fill(BodyBudget.MaxTotal, BodyBudget.SmallBody);
 

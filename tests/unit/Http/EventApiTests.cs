@@ -97,7 +97,7 @@ public sealed class EventApiTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task State_stream_starts_with_a_reset_and_uses_the_list_representations()
+    public async Task State_stream_starts_with_a_reset_event_and_uses_the_same_JSON_as_the_list_API()
     {
         await _node.Node.Create("web", "10.1.0.0/24", L3);
         await _node.Node.Join("web", _node.Host.Container("c1"));

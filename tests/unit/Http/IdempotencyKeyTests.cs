@@ -51,7 +51,7 @@ public sealed class IdempotencyKeyTests : IAsyncLifetime
         var body = $$"""{"network":"web","netns":"{{_node.Host.Container("c1")}}"}""";
         var first = await Post("v1/endpoints", body, "e1");
         Assert.Equal((HttpStatusCode.OK, first), (first.Status, await Post("v1/endpoints", body, "e1")));
-        // The hashes of the key and the request must match those of the first version with idempotency keys.
+        // The endpoint ID starts with hashes of the key and the request, which must not change between versions.
         Assert.StartsWith(
             "8b5cc4df7eec0dbd4e56",
             Assert.Single(_node.Node.View.Endpoints).Key.Value,

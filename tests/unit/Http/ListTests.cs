@@ -73,7 +73,7 @@ public sealed class ListTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_status_counts_the_routes_that_are_listed()
+    public async Task Route_count_in_the_status_equals_the_length_of_the_route_list()
     {
         await Eventually.True(() => _node.Node.Context.ReadModels.OwnRoutes.Any(), "this host advertises routes");
         Assert.Equal(

@@ -180,7 +180,7 @@ public sealed class TcpTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// This happens when the address is assigned after ipvland starts, or another program holds the port.
+    /// Binding fails if the IP address is assigned after ipvland starts, or another program holds the port.
     /// </summary>
     [Fact]
     public async Task Bind_failure_is_reported_and_retried_without_stopping_the_node()

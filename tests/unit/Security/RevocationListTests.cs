@@ -41,7 +41,7 @@ public sealed class RevocationListTests : IAsyncLifetime
     [Theory]
     [InlineData("lost")]
     [InlineData("restored")]
-    public async Task Host_rejects_remote_callers_until_it_has_rejoined_when_its_data_was(string fate)
+    public async Task Host_with_lost_or_restored_data_rejects_remote_callers_until_it_rejoins(string fate)
     {
         await _second.Stop();
         await _first.Stop();
@@ -75,7 +75,7 @@ public sealed class RevocationListTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Host_uses_its_stored_list_while_the_registry_is_down()
+    public async Task Host_enforces_its_saved_revocation_list_while_the_registry_is_down()
     {
         await WaitForStoredCatalogue(c => c.Revoked.ContainsKey("eve"));
         await _second.Stop();
@@ -85,7 +85,7 @@ public sealed class RevocationListTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Registry_host_that_lost_its_data_does_not_trust_its_own_empty_list()
+    public async Task Revoked_certificate_stays_rejected_after_the_registry_host_loses_its_data()
     {
         await _first.Stop();
         _first.Host.LoseJournal();

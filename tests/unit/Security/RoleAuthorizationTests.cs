@@ -100,7 +100,7 @@ public sealed class RoleAuthorizationTests : IAsyncLifetime
     public Task DisposeAsync() => _host.DisposeAsync().AsTask();
 
     [Fact]
-    public async Task Dispatcher_allows_each_command_to_exactly_the_roles_in_the_table()
+    public async Task Each_command_is_allowed_only_with_its_required_role_or_a_higher_one()
     {
         var unlisted = typeof(INodeCommand)
             .Assembly.GetTypes()
@@ -127,7 +127,7 @@ public sealed class RoleAuthorizationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Http_allows_each_route_to_exactly_the_roles_in_the_table()
+    public async Task Each_HTTP_route_is_allowed_only_with_its_required_role_or_a_higher_one()
     {
         Assert.Empty(Enum.GetValues<TokenRole>().Except(Tokens.Select(t => t.Token.Role)));
         Assert.Empty(Enum.GetValues<CertificateRole>().Except(Certificates.Select(c => c.Role)));
@@ -149,7 +149,7 @@ public sealed class RoleAuthorizationTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Actor_client_allows_each_request_to_exactly_the_roles_in_the_table()
+    public async Task Each_client_library_request_is_allowed_only_with_its_required_role_or_a_higher_one()
     {
         Assert.Empty(Enum.GetValues<Ask>().Except(Table.Select(r => r.Request)));
         await Task.WhenAll(Certificates.Select(c => CheckRequests(c.Role, c.Networks, c.Granted)));

@@ -9,10 +9,13 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Security;
 
-/// <summary>Open streams and connections lose access together with their credential.</summary>
+/// <summary>Verifies that open streams and connections lose access when their credential becomes invalid.</summary>
 public sealed class StreamAccessTests : IAsyncLifetime
 {
-    /// <summary>Shorter than the stream's heartbeat, so an idle stream must close without a write.</summary>
+    /// <summary>
+    /// Shorter than the event stream's heartbeat interval, to prove that the server closes an idle stream without
+    /// waiting for its next write.
+    /// </summary>
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(10);
 
     private readonly SecuredHost _host = new();

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Services;
 
-/// <summary>A three-host cluster with the registry on the first host, and a non-member client.</summary>
+/// <summary>A three-host cluster with the registry on the first host, and a client outside the cluster.</summary>
 public abstract class ClientClusterTestBase : IAsyncLifetime
 {
     private protected List<ClusterHost> Hosts { get; } = [];
@@ -72,7 +72,7 @@ public abstract class ClientClusterTestBase : IAsyncLifetime
         await Assert.ThrowsAsync<IpvlanRefusedException>(request);
 }
 
-/// <summary>Collects all updates, as a service would.</summary>
+/// <summary>Subscribes to events and state changes through the client library and records every update.</summary>
 internal sealed class Follower : IAsyncDisposable
 {
     private readonly CancellationTokenSource _cancellation = new();

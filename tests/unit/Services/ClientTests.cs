@@ -16,7 +16,7 @@ namespace IpvlanActors.Tests.Unit.Services;
 public sealed class ClientTests : ClientClusterTestBase
 {
     [Fact]
-    public async Task Non_member_client_manages_networks_and_endpoints_on_chosen_hosts()
+    public async Task Client_outside_the_cluster_manages_networks_and_endpoints_on_chosen_hosts()
     {
         var web = await CreateWebNetwork();
         var detail = await Client.On("h3").Network("web");
@@ -65,7 +65,8 @@ public sealed class ClientTests : ClientClusterTestBase
     }
 
     /// <summary>
-    /// The trace runs from the service through the contact host to the executing host and its kernel call.
+    /// One trace covers the calling application, the host that relays the request, and the host that executes it,
+    /// including its kernel call.
     /// </summary>
     [Fact]
     public async Task Trace_context_propagates_to_the_executing_node()
@@ -179,7 +180,7 @@ public sealed class ClientTests : ClientClusterTestBase
     }
 
     [Fact]
-    public async Task Follower_misses_nothing_when_its_contact_stops_or_the_followed_host_restarts()
+    public async Task Subscriber_misses_no_events_when_the_relaying_host_stops_or_the_source_host_restarts()
     {
         var contact = (await Client.Cluster()).Self.Name;
         var followed = Hosts.Select(h => $"h{Hosts.IndexOf(h) + 1}").First(n => n != contact && n != "h1");
@@ -228,7 +229,7 @@ public sealed class ClientTests : ClientClusterTestBase
 
     /// <summary>A new service instance uses the saved cursors to receive the changes that it missed.</summary>
     [Fact]
-    public async Task Follower_resumes_from_saved_cursors()
+    public async Task Subscriber_receives_missed_changes_when_it_resumes_from_saved_cursors()
     {
         await CreateWebNetwork();
         FollowFrom next;
@@ -248,7 +249,7 @@ public sealed class ClientTests : ClientClusterTestBase
     }
 
     [Fact]
-    public async Task Member_client_reaches_hosts_directly_and_does_not_prevent_them_from_rejoining()
+    public async Task Client_inside_the_cluster_reaches_hosts_and_does_not_block_them_from_rejoining()
     {
         await CreateWebNetwork();
         var config = ConfigurationFactory

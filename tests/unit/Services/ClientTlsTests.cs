@@ -71,7 +71,7 @@ public sealed class ClientTlsTests
 
     /// <summary>Uses raw Akka remoting with a client certificate instead of the client library.</summary>
     [Fact]
-    public async Task Client_certificate_cannot_reach_internal_actors_or_stop_the_receptionist()
+    public async Task Client_cannot_reach_internal_actors_or_stop_the_actor_that_accepts_clients()
     {
         var port = FreePort.Next();
         await using var host = new ClusterHost("h1", "10.0.0.1", port, port)
@@ -104,7 +104,10 @@ public sealed class ClientTlsTests
         });
     }
 
-    /// <summary>Retries, because an Identify that cannot be delivered gets a local reply with a null subject.</summary>
+    /// <summary>
+    /// Pings the actor with Akka's Identify message until it replies. An undeliverable Identify gets a local reply with
+    /// a null Subject, so one attempt is not enough.
+    /// </summary>
     private static Task WaitForActor(ActorSelection target) =>
         Eventually.True(
             async () => await target.Ask<ActorIdentity>(new Identify(0), TimeSpan.FromMinutes(1)) is { Subject: { } },
@@ -180,9 +183,11 @@ public sealed class ClientTlsTests
         Assert.NotEmpty((await again.Cluster()).Self.Name);
     }
 
-    /// <summary>A host that validated its own certificate would fail before reaching the registry.</summary>
+    /// <summary>
+    /// The test host skips the check of its own certificate, which would fail before the registry could reject it.
+    /// </summary>
     [Fact]
-    public async Task Host_with_a_certificate_for_another_name_is_fenced()
+    public async Task Host_cannot_register_with_a_certificate_issued_to_another_host()
     {
         var (port1, port2) = (FreePort.Next(), FreePort.Next());
         await using var host = new ClusterHost("h1", "10.0.0.1", port1, port1)

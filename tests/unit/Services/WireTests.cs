@@ -190,7 +190,7 @@ public sealed class WireTests() : TestKit(Quiet.WithFallback(IpvlanClient.Config
         }
     }
 
-    // Field 91 is a varint.
+    // Protobuf fields 90 to 92, which no message defines. The four hex bytes encode field 91 as a varint.
     private static byte[] UnknownFields =>
         [.. Field(90, "new"u8.ToArray()), 0xD8, 0x05, 0x96, 0x01, .. Field(92, [1, 2, 3])];
 
