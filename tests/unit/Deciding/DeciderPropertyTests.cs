@@ -11,7 +11,10 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Deciding;
 
-/// <summary>Tests properties that every decider must satisfy for any commands and any history.</summary>
+/// <summary>
+/// Tests properties that every decider (the pure functions that turn commands into events and events into state) must
+/// satisfy for any sequence of commands or events.
+/// </summary>
 public class DeciderPropertyTests
 {
     [Fact]
@@ -33,7 +36,7 @@ public class DeciderPropertyTests
         AssertIdempotent<EndpointDecider, EndpointCommand, EndpointEvent, EndpointState>(Any.EndpointCommand);
 
     [Fact]
-    public void No_event_sequence_throws()
+    public void Applying_any_sequence_of_events_never_throws()
     {
         AssertEvolveNeverThrows<RegistryDecider, RegistryCommand, RegistryEvent, RegistryState>(Any.RegistryEvent);
         AssertEvolveNeverThrows<NetworkDecider, NetworkCommand, NetworkEvent, NetworkState>(Any.NetworkEvent);
@@ -45,7 +48,7 @@ public class DeciderPropertyTests
     }
 
     [Fact]
-    public void No_two_holders_share_an_address() =>
+    public void No_address_is_allocated_to_two_endpoints_on_a_host() =>
         Any
             .HostNetworkCommand.Array[1, 60]
             .Seeded()
@@ -92,7 +95,7 @@ public class DeciderPropertyTests
             );
 
     [Fact]
-    public void Block_and_epoch_uniquely_identify_a_claim() =>
+    public void Every_block_assignment_gets_a_higher_sequence_number_and_overlaps_no_other_block() =>
         Any
             .NetworkCommand.Array[1, 60]
             .Seeded()
@@ -127,7 +130,7 @@ public class DeciderPropertyTests
             );
 
     [Fact]
-    public void Owner_map_equals_the_blocks_plus_the_loans() =>
+    public void Owner_map_lists_exactly_the_assigned_blocks_and_the_addresses_lent_between_hosts() =>
         Any
             .NetworkCommand.Array[1, 60]
             .Seeded()
@@ -148,7 +151,7 @@ public class DeciderPropertyTests
             );
 
     [Fact]
-    public void Names_and_subnets_are_unique_in_the_cluster() =>
+    public void Network_names_and_subnets_are_unique_in_the_cluster() =>
         Any
             .RegistryCommand.Array[1, 40]
             .Seeded()
@@ -166,7 +169,7 @@ public class DeciderPropertyTests
             );
 
     [Fact]
-    public void Every_command_has_a_rule_and_every_event_an_effect()
+    public void Every_command_type_is_handled_and_every_event_type_can_change_the_state()
     {
         AssertAllCasesHandled<RegistryDecider, RegistryCommand, RegistryEvent, RegistryState>(
             Any.RegistryCommand,
@@ -188,8 +191,8 @@ public class DeciderPropertyTests
     }
 
     /// <summary>
-    /// Asserts that repeating a command yields no events. Host starts are exempt because each one is counted. Claims
-    /// are exempt because a repeat means the response was lost, so the block is claimed again.
+    /// Asserts that repeating a command yields no events. Host starts are exempt because each one is counted. Requests
+    /// for an address block are exempt because a repeat means the response was lost, so the block is assigned again.
     /// </summary>
     private static void AssertIdempotent<TDecider, TCommand, TEvent, TState>(Gen<TCommand> command)
         where TDecider : IDecider<TCommand, TEvent, TState> =>

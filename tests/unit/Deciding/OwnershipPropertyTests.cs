@@ -5,8 +5,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Deciding;
 
 /// <summary>
-/// Verifies that no two hosts can allocate the same address and no epoch identifies two claims, even when messages are
-/// lost, delayed or duplicated.
+/// Verifies that no two hosts can allocate the same address and no block assignment number (epoch) is reused, even when
+/// messages are lost, delayed or duplicated.
 /// </summary>
 public class OwnershipPropertyTests
 {
@@ -30,9 +30,9 @@ public class OwnershipPropertyTests
                 iter: 300
             );
 
-    /// <summary>Guards against the ownership property passing because nothing happens in the simulation.</summary>
+    /// <summary>Ensures that the duplicate-address test does not pass merely because nothing happens.</summary>
     [Fact]
-    public void Simulation_exercises_grants_loans_and_fencing()
+    public void Simulation_covers_assigning_blocks_lending_addresses_and_revoking_blocks()
     {
         var (grants, loans, fences) = (0, 0, 0);
         Steps

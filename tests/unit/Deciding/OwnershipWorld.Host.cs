@@ -14,7 +14,7 @@ internal sealed partial class OwnershipWorld
 
         public HostNetworkState State { get; private set; } = HostNetworkDecider.Initial;
 
-        /// <summary>The start time of each pending claim, by request ID.</summary>
+        /// <summary>The start time of each pending request for an address block, by request ID.</summary>
         public Dictionary<int, double> Claims { get; } = [];
 
         public CatalogueEntry? Entry { get; set; }

@@ -10,9 +10,9 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 namespace IpvlanActors.Tests.Unit.Deciding;
 
 /// <summary>
-/// Simulates one network, its registry and three hosts using only their deciders. Messages can be lost, duplicated and
-/// reordered. The model assumes two guarantees that the actors provide: a response applies only to its own claim and
-/// only within <see cref="BlockCooldown.ReplyLifetime"/>, and a host is down when an operator forgets it.
+/// Simulates one network, its registry and three hosts without actors. Messages can be lost, duplicated and reordered.
+/// Assumes two guarantees that the actors provide: a response applies only to its own block request and only within
+/// <see cref="BlockCooldown.ReplyLifetime"/>, and a host is down when an operator removes it.
 /// </summary>
 internal sealed partial class OwnershipWorld
 {
@@ -195,7 +195,7 @@ internal sealed partial class OwnershipWorld
             _decided.Add((claim, host, id));
     }
 
-    /// <summary>Commits the pending decisions as one write and responds only after all have been applied.</summary>
+    /// <summary>Responds to all accepted block requests together, as after one batched journal write.</summary>
     private void Commit()
     {
         foreach (var (claim, requester, id) in _decided)
@@ -311,7 +311,7 @@ internal sealed partial class OwnershipWorld
     }
 
     /// <summary>
-    /// Restarts a host. A forgotten host must register first; one that was only down does not need the registry.
+    /// Restarts a host. It must first register with the registry only if an operator removed it from the cluster.
     /// </summary>
     private void Restart(HostModel host)
     {
@@ -378,7 +378,7 @@ internal sealed partial class OwnershipWorld
         );
     }
 
-    /// <summary>Publishes the catalogue to only some hosts, so that each host misses versions.</summary>
+    /// <summary>Sends the list of block owners to only some hosts, so that each host misses versions.</summary>
     private void Publish()
     {
         var (entry, version) = (Catalogue(), _version);

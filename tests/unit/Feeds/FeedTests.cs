@@ -74,7 +74,8 @@ public class FeedTests
             );
 
     /// <summary>
-    /// Digests alone must make all readers converge, despite restarts and lost, duplicated or reordered messages.
+    /// The writer's digest (version, item count and content hash) must be enough for every reader to catch up, despite
+    /// restarts and lost, duplicated or reordered messages.
     /// </summary>
     [Fact]
     public void Readers_converge_after_any_loss_duplication_reordering_or_restart()
@@ -126,8 +127,8 @@ public class FeedTests
     }
 
     /// <summary>
-    /// Digests can overtake their changes, and readers can send requests at any time. Changes in flight must not be
-    /// resent.
+    /// A reader may learn of a new version, and request it, while the changes are still in flight. The writer must not
+    /// resend them.
     /// </summary>
     [Fact]
     public void No_change_is_sent_twice_without_message_loss()
@@ -243,7 +244,7 @@ public class FeedTests
     }
 
     [Fact]
-    public void Relayed_data_is_accepted_only_if_it_matches_the_digest()
+    public void Data_relayed_by_another_reader_is_accepted_only_if_it_matches_the_writers_digest()
     {
         var world = new FeedWorld(readers: 2);
         world.Change(Put(1, 1), Put(2, 2));
@@ -273,10 +274,10 @@ public class FeedTests
     }
 
     /// <summary>
-    /// Whichever field a relay alters, the reader either reaches the writer's state or ignores the delta.
+    /// Whichever field a relaying host alters, the reader either reaches the writer's state or ignores the update.
     /// </summary>
     [Fact]
-    public void Forged_deltas_change_nothing()
+    public void Forged_deltas_never_put_a_reader_in_a_state_that_the_writer_never_had()
     {
         var forge = Gen.Select(Gen.Int[0, 6], Gen.Long[-2, 9], AnyChanges);
         Gen.Select(AnyChanges, AnyChanges, forge.Array[1, 10])
@@ -308,7 +309,7 @@ public class FeedTests
     }
 
     [Fact]
-    public void Feed_exceeding_the_item_limit_is_not_stored()
+    public void Reader_discards_replicated_data_that_exceeds_its_item_limit()
     {
         var world = new FeedWorld(readers: 1, limit: 10);
         world.Change([.. Enumerable.Range(0, 11).Select(n => Put(n, n))]);
@@ -322,7 +323,7 @@ public class FeedTests
     }
 
     [Fact]
-    public void Conflicting_digests_with_the_same_mark_resolve_deterministically()
+    public void Reader_picks_the_same_of_two_conflicting_digests_for_one_version_in_either_order()
     {
         var (one, two) = (Feed.Start(new(1, 1), [Put(1, 1)]).Digest, Feed.Start(new(1, 1), [Put(1, 2)]).Digest);
         var reader = FeedReader.Create(10);

@@ -58,7 +58,7 @@ internal sealed class FeedWorld(int readers, int limit = 100_000)
         (_reassemblers[reader, 0], _reassemblers[reader, 1]) = (FeedReassembler.Empty, FeedReassembler.Empty);
     }
 
-    /// <summary>Delivers a possibly stale digest to a reader.</summary>
+    /// <summary>Gives a reader the digest (version and hash) of a current or earlier writer state.</summary>
     public void Gossip(int reader, int digest)
     {
         if (Digests.Count > 0)
@@ -118,8 +118,8 @@ internal sealed class FeedWorld(int readers, int limit = 100_000)
     }
 
     /// <summary>
-    /// Gossips and delivers without loss. Returns the number of request rounds needed to converge, or -1 if the readers
-    /// do not converge.
+    /// Announces the writer's latest version and delivers all messages without loss. Returns the number of request
+    /// rounds the readers need to catch up, or -1 if they never do.
     /// </summary>
     public int Settle()
     {

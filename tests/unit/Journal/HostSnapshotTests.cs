@@ -50,7 +50,10 @@ public class HostSnapshotTests
                 iter: 1000
             );
 
-    /// <summary>Returns the next allocation decision, which also depends on the state's internal fields.</summary>
+    /// <summary>
+    /// Describes the result of allocating one more address. Comparing results reveals differences in internal fields
+    /// that the state's JSON omits.
+    /// </summary>
     private static string DescribeNextAllocation(HostNetworkState state) =>
         HostNetworkDecider.Decide(
             new AllocateAddresses(
@@ -166,7 +169,7 @@ public sealed class HostSnapshotRecoveryTests : TestKit
 
     private sealed record PersistEvent(Stamp Stamp, HostNetworkEvent Event);
 
-    /// <summary>Persists any event it receives as if it had decided it.</summary>
+    /// <summary>Persists every event it receives, without validation.</summary>
     private sealed class SnapshottingActor()
         : DeciderActor<PassThroughDecider, PersistEvent, HostNetworkEvent, HostNetworkState>(
             PersistenceIds.HostNetwork(Host, Network)

@@ -43,11 +43,11 @@ public sealed class JournalCommandTests : IDisposable
         Assert.Contains("\"incarnation\": 0", output, StringComparison.Ordinal);
     }
 
-    /// <summary>Other programs may depend on this JSON field name.</summary>
+    /// <summary>Programs that parse the replay output may depend on the JSON field name "resting".</summary>
     [Theory]
     [InlineData("network-c0")]
     [InlineData("host-")]
-    public void Replay_output_keeps_the_field_name_resting_for_cooldowns(string id)
+    public void Replay_JSON_still_lists_cooldowns_in_a_field_named_resting(string id)
     {
         var (code, output, _) = Run("replay", id);
         Assert.Equal(0, code);

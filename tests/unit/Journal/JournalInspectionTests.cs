@@ -31,7 +31,7 @@ public class JournalInspectionTests
     }
 
     [Fact]
-    public void View_is_built_only_from_the_events_of_this_host()
+    public void Loading_host_state_ignores_registry_events_and_unknown_persistence_IDs()
     {
         using var file = new JournalFile(CreateEvents(70));
         file.AddRow("somebody-else", "Whatever", [1, 2, 3], serializer: 1);
@@ -47,12 +47,12 @@ public class JournalInspectionTests
     }
 
     [Fact]
-    public void Missing_journal_file_yields_an_empty_view() =>
+    public void Missing_journal_file_loads_as_empty_host_state() =>
         Assert.Equal(HostView.Empty, HostJournal.LoadView("/nonexistent/journal.db"));
 
     [Theory]
     [InlineData(3_300)]
-    public void View_of_thousands_of_events_loads_quickly(int endpoints)
+    public void Host_state_loads_quickly_from_thousands_of_events(int endpoints)
     {
         using var file = new JournalFile(CreateEvents(endpoints));
         var started = ThreadCpuTime.GetSeconds();
@@ -205,7 +205,7 @@ public class JournalInspectionTests
     }
 
     [Fact]
-    public void Allocation_without_an_endpoint_is_a_note_rather_than_a_problem()
+    public void Address_allocated_to_a_missing_endpoint_passes_verification_with_a_note()
     {
         using var file = new JournalFile(CreateEvents(1));
         file.Add((HostNetworkId, new AddressAllocated(At, Address(1), Endpoint(1), "late", AddressKind.Dynamic)));
@@ -262,7 +262,7 @@ public class JournalInspectionTests
             StringComparison.Ordinal
         );
 
-        // The registry is on another host.
+        // Omit the network's cluster-wide events, as on a host that does not run the registry.
         using var elsewhere = new JournalFile(CreateEvents(1).Where(e => e.Id != SampleJournal.NetworkId));
         Assert.Equal((HostNetworkId, null), JournalReader.Find(elsewhere.Path, "web"));
 

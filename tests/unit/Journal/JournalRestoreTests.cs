@@ -16,7 +16,7 @@ public sealed class JournalRestoreTests : IAsyncLifetime
 
     private string Data => Path.GetDirectoryName(_host.Journal)!;
 
-    /// <summary>Leaves a running node with two endpoints, and a backup with one.</summary>
+    /// <summary>Starts a node and adds two endpoints, taking a backup after the first.</summary>
     public async Task InitializeAsync()
     {
         var node = await Start();
@@ -40,7 +40,7 @@ public sealed class JournalRestoreTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Restore_keeps_events_that_were_only_in_the_previous_write_ahead_log()
+    public async Task Restore_saves_the_replaced_journal_including_events_in_its_write_ahead_log()
     {
         var crashed = Directory.CreateDirectory(Path.Combine(Data, "crashed")).FullName;
         var journal = Path.Combine(crashed, "journal.db");
@@ -56,7 +56,7 @@ public sealed class JournalRestoreTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Host_starts_fenced_after_restoring_a_plain_copy_of_its_current_journal()
+    public async Task Host_starts_with_allocation_blocked_after_restoring_a_copy_of_its_current_journal()
     {
         _host.IsRegistryUnreachable = true;
         Assert.False((await Start()).Context.ReadModels.IsFenced);
@@ -80,7 +80,7 @@ public sealed class JournalRestoreTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Damaged_journal_is_replaced_and_kept_unchanged()
+    public async Task Restore_replaces_a_damaged_journal_and_saves_the_damaged_file_unchanged()
     {
         await _host.Stop();
         var garbage = new string('x', 10_000);
@@ -133,7 +133,7 @@ public sealed class JournalRestoreTests : IAsyncLifetime
         Assert.Empty(Directory.GetFiles(Data, "*restor*"));
     }
 
-    /// <returns>The path of the previous journal.</returns>
+    /// <returns>The path where the replaced journal was saved.</returns>
     private static string Restore(string backup, string data)
     {
         using var output = new StringWriter();

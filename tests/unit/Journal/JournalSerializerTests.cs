@@ -32,7 +32,7 @@ public class JournalSerializerTests() : TestKit(JournalSerializer.Config)
     }
 
     /// <summary>
-    /// Pins the bytes and manifests written by earlier versions. Add sample lines, but never change existing ones.
+    /// Pins the bytes and event type names written by earlier versions. Add samples, but never change existing ones.
     /// </summary>
     [Theory]
     [MemberData(nameof(Samples))]
@@ -50,7 +50,7 @@ public class JournalSerializerTests() : TestKit(JournalSerializer.Config)
     /// C# 14 cannot check a closed hierarchy for exhaustiveness, so this test fails if a new event has no sample.
     /// </summary>
     [Fact]
-    public void Every_event_type_has_a_sample_and_a_manifest()
+    public void Every_event_type_has_a_sample_and_a_stored_type_name()
     {
         var families = typeof(RegistryEvent)
             .Assembly.GetTypes()
@@ -94,7 +94,7 @@ public class JournalSerializerTests() : TestKit(JournalSerializer.Config)
     }
 
     [Fact]
-    public void Unknown_manifest_is_named_in_the_error()
+    public void Unknown_event_type_is_named_in_the_error()
     {
         var e = Assert.Throws<UnreadableEventException>(() => JournalEvents.Read("AddressSold", []));
         Assert.Equal("Failed to read event 'AddressSold': this version does not support the event type.", e.Message);

@@ -65,7 +65,7 @@ public class SqliteJournalFileTests : SqliteTestBase
     [Fact]
     public async Task Interrupted_first_start_leaves_an_empty_file_that_the_next_start_initializes()
     {
-        // This is the first statement executed at startup.
+        // Simulate a daemon that died right after its first SQL statement.
         Assert.Equal("wal", Scalar("PRAGMA journal_mode = WAL", "ReadWriteCreate"));
         Assert.NotEqual(0, new FileInfo(Database).Length);
 
@@ -110,7 +110,7 @@ public class SqliteJournalFileTests : SqliteTestBase
         );
 
     [Fact]
-    public async Task Ordering_is_not_reused_after_the_newest_events_are_deleted()
+    public async Task Global_row_numbers_are_not_reused_after_the_newest_events_are_deleted()
     {
         await CreateClosedJournal();
         using var database = SqliteDatabase.Open(Database);
@@ -125,7 +125,7 @@ public class SqliteJournalFileTests : SqliteTestBase
     }
 
     [Fact]
-    public async Task Tombstone_is_removed_by_the_next_deletion_for_its_ID()
+    public async Task Row_marked_as_deleted_is_purged_by_the_next_deletion_for_its_persistence_ID()
     {
         using var database = SqliteDatabase.Open(Database);
         await Write(database, "a", 1, 3);

@@ -43,7 +43,7 @@ public class SqliteWriterTests : SqliteTestBase
     }
 
     [Fact]
-    public async Task Commit_group_is_split_at_the_row_limit()
+    public async Task Queued_writes_are_split_into_several_commits_at_the_row_limit()
     {
         using var database = SqliteDatabase.Open(Database, new() { MaxGroup = 30 });
         await database.WhenReady();
@@ -57,7 +57,7 @@ public class SqliteWriterTests : SqliteTestBase
     }
 
     [Fact]
-    public async Task Duplicate_sequence_number_fails_only_its_own_write_in_a_group()
+    public async Task Duplicate_sequence_number_fails_only_its_own_write_in_a_shared_commit()
     {
         using var database = SqliteDatabase.Open(Database);
         await Write(database, "a", 1, 3);
@@ -116,7 +116,7 @@ public class SqliteWriterTests : SqliteTestBase
     }
 
     [Fact]
-    public async Task Read_waits_only_for_pending_writes_of_its_own_ID()
+    public async Task Read_waits_only_for_pending_writes_to_the_same_persistence_ID()
     {
         using var database = SqliteDatabase.Open(Database);
         await Write(database, "other", 1, 1);

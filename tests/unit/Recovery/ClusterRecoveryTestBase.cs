@@ -7,7 +7,9 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Recovery;
 
-/// <summary>Recovery with real actors, journals and remoting. The registry runs on h1.</summary>
+/// <summary>
+/// Base for recovery tests on two hosts with real actors, journals and connections. The registry runs on h1.
+/// </summary>
 public abstract class ClusterRecoveryTestBase : IAsyncLifetime
 {
     private protected const string Subnet = "10.1.0.0/24";

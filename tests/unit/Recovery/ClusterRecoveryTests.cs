@@ -14,7 +14,7 @@ namespace IpvlanActors.Tests.Unit.Recovery;
 public sealed class ClusterRecoveryTests : ClusterRecoveryTestBase
 {
     [Fact]
-    public async Task Host_with_a_higher_standalone_version_removes_no_network_when_it_joins()
+    public async Task Cluster_keeps_its_networks_when_a_standalone_host_with_a_higher_state_version_joins()
     {
         var shop = await Create(H1, "shop");
         await H1.Join("shop", "c1");
@@ -60,7 +60,7 @@ public sealed class ClusterRecoveryTests : ClusterRecoveryTestBase
     }
 
     [Fact]
-    public async Task Registry_host_adopts_its_containers_after_losing_its_data()
+    public async Task Registry_host_recovers_its_running_containers_after_losing_its_journal()
     {
         await StartBoth();
         await H1.Join("web", "c1");
@@ -133,7 +133,7 @@ public sealed class ClusterRecoveryTests : ClusterRecoveryTestBase
     }
 
     [Fact]
-    public async Task Backup_of_another_member_is_refused()
+    public async Task Restoring_the_backup_of_another_cluster_host_is_refused()
     {
         await StartBoth();
         await Eventually.True(() => H2.View.Host.Cluster?.Members.Length == 2, "h2 remembers both hosts");

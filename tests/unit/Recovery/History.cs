@@ -43,7 +43,10 @@ internal readonly record struct HistoryStep(Act Act, int Host, int Choice)
     public override string ToString() => $"{Act} {Host} {Choice}";
 }
 
-/// <summary>Generates, runs and shrinks histories. Every step is valid in every state, so any can be dropped.</summary>
+/// <summary>
+/// Generates, runs and minimizes histories: random sequences of operations and failures in a simulated cluster. Every
+/// step is valid in every state, so any step can be dropped.
+/// </summary>
 internal static class History
 {
     private static readonly Act[] Weighted =
@@ -76,7 +79,10 @@ internal static class History
         Act.Backup,
     ];
 
-    /// <summary>Hosts run standalone, most of them join the first, and then anything can happen.</summary>
+    /// <summary>
+    /// Generates steps in three phases: hosts run standalone, most join the first host's cluster, and then random
+    /// operations and failures follow.
+    /// </summary>
     public static ImmutableArray<HistoryStep> Generate(int seed)
     {
         var random = new Random(seed);
@@ -109,7 +115,7 @@ internal static class History
                 .Select(s => new HistoryStep(Enum.Parse<Act>(s[0]), int.Parse(s[1], null), int.Parse(s[2], null))),
         ];
 
-    /// <returns>The broken invariant, or null.</returns>
+    /// <returns>The message of the first failed assertion, or null if all invariants hold.</returns>
     public static string? Run(
         ImmutableArray<HistoryStep> steps,
         Bug bug = Bug.None,
@@ -130,7 +136,7 @@ internal static class History
         }
     }
 
-    /// <summary>Drops steps for as long as the history still fails, and describes the result.</summary>
+    /// <summary>Minimizes a failing sequence by dropping steps. Returns the failure and the steps left.</summary>
     public static string Shrink(ImmutableArray<HistoryStep> steps, Bug bug = Bug.None)
     {
         for (var length = 0; length != steps.Length; )

@@ -21,7 +21,7 @@ public sealed class MergeCheckTests
     [InlineData("self", true, false)]
     [InlineData("third other self", false, false)]
     [InlineData("", true, false)]
-    public void Single_host_merges_automatically_only_towards_its_seeds(string seeds, bool hasPeers, bool expected)
+    public void Seed_list_decides_if_a_lone_host_merges_automatically(string seeds, bool hasPeers, bool expected)
     {
         var check = Joiner with
         {
@@ -33,7 +33,7 @@ public sealed class MergeCheckTests
     }
 
     [Fact]
-    public void Exactly_one_side_follows_when_each_has_absorbed_the_other()
+    public void Exactly_one_cluster_must_join_the_other_when_both_record_having_absorbed_the_other()
     {
         var (one, two) = (Report(One, new MergedCluster(Two.Value)), Report(Two, new MergedCluster(One.Value)));
         Assert.Equal((false, true), (Check(one, two).MustFollow, Check(two, one).MustFollow));
@@ -42,7 +42,7 @@ public sealed class MergeCheckTests
     }
 
     [Fact]
-    public void Legacy_cluster_accepts_only_a_host_without_networks()
+    public void Cluster_on_an_older_release_accepts_only_a_joining_host_without_networks()
     {
         var legacy = HostReport.FromLegacy(One, Report(One).Catalogue);
         var empty = Report(Two);
@@ -52,7 +52,7 @@ public sealed class MergeCheckTests
     }
 
     [Fact]
-    public void Merge_is_refused_if_it_could_not_complete()
+    public void Cluster_merge_is_refused_if_misconfigured_or_the_target_is_not_ready()
     {
         var noRegistry = Joiner with { Other = Joiner.Other with { Registry = default } };
         Assert.Empty(noRegistry.Evaluate(Clean));
@@ -80,7 +80,7 @@ public sealed class MergeCheckTests
     }
 
     [Fact]
-    public void Standalone_data_needs_a_merge_even_if_a_cluster_id_is_missing()
+    public void Standalone_host_cannot_join_without_a_merge_even_if_either_cluster_ID_is_missing()
     {
         var unnamed = Joiner.Own with { Cluster = default };
         Assert.False(ClusterSearch.CanJoin(unnamed, Joiner.Other));

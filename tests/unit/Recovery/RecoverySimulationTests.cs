@@ -11,7 +11,7 @@ public class RecoverySimulationTests(ITestOutputHelper output)
     [Fact]
     public void Generated_histories_keep_every_invariant()
     {
-        // Fewer histories than the default would not reach every case that is checked below.
+        // Fewer runs than the default would miss some of the scenarios that this test requires to occur.
         var (first, count) = (Setting("IPVLAND_SEED"), Math.Max(Setting("IPVLAND_HISTORIES"), DefaultHistories));
         var counts = new Dictionary<string, int>();
         var failures = Enumerable
@@ -39,7 +39,7 @@ public class RecoverySimulationTests(ITestOutputHelper output)
         Assert.All(exercised, counter => Assert.True(counts.GetValueOrDefault(counter) >= count / 2_000, counter));
     }
 
-    /// <summary>Shrunk histories that once failed.</summary>
+    /// <summary>Each case is a minimized failure of the random simulation, as "action host choice" steps.</summary>
     [Theory]
     [InlineData("Create 2 68; Join 2 83; Merge 2 0; Wipe 0 25; Settle 0 85; Wipe 2 112")]
     [InlineData(
@@ -72,7 +72,7 @@ public class RecoverySimulationTests(ITestOutputHelper output)
         );
 
     [Fact]
-    public void Order_and_repetition_of_reports_do_not_change_the_merge()
+    public void Merging_host_states_yields_the_same_events_when_they_are_shuffled_and_duplicated()
     {
         for (var seed = 0; seed < 500; seed++)
         {

@@ -8,8 +8,8 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 namespace IpvlanActors.Tests.Unit.Recovery;
 
 /// <summary>
-/// Three machines that start standalone and then go through a history of use, merges and data loss. Lost and reordered
-/// messages within one history are the subject of <see cref="Deciding.OwnershipWorld"/>.
+/// Simulates three machines that start standalone and then go through normal use, cluster merges and data loss. Message
+/// loss and reordering are covered by <see cref="Deciding.OwnershipWorld"/>.
 /// </summary>
 internal sealed class RecoveryWorld
 {
@@ -17,7 +17,9 @@ internal sealed class RecoveryWorld
 
     private const int MaxRounds = 12;
 
-    /// <summary>Tiny subnets, so that claims collide. Includes equal, clashing and disjoint definitions.</summary>
+    /// <summary>
+    /// Equal, conflicting and disjoint network definitions. The subnets are tiny so that hosts compete for addresses.
+    /// </summary>
     private static readonly NetworkSpec[] Specs =
     [
         .. Enumerable.Repeat(Spec("10.1.0.0/28", "parent=eth0 block_size=30", name: "web"), 4),
@@ -107,7 +109,10 @@ internal sealed class RecoveryWorld
         }
     }
 
-    /// <summary>Heals all partitions and checks the invariants. Then resolves each conflict as it advises.</summary>
+    /// <summary>
+    /// Ends all network partitions and checks the invariants, then applies the suggested fix for each reported
+    /// conflict.
+    /// </summary>
     public void Finish()
     {
         Array.ForEach(_hosts, h => h.IsPartitioned = false);
@@ -182,7 +187,7 @@ internal sealed class RecoveryWorld
             _removedByUser.UnionWith(cluster.Catalogue.GetIds(id));
     }
 
-    /// <param name="isForced">Skips the preview, as if the conflict had arisen just after it.</param>
+    /// <param name="isForced">Whether to merge despite conflicts, as if they arose after the pre-merge check.</param>
     private void Merge(SimCluster joining, SimCluster target, bool isForced)
     {
         var preview = MergePreview.Compute(
@@ -262,7 +267,8 @@ internal sealed class RecoveryWorld
                 $"{address} is in use twice, and no conflict is reported"
             );
 
-            // A link marked with another ID of a unified network keeps its address, but cannot be adopted.
+            // If two networks were merged, an interface tagged with the other network's ID keeps its address,
+            // but cannot be added back to the journal.
             var network = catalogue.GetKey(container.Network);
             Assert.True(
                 network != container.Network || !host.OrphanedContainers.Contains(container),

@@ -20,7 +20,7 @@ public class RegistryMergeTests
         .Apply(Web, new BlockClaimed(At(), P("10.1.0.0/28"), HostB, 1));
 
     [Fact]
-    public void Empty_catalogue_of_an_older_host_removes_nothing_whatever_its_version()
+    public void Empty_network_list_from_an_older_release_removes_nothing_even_with_a_higher_version()
     {
         var standalone = HostReport.FromLegacy(HostA, Catalogue.Empty with { Version = 500 });
 
@@ -32,7 +32,7 @@ public class RegistryMergeTests
     }
 
     [Fact]
-    public void Version_of_another_cluster_is_ignored()
+    public void Merging_a_host_from_another_cluster_records_that_cluster_but_ignores_its_state_version()
     {
         var foreign = Report(HostA, Catalogue.Empty with { Version = 500, Cluster = Host('d').Value });
 
@@ -43,7 +43,7 @@ public class RegistryMergeTests
     }
 
     [Fact]
-    public void Full_recovery_waits_for_a_host_that_only_a_report_names()
+    public void Registry_recovery_waits_for_a_host_known_only_from_the_state_of_another_host()
     {
         var result = Merge(BeginRecovery(RegistrySnapshot.Empty), Report(HostA, CatalogueOf(WithWeb)));
 
@@ -52,7 +52,7 @@ public class RegistryMergeTests
     }
 
     [Fact]
-    public void Recorded_removals_apply_to_a_restored_registry()
+    public void Restored_registry_learns_from_a_host_what_was_removed_after_the_backup()
     {
         var backup = WithWeb.Apply(new AccessRevoked(At(1), "ops"));
         var later = backup
@@ -68,7 +68,7 @@ public class RegistryMergeTests
     }
 
     [Fact]
-    public void Renewed_revocation_survives_the_lifting_of_the_first_even_if_its_clock_was_behind()
+    public void Access_revoked_again_stays_revoked_after_recovery_even_with_an_earlier_timestamp()
     {
         var lifted = Initialized.Apply(new AccessRevoked(At(50), "ops")).Apply(new AccessAllowed(At(60), "ops"));
         var renewed = lifted.Apply(new AccessRevoked(At(10), "ops"));
@@ -83,7 +83,7 @@ public class RegistryMergeTests
     }
 
     [Fact]
-    public void Removal_that_aged_out_is_published_again_for_a_host_that_still_has_the_network()
+    public void Expired_network_removal_record_is_republished_when_a_host_still_has_the_network()
     {
         var registry = WithWeb.Apply(new NetworkNameFreed(At(), Web, 4));
         for (var n = 0; n < RegistryState.MaxPublishedRemovals; n++)
@@ -103,7 +103,7 @@ public class RegistryMergeTests
     }
 
     [Fact]
-    public void Feed_reproduces_every_catalogue_of_a_generated_history()
+    public void Applying_diffs_reproduces_every_version_of_the_cluster_state_in_a_random_simulation()
     {
         for (var seed = 0; seed < 200; seed++)
         {

@@ -13,7 +13,9 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Recovery;
 
-/// <summary>Merges the journals that each release wrote on three hosts. The registry ran on h1.</summary>
+/// <summary>
+/// Tests registry recovery from journals that earlier releases wrote on three hosts. The registry ran on h1.
+/// </summary>
 public sealed class ReleasedDataTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("ipvland-released-").FullName;
@@ -25,7 +27,7 @@ public sealed class ReleasedDataTests : IDisposable
     [InlineData("463c514", false)]
     [InlineData("6b6c329", true)]
     [InlineData("6b6c329", false)]
-    public void Full_recovery_reproduces_every_network_and_owner(string release, bool areHostsUpgraded)
+    public void Registry_recovery_rebuilds_every_network_and_block_owner(string release, bool areHostsUpgraded)
     {
         var journals = Enumerable.Range(1, 3).Select(n => Unpack($"{release}-h{n}.db")).ToList();
         Assert.Empty(journals.SelectMany(j => JournalCheck.Run(j).Checks).SelectMany(c => c.Problems));
@@ -51,7 +53,7 @@ public sealed class ReleasedDataTests : IDisposable
         }
     }
 
-    /// <summary>Returns the host's report after a round trip through the wire format.</summary>
+    /// <summary>Builds the state a host sends for registry recovery, round-tripped through the wire format.</summary>
     private static HostReport Report(string journal, bool isUpgraded)
     {
         var report = HostReport.Create(

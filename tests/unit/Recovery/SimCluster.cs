@@ -8,7 +8,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Recovery;
 
-/// <summary>A registry and the hosts configured to use it: the real deciders and the real merge function.</summary>
+/// <summary>Simulates a registry and its hosts, using the production decision and merge logic without actors.</summary>
 internal sealed class SimCluster(SimContext sim, SimHost founder)
 {
     private readonly Dictionary<HostId, HostReport> _reports = [];
@@ -22,8 +22,9 @@ internal sealed class SimCluster(SimContext sim, SimHost founder)
     public List<SimHost> Hosts { get; } = [founder];
 
     /// <summary>
-    /// Some host may hold addresses that the others cannot know of: it is joining from another cluster, or it was cut
-    /// off while every record of it was lost. Until all hosts have synchronised, duplicates can only be reported.
+    /// Whether a host may hold addresses unknown to the others: it is joining from another cluster, or was unreachable
+    /// while every record of it was lost. Until all hosts synchronise, duplicate addresses can be reported but not
+    /// prevented.
     /// </summary>
     public bool IsSplit { get; set; }
 
@@ -69,8 +70,11 @@ internal sealed class SimCluster(SimContext sim, SimHost founder)
         Hosts.ForEach(h => h.InFlight = null);
     }
 
-    /// <summary>The host reports if it has to, receives the catalogue, and adopts its containers.</summary>
-    /// <param name="crashes">The registry restarts between writing its networks' journals and its own.</param>
+    /// <summary>
+    /// Registers a host: it sends its state to the registry if needed, receives the cluster state, and records running
+    /// containers that are missing from its journal.
+    /// </summary>
+    /// <param name="crashes">Whether the registry crashes after writing per-network events but before its own.</param>
     public void Register(SimHost host, bool crashes = false)
     {
         if (!Reaches(host))
@@ -225,7 +229,7 @@ internal sealed class SimCluster(SimContext sim, SimHost founder)
 
     private bool IsInConflict(HostId host) => State.Conflicts.Any(c => c.Hosts.Contains(host));
 
-    /// <summary>Alters a report so that the merge does what version 0.9 did with it.</summary>
+    /// <summary>Alters the state sent by a host so that merging it reproduces the selected version 0.9 bug.</summary>
     private HostReport WithBug(HostReport report)
     {
         var seen = report.Catalogue;

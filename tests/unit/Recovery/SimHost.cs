@@ -13,16 +13,16 @@ namespace IpvlanActors.Tests.Unit.Recovery;
 
 internal sealed record Container(NetworkId Network, EndpointId Endpoint, Ip Address);
 
-/// <summary>A data directory. Backups copy it, and wiping replaces it.</summary>
+/// <summary>A simulated host's data directory. A backup copies it; a wipe replaces it with an empty one.</summary>
 internal sealed record Disk(HostView View, Catalogue Catalogue, RegistrySnapshot Registry)
 {
-    /// <summary>Every network that this journal has ever attached. Used only by the invariants.</summary>
+    /// <summary>Every network ever set up on the host with this data directory. Used only in assertions.</summary>
     public ImmutableHashSet<NetworkId> KnownNetworks { get; init; } = [];
 
     public ImmutableHashSet<string> KnownRevocations { get; init; } = [];
 }
 
-/// <summary>A machine: its containers, its data directory, and the real deciders in place of its actors.</summary>
+/// <summary>Simulates a host with its containers and data directory, using production logic without actors.</summary>
 internal sealed class SimHost
 {
     private readonly SimContext _sim;
@@ -51,10 +51,13 @@ internal sealed class SimHost
 
     public bool IsFenced { get; set; }
 
-    /// <summary>An operator took its blocks. Until it has rejoined, its containers may lose their links.</summary>
+    /// <summary>
+    /// Whether an operator removed this host from the cluster and freed its address blocks. Until it rejoins, its
+    /// containers may lose their interfaces.
+    /// </summary>
     public bool IsForgotten { get; set; }
 
-    /// <summary>A report on its way to the registry. The host keeps working in the meantime.</summary>
+    /// <summary>A snapshot of this host's state in transit to the registry. The host keeps working meanwhile.</summary>
     public HostReport? InFlight { get; set; }
 
     public SortedMap<NetworkId, HostNetworkState> Networks => Disk.View.Networks;
@@ -78,7 +81,9 @@ internal sealed class SimHost
             RegistrySnapshot.Empty
         );
 
-    /// <summary>Starts on this data directory, and removes the endpoints whose containers are gone.</summary>
+    /// <summary>
+    /// Restarts the host on the given data directory and removes endpoints whose containers are gone.
+    /// </summary>
     public void Restart(Disk disk)
     {
         (Disk, IsFenced, InFlight) = (disk, true, null);
@@ -90,7 +95,9 @@ internal sealed class SimHost
         }
     }
 
-    /// <returns>False if the registry must merge this host's report first.</returns>
+    /// <returns>
+    /// False if the host rejects the cluster state because the registry must first merge this host's own state.
+    /// </returns>
     public bool Accept(Catalogue catalogue, bool isMerged)
     {
         if (catalogue.IsOlderThan(Disk.Catalogue))

@@ -6,7 +6,7 @@ using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Tests.Unit.Recovery;
 
-/// <summary>Reads the inputs of a merge from a journal file.</summary>
+/// <summary>Reads the registry's state and a host's cached copy of the cluster state from a journal file.</summary>
 internal static class StoredJournal
 {
     public static Catalogue ReadCatalogue(string path)

@@ -335,8 +335,8 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
 
     /// <summary>
     /// The highest sequence number reported for ten events when replay starts at 11, as it does for an actor with an
-    /// up-to-date snapshot. Plugins may differ, because the start is a hint and an actor never goes below its
-    /// snapshot's sequence number.
+    /// up-to-date snapshot. Plugins may differ: Akka lets them ignore events before the start, because an actor never
+    /// goes below its snapshot's sequence number.
     /// </summary>
     protected virtual long ExpectedHighestWhenReplayingPastEnd => 10;
 }
@@ -350,6 +350,6 @@ public sealed class AkkaSqlJournalSpec(AkkaSqlPluginFixture plugin)
     : JournalSpec(plugin),
         IClassFixture<AkkaSqlPluginFixture>
 {
-    /// <summary>This plugin uses the hint and ignores earlier events.</summary>
+    /// <summary>Akka.Persistence.Sql ignores events before the start of the replay, so it reports 0.</summary>
     protected override long ExpectedHighestWhenReplayingPastEnd => 0;
 }

@@ -28,8 +28,8 @@ public abstract class Plugin : IAsyncLifetime
     public ActorSystem System => Kit.Sys;
 
     /// <summary>
-    /// The kit for the current actor system. Tests do not derive from TestKit, because that would terminate the system
-    /// after the first test.
+    /// The Akka TestKit for the current actor system. Tests do not derive from TestKit, because that would terminate
+    /// the system after the first test.
     /// </summary>
     public TestKit Kit { get; private set; } = null!;
 

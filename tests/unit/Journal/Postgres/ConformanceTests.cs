@@ -18,10 +18,10 @@ public sealed class ConformanceTests(TestPostgres postgres)
     public Task Journal_passes_the_conformance_test(string testCase) =>
         RunCase(new PostgresJournalSpec(postgres.Plugin), testCase);
 
-    /// <summary>The registry writes within a term.</summary>
+    /// <summary>Starts a leadership term (exclusive write access) before writing, as the registry does.</summary>
     [PostgresTheory]
     [MemberData(nameof(JournalCases))]
-    public async Task Journal_passes_the_conformance_test_within_a_term(string testCase)
+    public async Task Journal_passes_the_conformance_test_within_a_leadership_term(string testCase)
     {
         var plugin = new PostgresPlugin(postgres.CreateDatabase(), "h1");
         await plugin.InitializeAsync();

@@ -34,7 +34,7 @@ public sealed class DatabaseOutageTests : IAsyncLifetime
     }
 
     [PostgresFact]
-    public async Task All_hosts_report_a_database_outage_joins_continue_and_creation_succeeds_after_it()
+    public async Task Database_outage_is_reported_and_blocks_new_networks_but_not_new_containers()
     {
         await Eventually.True(
             async () => await Create(_hosts[1], "web", 1) is NetworkReply,
@@ -107,7 +107,7 @@ public sealed class DatabaseOutageTests : IAsyncLifetime
     /// <summary>The registry is idle during the restart, so its pooled connections are stale.</summary>
     [PostgresFact]
     [Trait("run", "full")]
-    public async Task Database_restart_causes_no_refusals()
+    public async Task Creating_a_network_succeeds_right_after_a_database_restart()
     {
         await Eventually.True(
             async () => await Create(_hosts[0], "web", 1) is NetworkReply,

@@ -6,7 +6,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Journal.Postgres;
 
 /// <summary>
-/// Tests failover to a replica that lacks the latest commits, including the grant of a block that a container is using.
+/// Tests database failover to a replica that lacks the latest commits, including the assignment of an address block
+/// that a container is using.
 /// </summary>
 public sealed class LostCommitsTests : IAsyncLifetime
 {
@@ -38,7 +39,7 @@ public sealed class LostCommitsTests : IAsyncLifetime
     [PostgresTheory]
     [InlineData("the same network")]
     [InlineData("another network")]
-    public async Task Block_lost_in_a_failover_stays_with_its_host_and_the_container_keeps_its_link(string next)
+    public async Task Host_keeps_its_block_and_container_when_a_failover_loses_the_assignment(string next)
     {
         var (host1, host2) = (_hosts[0], _hosts[1]);
         await CreateNetwork(host1, "web", "10.1.0.0/16");

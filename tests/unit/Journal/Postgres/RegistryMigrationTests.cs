@@ -16,7 +16,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Journal.Postgres;
 
-/// <summary>Tests migrating data between deployment profiles with the commands an operator would run.</summary>
+/// <summary>Tests moving registry data between SQLite and PostgreSQL with the commands an operator would run.</summary>
 [Collection(PostgresCollection.Name)]
 public sealed class RegistryMigrationTests(TestPostgres postgres) : IDisposable
 {

@@ -97,7 +97,7 @@ public sealed class RegistryTests(TestPostgres postgres) : IAsyncLifetime
 
     [PostgresFact]
     [Trait("run", "full")]
-    public async Task Database_outage_causes_only_temporary_refusals()
+    public async Task Registry_refuses_requests_during_a_database_outage_and_accepts_them_afterwards()
     {
         var ports = FreePort.Take(1);
         var host = Start(ports[0], ports[0]);

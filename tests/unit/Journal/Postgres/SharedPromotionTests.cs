@@ -10,7 +10,7 @@ public sealed class SharedPromotionTests(TestPostgres postgres)
 {
     [PostgresFact]
     [Trait("run", "full")]
-    public async Task Registry_moves_to_the_promoted_host_and_the_others_remain_candidates()
+    public async Task Registry_moves_to_the_promoted_host_and_all_hosts_stay_eligible_to_run_it()
     {
         var (database, ports) = (postgres.CreateDatabase(), FreePort.Take(3));
         await using ClusterHost one = Host(0),

@@ -5,7 +5,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Journal.Postgres;
 
 /// <summary>
-/// Verifies that only the writer with the latest term can append, and only while the database still has all its writes.
+/// Verifies that only the host that started the latest leadership term can append events, and only while the database
+/// still has all of that host's writes.
 /// </summary>
 public sealed class TermTests : IAsyncLifetime
 {
@@ -29,7 +30,7 @@ public sealed class TermTests : IAsyncLifetime
     }
 
     [PostgresFact]
-    public async Task Superseded_writer_is_rejected_for_every_ID_with_the_name_of_its_successor()
+    public async Task Every_write_of_a_former_leader_fails_with_an_error_naming_the_new_leader()
     {
         var host1 = await Start("h1");
         await host1.BeginTerm();
@@ -48,9 +49,9 @@ public sealed class TermTests : IAsyncLifetime
         Assert.Equal(3L, TestPostgres.ExecuteScalar(_database, "SELECT term FROM journal_term"));
     }
 
-    /// <summary>Hosts running earlier versions do not support terms.</summary>
+    /// <summary>Hosts running earlier releases write without starting a leadership term.</summary>
     [PostgresFact]
-    public async Task Writers_with_and_without_a_term_alternate_without_duplicate_sequence_numbers()
+    public async Task Writers_with_and_without_a_leadership_term_cannot_store_the_same_sequence_number()
     {
         var (legacy, current) = (await Start(null), await Start("h2"));
         await legacy.Write("a", 1);
@@ -67,7 +68,7 @@ public sealed class TermTests : IAsyncLifetime
     [InlineData("lost", 3)]
     [InlineData("other", 2)]
     [InlineData("new", 1)]
-    public async Task After_a_failover_that_lost_commits_nothing_is_appended_before_the_next_term(string id, int nr)
+    public async Task Writes_fail_after_the_database_loses_commits_until_a_new_leadership_term(string id, int nr)
     {
         var host1 = await Start("h1");
         await host1.BeginTerm();
@@ -85,7 +86,7 @@ public sealed class TermTests : IAsyncLifetime
     }
 
     [PostgresFact]
-    public async Task Lost_commits_are_detected_at_the_next_term_without_an_intervening_write()
+    public async Task Starting_a_leadership_term_detects_commits_lost_in_a_database_failover()
     {
         var host1 = await Start("h1");
         await host1.BeginTerm();
@@ -97,7 +98,7 @@ public sealed class TermTests : IAsyncLifetime
     }
 
     [PostgresFact]
-    public async Task Sequence_gap_is_rejected_even_without_a_term()
+    public async Task Write_that_skips_a_sequence_number_fails_even_without_a_leadership_term()
     {
         var host1 = await Start(null);
         await host1.Write("a", 1);
@@ -144,7 +145,7 @@ public sealed class TermTests : IAsyncLifetime
     }
 
     [PostgresFact]
-    public async Task User_without_create_permission_writes_without_terms_and_is_shown_the_SQL_to_run()
+    public async Task User_who_cannot_create_the_leadership_table_can_still_write_and_is_shown_the_SQL()
     {
         var owner = await Start(null);
         await owner.Write("a", 1);
@@ -167,7 +168,7 @@ public sealed class TermTests : IAsyncLifetime
         Assert.Equal("h2", TestPostgres.ExecuteScalar(_database, "SELECT host FROM journal_term"));
     }
 
-    /// <summary>The standby is listed first and responds first.</summary>
+    /// <summary>The read-only standby server comes first in the connection string and responds first.</summary>
     [PostgresFact]
     public async Task Writes_go_to_the_primary_before_and_after_failover_unless_overridden()
     {

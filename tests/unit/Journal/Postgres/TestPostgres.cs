@@ -93,8 +93,10 @@ public sealed class PostgresTheoryAttribute : TheoryAttribute
     public PostgresTheoryAttribute() => Skip = TestPostgres.SkipReason;
 }
 
-/// <param name="host">The writer's name, or null to write without terms. A term begins when <see cref="Leader"/>
-/// recovers.</param>
+/// <param name="host">
+/// The writing host's name, or null to disable leadership checks. A leadership term begins when the persistence ID
+/// <see cref="Leader"/> is replayed.
+/// </param>
 internal sealed class PostgresPlugin(string connection, string? host = null) : Plugin
 {
     public const string Leader = "leader";
