@@ -63,7 +63,7 @@ public class PrefixMapTests
             .Sample(
                 (numbers, first) =>
                 {
-                    // The last of these prefixes is at the very end of the address space.
+                    // Prefix number 63 ends at 255.255.255.255, the very end of the address space.
                     static Prefix Nth(int n) => P("255.255.255.0/24").GetSubnet(30, (ulong)n);
                     var map = numbers.Distinct().ToPrefixMap(Nth, n => n).Add(P("10.0.0.0/30"), 0);
                     var last = first;
@@ -73,7 +73,7 @@ public class PrefixMapTests
                 }
             );
 
-    /// <summary>Covers a map derived from the other, maps with a common ancestor, and unrelated maps.</summary>
+    /// <summary>Compares a map with its ancestor, with a sibling version, and with an unrelated map.</summary>
     [Fact]
     public void ChangedSince_returns_exactly_the_keys_that_differ() =>
         Gen.Select(AnyChange.Array[0, 20], AnyChange.Array[0, 400], AnyChange.Array[0, 20])

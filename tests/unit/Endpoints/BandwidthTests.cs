@@ -74,7 +74,7 @@ public sealed class BandwidthTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Limits_set_externally_on_unmanaged_directions_are_preserved()
+    public async Task External_limit_is_kept_in_a_direction_that_the_endpoint_does_not_limit()
     {
         await _node.Join("one", "web");
         _host.Kernel.SetBandwidth(Web, "eth0", Limits);

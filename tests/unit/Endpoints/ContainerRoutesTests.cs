@@ -16,7 +16,7 @@ public class ContainerRoutesTests
     [InlineData("l2", "default via 10.1.0.1 dev eth0 proto 3; default via 2001:db8::1 dev eth0 proto 3 metric 1024")]
     [InlineData("l3", "default dev eth0 proto 3; default dev eth0 proto 3 metric 1024")]
     [InlineData("l3s", "default dev eth0 proto 3; default dev eth0 proto 3 metric 1024")]
-    public void With_a_parent_each_family_has_a_default_route(string mode, string routes) =>
+    public void Network_with_a_parent_link_gives_IPv4_and_IPv6_default_routes(string mode, string routes) =>
         Assert.Equal(
             routes,
             FormatRoutes(
@@ -39,7 +39,7 @@ public class ContainerRoutesTests
     [InlineData("parent=eth0 default_route=no", "10.3.0.0/16 via 10.2.0.1 dev eth0 proto 3")]
     [InlineData("parent=eth0 ipvlan_mode=l3", "default dev eth0 proto 3")]
     [InlineData("ipvlan_mode=l3", "10.3.0.0/16 dev eth0 proto 3")]
-    public void First_address_of_a_family_determines_the_routes(string options, string routes)
+    public void Routes_use_the_gateway_of_the_first_of_several_IPv4_addresses(string options, string routes)
     {
         var spec = Spec("10.1.0.0/16 10.2.0.0/16 10.3.0.0/16", options);
         ImmutableArray<InterfaceAddress> addresses =

@@ -86,7 +86,7 @@ public class EndpointDeciderTests
     }
 
     [Fact]
-    public void A_route_of_a_family_without_an_address_is_refused()
+    public void IPv6_route_is_refused_for_an_endpoint_without_an_IPv6_address()
     {
         var join = Join() with
         {
@@ -97,7 +97,7 @@ public class EndpointDeciderTests
     }
 
     [Fact]
-    public void An_endpoint_that_left_may_join_again_elsewhere()
+    public void Endpoint_that_left_its_namespace_can_join_another_one()
     {
         Execute(Join());
         Assert.Equal(
@@ -122,7 +122,7 @@ public class EndpointDeciderTests
     }
 
     [Fact]
-    public void A_joined_endpoint_leaves_before_it_is_removed()
+    public void Removing_a_joined_endpoint_emits_EndpointLeft_and_then_EndpointRemoved()
     {
         Execute(Join());
         Assert.Equal(

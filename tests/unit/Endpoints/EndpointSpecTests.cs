@@ -9,7 +9,9 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Endpoints;
 
-/// <summary>Fails for a new option until it is handled everywhere that the compiler cannot check.</summary>
+/// <summary>
+/// Checks that every endpoint option is persisted, described and hashed, which the compiler cannot enforce.
+/// </summary>
 public class EndpointSpecTests
 {
     private static readonly EndpointSpec AllOptions = new()

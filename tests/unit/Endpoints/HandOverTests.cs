@@ -18,7 +18,7 @@ public class HandOverTests
     private EndpointState _state = EndpointDecider.Initial;
 
     [Fact]
-    public void Create_and_handover_are_separate_idempotent_steps()
+    public void Creating_an_endpoint_and_handing_it_to_the_container_runtime_are_each_idempotent()
     {
         Assert.Equal(
             [new EndpointCreated(At(), Endpoint('1'), Network('1'), "web", Addresses) { BringsDefault = false }],
@@ -41,7 +41,7 @@ public class HandOverTests
     }
 
     [Fact]
-    public void Handover_of_an_unknown_or_removed_endpoint_is_refused()
+    public void Unknown_or_removed_endpoint_cannot_be_handed_to_the_container_runtime()
     {
         Refused(RefusalCodes.EndpointUnknown, Decide(HandOver()), "was removed or never created");
         Execute(Create());
@@ -51,7 +51,7 @@ public class HandOverTests
     }
 
     [Fact]
-    public void Handover_of_a_directly_joined_endpoint_is_refused()
+    public void Endpoint_already_joined_by_the_daemon_cannot_be_handed_to_the_container_runtime()
     {
         Execute(
             new JoinEndpoint(

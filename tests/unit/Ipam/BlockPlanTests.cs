@@ -30,7 +30,7 @@ public class BlockPlanTests
     }
 
     [Fact]
-    public void Block_size_is_clamped_to_a_smaller_default_subnet()
+    public void Block_is_the_whole_default_subnet_when_the_configured_block_would_be_larger()
     {
         var spec = Spec("", "block_size=8").WithDefaultSubnet(P("172.18.0.0/16"));
         Assert.Equal(P("172.18.0.0/16"), BlockPlan.FindFirstFree(spec.Subnets[0], spec.Settings, _ => false));
@@ -79,7 +79,7 @@ public class BlockPlanTests
     }
 
     [Fact]
-    public void Consecutive_owned_blocks_are_skipped_in_one_step()
+    public void Search_for_a_free_block_skips_consecutive_owned_blocks_in_one_step()
     {
         var (spec, lookups) = (Spec("10.0.0.0/8"), 0);
         var owned = Enumerable.Range(0, 90_000).ToPrefixMap(n => P("10.0.0.0/8").GetSubnet(26, (ulong)n), n => n);
@@ -93,7 +93,7 @@ public class BlockPlanTests
     }
 
     [Fact]
-    public void Sixteen_hosts_can_share_a_small_subnet() =>
+    public void Subnet_of_256_addresses_is_split_into_16_blocks() =>
         Assert.Equal(16, ClaimAllBlocks(Request("10.1.0.0/24")).Count);
 
     [Fact]

@@ -8,8 +8,8 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 namespace IpvlanActors.Tests.Unit.Ipam;
 
 /// <summary>
-/// Tests block exhaustion: when a host may claim a block in advance, when it must release one, and which addresses it
-/// can borrow.
+/// Tests a subnet that is running out of address blocks: when a host may request a spare block, when it must release
+/// one, and which addresses it can borrow from other hosts.
 /// </summary>
 public class FreeBlocksTests
 {
@@ -64,7 +64,7 @@ public class FreeBlocksTests
         entry = entry with { Blocks = entry.Blocks.SetItem(P("10.1.0.7/32"), new(HostB, 99)) };
         Assert.Equal("14 3 6 10 13 2 5 9 12 4 8", FormatCandidates(spec, entry, turn: 3));
         Assert.Equal("6 14 5 13 4 12", FormatCandidates(spec, entry, turn: 4, self: HostA));
-        // A may be up again.
+        // Addresses of unreachable host A are still tried, after the others, because it may be up again.
         Assert.Equal("6 14 3 10 5 13 2 9 4 12 8", FormatCandidates(spec, entry, turn: 4, unreachable: HostA));
         Assert.Equal("", FormatCandidates(spec, Entry(spec, 0), turn: 5));
     }
@@ -84,7 +84,7 @@ public class FreeBlocksTests
         var range = Spec(Request("10.1.0.0/24") with { Ranges = ["10.1.0.32/30"] });
         Assert.Equal("35 34 33 32", FormatCandidates(range, Entry(range, 16), 7));
         Assert.Equal(16, FormatCandidates(Small, Entry(Small, 16), 7).Split(' ').Distinct().Count());
-        // Excludes .0 and the gateway.
+        // The first block offers 14 of its 16 addresses: .0 and the gateway cannot be borrowed.
         Assert.Equal(16, FormatCandidates(Small, Entry(Small, 1), 7).Split(' ').Length + 2);
     }
 

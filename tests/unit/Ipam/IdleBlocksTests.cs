@@ -6,7 +6,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Ipam;
 
-/// <summary>Tests when a host has surplus blocks and when it is running low.</summary>
+/// <summary>Tests when a host can release unused address blocks and when it is low on free addresses.</summary>
 public class IdleBlocksTests
 {
     private static readonly TimeSpan Cooldown = TimeSpan.FromSeconds(30);
@@ -22,18 +22,18 @@ public class IdleBlocksTests
     }
 
     [Fact]
-    public void Block_is_kept_if_it_would_be_claimed_again_immediately()
+    public void Unused_block_is_kept_if_releasing_it_would_leave_the_host_low_on_addresses()
     {
         _scene.WithBlocks("10.1.0.0/26", "10.1.0.64/26", "2001:db8::/122");
         foreach (var n in Enumerable.Range(2, 46))
             Join(n);
-        Assert.Equal("10.1.0.64/26", FormatReleasable(_scene)); // 16 left: a quarter of a block
+        Assert.Equal("10.1.0.64/26", FormatReleasable(_scene)); // a quarter of the first block (16) is still free
         Join(48);
         Assert.Equal("", FormatReleasable(_scene));
     }
 
     [Fact]
-    public void Block_with_a_lent_or_cooling_down_address_is_not_idle()
+    public void Block_is_kept_while_an_address_in_it_is_lent_to_another_host_or_was_just_released()
     {
         _scene.WithBlocks("10.1.0.0/26", "10.1.0.64/26", "2001:db8::/122");
         _scene.Allocate('1', "10.1.0.70");
@@ -88,7 +88,7 @@ public class IdleBlocksTests
     }
 
     [Fact]
-    public void Small_blocks_and_first_blocks_are_not_claimed_in_advance()
+    public void Host_requests_no_spare_block_if_it_has_no_block_yet_or_blocks_are_small()
     {
         Assert.False(IsLowOnAddresses(_scene));
         Assert.False(

@@ -31,7 +31,7 @@ public sealed class BlockAnnouncementsTests
         Assert.Equal([Pool, Block], new BlockAnnouncements(0, MayAnnounce: true).Apply([Pool, Block]).AsEnumerable());
 
     [Fact]
-    public void A_fenced_host_announces_nothing()
+    public void Host_announces_no_block_routes_while_its_block_ownership_is_unconfirmed()
     {
         var fenced = new BlockAnnouncements(4213, MayAnnounce: false);
         Assert.Equal([Pool], fenced.Apply([Pool, Block]).AsEnumerable());

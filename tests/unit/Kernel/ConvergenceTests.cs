@@ -10,8 +10,9 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 namespace IpvlanActors.Tests.Unit.Kernel;
 
 /// <summary>
-/// Verifies that the kernel converges to the same state when steps are reversed, split, batched or interleaved with
-/// no-ops, after any single fault, and after external changes. Modelled on Felix's state expanders and fail flags.
+/// Verifies that the kernel reaches the same final state when configuration steps are reversed, split, batched or
+/// interleaved with no-ops, after any single fault, and after external changes. Modelled on the "state expanders" and
+/// "fail flags" in the tests of Calico Felix.
 /// </summary>
 public class ConvergenceTests
 {
@@ -211,7 +212,7 @@ public class ConvergenceTests
     private static void TearDownAndRestoreView(KernelScene scene)
     {
         var (view, routes) = (scene.View, scene.PeerRoutes.ToArray());
-        // Clear the view, but keep the endpoints in the Left stage so that their sandboxes are still scanned.
+        // Remove all networks, but keep the endpoints (marked Left) so that their namespaces are still scanned.
         foreach (var endpoint in view.Endpoints.Values.Where(e => e.IsJoined))
         {
             scene.View = scene.View with
@@ -287,7 +288,7 @@ public class ConvergenceTests
         return scene.Kernel.ToString();
     }
 
-    // The kernel drops this route when its link goes down, and the reconciler does not restore foreign routes.
+    // Ignore the externally added route: the kernel drops it when eth0 goes down, and ipvland does not restore it.
     private static string WithoutForeignRoute(string text) =>
         text.Replace("ip route add 10.99.0.0/16 via 10.0.0.254 dev eth0 proto 4\n", "", StringComparison.Ordinal);
 

@@ -63,7 +63,7 @@ public partial class KernelDeltaTests
     }
 
     [Fact]
-    public void Unobserved_sandbox_is_not_modified()
+    public void Namespace_that_was_not_scanned_is_neither_modified_nor_reported_as_gone()
     {
         _scene.Attach('1', "parent=eth0").Join('1', '5').Reconcile();
         var delta = KernelDelta.Between(_scene.Desired, _scene.Kernel.Observe([]));

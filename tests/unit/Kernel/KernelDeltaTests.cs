@@ -53,7 +53,7 @@ public partial class KernelDeltaTests
     }
 
     [Fact]
-    public void Empty_view_removes_all_owned_objects_and_nothing_else()
+    public void Empty_desired_state_removes_only_the_links_and_routes_that_the_daemon_created()
     {
         var before = _scene.Kernel.ToString();
         _scene.Attach('1', "parent=eth0.10 ipvlan_mode=l3").Attach('2', "").Attach('3', "parent=eth1").Reconcile();
@@ -110,7 +110,7 @@ public partial class KernelDeltaTests
     }
 
     [Fact]
-    public void Owned_parent_is_brought_up_when_down_and_recreated_when_missing()
+    public void Daemon_created_parent_link_is_brought_up_when_down_and_recreated_when_missing()
     {
         _scene.Attach('1', "parent=eth0.10").Attach('2', "").Reconcile();
         _scene.Kernel.SetLink("eth0.10", up: false);
@@ -125,7 +125,7 @@ public partial class KernelDeltaTests
     }
 
     [Fact]
-    public void Vlan_and_its_endpoints_wait_for_the_base_link()
+    public void Vlan_and_its_endpoints_are_recreated_only_once_the_base_link_is_back_up()
     {
         _scene.Attach('1', "parent=eth0.10").Join('1', '5').Reconcile();
         var before = _scene.Kernel.ToString();
@@ -143,7 +143,7 @@ public partial class KernelDeltaTests
     }
 
     [Fact]
-    public void Foreign_link_with_the_parent_name_is_used_and_reported()
+    public void Externally_created_link_with_the_name_of_a_needed_VLAN_is_kept_and_reported_as_a_problem()
     {
         _scene.Kernel.Apply([new CreateVlan(Link("eth0.10"), Link("eth0"), Vlan(10), "")]);
         _scene.Attach('1', "", ParentLink.SubInterface(Link("eth0.10"), Link("eth0"), Vlan(10)));
@@ -153,7 +153,7 @@ public partial class KernelDeltaTests
     }
 
     [Fact]
-    public void Renamed_owned_parent_is_kept_with_its_slaves_and_reported()
+    public void Daemon_created_parent_link_that_was_renamed_is_kept_and_reported_as_a_problem()
     {
         _scene.Attach('1', "parent=eth0.10").Join('1', '5').Reconcile();
         _scene.Kernel.RenameLink("eth0.10", "lan10");
@@ -172,7 +172,7 @@ public partial class KernelDeltaTests
     }
 
     [Fact]
-    public void A_changed_route_is_replaced_and_a_foreign_one_is_not()
+    public void Route_is_replaced_when_its_next_hop_changes_and_routes_of_other_programs_are_kept()
     {
         _scene.Attach('1', "parent=eth0 ipvlan_mode=l3");
         _scene.PeerRoutes.Add(Route.ToPeer(P("10.1.0.64/26"), I("10.0.0.2"), Link("eth0")));

@@ -22,7 +22,7 @@ internal sealed class KernelScene
     {
         Kernel.AddLink("eth0", "10.0.0.1/24", "2001:db8:1::1/64");
         Kernel.AddLink("eth1", "192.168.7.1/24");
-        // A foreign route that the reconciler must never modify.
+        // A route added by another program, which ipvland must never modify.
         Kernel.AddRoute(new(P("10.99.0.0/16"), RouteKind.Unicast, I("10.0.0.254"), Link("eth0"), 0, 4));
         View = HostView.Empty.Apply(PersistenceIds.Host, new HostBorn(At(), HostA));
     }

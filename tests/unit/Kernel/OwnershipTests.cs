@@ -10,11 +10,13 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Kernel;
 
-/// <summary>Tests ownership marks, errno classification and the desired kernel state.</summary>
+/// <summary>
+/// Tests how ipvland labels its own links and routes, errno classification and the desired kernel state.
+/// </summary>
 public class OwnershipTests
 {
     [Fact]
-    public void Ownership_marks_have_stable_values()
+    public void Link_names_aliases_route_protocol_and_route_metrics_have_fixed_values()
     {
         Assert.Equal("di-111111111111", Ownership.DummyName(Network('1')).Value);
         Assert.Equal("iv-222222222222", Ownership.TemporaryName(Endpoint('2')).Value);
@@ -140,7 +142,7 @@ public class OwnershipTests
     }
 
     [Fact]
-    public void Desired_kernel_state_is_derived_from_events()
+    public void Desired_state_lists_the_links_of_attached_networks_and_joined_endpoints()
     {
         var scene = new KernelScene()
             .Attach('1', "parent=eth0.10 mtu=1400 ipvlan_flag=private")

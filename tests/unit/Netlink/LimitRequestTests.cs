@@ -54,7 +54,9 @@ public class LimitRequestTests
             Hex.Encode((ref w, s) => PoliceMessages.Add(ref w, s, 5, Limit))
         );
 
-    /// <summary>The request stands in for the reply, because the kernel returns the attributes it received.</summary>
+    /// <summary>
+    /// Parses the encoded request as if it were the reply, because the kernel returns the attributes it received.
+    /// </summary>
     [Theory]
     [InlineData(100 * Mega, 10 * Mega)]
     [InlineData(RateLimit.MinRate, Mega)]

@@ -17,7 +17,7 @@ public class AllocationTests
     }
 
     [Fact]
-    public void Events_record_the_address_endpoint_and_allocation_kind()
+    public void Events_record_the_address_its_endpoint_and_whether_it_was_explicitly_requested()
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/24 2001:db8::/64")).WithFirstBlocks();
         Assert.Equal(
@@ -353,7 +353,7 @@ public class AllocationTests
     }
 
     [Fact]
-    public void Repeated_or_refused_request_needs_no_block()
+    public void No_new_block_is_requested_for_a_repeated_or_refused_allocation()
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/30")).WithBlocks("10.1.0.0/30");
         scene.Allocate('1');

@@ -8,7 +8,8 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 namespace IpvlanActors.Tests.Unit.Networks;
 
 /// <summary>
-/// Tests how a host checks its blocks against the catalogue and handles addresses that it no longer owns.
+/// Tests how a host compares its address blocks with the cluster's list of block owners, and how it handles addresses
+/// that it no longer owns.
 /// </summary>
 public class BlockCheckTests
 {
@@ -17,11 +18,11 @@ public class BlockCheckTests
     public BlockCheckTests() => _scene.Execute(new ReceiveBlock(At(), P("10.1.0.0/28"), 5));
 
     [Fact]
-    public void Block_with_matching_owner_and_epoch_needs_no_action() =>
+    public void Block_needs_no_action_when_the_registry_lists_the_same_owner_and_assignment_number() =>
         Assert.Empty(Check(5, ("10.1.0.0/28", HostA, 5)));
 
     [Fact]
-    public void Higher_epoch_of_an_owned_block_is_adopted()
+    public void Host_adopts_a_higher_assignment_number_for_its_block_and_keeps_the_allocated_addresses()
     {
         Assert.Equal([new ReceiveBlock(At(), P("10.1.0.0/28"), 7)], Check(7, ("10.1.0.0/28", HostA, 7)));
         _scene.Allocate('1');
@@ -33,7 +34,7 @@ public class BlockCheckTests
     }
 
     [Fact]
-    public void Catalogue_older_than_the_claim_is_ignored()
+    public void Host_keeps_its_block_when_the_cluster_block_list_predates_the_assignment()
     {
         Assert.Empty(Check(4));
         Assert.Empty(Check(4, ("10.1.0.0/28", HostB, 4)));
@@ -41,14 +42,14 @@ public class BlockCheckTests
     }
 
     [Fact]
-    public void Block_is_lost_when_the_catalogue_lists_another_owner_or_none()
+    public void Host_gives_up_a_block_when_the_registry_lists_another_owner_or_none()
     {
         Assert.Equal([new LoseBlock(At(), P("10.1.0.0/28"), 5)], Check(6, ("10.1.0.0/28", HostB, 6)));
         Assert.Equal([new LoseBlock(At(), P("10.1.0.0/28"), 5)], Check(5));
     }
 
     [Fact]
-    public void Lost_block_is_not_allocated_from_and_its_holders_are_tracked_until_removed()
+    public void Revoked_block_is_not_allocated_from_and_its_endpoints_are_tracked_until_removed()
     {
         _scene.Allocate('1');
         Assert.True(_scene.State.Owns(_scene.State.GetAddresses(Endpoint('1'))));
@@ -82,7 +83,7 @@ public class BlockCheckTests
     }
 
     [Fact]
-    public void Grant_with_a_stale_epoch_is_ignored()
+    public void Block_assignment_is_ignored_unless_it_is_newer_than_the_last_one_received()
     {
         _scene.Execute(new SurrenderBlocks(At()));
         Assert.Empty(_scene.Execute(new ReceiveBlock(At(), P("10.1.0.0/28"), 5)));
@@ -101,7 +102,7 @@ public class BlockCheckTests
     }
 
     [Fact]
-    public void Lent_address_is_not_allocated_until_the_registry_ends_the_loan()
+    public void Address_lent_to_another_host_is_not_allocated_locally_until_it_is_returned()
     {
         Assert.Equal([new AddressLentOut(At(), I("10.1.0.2"), HostB, 8)], _scene.Execute(Lend("10.1.0.2", 8)));
         Assert.Empty(_scene.Execute(Lend("10.1.0.2", 8)));
@@ -121,13 +122,13 @@ public class BlockCheckTests
             [new AddressCameBack(At(), I("10.1.0.2"), 8)],
             _scene.Execute(Check(8, ("10.1.0.0/28", HostA, 5)).Single())
         );
-        Assert.Equal(["10.1.0.4/24"], _scene.Allocate('2')); // .2 is in cooldown
+        Assert.Equal(["10.1.0.4/24"], _scene.Allocate('2')); // .2 was just returned and cannot be reused yet
         _scene.Now = 30;
         Assert.Equal(["10.1.0.2/24"], _scene.Allocate('3'));
     }
 
     [Fact]
-    public void Used_or_reserved_address_is_not_lent()
+    public void Used_or_reserved_address_is_not_lent_to_another_host()
     {
         _scene.Allocate('1');
         Refused(

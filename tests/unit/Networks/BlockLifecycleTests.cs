@@ -6,7 +6,10 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Networks;
 
-/// <summary>Tests block cooldown, forced reclamation and address loans in the registry.</summary>
+/// <summary>
+/// Tests the delay before a released address block is reassigned, revoking the blocks of a host, and lending single
+/// addresses between hosts.
+/// </summary>
 public class BlockLifecycleTests
 {
     private static readonly TimeSpan Cooldown = TimeSpan.FromSeconds(60);
@@ -30,8 +33,8 @@ public class BlockLifecycleTests
             [new BlockClaimed(At(70, HostB), P("10.1.0.0/25"), HostB, 3)],
             Accepted(Decide(Claim(HostB, 70, lastSeenEpoch: 2)))
         );
-        Assert.Single(Accepted(Decide(Claim(HostA, 11)))); // the previous owner is exempt
-        // The cooldown also does not apply to a claim for a specific address.
+        Assert.Single(Accepted(Decide(Claim(HostA, 11)))); // the previous owner need not wait for the cooldown
+        // A request for a specific address gets the released block without waiting for the cooldown.
         Assert.Single(Accepted(Decide(Claim(HostB, 11, "10.1.0.9", lastSeenEpoch: 2))));
     }
 
@@ -62,14 +65,14 @@ public class BlockLifecycleTests
     }
 
     [Fact]
-    public void Leaving_host_releases_its_blocks_without_fencing()
+    public void Blocks_of_a_host_that_removes_itself_are_recorded_as_released_rather_than_revoked()
     {
         Execute(Claim(HostA));
         Assert.Equal([new BlockReleased(At(10), P("10.1.0.0/25"), 1)], Execute(new TakeBlocks(At(10), HostA)));
     }
 
     [Fact]
-    public void Registry_refuses_a_claim_from_a_host_that_has_seen_a_newer_epoch() =>
+    public void Block_request_is_refused_if_the_host_has_seen_a_newer_assignment_than_the_registry() =>
         Refused(
             RefusalCodes.Fenced,
             Decide(Claim(HostA) with { LastSeenEpoch = 4 }),
@@ -79,7 +82,7 @@ public class BlockLifecycleTests
         );
 
     [Fact]
-    public void An_address_is_held_for_its_borrower_then_lent_then_returned()
+    public void Address_in_a_block_of_another_host_is_reserved_for_the_requester_then_lent_then_returned()
     {
         Execute(Claim(HostA));
         var claim = Claim(HostB, requested: "10.1.0.9");
@@ -102,7 +105,7 @@ public class BlockLifecycleTests
         );
         Assert.Empty(Execute(new LendAddress(At(), I("10.1.0.9"), 2)));
         Assert.Equal(new(P("10.1.0.9/32"), 2), _state.FindGrant(claim));
-        Assert.Equal([new AddressLent(claim.Stamp, I("10.1.0.9"), HostA, HostB, 3)], Execute(claim)); // lost reply
+        Assert.Equal([new AddressLent(claim.Stamp, I("10.1.0.9"), HostA, HostB, 3)], Execute(claim)); // a retry
 
         Assert.Empty(Execute(new ReleaseBlocks(At(host: HostB), [new(P("10.1.0.9/32"), 2)])));
         Assert.Equal(
@@ -113,7 +116,7 @@ public class BlockLifecycleTests
     }
 
     [Fact]
-    public void Closing_a_pending_offer_returns_the_address()
+    public void Cancelling_a_pending_request_to_borrow_an_address_returns_it_to_the_block_owner()
     {
         Execute(Claim(HostA));
         var claim = Claim(HostB, requested: "10.1.0.9");
@@ -123,7 +126,7 @@ public class BlockLifecycleTests
     }
 
     [Fact]
-    public void Block_cannot_be_claimed_while_one_of_its_addresses_is_lent()
+    public void Revoked_block_is_not_reassigned_while_a_host_still_borrows_one_of_its_addresses()
     {
         Execute(Claim(HostA));
         Execute(Claim(HostB));
@@ -141,7 +144,7 @@ public class BlockLifecycleTests
     }
 
     [Fact]
-    public void Block_with_a_lent_address_is_not_granted_to_its_owner_again()
+    public void Repeated_request_does_not_get_the_same_block_once_an_address_in_it_is_lent_to_another_host()
     {
         Execute(Claim(HostA));
         Lend(Claim(HostB, requested: "10.1.0.9"));
@@ -150,7 +153,7 @@ public class BlockLifecycleTests
     }
 
     [Fact]
-    public void Loans_to_a_forgotten_host_end()
+    public void Addresses_borrowed_by_a_host_are_returned_when_it_is_removed_from_the_cluster()
     {
         Execute(Claim(HostA));
         Lend(Claim(HostB, requested: "10.1.0.9"));
@@ -158,7 +161,7 @@ public class BlockLifecycleTests
     }
 
     [Fact]
-    public void A_block_of_one_address_is_not_lent()
+    public void Address_of_a_single_address_block_cannot_be_borrowed_by_another_host()
     {
         _state = NetworkDecider.Initial;
         Execute(new CreateNetwork(At(), Network('1'), Spec("10.1.0.0/28", "parent=eth0")));

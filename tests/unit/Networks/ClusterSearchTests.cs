@@ -14,19 +14,19 @@ public sealed class ClusterSearchTests
     private static readonly Guid Cluster = Id(9).Value;
 
     /// <summary>
-    /// Each seed generates a different history of hosts starting and stopping, with 30% message loss.
+    /// Each random seed generates a different sequence of host starts and stops, with 30% message loss.
     /// </summary>
     [Theory]
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
     [InlineData(5)]
-    public void Hosts_converge_and_never_form_a_membership_while_a_majority_exists(int hosts) =>
+    public void Hosts_end_up_in_one_cluster_and_never_form_a_second_while_one_has_a_majority(int hosts) =>
         AssertConverges(hosts, Enumerable.Range(0, 30));
 
     [Fact]
     [Trait("run", "full")]
-    public void Hosts_converge_in_many_more_histories() =>
+    public void Hosts_end_up_in_one_cluster_after_many_random_sequences_of_starts_and_stops() =>
         Assert.All([2, 3, 4, 5], hosts => AssertConverges(hosts, Enumerable.Range(30, 270)));
 
     private static void AssertConverges(int hosts, IEnumerable<int> seeds)
@@ -82,10 +82,10 @@ public sealed class ClusterSearchTests
     }
 
     /// <summary>
-    /// Otherwise the registry host of a two-host cluster could not start while the other host is down.
+    /// One of two hosts is not a majority, so without a tie-breaker neither could start while the other is down.
     /// </summary>
     [Fact]
-    public void Half_with_the_registry_journal_wins_an_even_split()
+    public void In_a_two_host_cluster_only_the_host_with_the_registry_data_can_restart_the_cluster_alone()
     {
         var late = ClusterSearch.ResponseTimeout + TimeSpan.FromSeconds(1);
         Assert.Equal(
@@ -99,7 +99,7 @@ public sealed class ClusterSearchTests
     }
 
     [Fact]
-    public void New_host_founds_a_cluster_only_if_configured_to_and_no_seed_responds()
+    public void New_host_creates_a_cluster_only_if_configured_to_and_no_seed_host_responds()
     {
         var newcomer = new MembershipReport(One, default, 0, 0) { KnownHosts = [One], IsPristine = true };
         var late = ClusterSearch.ResponseTimeout + TimeSpan.FromSeconds(1);
@@ -119,7 +119,7 @@ public sealed class ClusterSearchTests
     }
 
     [Fact]
-    public void New_first_seed_founds_promptly_only_if_every_seed_refuses_or_is_a_non_member()
+    public void New_host_waits_a_minute_to_create_a_cluster_unless_each_peer_refuses_TCP_or_is_in_no_cluster()
     {
         var facts = new SearchFacts(CreateReport(One, One), ["two", "three"], MayForm: true)
         {
@@ -148,7 +148,7 @@ public sealed class ClusterSearchTests
         var search = new ClusterSearch(default).RecordReport("three", foreignReport, now, now).CastVote(facts, now);
         Assert.Equal(SearchStep.KeepSearching, search.Next(facts, now));
         var agreed = search.RecordReport("two", CreateReport(Two, One, Two) with { Promise = One }, now, now);
-        Assert.Equal(SearchStep.Form, agreed.Next(facts, now)); // the foreign cluster does not prevent forming
+        Assert.Equal(SearchStep.Form, agreed.Next(facts, now)); // host three's unrelated cluster is ignored
         Assert.Equal(
             new("two", ShouldForm: false),
             search
@@ -162,7 +162,7 @@ public sealed class ClusterSearchTests
     }
 
     [Fact]
-    public void Exactly_one_of_two_competing_memberships_yields()
+    public void Exactly_one_side_of_a_split_cluster_gives_way_to_the_other()
     {
         var (smaller, larger) = (
             CreateReport(One, One) with
@@ -194,10 +194,10 @@ public sealed class ClusterSearchTests
     }
 
     /// <summary>
-    /// Remoting may still be connected to a previous instance, so a missing reply does not prove that a host is down.
+    /// A missing reply does not prove that a host is down: Akka may still be connected to its previous instance.
     /// </summary>
     [Fact]
-    public void Membership_is_not_formed_while_a_silent_host_accepts_connections()
+    public void Cluster_is_not_formed_while_a_peer_accepts_TCP_connections_but_does_not_reply()
     {
         var now = 2 * ClusterSearch.ResponseTimeout;
         var alone = new SearchFacts(CreateReport(One, One, Two, Three), ["two", "three"], MayForm: true);
@@ -218,7 +218,9 @@ public sealed class ClusterSearchTests
             ImmutableDictionary<string, TimeSpan?>.Empty.Add(address, since);
     }
 
-    /// <summary>Returns the next step after the given time, with all other hosts down.</summary>
+    /// <summary>
+    /// Returns the host's decision (form a cluster or keep searching) at the given time, with all other hosts down.
+    /// </summary>
     private static SearchStep GetStepAfter(TimeSpan time, SearchFacts facts)
     {
         facts = facts with { AcceptingSince = facts.Peers.ToImmutableDictionary(o => o, _ => default(TimeSpan?)) };

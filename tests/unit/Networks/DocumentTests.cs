@@ -164,7 +164,7 @@ public class DocumentTests
     [Fact]
     public void Containers_get_the_documented_addresses()
     {
-        // As in db_net, the gateway is .1, so the first container gets .2. An explicit --ip is used as is.
+        // As in Docker's db_net example, the gateway is .1 and the first container gets .2. --ip is used as given.
         var spec = Spec(
             "192.168.140.0/24 192.168.142.0/24 2001:db8:abc9::/64",
             "parent=eth0.140",

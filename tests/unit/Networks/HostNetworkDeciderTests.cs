@@ -12,7 +12,7 @@ public class HostNetworkDeciderTests
     private static readonly NetworkSpec Small = Spec("10.1.0.0/24", "parent=eth0");
 
     [Fact]
-    public void User_supplied_parent_is_not_owned()
+    public void User_supplied_parent_link_is_not_recorded_as_created_by_the_daemon()
     {
         var attach = new AttachNetwork(At(), Network('1'), Small, ParentLink.Given(Link("eth0")), Noon);
         Assert.Equal(
@@ -44,7 +44,7 @@ public class HostNetworkDeciderTests
     }
 
     [Fact]
-    public void A_network_is_attached_once()
+    public void Attaching_an_already_attached_network_changes_nothing()
     {
         var scene = new HostNetworkScene(Small);
         Assert.Empty(
@@ -54,7 +54,7 @@ public class HostNetworkDeciderTests
     }
 
     [Fact]
-    public void A_block_is_received_once_per_epoch()
+    public void Repeated_block_assignment_is_recorded_only_if_its_sequence_number_is_higher()
     {
         var scene = new HostNetworkScene(Small);
         Assert.Equal(
@@ -102,7 +102,7 @@ public class HostNetworkDeciderTests
     }
 
     [Fact]
-    public void Blocks_are_surrendered_only_when_no_address_is_allocated()
+    public void Host_releases_its_blocks_only_when_no_address_is_allocated()
     {
         var scene = new HostNetworkScene(Small).WithBlocks("10.1.0.0/28", "10.1.0.16/28");
         scene.Allocate('1');

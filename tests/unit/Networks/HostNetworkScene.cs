@@ -30,7 +30,7 @@ internal sealed class HostNetworkScene
 
     public ImmutableArray<Ip> Lendable { get; set; } = [];
 
-    /// <summary>Seconds since noon.</summary>
+    /// <summary>The simulated clock, in seconds since the test's fixed start time (noon).</summary>
     public double Now { get; set; }
 
     public Decision<HostNetworkEvent> Decide(HostNetworkCommand command) => HostNetworkDecider.Decide(command, State);
@@ -49,7 +49,7 @@ internal sealed class HostNetworkScene
         return this;
     }
 
-    /// <summary>Grants the first block of each subnet.</summary>
+    /// <summary>Assigns the first address block of each subnet to this host.</summary>
     public HostNetworkScene WithFirstBlocks()
     {
         foreach (var subnet in Spec.Subnets)
@@ -80,8 +80,8 @@ internal sealed class HostNetworkScene
         };
 
     /// <summary>
-    /// Allocates addresses and returns them in CIDR notation. Claims the blocks of explicitly requested addresses
-    /// first.
+    /// Allocates addresses and returns them in CIDR notation. If a specific address is requested, first assigns the
+    /// block that contains it to this host.
     /// </summary>
     public IEnumerable<string> Allocate(char endpoint, string requested4 = "", string requested6 = "")
     {

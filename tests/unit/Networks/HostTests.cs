@@ -10,7 +10,9 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Networks;
 
-/// <summary>Tests host state, the host view, the catalogue and persistence IDs.</summary>
+/// <summary>
+/// Tests a host's state as rebuilt from its events, the cluster's network list, and event stream (persistence) IDs.
+/// </summary>
 public class HostTests
 {
     private static readonly string HostNetworkId = PersistenceIds.HostNetwork(HostA, Network('1'));
@@ -35,7 +37,7 @@ public class HostTests
     [InlineData("file 1", "file 1", false)]
     [InlineData("file 1", "", false)]
     [InlineData("file 1", "file 2", true)]
-    public void Moved_journal_requires_confirmation(string before, string now, bool mustConfirm)
+    public void Host_with_a_moved_journal_needs_registry_confirmation(string before, string now, bool mustConfirm)
     {
         var state = Start(Start(HostDecider.Initial, before), now);
         Assert.Equal(mustConfirm, state.MustConfirm);
@@ -47,7 +49,7 @@ public class HostTests
     [InlineData(1, 2)]
     [InlineData(2, 2)]
     [InlineData(9, 9)]
-    public void Confirmed_host_continues_from_the_higher_incarnation(long recorded, long confirmed)
+    public void Host_adopts_the_higher_of_its_own_and_the_registry_start_count(long recorded, long confirmed)
     {
         var state = Start(Start(HostDecider.Initial, "file 1"), "file 2");
         var events = Accepted(HostDecider.Decide(new ConfirmHost(At(5), recorded), state));
@@ -59,7 +61,7 @@ public class HostTests
     }
 
     [Fact]
-    public void Host_needing_no_confirmation_records_one_only_for_a_higher_incarnation()
+    public void Host_with_its_original_journal_records_the_start_count_from_the_registry_only_if_it_is_higher()
     {
         var state = Start(HostDecider.Initial, "file 1");
         Assert.Empty(Accepted(HostDecider.Decide(new ConfirmHost(At(5), 1), state)));
@@ -67,7 +69,7 @@ public class HostTests
     }
 
     [Fact]
-    public void View_is_built_from_the_events_of_this_host()
+    public void Replaying_host_events_yields_its_networks_addresses_and_endpoints()
     {
         var view = CreateHistory().Aggregate(HostView.Empty, (v, e) => v.Apply(e.Id, e.Event));
         Assert.Equal(new HostState(HostA, 1, "boot"), view.Host);

@@ -9,8 +9,8 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 namespace IpvlanActors.Tests.Unit.Networks;
 
 /// <summary>
-/// Users rely on blocks being allocated lowest first. Verifies that this holds although the search skips runs of
-/// blocks.
+/// Users rely on address blocks being allocated lowest first. Verifies that this holds although the search skips over
+/// consecutive owned blocks.
 /// </summary>
 public class LowestBlockTests
 {
@@ -25,7 +25,7 @@ public class LowestBlockTests
     );
 
     [Fact]
-    public void Claim_always_gets_the_block_that_a_linear_scan_finds()
+    public void Block_request_always_gets_the_lowest_available_block()
     {
         var (granted, exhausted) = (0, 0);
         Gen.Select(Gen.Int[0, 19], Gen.Int[0, 99])

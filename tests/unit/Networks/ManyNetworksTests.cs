@@ -49,7 +49,7 @@ public class ManyNetworksTests
     ).Array[0, 30];
 
     [Fact]
-    public void Registry_decisions_match_a_scan_of_all_networks() =>
+    public void New_network_is_accepted_only_if_its_name_subnets_and_parent_mode_conflict_with_no_other() =>
         AnyRequests
             .Seeded()
             .Sample(
@@ -84,7 +84,7 @@ public class ManyNetworksTests
             );
 
     [Fact]
-    public void Aggregated_network_reports_match_a_full_scan() =>
+    public void Total_event_count_and_network_list_stay_correct_after_random_updates_and_removals() =>
         Gen.Select(Gen.Int[1, 6], Gen.Int[0, 3], Gen.Int[1, 9])
             .Array[0, 30]
             .Seeded()
@@ -108,7 +108,7 @@ public class ManyNetworksTests
                         );
                         var changed = new NetworkChanged(network, kind == 1 ? NetworkDecider.Initial : created, events);
                         if (kind == 1 && model.ContainsKey(network))
-                            continue; // a journal never becomes empty again
+                            continue; // a network with recorded events never returns to its initial state
                         reported.UpdateJournal(changed);
                         reported.UpdateEntry(network);
                         model[network] = changed;
@@ -124,7 +124,7 @@ public class ManyNetworksTests
             );
 
     [Fact]
-    public void Parent_mode_conflicts_include_attaching_networks_and_exclude_detached_ones() =>
+    public void Network_fixes_the_ipvlan_mode_of_its_parent_link_from_the_start_of_attach_until_detach() =>
         Gen.Select(Gen.Int[1, 5], Gen.Int[0, 2], OneOf("parent=eth0", "parent=eth0 ipvlan_mode=l3", "parent=eth0.10"))
             .Array[0, 25]
             .Seeded()
@@ -190,7 +190,7 @@ public class ManyNetworksTests
     }
 
     [Fact]
-    public void Catalogue_consumers_add_a_network_without_scanning_the_others()
+    public void Adding_a_network_updates_routes_and_lookups_without_scanning_the_other_networks()
     {
         var kernel = new FakeKernel();
         kernel.AddLink("eth0", "192.168.0.1/24");

@@ -19,7 +19,7 @@ public class NetworkComparisonTests
     [InlineData("h1", "10.1.0.0/16", "parent=eth0 ipvlan_mode=l3 mtu=1400 ipvlan_flag=bridge")]
     [InlineData("h1", "2001:db8::/64", "parent=auto")]
     [InlineData("h2", "", "parent=ens5")]
-    public void Omitted_and_equal_settings_match(string host, string subnets, string options) =>
+    public void Omitted_or_equal_settings_match_the_existing_network(string host, string subnets, string options) =>
         Assert.Empty(NetworkComparison.Compare(Request(subnets, options), Web, host));
 
     [Theory]
@@ -70,7 +70,7 @@ public class NetworkComparisonTests
                 scene.State,
                 [P("10.1.0.0/30"), P("10.1.0.4/30")]
             )
-        ); // the block owners may lend addresses
+        ); // other hosts own both blocks but may lend single addresses
         scene.WithBlocks("10.1.0.0/30", "10.1.0.4/30");
         Assert.Null(
             FreeAddresses.FindExhausted(

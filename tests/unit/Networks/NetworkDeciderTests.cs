@@ -16,14 +16,14 @@ public class NetworkDeciderTests
         Execute(new CreateNetwork(At(), Network('1'), Spec("10.1.0.0/24 2001:db8::/64", "parent=eth0")));
 
     [Fact]
-    public void A_network_is_created_once()
+    public void Creating_an_existing_network_again_changes_nothing()
     {
         Assert.True(_state.Exists);
         Assert.Empty(Execute(new CreateNetwork(At(), Network('1'), Spec("10.2.0.0/24"))));
     }
 
     [Fact]
-    public void Hosts_get_distinct_blocks_lowest_first_with_increasing_epochs()
+    public void Hosts_get_distinct_blocks_lowest_first_with_increasing_assignment_numbers()
     {
         Assert.Equal([new BlockClaimed(At(), P("10.1.0.0/28"), HostA, 1)], Execute(Claim(HostA)));
         Assert.Equal([new BlockClaimed(At(host: HostB), P("10.1.0.16/28"), HostB, 2)], Execute(Claim(HostB)));
@@ -36,7 +36,7 @@ public class NetworkDeciderTests
     }
 
     [Fact]
-    public void A_claim_whose_reply_was_lost_is_answered_with_the_same_block_at_a_new_epoch()
+    public void Block_request_retried_after_a_lost_reply_gets_the_same_block_with_a_new_assignment_number()
     {
         Execute(Claim(HostA));
         Assert.Equal([new BlockClaimed(At(), P("10.1.0.0/28"), HostA, 2)], Execute(Claim(HostA)));
@@ -50,7 +50,7 @@ public class NetworkDeciderTests
     }
 
     [Fact]
-    public void Latest_lost_grant_is_repeated_unless_the_host_no_longer_owns_its_block()
+    public void Retried_request_gets_the_most_recently_assigned_block_unless_the_host_has_released_it()
     {
         Execute(Claim(HostA));
         Execute(Claim(HostA, "10.1.0.77"));
@@ -65,11 +65,11 @@ public class NetworkDeciderTests
     }
 
     [Fact]
-    public void Claim_for_an_address_gets_the_enclosing_block()
+    public void Host_requesting_a_specific_address_is_assigned_the_block_that_contains_it()
     {
         Assert.Equal([new BlockClaimed(At(), P("10.1.0.64/28"), HostA, 1)], Execute(Claim(HostA, "10.1.0.77")));
         Assert.Equal(new(P("10.1.0.64/28"), 1), _state.FindGrant(Claim(HostA, "10.1.0.77")));
-        // The host did not receive the first grant.
+        // The host missed the first reply, so its next request gets the same block again.
         Assert.Equal(
             [new BlockClaimed(At(), P("10.1.0.64/28"), HostA, 2)],
             Execute(Claim(HostA, "10.1.0.78", lastSeenEpoch: 1))
@@ -87,11 +87,11 @@ public class NetworkDeciderTests
     [Theory]
     [InlineData("10.2.0.1")]
     [InlineData("2001:db8::1")]
-    public void Claim_for_an_address_outside_the_subnet_is_refused(string requested) =>
+    public void Block_request_for_an_address_outside_the_subnet_is_refused(string requested) =>
         Refused(RefusalCodes.AddressInvalid, Decide(Claim(HostA, requested)), requested, "10.1.0.0/24");
 
     [Fact]
-    public void A_subnet_of_another_network_is_refused() =>
+    public void Block_request_for_a_subnet_outside_the_network_is_refused() =>
         Refused(
             RefusalCodes.SubnetInvalid,
             Decide(new ClaimBlock(At(), P("10.2.0.0/24"), null, Cooldown)),
@@ -116,7 +116,7 @@ public class NetworkDeciderTests
     }
 
     [Fact]
-    public void A_released_block_is_claimed_again_at_a_higher_epoch()
+    public void Released_block_is_reassigned_with_a_higher_assignment_number()
     {
         Execute(Claim(HostA));
         Assert.Equal([new BlockReleased(At(), P("10.1.0.0/28"), 1)], Execute(Release(HostA, "10.1.0.0/28", 1)));
@@ -135,7 +135,7 @@ public class NetworkDeciderTests
     }
 
     [Fact]
-    public void A_network_is_removed_when_no_host_has_a_block()
+    public void Network_can_be_removed_only_when_no_host_owns_one_of_its_blocks()
     {
         Execute(Claim(HostA));
         Refused(
@@ -153,7 +153,7 @@ public class NetworkDeciderTests
     }
 
     [Fact]
-    public void Last_epoch_never_decreases()
+    public void Last_block_assignment_number_never_decreases()
     {
         _state = NetworkDecider.Evolve(_state, new BlockClaimed(At(), P("10.1.0.0/28"), HostA, 9));
         _state = NetworkDecider.Evolve(_state, new BlockClaimed(At(), P("10.1.0.16/28"), HostA, 4));

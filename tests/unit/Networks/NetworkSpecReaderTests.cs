@@ -85,7 +85,7 @@ public class NetworkSpecReaderTests
     }
 
     [Fact]
-    public void A_default_subnet_obeys_gateway_none()
+    public void Default_subnet_has_no_gateway_when_the_gateway_option_is_none()
     {
         Assert.Null(Spec("", "gateway=none").WithDefaultSubnet(P("172.18.0.0/16")).Subnets[0].Gateway);
         Assert.Equal(I("172.18.0.1"), Spec("").WithDefaultSubnet(P("172.18.0.0/16")).Subnets[0].Gateway);

@@ -17,7 +17,7 @@ public class OpenBlocksTests
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]
-    public void Open_blocks_match_a_full_scan_after_random_commands(int seed)
+    public void Index_lists_exactly_the_blocks_with_free_addresses_after_random_commands(int seed)
     {
         var random = new Random(seed);
         var spec = Spec("10.1.0.0/26 10.2.0.0/27 2001:db8::/122", "parent=eth0");
@@ -36,7 +36,7 @@ public class OpenBlocksTests
             var at = At(step / 20.0);
             HostNetworkCommand command = random.Next(12) switch
             {
-                // A host never borrows from its own blocks.
+                // Skip prefixes inside a block that this host already owns: it only borrows from other hosts.
                 0 or 1 when state.Blocks.FindLongestMatch(block) is null => new ReceiveBlock(at, block, ++epoch),
                 2 => new LendOutAddress(at, address, HostB, ++epoch, []),
                 3 => new TakeBackAddress(

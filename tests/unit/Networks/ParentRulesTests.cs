@@ -56,7 +56,7 @@ public class ParentRulesTests
     }
 
     [Fact]
-    public void Owned_sub_interface_is_shared_and_a_foreign_one_is_not_adopted()
+    public void Existing_VLAN_link_is_managed_by_the_daemon_only_if_the_daemon_created_it()
     {
         _kernel.Apply([
             new CreateVlan(Link("eth0.10"), Link("eth0"), Vlan(10), Ownership.VlanAlias),

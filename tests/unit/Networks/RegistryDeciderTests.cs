@@ -22,7 +22,7 @@ public class RegistryDeciderTests
     }
 
     [Fact]
-    public void Host_incarnation_is_recorded_and_never_decreases()
+    public void Host_start_count_is_recorded_and_never_decreases()
     {
         Assert.Equal([new HostRegistered(At(), HostA, "h1", 3)], Execute(new RegisterHost(At(), "h1", 3)));
         Assert.Empty(Execute(new RegisterHost(At(1), "h1", 3)));

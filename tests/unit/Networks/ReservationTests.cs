@@ -67,7 +67,7 @@ public class ReservationTests
     }
 
     [Fact]
-    public void Takeover_accepts_an_unreserved_address_of_a_single_family()
+    public void Endpoint_expecting_a_reservation_gets_just_its_requested_address_even_if_it_was_not_reserved()
     {
         _scene.Execute(CreateTakeover('1', "10.1.0.9"));
         Assert.Equal(["10.1.0.9/24"], _scene.State.GetAddresses(Endpoint('1')).Select(a => a.ToString()));
@@ -88,7 +88,7 @@ public class ReservationTests
     }
 
     [Fact]
-    public void Network_is_bound_to_one_runtime_id_at_a_time()
+    public void Network_is_bound_to_one_Docker_network_at_a_time()
     {
         Assert.Equal(
             [new NetworkBound(At(), "27d5dd17595dc7f2", true)],

@@ -182,7 +182,7 @@ internal sealed class SearchWorld
 
         public TimeSpan UpSince { get; set; }
 
-        /// <summary>The ID of the host's membership, or 0 if it is not a member.</summary>
+        /// <summary>The number of the cluster that this host has formed or joined, or 0 if it is in none.</summary>
         public int Membership { get; set; }
 
         public ClusterSearch Search { get; set; } = new(TimeSpan.Zero);

@@ -11,7 +11,7 @@ public class HostAddressesTests
     private readonly HostAddresses _hosts = new();
 
     [Fact]
-    public void Member_address_and_next_hops_map_to_their_host()
+    public void Host_is_found_by_its_cluster_address_or_by_any_of_its_next_hop_addresses()
     {
         _hosts.UpdateMembers([(HostA, I("10.0.0.1")), (HostB, I("10.0.0.2"))]);
         _hosts.Update(HostB, [Hop('1', IpFamily.V4, "10.0.0.2"), Hop('1', IpFamily.V6, "2001:db8::2")]);

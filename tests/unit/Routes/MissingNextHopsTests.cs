@@ -26,12 +26,12 @@ public class MissingNextHopsTests
         string[] expected = ["cannot advertise IPv4 routes", "parent eth0", "net.ipv6.conf.eth0.disable_ipv6 = 0"];
         foreach (var fragment in expected)
             Assert.Contains(fragment, problem, StringComparison.Ordinal);
-        _scene.Kernel.SetLink("eth0", up: false); // reported as a separate problem
+        _scene.Kernel.SetLink("eth0", up: false); // a different check reports a link that is down
         Assert.Empty(FindProblems());
     }
 
     [Fact]
-    public void Network_without_local_endpoints_needs_no_next_hop() // it is not advertised
+    public void Network_without_local_endpoints_needs_no_next_hop() // such a network is not advertised
     {
         _scene.Kernel.RemoveAddress("eth0", "10.0.0.1/24");
         _scene.Kernel.RemoveAddress("eth0", "fe80::1/64");

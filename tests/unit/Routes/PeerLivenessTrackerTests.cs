@@ -152,7 +152,7 @@ public class PeerLivenessTrackerTests
     }
 
     [Fact]
-    public void A_peer_that_is_neither_a_member_nor_a_host_of_the_cluster_is_dropped()
+    public void Peer_is_no_longer_tracked_once_it_has_left_the_cluster_and_is_not_registered()
     {
         var tracker = PeerLivenessTracker
             .Create(LostProbeThreshold)

@@ -27,7 +27,7 @@ public class RouteOriginTests
     }
 
     [Fact]
-    public void Hop_is_advertised_while_an_endpoint_exists_or_originate_is_always()
+    public void Next_hop_is_advertised_only_while_an_endpoint_exists_unless_the_originate_option_is_always()
     {
         var scene = new RouteScene();
         Assert.Empty(GetAdvertisements(scene));
@@ -39,7 +39,7 @@ public class RouteOriginTests
     }
 
     [Fact]
-    public void Each_family_has_a_next_hop_of_its_own_on_the_parent_link()
+    public void No_IPv6_next_hop_is_advertised_when_the_parent_link_has_no_IPv6_address()
     {
         var scene = new RouteScene();
         scene.Allocate('1', "10.1.0.2");
@@ -57,7 +57,7 @@ public class RouteOriginTests
         scene.Allocate('1', "10.1.0.2");
         scene.Kernel.RemoveAddress("eth0", "10.0.0.1/24");
         scene.Kernel.RemoveAddress("eth0", "2001:db8:1::1/64");
-        scene.Kernel.AddAddress("eth0", "169.254.0.1/16"); // peers cannot tell which link this is on
+        scene.Kernel.AddAddress("eth0", "169.254.0.1/16"); // unusable: peers cannot tell which link it is on
         Assert.Equal([RouteScene.Hop("fe80::1", IpFamily.V4), RouteScene.Hop("fe80::1")], GetAdvertisements(scene));
     }
 
@@ -70,7 +70,7 @@ public class RouteOriginTests
         scene.Allocate('1', "10.1.0.2");
         var hops = new LocalHopTracker();
         Assert.Equal(LocalHops, hops.Update(scene.View, scene.Kernel.Observe([])).Told);
-        // The kernel may list the floating address first.
+        // The kernel may list a floating address (virtual IP) before the host's own address.
         scene.Kernel.RemoveAddress("eth0", own);
         scene.Kernel.AddAddress("eth0", shared);
         scene.Kernel.AddAddress("eth0", own);

@@ -49,7 +49,7 @@ internal sealed class RouteScene
     /// <summary>An advertisement with next hop 10.0.0.2.</summary>
     public static HopAdvertisement Ad => Hop("10.0.0.2");
 
-    /// <summary>The fabric settings. By default, the local tunnel endpoint is 10.0.0.1.</summary>
+    /// <summary>Settings for reaching other racks. By default, the local tunnel endpoint is 10.0.0.1.</summary>
     public Fabric Fabric { get; init; } = new(BetweenRacks.Tunnel, new(I("10.0.0.1"), 4055));
 
     public RouteBasis Basis => new(Catalogue, View, Kernel.Observe([])) { Fabric = Fabric };
@@ -68,7 +68,9 @@ internal sealed class RouteScene
     public void Allocate(char endpoint, string address) =>
         ApplyEvents(new AddressAllocated(At(), I(address), Endpoint(endpoint), $"web-{endpoint}", AddressKind.Dynamic));
 
-    /// <summary>Returns host A's verdicts on host B's blocks after B has advertised the given hops.</summary>
+    /// <summary>
+    /// Returns whether host A accepts a route to each of host B's address blocks after B advertises the next hops.
+    /// </summary>
     public Dictionary<Prefix, RouteVerdict> GetVerdicts(params HopAdvertisement[] ads) =>
         CreateTable(ads).Verdicts.GetValueOrDefault(HostB)?.ToDictionary() ?? [];
 

@@ -18,7 +18,7 @@ public class RouteTableTests
     private readonly RouteScene _scene = new();
 
     [Fact]
-    public void Route_is_added_as_soon_as_the_catalogue_lists_the_block_owner()
+    public void Route_to_a_block_is_added_as_soon_as_the_block_is_assigned_to_a_peer()
     {
         var table = CreateTable();
         Assert.Equal(
@@ -124,7 +124,7 @@ public class RouteTableTests
     }
 
     [Fact]
-    public void Cached_catalogue_does_not_remove_routes_to_blocks_that_it_lacks()
+    public void Route_is_kept_when_its_block_is_missing_only_from_a_cached_list_of_block_owners()
     {
         _scene.Kernel.AddRoute(PeerRoute);
         var (old, kernel) = (Catalogue.Empty with { Version = 1 }, _scene.Kernel.Observe([]));
@@ -135,9 +135,11 @@ public class RouteTableTests
         Assert.Equal(PeerRoute, Assert.Single(table.Rebase(cached with { IsCatalogueCached = false }).Removes));
     }
 
-    /// <summary>The block changed owner after the catalogue was cached, so the kernel's route is more recent.</summary>
+    /// <summary>
+    /// The block moved to another host after the list of owners was cached, so the kernel's route is more recent.
+    /// </summary>
     [Fact]
-    public void Cached_catalogue_does_not_revert_a_route_to_a_previous_owner()
+    public void Cached_list_of_block_owners_does_not_revert_a_route_to_the_previous_owner()
     {
         var later = PeerRoute with { NextHop = I("10.0.0.3") };
         _scene.Kernel.AddRoute(later);
@@ -207,7 +209,7 @@ public class RouteTableTests
     }
 
     [Fact]
-    public void Incremental_updates_in_any_order_match_a_full_evaluation()
+    public void Incrementally_updated_route_table_equals_one_rebuilt_from_scratch()
     {
         var block = OneOf(
             RouteScene.OwnBlock,

@@ -12,7 +12,7 @@ public class RouteVerifierTests
     private readonly RouteScene _scene = new();
 
     [Fact]
-    public void Valid_hop_yields_routes_to_the_blocks_of_its_family()
+    public void Valid_next_hop_yields_routes_only_to_peer_blocks_of_the_same_address_family()
     {
         var verdicts = _scene.GetVerdicts(RouteScene.Ad);
         Assert.Equal(
@@ -54,7 +54,7 @@ public class RouteVerifierTests
     }
 
     [Fact]
-    public void A_link_local_hop_serves_both_families()
+    public void IPv6_link_local_next_hop_is_accepted_for_both_IPv4_and_IPv6_routes()
     {
         _scene.Kernel.AddLink("eth1", "fe80::2/64"); // same address on another link, so no conflict
         var verdicts = _scene.GetVerdicts(RouteScene.Hop("fe80::2", IpFamily.V4), RouteScene.Hop("fe80::2"));
@@ -101,7 +101,7 @@ public class RouteVerifierTests
     }
 
     [Fact]
-    public void Route_to_a_borrowed_address_is_accepted_only_after_the_lender_records_the_loan()
+    public void Route_to_an_address_in_a_local_block_is_accepted_only_after_it_is_lent_to_the_peer()
     {
         var address = P("10.1.0.9/32");
         _scene.SetOwner(address, HostB, 4, isOffered: true);

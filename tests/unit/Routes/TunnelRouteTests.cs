@@ -93,13 +93,13 @@ public class TunnelRouteTests
         Assert.Equal([(Ip?)null], changes.Removes.Select(r => r.Tunnel));
         Assert.False(table.OnHopsDown(new HashSet<Hop> { native }).AffectKernel);
 
-        // After a restart, the choice is recovered from the installed route.
+        // After a restart, the route installed in the kernel shows that this peer needs a tunnel.
         scene.Kernel.AddRoute(table.Desired[RouteScene.PeerBlock]);
         Assert.Equal(I("10.2.0.3"), scene.CreateTable(ad).Desired[RouteScene.PeerBlock].Tunnel);
     }
 
     [Fact]
-    public void Hosts_of_two_segments_may_have_the_same_link_local_address() =>
+    public void Peer_on_another_segment_with_the_same_link_local_address_as_this_host_is_reached_by_tunnel() =>
         Assert.Equal(
             I("10.2.0.3"),
             new RouteScene()
