@@ -19,7 +19,7 @@ public partial class CheckerTests
     public void Valid_run_has_no_violations() => Assert.Empty(Checker.Check(ValidRun()));
 
     [Fact]
-    public void I1_detects_an_address_joined_on_a_second_host_before_leaving_the_first() =>
+    public void I1_detects_an_address_used_on_a_second_host_before_the_first_released_it() =>
         AssertViolation("I1", ValidRun(editH2: h2 => h2.Joined(20, "10.9.0.2", 7)), "10.9.0.2", "h1", "h2");
 
     [Fact]
@@ -55,7 +55,7 @@ public partial class CheckerTests
     }
 
     [Fact]
-    public void I2_detects_a_claim_with_two_owners() =>
+    public void I2_detects_one_block_assignment_recorded_for_two_hosts() =>
         AssertViolation(
             "I2",
             ValidRun(h1 => h1.Released(10, Block2, 2).Claimed(11, Block2, HostC, 2)),
@@ -75,7 +75,7 @@ public partial class CheckerTests
         );
 
     [Fact]
-    public void I2_detects_a_claim_received_by_two_hosts() =>
+    public void I2_detects_one_block_assignment_received_by_two_hosts() =>
         AssertViolation("I2", ValidRun(editH2: h2 => h2.Received(11, Block1, 1)), Block1, "received by h1 and h2");
 
     [Fact]
@@ -129,7 +129,7 @@ public partial class CheckerTests
         AssertViolation("I3", With(Snapshot("h3", $"{Block1} 10.0.0.99")), "10.0.0.99", "no host");
 
     [Fact]
-    public void I3_detects_a_route_that_reverts_to_an_older_claim()
+    public void I3_detects_a_route_that_reverts_to_the_previous_owner_of_a_block()
     {
         var moved = ValidRun(h1 => h1.Released(30, Block2, 2).Claimed(31, Block2, HostC, 3));
         AssertViolation(

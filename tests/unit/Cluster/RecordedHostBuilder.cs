@@ -28,7 +28,7 @@ internal sealed class RecordedHostBuilder(string name, HostId id, string address
             .AddHostEvent(new HostStarted(At(at, id), 1, "boot"))
             .AddHostNetworkEvent(new NetworkAttached(At(at, id), Net, Routed, ParentLink.Given(Link("eth0")), Noon));
 
-    /// <summary>Only the registry host journals these events.</summary>
+    /// <summary>Records the network's creation. Call this only for the host that runs the registry.</summary>
     public RecordedHostBuilder Created(double at = 0) => AddNetworkEvent(new NetworkCreated(At(at, id), Net, Routed));
 
     public RecordedHostBuilder Claimed(double at, string block, HostId by, long epoch) =>

@@ -4,7 +4,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Cluster;
 
 /// <summary>
-/// Tests the text format of rounds: printed rounds parse again, and invalid text is rejected up front.
+/// Tests the text format of fault-injection rounds, such as "Restart h1 / Kill h2": printed rounds parse again, and
+/// invalid text is rejected up front.
 /// </summary>
 public class RoundFormatTests
 {

@@ -4,8 +4,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Cluster;
 
 /// <summary>
-/// Tests the text format of schedules: printed schedules parse again, and invalid text is rejected before a cluster is
-/// created.
+/// Tests the text format of schedules (the steps of a cluster test): printed schedules parse again, and invalid text is
+/// rejected before a cluster is created.
 /// </summary>
 public class ScheduleFormatTests
 {

@@ -14,8 +14,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Clustering;
 
 /// <summary>
-/// Tests requests that arrive before the host is confirmed compatible with the cluster. The singleton proxy would
-/// buffer them and deliver them to the first registry it finds, just before the host is rejected.
+/// Tests registry requests made before the host has passed the cluster's compatibility check. Akka's singleton proxy
+/// would buffer them and deliver them to the first registry it finds, just before the host is rejected.
 /// </summary>
 public sealed class AdmissionTests : TestKit
 {

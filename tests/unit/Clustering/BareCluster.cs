@@ -45,7 +45,7 @@ internal sealed class BareCluster : IAsyncDisposable
     /// <param name="overrides">Profile-specific overrides of the default configuration.</param>
     /// <param name="roles">Roles in addition to the one that identifies the host.</param>
     /// <param name="setup">Called each time the cluster connection starts.</param>
-    /// <param name="store">Called on each connection start if a database-backed registry can run here.</param>
+    /// <param name="store">Identifies the registry database on each connection start. Null if there is none.</param>
     public BareCluster(
         int port,
         int seed,

@@ -14,7 +14,7 @@ public class CatalogueItemsTests
     private static readonly Prefix Subnet = Prefix.Parse("10.0.0.0/8");
 
     [Fact]
-    public void Catalogue_round_trips_through_feed_items() =>
+    public void Catalogue_round_trips_through_its_replicated_key_value_items() =>
         Assert.Equal(
             ClusterSamples.FullCatalogue,
             Apply(Catalogue.Empty, 42, CatalogueItems.Diff(Catalogue.Empty, ClusterSamples.FullCatalogue))
@@ -45,7 +45,7 @@ public class CatalogueItemsTests
     }
 
     [Fact]
-    public void Claim_produces_one_small_change_and_reuses_unchanged_entries()
+    public void Assigning_a_block_produces_one_small_change_and_reuses_unchanged_entries()
     {
         var before = ClusterSamples.FullCatalogue;
         var entry = before.Networks[ClusterSamples.Network];

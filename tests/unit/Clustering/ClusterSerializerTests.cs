@@ -45,8 +45,8 @@ public class ClusterSerializerTests() : TestKit(ClusterSerializer.Config)
     }
 
     /// <summary>
-    /// Pins the bytes and manifests used by earlier versions, which must interoperate with this one. Add sample lines,
-    /// but never change existing ones.
+    /// Pins the bytes and type tags (manifests) used by earlier versions, which must interoperate with this one. Add
+    /// sample lines, but never change existing ones.
     /// </summary>
     [Theory]
     [MemberData(nameof(Samples))]

@@ -14,7 +14,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
 
-/// <summary>Tests which hosts' feeds are replicated.</summary>
+/// <summary>Tests from which hosts replicated route data (feeds) is accepted.</summary>
 public sealed class FeedsActorTests : TestKit
 {
     private static readonly Config OutsideAnyCluster = ConfigurationFactory
@@ -43,7 +43,7 @@ public sealed class FeedsActorTests : TestKit
     }
 
     [Fact]
-    public void Host_is_no_longer_followed_when_it_is_neither_a_member_nor_in_the_catalogue()
+    public void Route_updates_are_ignored_for_a_host_that_is_neither_a_member_nor_registered()
     {
         Publish(1, HostA, HostB);
         Assert.Equal(FeedId.Routes(HostB), GetFirstFollowedFeed(HostB, HostA));
@@ -65,8 +65,8 @@ public sealed class FeedsActorTests : TestKit
         );
 
     /// <summary>
-    /// Announces an invalid digest for each host and returns the first feed refused. Only followed feeds produce a
-    /// refusal.
+    /// Sends a route update with an invalid digest for each host and returns the ID of the first feed to reject it.
+    /// This shows whose routes are replicated, because updates for all other hosts are silently ignored.
     /// </summary>
     private FeedId GetFirstFollowedFeed(params HostId[] hosts)
     {

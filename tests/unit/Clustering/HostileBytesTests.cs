@@ -173,7 +173,7 @@ public class HostileBytesTests : TestKit
     [Fact]
     public void Oversized_counts_and_lengths_are_rejected()
     {
-        AssertRejected("CB1", [0x2A, 0xFF, 0xFF, 0xFF, 0xFF, 0x07]); // one held prefix of 2 GiB
+        AssertRejected("CB1", [0x2A, 0xFF, 0xFF, 0xFF, 0xFF, 0x07]); // a field that declares a length of 2 GiB
         // a million empty networks
         AssertRejected("CU1", [.. Enumerable.Repeat<byte[]>([0x1A, 0x00], 1_000_000).SelectMany(network => network)]);
         var e = AssertRejected("CU1", new byte[ClusterSerializer.MaxBytes + 1]);

@@ -52,7 +52,7 @@ public sealed class MemberCompatibilityTests
     }
 
     [Fact]
-    public void Service_member_is_always_compatible() =>
+    public void Member_with_the_service_role_is_exempt_from_the_protocol_check() =>
         Assert.Null(
             MemberCompatibility.FindMismatch(
                 CreateMember("me", Sqlite),
@@ -98,7 +98,9 @@ public sealed class MemberCompatibilityTests
         Assert.Equal(1, older.Starts);
     }
 
-    /// <summary>This happens when the other members still send to the host's previous incarnation.</summary>
+    /// <summary>
+    /// A join times out when the other members still send to the host's process from before a restart.
+    /// </summary>
     [Fact]
     public async Task Host_restarts_its_cluster_connection_when_joining_a_reachable_seed_times_out()
     {

@@ -17,7 +17,7 @@ public sealed class PromotionCheckTests
     }
 
     [Fact]
-    public void Missing_host_blocks_only_a_planned_move_with_SQLite()
+    public void Unreachable_host_prevents_only_a_planned_move_of_a_SQLite_registry()
     {
         var check = Planned with { Missing = ["h3"] };
         Refuses(check, "these hosts are unreachable: h3");

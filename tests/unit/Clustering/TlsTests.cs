@@ -191,7 +191,9 @@ public sealed class TlsTests : IAsyncLifetime
     /// <summary>A host that uses the daemon's TLS setup and counts rejected certificates.</summary>
     private sealed class TlsHost : IAsyncDisposable
     {
-        /// <summary>A join timeout also restarts the connection, which tests would blame on TLS.</summary>
+        /// <summary>
+        /// Prevents join timeouts. They restart the connection, which tests would mistake for a TLS failure.
+        /// </summary>
         private static readonly Config NoJoinTimeout = ConfigurationFactory.ParseString(
             "ipvland.membership.join-patience = 1 h"
         );

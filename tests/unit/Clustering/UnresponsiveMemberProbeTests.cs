@@ -19,7 +19,7 @@ public sealed class UnresponsiveMemberProbeTests
     );
 
     /// <summary>
-    /// Simulates a badly timed restart, after which remoting still addresses the previous incarnation.
+    /// Simulates a badly timed restart, after which Akka.Remote still sends to the host's previous process.
     /// </summary>
     [Fact]
     public async Task Newer_member_rejoins_when_traffic_between_two_members_is_dropped()

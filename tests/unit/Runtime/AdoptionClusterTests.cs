@@ -86,7 +86,9 @@ public sealed class AdoptionClusterTests : IAsyncLifetime
         Assert.NotEqual(block, await _one.Join("web", "c2"));
     }
 
-    /// <summary>Otherwise the registry would wait forever for a host identity that no longer exists.</summary>
+    /// <summary>
+    /// A restored registry waits for every known host, so it would wait forever for the lost host ID.
+    /// </summary>
     [Fact]
     public async Task Restored_registry_accepts_the_new_host_identity_in_place_of_the_lost_one()
     {

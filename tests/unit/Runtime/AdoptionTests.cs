@@ -102,7 +102,7 @@ public sealed class AdoptionTests : IAsyncLifetime
         Assert.Equal(before, _host.Kernel.ToString());
     }
 
-    /// <summary>The registry shares the data directory, so the network is lost too.</summary>
+    /// <summary>The registry is stored in the host's data directory, so losing that also loses the network.</summary>
     [Fact]
     public async Task Container_of_a_lost_network_keeps_its_link_and_its_address_is_not_reallocated()
     {

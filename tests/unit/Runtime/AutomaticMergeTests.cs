@@ -6,7 +6,7 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 public sealed class AutomaticMergeTests : MergeScenario
 {
     [Fact]
-    public async Task Unified_network_keeps_its_links_and_works_after_a_restart_and_a_wipe()
+    public async Task Network_merged_from_two_clusters_keeps_its_links_and_survives_a_restart_and_data_loss()
     {
         await Task.WhenAll(FormCluster(H1), FormCluster(H2));
         Assert.Equal(await H1.Join("web", "a", "10.1.0.10"), await H2.Join("web", "b", "10.1.0.11"));
@@ -76,7 +76,7 @@ public sealed class AutomaticMergeTests : MergeScenario
 
     [Fact]
     [Trait("run", "full")]
-    public async Task Joiner_without_networks_gives_up_the_registry_and_is_healthy()
+    public async Task Host_without_networks_gives_up_its_registry_when_it_joins_another_cluster()
     {
         await Task.WhenAll(FormCluster(H1), H2.Start());
         await WaitForCluster(H2);
@@ -87,7 +87,7 @@ public sealed class AutomaticMergeTests : MergeScenario
 
     [Fact]
     [Trait("run", "full")]
-    public async Task Joiner_keeps_the_registry_if_the_target_has_none()
+    public async Task Joining_host_keeps_running_the_registry_if_the_other_cluster_has_none()
     {
         await Task.WhenAll(FormCluster(H1), FormCluster(H2));
         await H1.Join("web", "a", "10.1.0.10");

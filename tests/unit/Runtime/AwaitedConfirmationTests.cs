@@ -33,7 +33,7 @@ public sealed class AwaitedConfirmationTests()
     private readonly FakeTimeProvider _clock = new();
 
     [Fact]
-    public async Task Host_that_finds_its_cluster_stays_fenced_until_the_registry_replies()
+    public async Task Rebooted_host_that_finds_its_cluster_cannot_allocate_until_the_registry_replies()
     {
         var (node, host) = await Reboot();
         Advance(TimeSpan.FromSeconds(6));
@@ -74,7 +74,7 @@ public sealed class AwaitedConfirmationTests()
     }
 
     [Fact]
-    public async Task Host_is_fenced_again_when_it_finds_its_cluster_late()
+    public async Task Rebooted_host_stops_allocating_again_when_it_finds_its_cluster_after_the_timeout()
     {
         var (node, host) = await Reboot();
         await AdvanceAndAssertFence(fenced: false, node, host, after: 20);

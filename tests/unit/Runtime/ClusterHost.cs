@@ -25,7 +25,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>One host of a cluster on loopback: everything is real but the kernel.</summary>
-/// <param name="seeds">Ports of hosts; the registry is on the first.</param>
+/// <param name="seeds">The ports of the seed hosts. The first seed runs the registry.</param>
 internal sealed class ClusterHost(string name, string address, int port, params int[] seeds) : IAsyncDisposable
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
@@ -56,7 +56,7 @@ internal sealed class ClusterHost(string name, string address, int port, params 
     /// </summary>
     public string? Database { get; init; }
 
-    /// <summary>The registry may run here although this host is not the first seed. Needs a database.</summary>
+    /// <summary>Whether this host may run the registry without being the first seed. Requires a database.</summary>
     public bool IsCandidate { get; init; }
 
     /// <summary>The setting ipvland.cluster.registry for the next start. Null means auto.</summary>

@@ -112,7 +112,7 @@ public sealed class ClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Copied_data_directory_is_fenced_until_the_original_host_stops()
+    public async Task Host_with_a_copied_data_directory_cannot_allocate_until_the_original_stops()
     {
         Assert.IsType<NetworkReply>(
             await _one.Ask(TestNode.BuildCreate("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
@@ -176,7 +176,7 @@ public sealed class ClusterTests : IAsyncLifetime
         );
         Assert.Equal([theirs, lost], _two.ReadModels.Catalogue.Current.Networks[web].Blocks.Keys);
         await Eventually.True(() => _one.View.Networks.ContainsKey(web), "the network is attached again");
-        Assert.Equal(lost, await _one.Join("web", "c3")); // its own block, missing from the backup
+        Assert.Equal(lost, await _one.Join("web", "c3")); // h1 regains the block missing from the backup
         Assert.IsType<EndpointReply>(await _two.Ask(new RemoveEndpointCommand("c2")));
     }
 

@@ -130,7 +130,7 @@ public sealed class CrashTests : IAsyncLifetime
     [Theory]
     [InlineData("block-lost.journaled")]
     [InlineData("endpoint-fence.journaled")]
-    public async Task Fencing_survives_a_crash(string point)
+    public async Task Endpoint_in_a_block_taken_from_the_host_stays_disconnected_after_a_crash(string point)
     {
         var first = await _host.Start();
         var network = await first.Create("web", Subnet, ("parent", "eth0"), ("ipvlan_mode", "l3"));
@@ -158,7 +158,7 @@ public sealed class CrashTests : IAsyncLifetime
 
         await first.WaitForCrash();
         var node = await _host.Start();
-        Assert.DoesNotContain("ipvlan", _host.Kernel.ToString(), StringComparison.Ordinal); // already at startup
+        Assert.DoesNotContain("ipvlan", _host.Kernel.ToString(), StringComparison.Ordinal); // deleted at startup
         await Eventually.True(
             () => node.View.Endpoints.Values.Single().Stage == EndpointStage.Left,
             "the endpoint has lost its link"

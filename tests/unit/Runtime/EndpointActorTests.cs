@@ -22,11 +22,10 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(15);
 
-    /// <summary>A request arrives just as the idle actor is being passivated.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Request_received_during_passivation_is_completed(bool isRemoved)
+    public async Task Request_received_just_before_the_idle_actor_is_stopped_is_completed(bool isRemoved)
     {
         var (kernel, replyTo) = (CreateTestProbe(), CreateTestProbe());
         var endpoint = Start(kernel);
@@ -53,7 +52,7 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
         await ExpectTerminatedAsync(endpoint, WaitTimeout);
     }
 
-    /// <summary>Otherwise the address could be reallocated while the endpoint's journal still records it.</summary>
+    /// <summary>If freed, the address could be reallocated while the endpoint's journal still records it.</summary>
     [Fact]
     public async Task A_removal_that_cannot_be_journaled_is_refused_and_frees_no_address()
     {
@@ -69,10 +68,12 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
         await Handle<UnplugEndpoint>(kernel);
 
         Assert.Equal(RefusalCodes.OutcomeUnknown, (await replyTo.ExpectMsgAsync<Refusal>(WaitTimeout)).Code);
-        await ExpectTerminatedAsync(endpoint, WaitTimeout); // with no preceding EndpointEnded
+        await ExpectTerminatedAsync(endpoint, WaitTimeout); // no EndpointEnded, which would free the address
     }
 
-    /// <summary>The link is already deleted, and the reconciler does not restore links of leaving endpoints.</summary>
+    /// <summary>
+    /// The link is deleted before the journal write, and the reconciler restores it only if the deletion is cancelled.
+    /// </summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -128,7 +129,7 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
     }
 
     [Fact]
-    public async Task Requests_after_a_refused_join_get_replies_but_not_the_address_being_released()
+    public async Task Requests_queued_behind_a_refused_join_report_that_the_endpoint_does_not_exist()
     {
         var replyTo = CreateTestProbe();
         var endpoint = Start(CreateTestProbe());
@@ -145,7 +146,9 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
         Assert.False((await replyTo.ExpectMsgAsync<EndpointState>(WaitTimeout)).Exists);
     }
 
-    /// <summary>Otherwise the reconciler would treat a running container's link as orphaned.</summary>
+    /// <summary>
+    /// If the stored join were ignored, the reconciler would treat a running container's link as orphaned.
+    /// </summary>
     [Fact]
     public async Task Event_persisted_despite_a_write_error_is_recovered_on_retry()
     {

@@ -89,7 +89,7 @@ public sealed class FaultTests : IAsyncLifetime
 
     [Theory]
     [InlineData("network-bind.journaled")]
-    public Task Network_binding_recovers_from_a_fault(string point) =>
+    public Task Binding_a_network_to_Docker_recovers_from_a_fault(string point) =>
         AssertRecoversFromFault(
             point,
             new BindNetworkCommand(
@@ -119,7 +119,7 @@ public sealed class FaultTests : IAsyncLifetime
     [InlineData("endpoint-handover.journaled")]
     [InlineData("kernel-link.handled")]
     [InlineData("endpoint-handover.made")]
-    public Task Link_handover_recovers_from_a_fault(string point) =>
+    public Task Handing_a_link_to_a_container_runtime_recovers_from_a_fault(string point) =>
         AssertRecoversFromFault(
             point,
             new HandOverEndpointCommand(Endpoint, "/run/netns/c1"),

@@ -61,7 +61,7 @@ public class FaultsTests()
     }
 
     [Fact]
-    public void Request_that_never_started_is_recognized_in_the_current_and_the_released_wording()
+    public void Not_started_error_is_recognized_in_both_its_current_and_its_older_wording()
     {
         Assert.True(FailureReplies.IsNotStarted(FailureReplies.NotStarted));
         Assert.True(FailureReplies.IsNotStarted(new(RefusalCodes.JournalFailed, "the node stopped, or failed")));

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>Founding a cluster on hosts whose only history is standalone use.</summary>
+/// <summary>Tests creating a cluster from hosts that have so far only run standalone.</summary>
 public sealed class FirstSeedTests
 {
     private readonly int[] _ports = FreePort.Take(2);

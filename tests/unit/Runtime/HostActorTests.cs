@@ -17,7 +17,7 @@ public sealed class HostActorTests() : TestKit(GateJournal.Config)
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(15);
 
     [Fact]
-    public async Task A_host_whose_confirmation_could_not_be_written_is_confirmed_when_the_disk_has_room_again()
+    public async Task Host_can_allocate_once_a_failed_write_of_the_registry_confirmation_succeeds_on_retry()
     {
         var self = HostId.Parse(new string('1', 32));
         var node = new NodeContext(
@@ -51,7 +51,7 @@ public sealed class HostActorTests() : TestKit(GateJournal.Config)
     }
 
     [Fact]
-    public async Task Founder_remembers_itself_as_a_member_before_its_first_catalogue_arrives()
+    public async Task Host_that_creates_a_cluster_journals_itself_as_a_member_before_it_has_the_host_list()
     {
         var self = HostId.Parse(new string('1', 32));
         var models = new ReadModels(new HostViewStore(HostView.Empty));

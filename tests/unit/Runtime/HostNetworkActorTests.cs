@@ -77,12 +77,14 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
         Assert.Equal(RefusalCodes.OutcomeUnknown, Assert.IsType<Refusal>(await reserved).Code);
     }
 
-    /// <summary>The release request may be lost, and the next catalogue update may be a long time away.</summary>
+    /// <summary>
+    /// The release is repeated because the request may be lost, and the registry's next update may be a long time away.
+    /// </summary>
     [Fact]
-    public async Task Block_assigned_to_this_host_but_not_held_is_released_at_each_check()
+    public async Task Each_periodic_check_releases_a_block_that_was_assigned_to_this_host_but_never_received()
     {
         var node = Node();
-        // Until the kernel has been surveyed, an unknown container could be using the block.
+        // Until all namespaces have been scanned, an unknown container could be using the block.
         node.ReadModels.Kernel.Current = KernelReport.Empty with { IsScanComplete = true };
         var blocks = PrefixMap<BlockOwner>.Empty.Add(P("10.1.0.0/26"), new(HostA, 1));
         node.ReadModels.Catalogue.Current = Catalogue.Empty with
@@ -164,7 +166,7 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
         Assert.Contains("not permitted", Assert.IsType<Refusal>(await reserved).Text, StringComparison.Ordinal);
         Assert.True(IsReported());
 
-        // The registry lists the block as this host's, which is no substitute for the probe.
+        // The block's addresses must be probed even though the registry lists this host as its owner.
         var blocks = PrefixMap<BlockOwner>.Empty.Add(P("10.1.0.0/28"), new(HostA, 1));
         node.ReadModels.Catalogue.Current = Catalogue.Empty with
         {

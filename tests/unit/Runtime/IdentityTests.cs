@@ -88,9 +88,11 @@ public sealed class IdentityTests : IAsyncLifetime
         await _node.WaitUntilConsistent();
     }
 
-    /// <summary>Other programs export these routes, and the blocks may now belong to another host.</summary>
+    /// <summary>
+    /// Other programs export the listed routes, but this host's address blocks may now belong to another host.
+    /// </summary>
     [Fact]
-    public async Task A_host_that_is_fenced_while_it_runs_lists_no_routes_of_its_own()
+    public async Task Host_lists_no_routes_to_its_own_blocks_while_an_older_member_has_the_same_host_id()
     {
         var models = _node.Context.ReadModels;
         var follower = new Follower(new() { State = WatchCommand.Now, Kinds = [StateItemKind.Route] });
@@ -108,7 +110,7 @@ public sealed class IdentityTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Fence_reports_its_cause_and_the_fix()
+    public void Refusal_to_allocate_on_a_duplicate_or_restored_host_states_the_cause_and_the_fix()
     {
         var confirmed = new HostState(HostA, 5, "boot");
         var noRegistration = new RegistrationReadModel(null, 0);

@@ -59,7 +59,7 @@ public sealed class MergeCommandTests : MergeScenario
 
     [Fact]
     [Trait("run", "full")]
-    public async Task Host_without_seeds_stays_merged_and_can_be_promoted()
+    public async Task Host_without_seeds_stays_merged_after_a_restart_and_can_take_over_the_registry()
     {
         H1.Seeds = [H1.Port];
         await Task.WhenAll(FormCluster(H1), FormCluster(H2));

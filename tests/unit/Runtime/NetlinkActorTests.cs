@@ -43,7 +43,7 @@ public sealed class NetlinkActorTests : TestKit
     }
 
     [Fact]
-    public async Task Observation_runs_after_previously_queued_operations()
+    public async Task Kernel_state_is_read_only_after_previously_queued_operations_are_applied()
     {
         using var held = new ManualResetEventSlim();
         _kernelGate.BeforeApply = _ => held.Wait(WaitTimeout);

@@ -85,7 +85,9 @@ public sealed class NetworksActorTests : TestKit
         Assert.DoesNotContain("eth0.10", _kernel.ToString(), StringComparison.Ordinal);
     }
 
-    /// <summary>An older catalogue may still be in flight when the registry removes the network.</summary>
+    /// <summary>
+    /// An older network list (catalogue) may still be in flight when the registry removes the network.
+    /// </summary>
     [Fact]
     public async Task Stale_catalogue_does_not_bring_back_a_removed_network()
     {
@@ -147,7 +149,7 @@ public sealed class NetworksActorTests : TestKit
         await ReconcileUntil(() => _node.View.Current.Networks.ContainsKey(One), "the network is attached");
     }
 
-    /// <summary>Every block claim in the cluster sends a catalogue update to every host.</summary>
+    /// <summary>Updates are frequent: every host gets one whenever any host is assigned an address block.</summary>
     [Fact]
     public async Task Catalogue_update_is_delivered_only_to_changed_networks()
     {

@@ -51,8 +51,8 @@ public sealed class OneClusterTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// Peers gate a lost host's address for two seconds. The restarted seed must not conclude from this that they are
-    /// down.
+    /// Akka.Remote on the peers refuses contact with a lost host's address for two seconds. The restarted seed must not
+    /// conclude from this that the peers are down.
     /// </summary>
     [Fact]
     public async Task Restarted_first_seed_rejoins_the_existing_cluster()

@@ -9,7 +9,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>
-/// Tests address ownership in a two-host cluster when a host lends an address, leaves or is forgotten.
+/// Tests address ownership in a two-host cluster when a host lends an address to the other, leaves or is forcibly
+/// removed.
 /// </summary>
 public sealed class OwnershipClusterTests : IAsyncLifetime
 {
@@ -148,7 +149,7 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Forgotten_host_is_fenced_when_it_returns()
+    public async Task Forcibly_removed_host_loses_its_block_and_container_link_when_it_returns()
     {
         var block = await _two.Join("web", "c2");
         await Eventually.True(
@@ -193,7 +194,7 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Forgetting_a_stopping_host_succeeds_once_it_has_stopped()
+    public async Task Forced_removal_of_a_stopping_host_succeeds_once_it_has_stopped()
     {
         await Eventually.True(IsUp, "the other host is a full member");
         var stopped = _two.Stop();

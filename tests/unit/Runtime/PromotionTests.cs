@@ -9,7 +9,9 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>Moves a SQLite registry among three hosts. The configuration always names the first.</summary>
+/// <summary>
+/// Tests moving a SQLite-backed registry among three hosts. The first is always configured as the registry host.
+/// </summary>
 [Trait("run", "first")]
 public sealed class PromotionTests : IAsyncLifetime
 {
@@ -40,7 +42,7 @@ public sealed class PromotionTests : IAsyncLifetime
     public Task DisposeAsync() => Task.WhenAll(All.Select(h => h.DisposeAsync().AsTask()));
 
     [Fact]
-    public async Task Planned_move_survives_restarts_and_can_be_reversed()
+    public async Task Planned_registry_move_survives_restarts_and_can_be_reversed()
     {
         List<Prefix> blocks = [await _one.Join("web", "c1")];
         var move = Promote(_two);
@@ -137,7 +139,7 @@ public sealed class PromotionTests : IAsyncLifetime
 
     [Fact]
     [Trait("run", "full")]
-    public async Task Registry_host_reclaims_the_registry_when_restored_after_starting_empty()
+    public async Task Registry_host_that_ran_without_its_data_runs_the_registry_again_after_a_restore()
     {
         var block = await _two.Join("web", "c2");
         var (backup, term) = (_one.Backup(), _one.View.Host.Cluster!.Term);
@@ -156,7 +158,7 @@ public sealed class PromotionTests : IAsyncLifetime
 
     [Fact]
     [Trait("run", "full")]
-    public async Task Replaced_host_stays_demoted_when_restored_while_the_registry_is_down()
+    public async Task Former_registry_host_stays_demoted_when_restored_while_its_successor_is_down()
     {
         var backup = _one.Backup();
         await Promote(_two);
@@ -170,7 +172,7 @@ public sealed class PromotionTests : IAsyncLifetime
 
     [Fact]
     [Trait("run", "full")]
-    public async Task Wiped_host_stays_demoted_while_its_successor_is_recovering()
+    public async Task Former_registry_host_that_lost_its_data_stays_demoted_while_its_successor_recovers()
     {
         await Promote(_two);
         await WaitForRegistryMachine("h2@m2");
@@ -226,7 +228,10 @@ public sealed class PromotionTests : IAsyncLifetime
             seconds: 45
         );
 
-    /// <summary>A host journals a new term only after the registry has accepted its registration.</summary>
+    /// <summary>
+    /// Waits until every host has journaled a later registry leadership term. A host does so only after the registry
+    /// has accepted its registration.
+    /// </summary>
     private Task WaitForTermAfter(long term) =>
         Eventually.True(
             () => All.All(h => h.View.Host.Cluster?.Term > term),

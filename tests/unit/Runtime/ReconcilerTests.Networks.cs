@@ -13,9 +13,11 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 /// </summary>
 public partial class ReconcilerTests
 {
-    /// <summary>A BGP daemon would announce the route, although another host may own the block by now.</summary>
+    /// <summary>
+    /// A BGP daemon would announce a local block's route even though another host may own the block by now.
+    /// </summary>
     [Fact]
-    public async Task Block_route_is_withdrawn_while_the_host_is_fenced()
+    public async Task Route_for_a_local_block_is_withdrawn_while_its_ownership_is_unconfirmed()
     {
         Attach("eth0");
         await RunPass();
@@ -46,7 +48,7 @@ public partial class ReconcilerTests
         await RunPass();
         Sys.EventStream.Subscribe(TestActor, typeof(KernelReport));
         Attach(parent);
-        var (first, again) = (Sync(), Sync()); // triggered by the create command and the catalogue
+        var (first, again) = (Sync(), Sync()); // one for the create command, one for the registry's update
         Assert.Equal((true, true), (await first, await again));
         await ExpectNoMsgAsync(TimeSpan.Zero);
         Assert.Equal(0, (await RunPass()).Writes);
@@ -57,7 +59,7 @@ public partial class ReconcilerTests
     }
 
     [Fact]
-    public async Task Creating_parents_triggers_at_most_one_pass_per_second()
+    public async Task Creating_parent_links_triggers_at_most_one_reconciliation_per_second()
     {
         await WaitUntilProcessed();
         Sys.EventStream.Subscribe(TestActor, typeof(KernelReport));
@@ -77,7 +79,7 @@ public partial class ReconcilerTests
     }
 
     [Fact]
-    public async Task Parent_problem_is_deferred_to_a_full_pass_and_reported()
+    public async Task Network_setup_on_a_down_parent_link_is_left_to_a_full_reconciliation_that_reports_it()
     {
         Attach("eth0");
         _kernel.SetLink("eth0", up: false);

@@ -9,11 +9,11 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>Tests creating and deleting individual slaves between passes.</summary>
+/// <summary>Tests creating and deleting individual container links between full reconciliation passes.</summary>
 public sealed partial class ReconcilerTests
 {
     [Fact]
-    public async Task Plug_waits_for_a_running_pass_and_creates_the_link_once()
+    public async Task Link_creation_waits_for_a_running_reconciliation_and_happens_once()
     {
         Attach("eth0");
         using var held = new ManualResetEventSlim();
@@ -35,11 +35,11 @@ public sealed partial class ReconcilerTests
     }
 
     /// <summary>
-    /// The caller has already timed out. The address may have been reallocated, and no pass would clean up the link of
-    /// a removed endpoint.
+    /// The join times out while the link request is queued. Its address may have been reallocated, and reconciliation
+    /// would never clean up the link of a removed endpoint.
     /// </summary>
     [Fact]
-    public async Task Plug_creates_no_link_for_an_endpoint_that_is_no_longer_joined()
+    public async Task No_link_is_created_for_an_endpoint_that_is_no_longer_joined()
     {
         Attach("eth0");
         Join();
@@ -59,7 +59,7 @@ public sealed partial class ReconcilerTests
     }
 
     [Fact]
-    public async Task Plug_is_undone_if_the_join_fails_while_it_is_in_progress()
+    public async Task Link_is_deleted_if_the_join_fails_while_the_link_is_being_created()
     {
         Attach("eth0");
         await RunPass();
@@ -100,7 +100,7 @@ public sealed partial class ReconcilerTests
     }
 
     [Fact]
-    public async Task Plug_succeeds_when_a_pass_has_already_created_the_link()
+    public async Task Link_creation_succeeds_when_reconciliation_has_already_created_the_link()
     {
         Attach("eth0");
         Join();
@@ -111,7 +111,7 @@ public sealed partial class ReconcilerTests
     }
 
     [Fact]
-    public async Task Pass_waits_for_a_plug_in_progress()
+    public async Task Reconciliation_waits_for_a_link_creation_in_progress()
     {
         Attach("eth0");
         await RunPass();
@@ -132,7 +132,7 @@ public sealed partial class ReconcilerTests
     }
 
     [Fact]
-    public async Task Unplugged_link_is_not_recreated_until_a_new_join_is_journaled()
+    public async Task Link_deleted_on_request_is_not_recreated_until_a_new_join_is_journaled()
     {
         Attach("eth0");
         Join();
@@ -150,12 +150,12 @@ public sealed partial class ReconcilerTests
     }
 
     /// <summary>
-    /// The caller may time out before the unplug runs, so CancelUnplug can arrive while the unplug is still queued.
+    /// The caller may time out before the link is deleted, so CancelUnplug can arrive while the deletion is queued.
     /// </summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Unplugged_link_is_restored_when_the_endpoint_is_kept(bool isLate)
+    public async Task Link_is_restored_when_its_deletion_is_cancelled(bool isLate)
     {
         Attach("eth0");
         Join();
@@ -185,7 +185,7 @@ public sealed partial class ReconcilerTests
     }
 
     [Fact]
-    public async Task Unplugging_a_missing_slave_returns_not_found()
+    public async Task Deleting_a_missing_container_link_returns_not_found()
     {
         Attach("eth0");
         Join();
@@ -197,7 +197,7 @@ public sealed partial class ReconcilerTests
     /// would block the reconciler.
     /// </summary>
     [Fact]
-    public async Task An_unplug_that_fails_is_refused_and_changes_nothing()
+    public async Task Failed_link_deletion_returns_a_transient_error_and_changes_nothing()
     {
         Attach("eth0");
         Join();

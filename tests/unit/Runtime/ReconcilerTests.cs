@@ -157,7 +157,7 @@ public sealed partial class ReconcilerTests : TestKit
     }
 
     [Fact]
-    public async Task A_route_that_the_kernel_refuses_is_followed_by_a_pass()
+    public async Task Route_rejected_by_the_kernel_is_installed_by_a_follow_up_reconciliation()
     {
         _reconciler.Tell(FullTable());
         await RunPass();

@@ -8,7 +8,7 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 public sealed class RefusedMergeTests : MergeScenario
 {
     [Fact]
-    public async Task Duplicate_address_blocks_only_the_joiner_until_one_endpoint_is_removed()
+    public async Task Duplicate_address_prevents_the_merge_and_allocation_on_the_joining_host_until_removed()
     {
         await Task.WhenAll(FormCluster(H1), FormCluster(H2));
         await H1.Join("web", "a", "10.1.0.10");
@@ -28,7 +28,7 @@ public sealed class RefusedMergeTests : MergeScenario
 
     [Fact]
     [Trait("run", "full")]
-    public async Task Waiting_host_removes_an_unused_network_without_a_registry()
+    public async Task Host_waiting_to_merge_can_remove_an_unused_network_without_a_registry()
     {
         await Task.WhenAll(FormCluster(H1), FormCluster(H2));
         await Create(H1, "db", "10.2.0.0/16");
@@ -50,7 +50,7 @@ public sealed class RefusedMergeTests : MergeScenario
     }
 
     [Fact]
-    public async Task Clusters_that_have_met_stop_allocating_in_shared_subnets_until_they_are_separated()
+    public async Task Clusters_that_discover_each_other_stop_allocating_in_shared_subnets_until_separated()
     {
         await Task.WhenAll(FormCluster(H1, H2), FormCluster(H3, H4));
         await Create(H1, "db", "10.2.0.0/16");
@@ -68,7 +68,7 @@ public sealed class RefusedMergeTests : MergeScenario
     }
 
     [Fact]
-    public async Task Missing_invalid_own_and_unreachable_addresses_are_refused()
+    public async Task Merge_is_refused_when_the_target_address_is_missing_invalid_local_or_unreachable()
     {
         await FormCluster(H1);
         Assert.Equal(RefusalCodes.RequestInvalid, AssertRefused(await Merge(H1)).Code);

@@ -51,7 +51,7 @@ public sealed partial class RegistryActorTests
     }
 
     [Fact]
-    public async Task Forgetting_a_host_fails_until_its_blocks_can_be_reclaimed()
+    public async Task Forced_host_removal_fails_if_freeing_its_blocks_fails_and_completes_after_a_restart()
     {
         await Create(Id('a'), "web");
         await Claim(Two, Id('a'));
@@ -62,7 +62,7 @@ public sealed partial class RegistryActorTests
     }
 
     [Fact]
-    public async Task Host_is_not_forgotten_when_the_journal_write_fails()
+    public async Task Host_keeps_its_blocks_when_its_forced_removal_cannot_be_journaled()
     {
         await Create(Id('a'), "web");
         await Claim(Two, Id('a'));
@@ -73,7 +73,7 @@ public sealed partial class RegistryActorTests
     }
 
     [Fact]
-    public async Task Host_report_takes_effect_only_after_it_is_persisted()
+    public async Task Recovering_registry_waits_again_for_hosts_whose_reported_state_was_not_persisted()
     {
         var two = CreateTestProbe();
         _hosts.Known[Two] = two;

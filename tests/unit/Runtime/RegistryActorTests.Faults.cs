@@ -15,7 +15,7 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 public sealed partial class RegistryActorTests
 {
     [Fact]
-    public async Task Interrupted_claim_succeeds_on_retry()
+    public async Task Interrupted_block_request_succeeds_on_retry()
     {
         await StartSupervised();
         var other = Assert.IsType<BlockGranted>(await Claim(Two, Id('a')));
@@ -26,7 +26,7 @@ public sealed partial class RegistryActorTests
     }
 
     [Fact]
-    public async Task Interrupted_release_succeeds_on_retry()
+    public async Task Interrupted_block_release_succeeds_on_retry()
     {
         await StartSupervised();
         var block = Assert.IsType<BlockGranted>(await Claim(Two, Id('a')));
@@ -39,7 +39,7 @@ public sealed partial class RegistryActorTests
     [Theory]
     [InlineData("host-forget.journaled")]
     [InlineData("host-forget.taken")]
-    public async Task Blocks_are_reclaimed_automatically_after_an_interrupted_forget(string point)
+    public async Task Blocks_are_reclaimed_automatically_after_an_interrupted_host_removal(string point)
     {
         await StartSupervised();
         await Claim(One, Id('a'));
@@ -55,7 +55,7 @@ public sealed partial class RegistryActorTests
     [InlineData("loan.offered", false)]
     [InlineData("loan.agreed", true)]
     [InlineData("loan.lent", true)]
-    public async Task Interrupted_loan_succeeds_on_retry(string point, bool reachesOwner)
+    public async Task Interrupted_request_to_borrow_an_address_succeeds_on_retry(string point, bool reachesOwner)
     {
         await StartSupervised();
         var two = CreateTestProbe();

@@ -9,11 +9,13 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>Tests forgetting hosts, reclaiming blocks and lending addresses.</summary>
+/// <summary>
+/// Tests forcibly removing hosts, reclaiming their address blocks and lending addresses between hosts.
+/// </summary>
 public sealed partial class RegistryActorTests
 {
     [Fact]
-    public async Task Forgotten_host_loses_its_blocks_and_must_register_before_claiming_again()
+    public async Task Forcibly_removed_host_loses_its_blocks_and_must_register_before_requesting_more()
     {
         await Create(Id('a'), "web");
         Assert.IsType<BlockGranted>(await Claim(Two, Id('a')));
@@ -35,7 +37,7 @@ public sealed partial class RegistryActorTests
         Assert.Equal(new HostGone(Two), await Ask(new ForgetHostRequest(At(One), Two)));
 
         var other = Assert.IsType<BlockGranted>(await Claim(One, Id('a')));
-        Assert.NotEqual(Prefix.Parse("10.1.0.0/28"), other.Block); // that block is in cooldown
+        Assert.NotEqual(Prefix.Parse("10.1.0.0/28"), other.Block); // a reclaimed block is not reused right away
         await Ask(new RegisterHostRequest(At(Two), "h2"));
         Assert.IsType<BlockGranted>(await Claim(Two, Id('a')));
     }
@@ -55,7 +57,7 @@ public sealed partial class RegistryActorTests
     }
 
     [Fact]
-    public async Task Interrupted_forget_resumes_after_a_registry_restart()
+    public async Task Interrupted_host_removal_resumes_after_a_registry_restart()
     {
         await Create(Id('a'), "web");
         await Claim(Two, Id('a'));
@@ -102,7 +104,7 @@ public sealed partial class RegistryActorTests
     }
 
     [Fact]
-    public async Task Blocks_of_a_forgotten_host_without_a_machine_id_pass_to_the_host_of_the_same_name()
+    public async Task Blocks_of_a_removed_host_without_a_machine_id_pass_to_the_host_of_the_same_name()
     {
         await Create(Id('a'), "web");
         var originalGrant = Assert.IsType<BlockGranted>(await Claim(Two, Id('a')));
@@ -119,7 +121,7 @@ public sealed partial class RegistryActorTests
     }
 
     [Fact]
-    public async Task Interrupted_inheritance_resumes_when_the_new_host_registers_again()
+    public async Task Interrupted_block_transfer_to_a_reinstalled_host_resumes_when_it_registers_again()
     {
         await Create(Id('a'), "web");
         await Ask(new RegisterHostRequest(At(Two), "h2") { Machine = "m2" });
@@ -141,7 +143,7 @@ public sealed partial class RegistryActorTests
     }
 
     [Fact]
-    public async Task Release_with_a_stale_epoch_frees_nothing()
+    public async Task Block_release_with_an_outdated_assignment_number_frees_nothing()
     {
         await Create(Id('a'), "web");
         var first = Assert.IsType<BlockGranted>(await Claim(Two, Id('a')));
@@ -186,7 +188,7 @@ public sealed partial class RegistryActorTests
     }
 
     [Fact]
-    public async Task Pending_loan_offer_is_closed_after_a_registry_restart()
+    public async Task Unanswered_request_to_lend_an_address_is_cancelled_after_a_registry_restart()
     {
         await Create(Id('a'), "web");
         var two = CreateTestProbe();
@@ -202,7 +204,7 @@ public sealed partial class RegistryActorTests
     [Theory]
     [InlineData("loan.agreed", 1)]
     [InlineData("loan.lent", 2)]
-    public async Task Loan_is_atomic_across_a_crash(string point, int owned)
+    public async Task Lending_an_address_to_another_host_is_atomic_across_a_crash(string point, int owned)
     {
         await Create(Id('a'), "web");
         var two = CreateTestProbe();

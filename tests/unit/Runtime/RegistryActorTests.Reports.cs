@@ -8,13 +8,16 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>Tests large host reports, whose parts may be lost, duplicated or restarted.</summary>
+/// <summary>
+/// Tests the state reports that hosts send to a recovering registry. Large reports are sent in parts, which may be lost
+/// or duplicated, and the transfer may restart.
+/// </summary>
 public sealed partial class RegistryActorTests
 {
     private const int Blocks = 3_000;
 
     [Fact]
-    public async Task Large_report_is_merged_despite_lost_duplicate_and_stale_parts()
+    public async Task Registry_recovers_a_large_host_state_despite_lost_duplicate_and_stale_parts()
     {
         var (one, two) = (CreateTestProbe(), CreateTestProbe());
         await Ask(new RegisterHostRequest(At(Two), "h2"));
@@ -59,9 +62,9 @@ public sealed partial class RegistryActorTests
             Assert.Equal(part, (await two.ExpectMsgAsync<HostReportRequest>(WaitTimeout)).Part);
     }
 
-    /// <summary>After a database restore, a claim can arrive before any host has registered again.</summary>
+    /// <summary>After a database restore, a block request can arrive before any host has registered again.</summary>
     [Fact]
-    public async Task Registry_older_than_the_local_catalogue_refuses_claims_from_startup()
+    public async Task Registry_that_starts_with_older_state_than_its_host_has_cached_refuses_block_requests()
     {
         await Create(Id('a'), "web");
         await Stop();

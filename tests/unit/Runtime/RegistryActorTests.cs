@@ -122,7 +122,7 @@ public sealed partial class RegistryActorTests : TestKit
     }
 
     [Fact]
-    public async Task Hosts_get_distinct_blocks_and_a_lost_grant_is_repeated()
+    public async Task Hosts_get_distinct_blocks_and_a_retry_after_a_lost_reply_gets_the_same_block()
     {
         await Create(Id('a'), "web");
         var granted = new List<BlockGranted>();
@@ -182,7 +182,7 @@ public sealed partial class RegistryActorTests : TestKit
     }
 
     [Fact]
-    public async Task Recorded_incarnation_is_reported_to_a_new_host_process_until_it_is_exceeded()
+    public async Task New_host_process_is_sent_the_recorded_start_count_unless_its_own_is_higher()
     {
         var (instance, other) = (Guid.NewGuid(), Guid.NewGuid());
         Assert.Equal(0, await RegisterIncarnation(5, instance));
@@ -223,7 +223,7 @@ public sealed partial class RegistryActorTests : TestKit
     }
 
     [Fact]
-    public async Task Outdated_registry_grants_nothing_until_all_host_reports_are_merged()
+    public async Task Outdated_registry_refuses_changes_until_it_has_merged_the_state_of_every_host()
     {
         var (one, two) = (CreateTestProbe(), CreateTestProbe());
         (_hosts.Known[One], _hosts.Known[Two]) = (one, two);
@@ -378,7 +378,7 @@ public sealed partial class RegistryActorTests : TestKit
         public Address? FindDuplicate(HostId host, Address claimant, bool mustConfirm) =>
             Others.TryGetValue(host, out var other) && (mustConfirm || !other.OnlyUnconfirmed) ? other.At : null;
 
-        /// <summary>The hosts whose members were downed, each with the address that was exempt.</summary>
+        /// <summary>Records each call to mark a host as down: the host, and the member address to exempt.</summary>
         public List<(HostId Host, Address? But)> Downed { get; } = [];
 
         public bool DownUnreachable(HostId host, Address? except = null)
@@ -388,7 +388,7 @@ public sealed partial class RegistryActorTests : TestKit
         }
     }
 
-    /// <summary>A fake host that accepts every surrender request and reports an empty catalogue.</summary>
+    /// <summary>A fake host that always agrees to give up its blocks and reports no networks or hosts.</summary>
     private sealed class CooperativeHost(HostId self) : UntypedActor
     {
         protected override void OnReceive(object message)

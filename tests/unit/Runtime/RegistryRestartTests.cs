@@ -30,7 +30,7 @@ public sealed class RegistryRestartTests
     }
 
     [Fact]
-    public async Task New_host_reports_the_unreachable_registry_until_it_has_the_catalogue()
+    public async Task Join_on_a_new_host_fails_as_registry_unreachable_until_the_network_list_arrives()
     {
         await using var one = new ClusterHost("h1", "10.0.0.1", _ports[0], _ports);
         await using var two = new ClusterHost("h2", "10.0.0.2", _ports[1], _ports);

@@ -109,7 +109,7 @@ public sealed class RouteTableTests : TestKit
     }
 
     [Fact]
-    public async Task Unconfirmed_host_advertises_only_after_confirmation_with_the_new_incarnation()
+    public async Task Restored_host_advertises_routes_only_after_the_registry_confirms_its_new_start_count()
     {
         _table.Tell(OwnRoutesChanged.Instance);
         await ExpectOwnRoutes();
@@ -191,7 +191,7 @@ public sealed class RouteTableTests : TestKit
     }
 
     [Fact]
-    public async Task Each_rejection_is_counted_once_and_published()
+    public async Task Each_rejected_route_update_is_counted_once_and_published_as_an_event()
     {
         Sys.EventStream.Subscribe(TestActor, typeof(RouteRejected));
         Catalogue(Theirs);
@@ -214,7 +214,7 @@ public sealed class RouteTableTests : TestKit
     }
 
     [Fact]
-    public async Task Not_attached_rejection_is_counted_only_after_a_grace_period()
+    public async Task Route_for_an_unattached_network_counts_as_rejected_only_after_a_grace_period()
     {
         ApplyEvents(new NetworkDetached(At));
         Catalogue(Theirs);

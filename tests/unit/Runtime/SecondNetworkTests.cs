@@ -121,7 +121,7 @@ public sealed class SecondNetworkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Pass_restores_a_missing_default_route_unless_a_foreign_one_exists()
+    public async Task Reconciliation_restores_a_missing_default_route_unless_another_program_added_one()
     {
         await _node.Create("two", "192.168.2.0/24", ("parent", "eth0"));
         var first = await _node.Join("one", "c1");
@@ -161,7 +161,7 @@ public sealed class SecondNetworkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Second_network_provides_the_default_route_of_a_family_that_the_first_lacks()
+    public async Task Second_network_provides_the_IPv6_default_route_when_the_first_is_IPv4_only()
     {
         await _node.AssertSuccess<NetworkReply>(
             new CreateNetworkCommand(
@@ -222,7 +222,7 @@ public sealed class SecondNetworkTests : IAsyncLifetime
 
     /// <summary>The endpoint may have moved to another namespace since the old one was found missing.</summary>
     [Fact]
-    public async Task An_endpoint_is_not_released_for_a_namespace_that_it_is_not_in()
+    public async Task Endpoint_stays_joined_when_a_namespace_other_than_its_own_is_reported_gone()
     {
         var endpoint = await _node.Join("one", "c1");
         _node.Networks.Tell(new SandboxGone(endpoint.Network, endpoint.Endpoint, endpoint.Sandbox! with { Inode = 1 }));

@@ -240,8 +240,8 @@ internal sealed class TestNode
         _system.ActorOf(Props.Create<NetlinkActor>((Func<IKernel>)KernelGate.Open), name);
 
     /// <summary>
-    /// Injects the configured fault or crash. A killed actor is not restarted, and shutting the gate cuts the other
-    /// actors off from the kernel.
+    /// Injects the configured fault or crash. On a crash, the calling actor is not restarted and all other actors lose
+    /// access to the fake kernel.
     /// </summary>
     private void OnCrashPoint(string point)
     {

@@ -51,7 +51,7 @@ internal static class Domains
     public static VlanId Vlan(int number) =>
         VlanId.TryCreate(number, out var id) ? id : throw new ArgumentOutOfRangeException(nameof(number));
 
-    /// <summary>Creates a stamp for a host at the given number of seconds after noon.</summary>
+    /// <summary>Creates an event's timestamp and originating host. The time is in seconds after noon.</summary>
     public static Stamp At(double seconds = 0, HostId? host = null) => new(Noon.AddSeconds(seconds), host ?? HostA);
 
     public static Prefix P(string text) => Prefix.Parse(text);

@@ -238,7 +238,7 @@ public sealed partial class FakeKernel
         : _sandboxes.TryGetValue(sandbox.Path, out var found) && IsSameNamespace(found, sandbox) ? found
         : null;
 
-    /// <summary>Finds the sandbox even if it is reachable only through another path.</summary>
+    /// <summary>Finds the network namespace even if it is reachable only through another path.</summary>
     private FakeSandbox? FindAnywhere(Sandbox sandbox) =>
         Find(sandbox) ?? _sandboxes.Values.FirstOrDefault(s => IsSameNamespace(s, sandbox));
 

@@ -132,7 +132,7 @@ public sealed partial class FakeKernel
     /// </summary>
     public void RemoveSandbox(string path) => ApplyExternalChange(() => _sandboxes.Remove(path));
 
-    /// <summary>Adds an endpoint's slave to the host namespace, where a crash can leave it.</summary>
+    /// <summary>Adds an endpoint's ipvlan link to the host namespace, where a crash can leave it.</summary>
     public void AddSlaveLink(string name, string parent, NetworkId network, EndpointId endpoint) =>
         ApplyExternalChange(() =>
         {
@@ -171,7 +171,7 @@ public sealed partial class FakeKernel
             Change(KernelChanges.Links);
         });
 
-    /// <summary>Adds a foreign link to a sandbox, such as another driver's <c>eth0</c>.</summary>
+    /// <summary>Adds another program's link to a container, such as another driver's <c>eth0</c>.</summary>
     public void AddSandboxLink(string path, string name) =>
         ApplyExternalChange(() =>
             _sandboxes[path].Links.Add(new(_nextIndex, name) { Up = true, Mac = $"02:00:00:00:01:{_nextIndex++:x2}" })

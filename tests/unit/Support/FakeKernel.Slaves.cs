@@ -3,7 +3,7 @@ using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Tests.Unit.Support;
 
-/// <summary>Operations on ipvlan slaves, which are created atomically inside their sandbox.</summary>
+/// <summary>Operations on ipvlan links, which are created atomically inside a container's namespace.</summary>
 public sealed partial class FakeKernel
 {
     private KernelFault? Plug(Slave slave)

@@ -84,7 +84,7 @@ public class FakeKernelTests
     }
 
     [Fact]
-    public void Plug_fails_when_the_path_refers_to_a_different_namespace()
+    public void Link_creation_fails_when_the_path_now_refers_to_a_different_namespace()
     {
         _kernel.AddLink("eth0");
         var old = _kernel.AddSandbox("/run/netns/web");

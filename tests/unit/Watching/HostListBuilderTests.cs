@@ -44,7 +44,7 @@ public class HostListBuilderTests
     }
 
     [Fact]
-    public void Host_with_a_dead_hop_is_withdrawn_regardless_of_membership()
+    public void Host_whose_next_hop_is_dead_is_shown_as_withdrawn_even_if_it_is_a_reachable_member()
     {
         var route = Route.ToPeer(P("10.9.0.0/26"), I("10.0.0.2"), Link("eth0"));
         var advertised = new[] { route }.ToHashMap(r => r.Destination, r => new RouteVerdict(Network('9'), r, null));
@@ -64,7 +64,7 @@ public class HostListBuilderTests
     }
 
     [Fact]
-    public void Registered_non_member_is_listed_as_gone()
+    public void Registered_host_missing_from_the_cluster_is_listed_as_gone()
     {
         var gone = HostListBuilder.Build(_models).Single(h => h.Name == "h3");
         Assert.Equal(("gone", "stale", Host('c').ToString()), (gone.Status, gone.State, gone.Key));

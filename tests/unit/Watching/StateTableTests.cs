@@ -13,14 +13,14 @@ public class StateTableTests
 
     /// <summary>The result must not depend on the updates, the polling schedule or the page size.</summary>
     [Fact]
-    public void Follower_converges_to_the_current_state() =>
+    public void Client_that_polls_for_changes_converges_to_the_current_state() =>
         Gen.Select(
                 // Each state is a set of blocks, each in one of three variants.
                 Gen.Select(Gen.Int[1, 12], Gen.Int[0, 2]).Array[0, 10].Array[1, 12],
-                Gen.Bool.Array[1, 40], // whether the follower polls after each step
+                Gen.Bool.Array[1, 40], // whether the client polls after each step
                 Gen.Int[1, 4], // page size
                 Gen.Int[0, 3]
-            ) // number of tombstones retained
+            ) // number of deletion records retained
             .Seeded()
             .Sample(
                 (states, polls, limit, maxTombstones) =>
@@ -69,7 +69,7 @@ public class StateTableTests
     }
 
     [Fact]
-    public void Mark_from_another_instance_causes_a_reset()
+    public void State_cursor_from_another_table_instance_or_from_the_future_causes_a_reset()
     {
         var table = new StateTable(7);
         table.ReplaceAll(StateItemKind.Block, ByKey(Block(1, 0)));
@@ -79,7 +79,7 @@ public class StateTableTests
     }
 
     [Fact]
-    public void Marks_and_cursors_round_trip()
+    public void State_and_event_cursors_round_trip_through_text_and_malformed_cursors_are_rejected()
     {
         Assert.True(StateMark.TryParse(new StateMark(0xFEDC, 3, 9).ToString(), out var mark));
         Assert.Equal(new StateMark(0xFEDC, 3, 9), mark);

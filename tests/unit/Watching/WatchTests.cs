@@ -7,7 +7,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Watching;
 
-/// <summary>Verifies that a follower receives every change exactly once.</summary>
+/// <summary>Verifies that a client of the watch API receives every change exactly once.</summary>
 public sealed class WatchTests : IAsyncLifetime
 {
     private static readonly (string, string)[] L3 = [("parent", "eth0"), ("ipvlan_mode", "l3")];
@@ -209,7 +209,7 @@ public sealed class WatchTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Concurrent_followers_all_receive_the_same_events()
+    public async Task Concurrent_watch_clients_all_receive_the_same_events()
     {
         var first = new Follower(new() { Events = WatchCommand.Beginning });
         await first.PollUntil(_node, () => first.Names.Contains("HostRegistered"), "the host to register");
