@@ -10,7 +10,8 @@ namespace IpvlanActors.Runtime.Kernel;
 public sealed class ThreadPerActor(Config config, IDispatcherPrerequisites prerequisites)
     : MessageDispatcherConfigurator(config, prerequisites)
 {
-    private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(1);
+    /// <summary>Akka stops an unused thread through the scheduler, which ends with the actor system.</summary>
+    private static readonly TimeSpan ShutdownTimeout = TimeSpan.Zero;
 
     public override MessageDispatcher Dispatcher() =>
         new Dispatcher(
