@@ -53,14 +53,13 @@ query() {
 # configure_cluster: installs certificates and the cluster profile as the manual describes, with the registry on h1.
 # It takes effect on each host at the next restart of ipvland. The CA is in /root/certs on h1.
 configure_cluster() {
-  local host root registry=true
+  local host root
   on h1 ipvland certs --out certs "${HOSTS[@]}" > /dev/null
   for host in "${HOSTS[@]}"; do
     root=/run/hosts/$host/root
     cp /run/hosts/h1/root/root/certs/{ca.pem,"$host".pem,"$host".key} "$root/etc/ipvland/"
-    sed -e "s/h1/$host/; s/bind = .*/bind = \"10.0.0.${host#h}\"/; s/registry = true/registry = $registry/" \
+    sed -e "s/h1/$host/; s/bind = .*/bind = \"10.0.0.${host#h}\"/" \
       "$root/usr/share/doc/ipvland/examples/cluster.conf" > "$root/etc/ipvland/ipvland.conf"
-    registry=false
   done
 }
 
