@@ -5,6 +5,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Docker;
 
 /// <summary>Runs the README's examples verbatim and in order, in one shell on a new host with Docker.</summary>
+[Trait("run", "first")]
 public sealed partial class ReadmeTests
 {
     /// <summary>Commands that build, test or install ipvland. The test starts the built daemon instead.</summary>

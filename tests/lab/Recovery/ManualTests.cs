@@ -9,6 +9,7 @@ namespace IpvlanActors.Tests.Lab.Recovery;
 /// Runs the manual's procedures verbatim on four machines with separate file systems, while containers on two of them
 /// ping continuously. Where the manual asks the reader to edit the configuration, the test writes the file.
 /// </summary>
+[Trait("run", "first")]
 public sealed partial class ManualTests : IAsyncLifetime
 {
     private const string Cluster = "cluster.md";
