@@ -262,10 +262,7 @@ public sealed class ClusterSupervisor(
         _listeners.Routes.Tell(MembersUpdated.Instance);
     }
 
-    private bool IsStillJoining(SeedsProbed probed) =>
-        probed.System == _connection.Cluster
-        && Cluster.Get(probed.System.System) is var cluster
-        && cluster.State.Members.All(m => m.UniqueAddress != cluster.SelfUniqueAddress);
+    private bool IsStillJoining(SeedsProbed probed) => probed.System == _connection.Cluster && !probed.System.IsMember;
 
     private sealed class Tick : INoSerializationVerificationNeeded
     {

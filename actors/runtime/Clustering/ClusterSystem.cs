@@ -21,6 +21,10 @@ internal sealed record ClusterSystem(ActorSystem System, IActorRef Node, IActorR
     /// <summary>The same on every host: nodes of clusters with other names refuse each other.</summary>
     private const string Name = "ipvland";
 
+    public bool IsMember =>
+        Cluster.Get(System) is var cluster
+        && cluster.State.Members.Any(m => m.UniqueAddress == cluster.SelfUniqueAddress);
+
     /// <param name="supervisor">The actor in the host system that receives membership changes.</param>
     /// <param name="host">The actors in the host system that receive all other messages.</param>
     public static ClusterSystem Start(

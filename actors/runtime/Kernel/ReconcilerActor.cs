@@ -254,15 +254,12 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
         _currentRunCallers = [];
         _requestsFirst = true;
         Stash.UnstashAll(); // prepends to the mailbox, so these precede StashDrained
-        Self.Tell(StashDrained.Instance);
+        Self.Tell(new StashDrained());
     }
 
     private sealed record SyncCompleted(IActorRef ReplyTo, bool IsDone) : INoSerializationVerificationNeeded;
 
     private sealed record Applied(bool HasFailed) : INoSerializationVerificationNeeded;
 
-    private sealed class StashDrained
-    {
-        public static readonly StashDrained Instance = new();
-    }
+    private sealed record StashDrained;
 }

@@ -87,11 +87,7 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
                 Sender.Tell(true);
                 break;
             case Announce announce:
-                QueryHosts(
-                    announce
-                        .Addresses.Except([""])
-                        .Select(a => MembershipSettings.ToAkkaAddress(a, _cluster.SelfAddress))
-                );
+                QueryHosts(announce.ToAkkaAddresses(_cluster.SelfAddress));
                 break;
             case HostProbed probed:
                 _hostProbe.OnProbeResult(probed, Now);
@@ -130,12 +126,9 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
     private void OnReport(MembershipReport report, TimeSpan? sentAt)
     {
         var (address, own) = (Sender.Path.Address, BuildReport(null));
-        if (report.IsMember && !ClusterSearch.CanJoin(own, report) && !(IsMember && ClusterSearch.CanJoin(report, own)))
-            ReportOtherCluster(
-                address.ToString(),
-                report.Cluster,
-                report.RecipientIsKnown || _reports.GetPeerAddresses().Contains(address.ToString())
-            );
+        var canJoin = ClusterSearch.CanJoin(own, report) || (IsMember && ClusterSearch.CanJoin(report, own));
+        if (report.IsMember && !canJoin)
+            ReportOtherCluster(address.ToString(), report.Cluster, _reports.IsListed(address, report));
         if (IsMember)
         {
             // A reinstalled host whose only seed is itself finds its old cluster when a member queries it.

@@ -72,7 +72,11 @@ internal sealed record SetRegistryAllowed(bool IsAllowed) : INoSerializationVeri
 internal sealed record OtherCluster(string Address, Guid Id, bool IsListed) : INoSerializationVerificationNeeded;
 
 /// <summary>Makes the membership actor query these hosts, so that they notice this host's cluster.</summary>
-internal sealed record Announce(ImmutableArray<string> Addresses) : INoSerializationVerificationNeeded;
+internal sealed record Announce(ImmutableArray<string> Addresses) : INoSerializationVerificationNeeded
+{
+    public IEnumerable<string> ToAkkaAddresses(Address self) =>
+        Addresses.Except([""]).Select(a => MembershipSettings.ToAkkaAddress(a, self));
+}
 
 /// <summary>
 /// Asks the host actor to journal the registry's new host. The reply is <see cref="Done"/> or a refusal.

@@ -20,6 +20,10 @@ internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster,
     private bool IsNew =>
         !node.View.Current.Host.HasHadPeers && KnownMembers.GetAll(node.ReadModels).All(m => m.Host == node.Host);
 
+    /// <summary>Returns whether this host or the peer has the other as a seed or a known member.</summary>
+    public bool IsListed(Address peer, MembershipReport report) =>
+        report.RecipientIsKnown || GetPeerAddresses().Contains(peer.ToString());
+
     /// <summary>Addresses where hosts of this cluster may be.</summary>
     public IEnumerable<string> GetPeerAddresses() =>
         KnownMembers
