@@ -1,5 +1,4 @@
 using Akka.Actor;
-using Akka.Event;
 using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Runtime;

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Clustering;
 

@@ -101,9 +101,11 @@ internal sealed record CniIpamAddress(string Address, string Gateway)
 
             var bytes = ip.GetAddressBytes();
             for (var i = 0; i < bytes.Length; i++)
+            {
                 bytes[i] &= (byte)(
                     byte.MaxValue << (BitsPerByte - Math.Clamp(length - (i * BitsPerByte), 0, BitsPerByte))
                 );
+            }
             return $"{new IPAddress(bytes)}/{length}";
         }
     }

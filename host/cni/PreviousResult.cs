@@ -10,9 +10,11 @@ internal static class PreviousResult
     public static void Compare(JsonElement previous, EndpointDetail endpoint, CniInvocation call)
     {
         if (NormalizePath(endpoint.Sandbox) != NormalizePath(call.Netns))
+        {
             throw CreateMismatchError(
                 $"endpoint {endpoint.Name} is in namespace {endpoint.Sandbox}, expected {call.Netns}"
             );
+        }
         var interfaces = previous.ReadArray("interfaces").ToList();
         var interfaceIndex = interfaces.FindIndex(i =>
             i.ReadString("name") == call.IfName && i.ReadString("sandbox").Length > 0
@@ -34,9 +36,11 @@ internal static class PreviousResult
             .Select(i => i.ReadString("address"))
             .ToList();
         if (expectedAddresses.Find(a => !endpoint.Addresses.Contains(a)) is { } missing)
+        {
             throw CreateMismatchError(
                 $"interface {call.IfName} is missing {missing} (found {string.Join(", ", endpoint.Addresses)})"
             );
+        }
     }
 
     /// <summary>

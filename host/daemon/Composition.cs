@@ -18,12 +18,9 @@ using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal;
 using IpvlanActors.Netlink;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.Clustering;
-using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Hosting;
 using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Runtime.Routes;
-using IpvlanActors.Runtime.Telemetry;
 using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Daemon;

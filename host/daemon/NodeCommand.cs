@@ -12,7 +12,6 @@ using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Daemon.Probe;
 using IpvlanActors.Daemon.Telemetry;
 using IpvlanActors.Daemon.Web;
-using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Hosting;
 
 namespace IpvlanActors.Daemon;

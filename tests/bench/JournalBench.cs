@@ -39,11 +39,13 @@ internal static class JournalBench
     {
         Directory.CreateDirectory(folder);
         foreach (var perCommit in (int[])[1, 10, 100])
+        {
             MeasureRawSqlite(
                 Path.Combine(folder, $"raw{perCommit}.db"),
                 perCommit,
                 commits: perCommit == 1 ? 1000 : 200
             );
+        }
 
         await MeasureLatency(Path.Combine(folder, "one.db"));
         await MeasureThroughput(Path.Combine(folder, "hundred.db"), actors: 100, eventsPerActor: 100);

@@ -115,7 +115,9 @@ public sealed class PrefixMap<T> : IReadOnlyDictionary<Prefix, T>
             next < _entries.Count && prefix.Contains(_entries[next].Key);
             next++
         )
+        {
             yield return _entries[next];
+        }
     }
 
     /// <summary>

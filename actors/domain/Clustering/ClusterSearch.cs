@@ -170,9 +170,11 @@ public sealed record ClusterSearch(TimeSpan StartedAt)
         var silent = facts.Peers.Where(o => !HasReplied(o, now)).ToList();
         var allReplied = silent.Count == 0;
         if (FindBestMember(facts.Own, fresh) is { } member)
+        {
             return allReplied || now - StartedAt >= ReplyCollectionDelay
                 ? new(member, ShouldForm: false)
                 : SearchStep.KeepSearching;
+        }
         var unresponsive = silent.Find(s =>
             now - GetLastReportTime(s) >= ResponseTimeout
             && now - facts.AcceptingSince.GetValueOrDefault(s) >= ResponseTimeout
@@ -212,7 +214,9 @@ public sealed record ClusterSearch(TimeSpan StartedAt)
                 && CanJoin(own, report)
                 && (best is not { } other || report.Outranks(other.Value.Report))
             )
+            {
                 best = entry;
+            }
         }
 
         return best?.Key;

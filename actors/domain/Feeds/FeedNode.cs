@@ -43,7 +43,9 @@ internal abstract class FeedNode
                 || sorted[n].Bucket != sorted[n + 1].Bucket
                 || sorted[n].Key != sorted[n + 1].Key
             )
+            {
                 sorted[kept++] = sorted[n];
+            }
         }
 
         return sorted.AsSpan(0, kept);

@@ -81,10 +81,12 @@ public static class ParentRules
     {
         var path = sandbox.Sandbox.Path;
         if (!sandbox.Exists)
+        {
             return RefuseInSandbox(
                 RefusalCodes.SandboxInvalid,
                 $"namespace {path} not found: the container has exited."
             );
+        }
         if (parent.Value == ParentChoice.Auto && sandbox.DefaultLink is null)
         {
             return RefuseInSandbox(

@@ -53,7 +53,9 @@ public sealed record HostNetworkState(
             next < AvailableBlocks.Count && subnet.Prefix.Contains(AvailableBlocks[next]);
             next++
         )
+        {
             yield return KeyValuePair.Create(AvailableBlocks[next], Blocks[AvailableBlocks[next]]);
+        }
     }
 
     /// <summary>Whether this host owns a block in the subnet, not counting single borrowed addresses.</summary>

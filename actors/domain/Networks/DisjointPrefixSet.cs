@@ -42,7 +42,9 @@ internal sealed class DisjointPrefixSet
                 && Prefix.Create(prefix.First, length) is var supernet
                 && _members.Contains(supernet)
             )
+            {
                 return supernet;
+            }
         }
 
         return null;

@@ -78,7 +78,9 @@ internal sealed class ClaimEvidence(MergeDraft draft, CatalogueEntry registered,
         if (
             registered.Blocks.GetValueOrDefault(claim.Block) == new BlockOwner(claim.Host, claim.Epoch, IsOffered: true)
         )
+        {
             return false; // The block's owner has not yet agreed to lend this address.
+        }
         if (report is { IsLegacy: true } && registered.Contested.FindLongestMatch(claim.Block) is not null)
             return Holds(claim); // An older release cannot acknowledge a dispute, only give up the block.
         if (IsRegistryTrusted && registered.CoversEpoch(claim.Host, claim.Epoch))

@@ -265,9 +265,11 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
     {
         var claim = c.Claim;
         if (state.FindLender(claim) is { } owner)
+        {
             return Accept(
                 new LoanOffered(c.Stamp, claim.RequestedAddress!.Value, owner, c.Stamp.Host, state.LastEpoch + 1)
             );
+        }
         return state.Loans.TryGetValue(claim.RequestedAddress ?? default, out var loan)
             ? ClaimLoan(loan, claim, state.LastEpoch + 1)
             : Refuse(

@@ -50,15 +50,19 @@ public sealed record RouteBasis(Catalogue Catalogue, HostView View, ObservedKern
             || !HasSameLinks(old.Kernel)
             || old.Catalogue.Tombstones.Aliases != Catalogue.Tombstones.Aliases
         )
+        {
             return null;
+        }
         var invalidations = new List<RouteInvalidation>();
         foreach (var id in Catalogue.Networks.ChangedSince(old.Catalogue.Networks))
+        {
             Compare(
                 id,
                 old.Catalogue.Networks.GetValueOrDefault(id),
                 Catalogue.Networks.GetValueOrDefault(id),
                 invalidations
             );
+        }
         foreach (var id in View.Networks.ChangedSince(old.View.Networks))
             Compare(id, old, invalidations);
         return invalidations;

@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
-using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering;

@@ -1,12 +1,8 @@
-using System.Globalization;
 using Akka.Actor;
 using Akka.Cluster;
-using Akka.Configuration;
-using IpvlanActors.Client.Messages;
 using IpvlanActors.Client.Remoting;
 using IpvlanActors.Client.Security;
 using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Runtime.Registry;
 

@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Event;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Runtime.Registry;
 

@@ -3,7 +3,6 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Recovery;
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime.Networks;
 
 namespace IpvlanActors.Runtime.Clustering;
 

@@ -2,7 +2,6 @@ using Akka.Actor;
 using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.Networks;
 using IpvlanActors.Runtime.Protocol;
 

@@ -2,8 +2,6 @@ using Akka.Actor;
 using Akka.Cluster;
 using Akka.Configuration;
 using IpvlanActors.Domain.Clustering;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.Membership;
 using IpvlanActors.Runtime.Protocol;
 

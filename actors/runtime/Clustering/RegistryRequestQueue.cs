@@ -39,8 +39,10 @@ internal sealed class RegistryRequestQueue(ClusterConnection connection, Cluster
         if (connection.IsOpen)
             connection.Cluster!.Node.Tell(request);
         else
+        {
             request.ReplyTo.Tell(
                 connection.HasLeft ? DisconnectedReplies.HasLeft : DisconnectedReplies.NotConnected(status.Problem)
             );
+        }
     }
 }

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.Commands;

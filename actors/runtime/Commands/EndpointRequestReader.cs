@@ -1,10 +1,8 @@
 using System.Collections.Immutable;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.Networks;
 
 namespace IpvlanActors.Runtime.Commands;

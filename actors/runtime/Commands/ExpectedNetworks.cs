@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Networks;
-using IpvlanActors.Runtime.Networks;
 
 namespace IpvlanActors.Runtime.Commands;
 

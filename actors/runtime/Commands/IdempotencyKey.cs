@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Runtime.Networks;
 
 namespace IpvlanActors.Runtime.Commands;
 

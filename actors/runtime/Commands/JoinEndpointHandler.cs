@@ -32,7 +32,9 @@ internal sealed class JoinEndpointHandler(
             command.Expected is { } expectedNetwork
             && await expected.Ensure(command.Network, expectedNetwork) is { } refused
         )
+        {
             return refused;
+        }
         var (network, notFound) = ReferenceResolver.ResolveNetwork(command.Network, node.ReadModels);
         if (notFound is not null)
             return notFound;

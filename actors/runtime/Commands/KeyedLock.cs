@@ -1,5 +1,3 @@
-using IpvlanActors.Runtime.Endpoints;
-
 namespace IpvlanActors.Runtime.Commands;
 
 /// <summary>Runs work for the same key sequentially, in call order. Different keys run in parallel.</summary>

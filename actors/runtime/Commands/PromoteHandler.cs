@@ -51,7 +51,9 @@ internal sealed class PromoteHandler(NodeContext node, IActorRef cluster)
                 await cluster.Request(new StartPromotion(node.Now(Principal.Current.Name)), Timeout) is
                 { Refusal: { } refusal }
             )
+            {
                 return refusal;
+            }
             await WaitUntil(() => Cluster.IsRegistryHere || IsSuperseded, Timeout);
             stale = Registration; // the previous registry's last reply
         }

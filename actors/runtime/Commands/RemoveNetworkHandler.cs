@@ -1,6 +1,5 @@
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Commands;

@@ -5,7 +5,6 @@ using Akka.Persistence;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Runtime.EventSourcing;
 
 namespace IpvlanActors.Runtime.Endpoints;

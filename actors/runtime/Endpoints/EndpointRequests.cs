@@ -1,13 +1,8 @@
-using System.Collections.Immutable;
-using System.Diagnostics;
 using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Networks;
-using IpvlanActors.Domain.Reconciling;
-using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Runtime.Endpoints;
 

@@ -4,7 +4,6 @@ using Akka.DistributedData;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Runtime.Protocol.Mapping;
 using IpvlanActors.Runtime.Routes;

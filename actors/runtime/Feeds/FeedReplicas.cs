@@ -119,7 +119,9 @@ internal sealed class FeedReplicas(
                 ? HasRecentData(feed) && !reader.HasGap
                 : !isPoll || IsReceivingParts(feed) || --previous.PollsToSkip > 0
         )
+        {
             return;
+        }
         var retries = previous is null ? 0 : previous.Retries + 1;
         _requests[feed] = new()
         {

@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Addressing;
 using static IpvlanActors.Runtime.HealthCondition;
 
 namespace IpvlanActors.Runtime.Health;

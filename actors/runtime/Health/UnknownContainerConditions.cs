@@ -41,8 +41,10 @@ internal static class UnknownContainerConditions
         if (models.Catalogue.Current.Networks.ContainsKey(orphan.Network))
             return "Its endpoint will be recovered automatically once its network is set up on this host.";
         if (models.Catalogue.Current.GetKey(orphan.Network) != orphan.Network)
+        {
             return "Its endpoint cannot be recovered because its link is marked with a different ID of a merged "
                 + "network. Re-create the container.";
+        }
         if (models.Catalogue.Current.Tombstones.IsRemoved(orphan.Network))
             return $"Its network was removed. Restore it with 'ipvlanctl network recover {orphan.Network.Short}'.";
         var missingNetworkAdvice =

@@ -144,7 +144,9 @@ internal sealed class HostActor(NodeContext node)
             node.ReadModels.Registration.Current is var registration
             && registration.IsAwaitingConfirmation != isReplyExpected
         )
+        {
             node.ReadModels.Registration.Current = registration with { IsAwaitingConfirmation = isReplyExpected };
+        }
     }
 
     /// <summary>

@@ -59,11 +59,13 @@ public sealed class NetlinkWorkerPool(IActorRef requestWorker, ImmutableArray<IA
         const int ChunkSize = 200;
         var all = ImmutableArray.CreateBuilder<ShadowedRoute>();
         foreach (var chunk in routes.Chunk(ChunkSize))
+        {
             all.AddRange(
                 (
                     await requestWorker.Ask<ShadowedRoutesFound>(new ShadowedRoutesRequest([.. chunk]), RequestTimeout)
                 ).Routes
             );
+        }
         return all.DrainToImmutable();
     }
 

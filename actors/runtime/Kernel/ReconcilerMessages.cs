@@ -1,15 +1,9 @@
-using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Diagnostics;
-using System.Security.Cryptography;
 using Akka.Actor;
-using Akka.Event;
 using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Reconciling;
-using IpvlanActors.Domain.Routes;
 
 namespace IpvlanActors.Runtime.Kernel;
 

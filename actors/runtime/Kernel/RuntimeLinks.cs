@@ -15,7 +15,9 @@ internal static class RuntimeLinks
             !request.Fresh
             && (await FindOnHost(netlink, request.Slave.Alias) is not null || await IsInSandbox(netlink, request))
         )
+        {
             return new([], []);
+        }
         return await netlink.Apply([new CreateRuntimeLink(request.Slave)]);
     }
 

@@ -42,10 +42,12 @@ public sealed class ConcurrencyLimit(string name, int maxConcurrent, int maxQueu
     public async Task<Refusal?> Enter(CancellationToken cancellationToken)
     {
         if (MemoryPressure.IsAbove(maxMemoryFraction))
+        {
             return Refuse(
                 "memory",
                 $"ipvland is using more than {maxMemoryFraction:P0} of its memory limit. {MemoryAdvice}"
             );
+        }
         if (TryHold(_limiter.AttemptAcquire()))
             return null;
         var busy = $"{maxConcurrent} {name} are in progress on this host";

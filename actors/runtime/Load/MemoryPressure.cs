@@ -25,6 +25,8 @@ internal static class MemoryPressure
             now - last >= MinCollectionInterval.TotalMilliseconds
             && Interlocked.CompareExchange(ref _lastCollection, now, last) == last
         )
+        {
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: true);
+        }
     }
 }

@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Cluster;
-using IpvlanActors.Runtime.Networks;
 using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Membership;

@@ -3,7 +3,6 @@ using Akka.Cluster;
 using Akka.Event;
 using IpvlanActors.Client.Remoting;
 using IpvlanActors.Domain.Clustering;
-using IpvlanActors.Runtime.Networks;
 using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Membership;
@@ -138,7 +137,9 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
                 && report is { IsMember: true, KnownHosts.Length: > 1 }
                 && !_settings.IsSingle
             )
+            {
                 QueryHosts([address.ToString()]);
+            }
             _partitions.Compare(address, own, report, isReply: sentAt is not null, Now);
             return;
         }
@@ -241,7 +242,9 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
             && IsMember
             && _partitions.IsSettled(joinInstead, Now, PartitionResolver.SettleTime * 2)
         )
+        {
             supervisor.Tell(new JoinInstead(Address.Parse(joinInstead), IsLegacy: true));
+        }
     }
 
     private void MonitorMembers()

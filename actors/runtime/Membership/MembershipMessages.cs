@@ -1,12 +1,8 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using Akka.Cluster;
-using Akka.Configuration;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Clustering;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Recovery;
 
 namespace IpvlanActors.Runtime.Membership;
 

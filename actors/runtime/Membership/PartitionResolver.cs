@@ -27,7 +27,9 @@ internal sealed class PartitionResolver(Cluster cluster, IActorRef supervisor)
                 .Keys.Where(a => reachable.Contains(a) && now - _firstSeenAt[a] > SettleTime * 2)
                 .ToList()
         )
+        {
             _firstSeenAt.Remove(address);
+        }
     }
 
     /// <summary>

@@ -1,8 +1,6 @@
 using System.Collections.Immutable;
-using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Routes;
 using IpvlanActors.Runtime.Endpoints;

@@ -1,7 +1,5 @@
-using Akka.Actor;
 using Akka.Event;
 using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Runtime.Endpoints;

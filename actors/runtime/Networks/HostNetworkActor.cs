@@ -1,9 +1,7 @@
 using Akka.Actor;
-using Akka.Event;
 using Akka.Persistence;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Endpoints;

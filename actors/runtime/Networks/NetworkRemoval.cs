@@ -1,8 +1,6 @@
 using System.Collections.Immutable;
-using Akka.Actor;
 using Akka.Event;
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.EventSourcing;

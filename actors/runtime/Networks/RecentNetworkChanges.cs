@@ -1,6 +1,5 @@
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime.Endpoints;
 
 namespace IpvlanActors.Runtime.Networks;
 

@@ -1,13 +1,4 @@
 using Akka.Actor;
-using Akka.Actor.Setup;
-using Akka.Cluster;
-using Akka.Cluster.Tools.Client;
-using Akka.Cluster.Tools.Singleton;
-using Akka.Configuration;
-using IpvlanActors.Client.Messages;
-using IpvlanActors.Client.Remoting;
-using IpvlanActors.Domain.Clustering;
-using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Runtime.Protocol;
 

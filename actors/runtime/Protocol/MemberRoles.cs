@@ -1,10 +1,7 @@
 using System.Globalization;
-using Akka.Actor;
 using Akka.Cluster;
 using Akka.Configuration;
 using IpvlanActors.Client.Messages;
-using IpvlanActors.Client.Remoting;
-using IpvlanActors.Client.Security;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Clustering;
 

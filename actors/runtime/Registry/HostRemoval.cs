@@ -3,7 +3,6 @@ using Akka.Event;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Registry;

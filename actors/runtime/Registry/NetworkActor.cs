@@ -5,7 +5,6 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.EventSourcing;
-using IpvlanActors.Runtime.Networks;
 using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Registry;

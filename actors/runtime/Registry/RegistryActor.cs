@@ -251,7 +251,9 @@ internal sealed class RegistryActor
             || State.IsDoubted
             || PendingState.IsDoubted
         )
+        {
             return;
+        }
         _publishedVersion = Version;
         _publisher.Tell(new PublishCatalogue(BuildCatalogue()));
     }

@@ -1,7 +1,6 @@
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Recovery;
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime.Endpoints;
 
 namespace IpvlanActors.Runtime.Registry;
 

@@ -115,10 +115,12 @@ internal static class BirdConfigGenerator
     {
         var text = new StringBuilder();
         foreach (var (subnets, hop) in plan.GetNextHopOverrides(session))
+        {
             text.Append(
                 $"\n    if net ~ {FormatPrefixSet(subnets)} then bgp_next_hop = {hop}; # address on the parent "
                     + "interface"
             );
+        }
         var unreachable = plan.GetUnreachableNetworks(session.Family)
             .SelectMany(n => BgpPlan.Subnets(n, session.Family))
             .ToList();

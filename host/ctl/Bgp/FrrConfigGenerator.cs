@@ -89,9 +89,11 @@ internal static class FrrConfigGenerator
         }
 
         foreach (var session in sessions)
+        {
             text.AppendLine(
                 $" bgp listen range {session.Network} peer-group IPVLAND{BgpPlan.GetIpVersion(session.Family)}"
             );
+        }
         foreach (var v in sessions.Select(s => BgpPlan.GetIpVersion(s.Family)).Distinct())
         {
             text.AppendLine($" address-family ipv{v} unicast")

@@ -89,7 +89,9 @@ internal static class EventCommands
                 response is not NodeCallSuccess
                 && (!follow || !connected || response is NodeCallError { IsTransient: false })
             )
+            {
                 return session.ReportError(response);
+            }
             if (!follow)
                 return ExitCode.Success;
             await session.WaitBeforeReconnect();

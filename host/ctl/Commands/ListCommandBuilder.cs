@@ -148,11 +148,13 @@ internal sealed class ListCommandBuilder<T>(
         // Fail on incomplete rows instead of printing a table with missing cells.
         var validRows = rows.Where(r => Session.Read(r, type) is not null).ToList();
         if (options.IsQuiet)
+        {
             WriteKeys(
                 validRows.Select(r => JsonFields.Format(JsonFields.GetValue(r, columns[0].Field))),
                 session.Json,
                 output
             );
+        }
         else if (session.Template is { } template)
             template.Write(validRows, page, field => columns.FirstOrDefault(c => c.Field == field)?.Header);
         else

@@ -35,13 +35,17 @@ internal static class NameCompleter
     public static void RegisterPlaceholders(Command command)
     {
         foreach (var argument in command.Arguments.Where(a => Lookups.ContainsKey(a.Name)))
+        {
             argument.CompletionSources.Add(context =>
                 [new($"{Marker}{argument.Name}{Marker}{context.WordToComplete}")]
             );
+        }
         foreach (var option in command.Options.Where(o => Lookups.ContainsKey(o.HelpName ?? "")))
+        {
             option.CompletionSources.Add(context =>
                 [new($"{Marker}{option.HelpName}{Marker}{context.WordToComplete}")]
             );
+        }
         foreach (var subcommand in command.Subcommands)
             RegisterPlaceholders(subcommand);
     }

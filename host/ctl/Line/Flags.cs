@@ -128,7 +128,9 @@ internal static class Flags
                 ParsePair(token.Value).Key.Length == 0
                 || (!allowKeyOnly && !token.Value.Contains('=', StringComparison.Ordinal))
             )
+            {
                 result.AddError($"{GetFlagName(result)}: '{token.Value}' must have the form {helpName}");
+            }
         }
 
         var duplicates = result

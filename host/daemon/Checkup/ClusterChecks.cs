@@ -6,7 +6,6 @@ using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Daemon.Security;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
-using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Daemon.Checkup;
 

@@ -23,8 +23,10 @@ internal static class KernelFeatureMonitor
     )
     {
         while (!stoppingToken.IsCancellationRequested && !await Refresh(facts, probe))
+        {
             await Task.Delay(interval ?? DefaultInterval, stoppingToken)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
     }
 
     /// <summary>Probes the kernel, records the conditions, and returns true if there are none.</summary>

@@ -1,7 +1,6 @@
 using Akka.Actor;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.Telemetry;
 
 namespace IpvlanActors.Daemon.Cni;
 

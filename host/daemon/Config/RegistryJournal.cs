@@ -4,7 +4,6 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Journal;
 using IpvlanActors.Postgres;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.Clustering;
 using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Sqlite;
 

@@ -175,7 +175,9 @@ internal sealed class DockerApi : IDisposable
             if (
                 Prefix.TryParse(GetString(pool!, "Subnet"), out var subnet) && (hasIpv6 || subnet.Family == IpFamily.V4)
             )
+            {
                 yield return subnet;
+            }
         }
     }
 

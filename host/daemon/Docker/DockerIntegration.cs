@@ -1,5 +1,4 @@
 using IpvlanActors.Daemon.Config;
-using IpvlanActors.Runtime;
 
 namespace IpvlanActors.Daemon.Docker;
 

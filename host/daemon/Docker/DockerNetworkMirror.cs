@@ -48,9 +48,11 @@ internal sealed class DockerNetworkMirror(ReadModels models, DockerApi api, stri
         _isWaiting = overdue.Count < unbound.Count;
         var driver = overdue.Count > 0 ? await api.GetDriverName(socket) : socket;
         foreach (var id in overdue)
+        {
             await RunStep(view.Networks[id].Spec!.Name, () =>
                 api.Create(BuildCreateRequest(id, view.Networks[id].Spec!, driver))
             );
+        }
         foreach (
             var obsolete in mirrored.Where(t =>
                 ReferenceResolver.CheckCatalogueAvailable(t.Name, models) is null

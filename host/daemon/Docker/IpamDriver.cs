@@ -192,9 +192,11 @@ internal sealed class IpamDriver(DockerCommands commands, ReadModels models, Pen
     private NetworkId? FindNetwork(PoolId pool)
     {
         if (pool.Network.Length > 0)
+        {
             return ReferenceResolver.ResolveNetwork(pool.Network, models) is { Refusal: null } found
                 ? found.Network
                 : null;
+        }
         foreach (var (id, network) in models.View.Current.Networks)
         {
             if (network.Spec!.Subnets.Any(s => s.Prefix == pool.Subnet))

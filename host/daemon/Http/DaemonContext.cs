@@ -4,7 +4,6 @@ using Akka.Event;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Security;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Http;
 

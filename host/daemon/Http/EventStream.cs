@@ -41,12 +41,14 @@ internal sealed class EventStream(HttpResponse response)
         foreach (var change in reply.State)
             WriteEvent(EventNames.State, null, ContractMapper.Map(change), ContractJson.Default.StateMessage);
         foreach (var change in reply.Events)
+        {
             WriteEvent(
                 EventNames.Journal,
                 change.Cursor,
                 ContractMapper.Map(change),
                 ContractJson.Default.JournalMessage
             );
+        }
         if (!_isLive && !reply.More)
         {
             _isLive = true;

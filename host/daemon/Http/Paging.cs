@@ -56,8 +56,10 @@ internal sealed record Paging(string? After, int? Limit)
             return new ListResult<T>(remaining.Select(map), type);
         List<TSource> page = [.. remaining.Take(limit)];
         if (page.Count == limit)
+        {
             http.Response.Headers.Link =
                 $"<{http.Request.Path}{BuildNextQuery(http.Request, key(page[^1]))}>; rel=\"next\"";
+        }
         return new ListResult<T>(page.Select(map), type);
     }
 

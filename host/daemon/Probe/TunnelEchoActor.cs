@@ -2,7 +2,6 @@ using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Event;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Daemon.Probe;
 

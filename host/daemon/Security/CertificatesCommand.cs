@@ -198,10 +198,12 @@ public static class CertificatesCommand
     private static X509Certificate2 LoadOrCreateAuthority(string folder, DateTimeOffset now, TextWriter output)
     {
         if (File.Exists(CertificatePath(folder, AuthorityName)))
+        {
             return X509Certificate2.CreateFromPemFile(
                 CertificatePath(folder, AuthorityName),
                 KeyPath(folder, AuthorityName)
             );
+        }
         // The random suffix distinguishes the CAs of different clusters.
         var authority = CertificateFactory.CreateAuthority(
             $"ipvland cluster CA {Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(3))}",

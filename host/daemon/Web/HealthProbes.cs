@@ -1,7 +1,6 @@
 using Akka.Actor;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
-using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Daemon.Web;
 

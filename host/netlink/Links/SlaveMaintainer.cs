@@ -156,10 +156,12 @@ internal sealed class SlaveMaintainer(NetlinkConnection connection)
         var steps = new SlaveSteps(slave, link.Index, socket);
         // Before Linux 6.2, a link that is up cannot be renamed (EBUSY). Its routes are restored afterwards.
         if (change.Name is not null && link.Up)
+        {
             steps.Change(
                 new(Up: false),
                 $"ip -n {KernelText.GetNamespaceName(slave.Sandbox)} link set {link.Name} down"
             );
+        }
         steps.Change(change, KernelText.MarkSlave(slave));
         return steps.Run();
     }

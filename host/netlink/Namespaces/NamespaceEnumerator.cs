@@ -23,7 +23,9 @@ internal static class NamespaceEnumerator
         foreach (
             var (target, path) in mounts.OrderBy(m => !m.Path.StartsWith(NetnsDirectory, StringComparison.Ordinal))
         )
+        {
             Add(target, path);
+        }
         var processes = Directory.EnumerateDirectories("/proc").Where(process => char.IsAsciiDigit(process[^1]));
         foreach (var process in processes)
             Add(ReadLinkTarget(process + "/ns/net"), process + "/ns/net");

@@ -30,7 +30,9 @@ internal sealed class OccupancyProbe(NetlinkConnection connection)
             KernelTables.FindLink(connection.Host, link)?.Link
             is not { Up: true, Running: true, Mac.Length: > 0 } parent
         )
+        {
             throw new IOException($"{link} is missing, down or has no carrier");
+        }
         var family = addresses[0].Family;
         var mac = ProbeFrames.MacOf(parent.Mac);
         var source = KernelTables

@@ -221,9 +221,11 @@ internal sealed class TunnelOps(NetlinkConnection connection, HostLinks links)
         foreach (var (parent, (filter, _)) in actual.Parents)
             RemoveFromParent(parent, filter);
         foreach (var index in new[] { actual.Link, actual.Bridge }.Where(i => i != 0))
+        {
             TryExecute("failed to delete a link", (ref writer, sequence) =>
                 LinkRequests.Delete(ref writer, sequence, index)
             );
+        }
     }
 
     private void RemoveNeighbours(IEnumerable<TunnelNeighbour> neighbours)

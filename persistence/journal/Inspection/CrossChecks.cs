@@ -132,7 +132,9 @@ internal sealed class CrossChecks
             && cluster.Id != default
             && _registry?.IsCurrentFor(cluster.Id, cluster.Term) == false
         )
+        {
             yield break;
+        }
         foreach (
             var (network, state) in _attached.Where(a =>
                 _networks.ContainsKey(a.Key) && _registry?.Tombstones.Aliases.ContainsKey(a.Key) != true

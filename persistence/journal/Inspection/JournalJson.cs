@@ -63,8 +63,10 @@ public static class JournalJson
     private static void OmitComputedProperties(JsonTypeInfo type)
     {
         if (type.Type == typeof(Stamp))
+        {
             type.Properties.Single(p => p.Name == "asker").ShouldSerialize = static (_, principal) =>
                 principal is not "";
+        }
         if (
             type.Kind != JsonTypeInfoKind.Object
             || type.Type.Assembly != typeof(Stamp).Assembly

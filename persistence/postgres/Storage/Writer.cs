@@ -80,7 +80,9 @@ internal sealed class Writer(Database database, string host, PostgresMonitor mon
             || (_termEndReason is not null && !database.Health.IsUnavailable)
             || !await _writeLock.WaitAsync(TimeSpan.Zero)
         )
+        {
             return;
+        }
         try
         {
             if (_term is null || _termEndReason is not null)

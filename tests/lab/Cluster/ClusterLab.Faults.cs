@@ -205,7 +205,9 @@ internal sealed partial class ClusterLab
                 !result.Err.Contains(RefusalCodes.HostAlive, StringComparison.Ordinal)
                 || stopwatch.Elapsed > FailureDetectionTimeout
             )
+            {
                 return FormatOutcome(result);
+            }
             await Task.Delay(1000);
         }
     }

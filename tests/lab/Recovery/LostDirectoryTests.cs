@@ -57,10 +57,12 @@ public sealed class LostDirectoryTests : TwoHostFixture
             H2
         );
         for (var n = 0; n < 16; n++)
+        {
             Assert.NotEqual(
                 address,
                 Assert.Single((await (await H1.RunContainer("small")).Snapshot()).Link("eth0").GlobalAddresses)
             );
+        }
         await container.AssertCanPing(
             (await H1.Containers[0].Snapshot()).Link("eth0").GlobalAddresses[0].Split('/')[0]
         );

@@ -131,7 +131,9 @@ internal sealed class ContainerWorkload(LabMachine machine, IReadOnlyList<(strin
             containers.Count < TargetContainers
             || (Random.Shared.Next(2) == 0 && containers.Count < 2 * TargetContainers)
         )
+        {
             await Join(network, Random.Shared.Next(3) == 0 ? FixedAddress(subnet) : null);
+        }
         else
             await Leave(containers[Random.Shared.Next(containers.Count)]);
     }

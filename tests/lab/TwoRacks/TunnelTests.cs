@@ -84,10 +84,12 @@ public sealed class TunnelTests(TwoRackFixture racks) : IClassFixture<TwoRackFix
         foreach (var from in new[] { c1, c2 })
         {
             foreach (var address in await GetAddresses(c3))
+            {
                 Assert.True(
                     await from.Namespace.CanReach(address, 20),
                     $"{from.Name} to {address}\n{await DumpState()}"
                 );
+            }
         }
 
         await c1.AssertCanPing(await GetAddresses(c2));

@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Tests.Lab.Cluster.Checking;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;

@@ -16,7 +16,6 @@ using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Journal;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering;
-using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Tests.Unit.Clustering;

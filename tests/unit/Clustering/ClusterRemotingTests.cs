@@ -3,7 +3,6 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
 using Akka.Serialization;
-using IpvlanActors.Runtime.Clustering;
 using IpvlanActors.Runtime.Protocol;
 using Xunit;
 

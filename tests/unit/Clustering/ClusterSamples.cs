@@ -5,7 +5,6 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime.Clustering;
 using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Tests.Unit.Clustering;

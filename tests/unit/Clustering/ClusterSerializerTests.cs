@@ -6,7 +6,6 @@ using CsCheck;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime.Clustering;
 using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;

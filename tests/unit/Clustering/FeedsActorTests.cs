@@ -5,7 +5,6 @@ using Akka.TestKit.Xunit2;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime.Clustering;
 using IpvlanActors.Runtime.Feeds;
 using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Runtime.Routes;

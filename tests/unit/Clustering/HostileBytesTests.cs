@@ -6,7 +6,6 @@ using CsCheck;
 using Google.Protobuf;
 using IpvlanActors.Client.Remoting;
 using IpvlanActors.Domain.Networks;
-using IpvlanActors.Runtime.Clustering;
 using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using IpvlanActors.Runtime.Clustering;
 using IpvlanActors.Runtime.Membership;
 using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Tests.Unit.Runtime;

@@ -3,7 +3,6 @@ using Akka.Configuration;
 using Akka.TestKit.Xunit2;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Runtime.Clustering;
 using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Runtime.Registry;
 using Microsoft.Extensions.Time.Testing;

@@ -4,7 +4,6 @@ using System.Security.Cryptography.X509Certificates;
 using IpvlanActors.Daemon.Checkup;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;

@@ -5,7 +5,6 @@ using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Daemon.Security;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Tests.Unit.Routes;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;

@@ -9,7 +9,6 @@ using IpvlanActors.Daemon.Web;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Sqlite;

@@ -48,10 +48,12 @@ public class FeedTests
                     Assert.Equal(content.Hash, rebuilt.Hash);
                     Assert.NotEqual(content.Hash, content.With([Put(99, 1)]).Hash);
                     if (model.Count > 0)
+                    {
                         Assert.NotEqual(
                             content.Hash,
                             content.With([new(model.First().Key, Octets.CopyFrom([7]))]).Hash
                         );
+                    }
                 },
                 iter: 2_000
             );

@@ -88,9 +88,11 @@ internal sealed partial class ApiDocument
         foreach (var part in route.RoutePattern.Parameters)
             parameters.Add(Parameter(part.Name, "path", "", "string", required: true));
         foreach (var parameter in operation.Parameters)
+        {
             parameters.Add(
                 Parameter(parameter.Name, parameter.In, parameter.Description, parameter.Type, required: false)
             );
+        }
         foreach (var message in operation.MessageTypes)
             Schema(message);
         var reply = new JsonObject

@@ -100,7 +100,9 @@ public sealed class HostSnapshotRecoveryTests : TestKit
         foreach (
             var (_, @event) in CreateEvents(3 * EventsPerSnapshot).Where(e => e.Id == id).Take(3 * EventsPerSnapshot)
         )
+        {
             await actor.Ask<Done>(@event, ReplyTimeout);
+        }
         var expected = await State(actor);
         await AwaitAssertAsync(
             () => Assert.Equal([3L * EventsPerSnapshot], QueryNumbers("SELECT sequence_nr FROM snapshot")),

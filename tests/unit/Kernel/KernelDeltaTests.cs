@@ -1,8 +1,6 @@
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
-using IpvlanActors.Domain.Reconciling;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 

@@ -53,9 +53,11 @@ internal sealed class HostNetworkScene
     public HostNetworkScene WithFirstBlocks()
     {
         foreach (var subnet in Spec.Subnets)
+        {
             Execute(
                 new ReceiveBlock(At(Now), BlockPlan.FindFirstFree(subnet, Spec.Settings, _ => false)!.Value, ++_epoch)
             );
+        }
         return this;
     }
 
@@ -89,6 +91,7 @@ internal sealed class HostNetworkScene
             AddressSelector.FindBlockToClaim(CreateRequest(endpoint, requested4, requested6), State)
                 is { RequestedAddress: { } requested }
         )
+        {
             Execute(
                 new ReceiveBlock(
                     At(Now),
@@ -96,6 +99,7 @@ internal sealed class HostNetworkScene
                     ++_epoch
                 )
             );
+        }
         Execute(CreateRequest(endpoint, requested4, requested6));
         return State.GetAddresses(Endpoint(endpoint)).Select(a => a.ToString());
     }

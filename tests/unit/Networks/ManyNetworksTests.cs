@@ -9,8 +9,6 @@ using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Domain.Routes;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.Clustering;
-using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Networks;
 using IpvlanActors.Runtime.Protocol.Mapping;
 using IpvlanActors.Runtime.Registry;

@@ -104,15 +104,19 @@ internal sealed class SearchWorld
     private void OnReport(Host host, int from, MembershipReport report, TimeSpan? requestedAt)
     {
         if (host.Membership == 0)
+        {
             host.Search = host
                 .Search.RecordReport($"{from}", report, requestedAt, Now)
                 .CastVote(CreateFacts(host), Now);
+        }
         else if (
             report.IsMember
             && report.OldestMember != CreateReport(host).OldestMember
             && CreateReport(host).ShouldYieldTo(report)
         )
+        {
             (host.Membership, host.Search) = (0, new(Now)); // restart the cluster connection
+        }
     }
 
     private void Form(Host host)

@@ -4,7 +4,6 @@ using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
-using IpvlanActors.Runtime.Watching;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;

@@ -13,8 +13,6 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Journal;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.Clustering;
-using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Hosting;
 using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Sqlite;

@@ -4,7 +4,6 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.Clustering;
 using IpvlanActors.Runtime.Protocol;
 using Xunit;
 

@@ -5,9 +5,7 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Kernel;
-using IpvlanActors.Runtime.Routes;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 

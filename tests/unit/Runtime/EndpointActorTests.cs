@@ -10,9 +10,7 @@ using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Endpoints;
-using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Kernel;
-using IpvlanActors.Runtime.Networks;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 

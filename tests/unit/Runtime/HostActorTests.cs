@@ -3,10 +3,7 @@ using Akka.TestKit.Xunit2;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.Clustering;
-using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Hosting;
-using IpvlanActors.Runtime.Networks;
 using IpvlanActors.Runtime.Protocol;
 using Xunit;
 

@@ -5,7 +5,6 @@ using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.Clustering;
 using IpvlanActors.Runtime.Networks;
 using IpvlanActors.Runtime.Protocol;
 using Xunit;

@@ -6,7 +6,6 @@ using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Routes;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.Routes;
 using IpvlanActors.Tests.Unit.Support;

@@ -2,7 +2,6 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.EventSourcing;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;

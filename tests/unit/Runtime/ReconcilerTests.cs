@@ -11,7 +11,6 @@ using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;

@@ -73,10 +73,12 @@ public sealed class RefusedMergeTests : MergeScenario
         await FormCluster(H1);
         Assert.Equal(RefusalCodes.RequestInvalid, AssertRefused(await Merge(H1)).Code);
         foreach (var address in new[] { "", "h2", "127.1", "127.0.0.1:0", "127.0.0.1:70000", $"127.0.0.1:{H1.Port}" })
+        {
             Assert.Equal(
                 RefusalCodes.AddressInvalid,
                 AssertRefused(await H1.Ask(new MergeClusterCommand(address))).Code
             );
+        }
         Assert.Equal(RefusalCodes.HostUnreachable, AssertRefused(await Merge(H1, H2)).Code);
         await WaitForCluster(H1);
     }

@@ -1,7 +1,6 @@
 using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime.Clustering;
 using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Runtime.Registry;
 using Xunit;

@@ -8,8 +8,6 @@ using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.Clustering;
-using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Feeds;
 using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Runtime.Registry;

@@ -5,7 +5,6 @@ using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Endpoints;
-using IpvlanActors.Runtime.Networks;
 using IpvlanActors.Runtime.Watching;
 using Xunit;
 

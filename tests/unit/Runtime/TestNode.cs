@@ -14,7 +14,6 @@ using IpvlanActors.Journal;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering;
 using IpvlanActors.Runtime.Commands;
-using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Hosting;
 using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.Networks;

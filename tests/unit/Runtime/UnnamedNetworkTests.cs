@@ -5,7 +5,6 @@ using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
-using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Tests.Unit.Journal;
 using Xunit;
 

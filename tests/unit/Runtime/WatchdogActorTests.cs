@@ -4,7 +4,6 @@ using Akka.Persistence;
 using Akka.Persistence.Journal;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Hosting;
-using IpvlanActors.Runtime.Kernel;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;

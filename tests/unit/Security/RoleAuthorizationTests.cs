@@ -118,10 +118,12 @@ public sealed class RoleAuthorizationTests : IAsyncLifetime
                 Assert.True((refusal is null) == (role >= row.Required), $"{role}: {command.GetType().Name}");
                 var request = new CommandEnvelope(command, default) { Principal = caller };
                 if (refusal is not null)
+                {
                     Assert.Equal(
                         new Refused(refusal),
                         await _host.Host.Node.Commands.Ask(request, TimeSpan.FromSeconds(30))
                     );
+                }
             }
         }
     }

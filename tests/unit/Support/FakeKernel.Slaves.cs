@@ -106,7 +106,9 @@ public sealed partial class FakeKernel
             if (
                 GetSlaves(link.ParentIndex).Any(l => l != link && l.Addresses.Exists(a => a.Address == address.Address))
             )
+            {
                 return Errno.Fault(Errno.EADDRINUSE, operation, "Address already assigned to an ipvlan device.");
+            }
             link.Addresses.Add(address);
             lines.Add(operation);
         }

@@ -163,9 +163,11 @@ public sealed partial class FakeKernel : IKernel
     public ImmutableDictionary<Ip, string> ProbeAddresses(LinkName link, IpvlanMode mode, ImmutableArray<Ip> addresses)
     {
         lock (_lock)
+        {
             return addresses
                 .Where(_probeResponders.ContainsKey)
                 .ToImmutableDictionary(a => a, a => _probeResponders[a]);
+        }
     }
 
     /// <summary>If set, <see cref="ScanNamespaces"/> fails with this message.</summary>

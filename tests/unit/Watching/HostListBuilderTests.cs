@@ -5,7 +5,6 @@ using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Domain.Routes;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Watching;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;

@@ -155,9 +155,11 @@ internal static class ValuesMapping
         foreach (var pair in pairs)
         {
             if (last is { } previous && comparer.Compare(previous.Key, pair.Key) >= 0)
+            {
                 throw new SerializationException(
                     $"{field} are out of order: '{pair.Key}' comes after '{previous.Key}'"
                 );
+            }
             result.Add(pair);
             last = pair;
         }

@@ -31,10 +31,12 @@ internal static class RequestInvariants
         if (input.Events.After != input.Events.Before)
             yield return new("I9", $"{description} was journaled: {input.Events.After - input.Events.Before} events");
         if (input.Kernel.After != input.Kernel.Before)
+        {
             yield return new(
                 "I9",
                 $"{description} changed the kernel from\n{input.Kernel.Before}\nto\n{input.Kernel.After}"
             );
+        }
         if (input.Report.Length == 0)
             yield return new("I9", $"{description} was not reported");
     }

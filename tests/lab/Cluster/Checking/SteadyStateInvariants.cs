@@ -48,6 +48,7 @@ public static class SteadyStateInvariants
             }
 
             foreach (var route in snapshot.Routes.Where(r => !expected.Any(w => IsRouteTo(r, w))))
+            {
                 yield return ReportExtraRoute(
                     route,
                     host,
@@ -55,6 +56,7 @@ public static class SteadyStateInvariants
                     round,
                     hosts
                 );
+            }
         }
     }
 

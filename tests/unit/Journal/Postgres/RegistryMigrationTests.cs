@@ -6,7 +6,6 @@ using IpvlanActors.Journal;
 using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Journal.Transfer;
 using IpvlanActors.Postgres;
-using IpvlanActors.Runtime.Clustering;
 using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Sqlite;
 using IpvlanActors.Tests.Unit.Clustering;
