@@ -37,7 +37,9 @@ internal sealed class RegistryRequestQueue(ClusterConnection connection, Cluster
     private void SendNow(RegistryRequestEnvelope request)
     {
         if (connection.IsOpen)
+        {
             connection.Cluster!.Node.Tell(request);
+        }
         else
         {
             request.ReplyTo.Tell(

@@ -237,14 +237,8 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
             ReportOtherCluster(legacy, default, isListed: true);
         else if (join is not null)
             Join(join);
-        else if (
-            joinInstead is not null
-            && IsMember
-            && _partitions.IsSettled(joinInstead, Now, PartitionResolver.SettleTime * 2)
-        )
-        {
-            supervisor.Tell(new JoinInstead(Address.Parse(joinInstead), IsLegacy: true));
-        }
+        else if (joinInstead is not null && IsMember)
+            _partitions.JoinLegacyWhenSettled(joinInstead, Now);
     }
 
     private void MonitorMembers()

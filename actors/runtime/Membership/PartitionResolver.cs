@@ -16,7 +16,14 @@ internal sealed class PartitionResolver(Cluster cluster, IActorRef supervisor)
     /// <summary>When each address was first seen in another partition.</summary>
     private readonly Dictionary<string, TimeSpan> _firstSeenAt = [];
 
-    public bool IsSettled(string address, TimeSpan now, TimeSpan settleTime) =>
+    /// <summary>Moves this host to the cluster of an older version, once the split has lasted long enough.</summary>
+    public void JoinLegacyWhenSettled(string address, TimeSpan now)
+    {
+        if (IsSettled(address, now, SettleTime * 2))
+            supervisor.Tell(new JoinInstead(Address.Parse(address), IsLegacy: true));
+    }
+
+    private bool IsSettled(string address, TimeSpan now, TimeSpan settleTime) =>
         !_firstSeenAt.TryAdd(address, now) && now - _firstSeenAt[address] >= settleTime;
 
     /// <param name="reachable">The reachable members of this host's own partition.</param>

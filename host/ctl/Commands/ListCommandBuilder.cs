@@ -156,9 +156,13 @@ internal sealed class ListCommandBuilder<T>(
             );
         }
         else if (session.Template is { } template)
+        {
             template.Write(validRows, page, field => columns.FirstOrDefault(c => c.Field == field)?.Header);
+        }
         else
+        {
             Render(validRows, page);
+        }
     }
 
     private static void WriteKeys(IEnumerable<string> values, bool json, TextWriter output) =>

@@ -135,6 +135,8 @@ internal sealed class ContainerWorkload(LabMachine machine, IReadOnlyList<(strin
             await Join(network, Random.Shared.Next(3) == 0 ? FixedAddress(subnet) : null);
         }
         else
+        {
             await Leave(containers[Random.Shared.Next(containers.Count)]);
+        }
     }
 }
