@@ -40,8 +40,8 @@ public static class ReferenceResolver
     }
 
     /// <summary>
-    /// Explains why this host cannot tell whether a network exists, or returns null if it has the cluster's network
-    /// list. A cached list that names no other host may be left over from standalone use.
+    /// Returns an error if this host has not received the cluster's network list, or null if it has. A cached list that
+    /// names no other host is not enough, because it may date from before this host joined the cluster.
     /// </summary>
     public static Refusal? CheckCatalogueAvailable(string network, ReadModels models)
     {

@@ -10,8 +10,9 @@ namespace IpvlanActors.Cni;
 internal static class RequestedBandwidth
 {
     /// <summary>
-    /// Annotations have no burst, so runtimes send the largest 31-bit or 32-bit value, in bits or bytes, to mean
-    /// "unset". Taken literally, it would allow half a gigabyte before the limit applies.
+    /// Burst sizes from this value up mean "unset". Pod annotations cannot specify a burst, so runtimes send the
+    /// largest 31-bit or 32-bit value, in bits or bytes. Taken literally, it would let half a gigabyte bypass the
+    /// limit.
     /// </summary>
     private const long UnsetBurst = int.MaxValue;
 

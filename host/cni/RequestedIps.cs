@@ -28,7 +28,8 @@ internal sealed record RequestedIps(IReadOnlyList<string> Ips)
     public static RequestedIps From(IEnumerable<string> ips) => new([.. ips.Select(i => i.Split('/')[0]).Distinct()]);
 
     /// <summary>
-    /// Returns the requested addresses, plus the prefix of each range set that contains none of them.
+    /// Returns what to allocate: the requested IPs, plus each configured prefix (CNI range set) that has no requested
+    /// IP.
     /// </summary>
     /// <param name="sets">The prefixes that each supply one address, or empty for one address per family.</param>
     public IReadOnlyList<string> CombineWithRangeSets(IReadOnlyList<string> sets) =>

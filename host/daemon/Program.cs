@@ -16,7 +16,7 @@ const int UsageExitCode = 2;
 
 PrivateFiles.SetUmask();
 
-// Only the progress line may send control sequences to the terminal.
+// Escape control characters in all output. Keep the raw stderr for the progress display, which needs them.
 var terminal = Console.IsErrorRedirected ? null : Console.Error;
 Console.SetOut(new EscapingWriter(Console.Out));
 Console.SetError(new EscapingWriter(Console.Error));

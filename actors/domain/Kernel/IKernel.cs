@@ -77,8 +77,8 @@ public enum KernelChanges : byte
     Routes = 4,
 
     /// <summary>
-    /// A notification arrived for an unchanged link. This means that one of its slaves, in any namespace, was added,
-    /// removed or changed (NETDEV_CHANGEUPPER is reported on the lower link).
+    /// An ipvlan link in any namespace was added, removed or changed. The kernel signals this with a notification for
+    /// the otherwise unchanged parent link (NETDEV_CHANGEUPPER).
     /// </summary>
     Slaves = 8,
 

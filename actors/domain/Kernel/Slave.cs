@@ -34,7 +34,9 @@ public sealed record Slave(
     /// <summary>The parent is a link of the sandbox itself.</summary>
     public bool IsParentInSandbox { get; init; }
 
-    /// <summary>The options of the join. Its route options are already applied to <see cref="Routes"/>.</summary>
+    /// <summary>
+    /// The options given when the container was connected. <see cref="Routes"/> already reflects them.
+    /// </summary>
     public EndpointSpec Spec { get; init; } = EndpointSpec.Default;
 
     /// <summary>

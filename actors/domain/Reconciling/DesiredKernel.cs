@@ -95,18 +95,18 @@ public sealed record DesiredKernel(
             : null;
 
     /// <summary>
-    /// Returns routes that keep traffic to unused or unknown addresses of a routed network from looping through the
-    /// default gateway. The host's own packets get an "unreachable" error, and ipvlan drops containers' IPv6 packets.
-    /// Containers' IPv4 packets go unanswered on the parent's segment, because ipvlan's route lookup specifies the
-    /// parent and the kernel then treats unroutable destinations as on-link. Local containers are unaffected, because
-    /// ipvlan delivers to them before the route lookup.
+    /// Returns "unreachable" routes for L3 networks. Without them, traffic to unused or unknown addresses would loop
+    /// through the default gateway. The host's own packets get an "unreachable" error, and ipvlan drops containers'
+    /// IPv6 packets. Containers' IPv4 packets go unanswered on the parent's segment, because ipvlan's route lookup
+    /// specifies the parent and the kernel then treats unroutable destinations as on-link. Local containers are
+    /// unaffected, because ipvlan delivers to them before the route lookup.
     /// </summary>
     public static IEnumerable<Route> UnreachableRoutes(HostView view, Fabric? fabric = null) =>
         view.Networks.Values.SelectMany(n => GetUnreachableRoutes(n, fabric));
 
     /// <summary>
-    /// Returns one network's unreachable routes. With <c>between_racks=routed</c>, subnet-wide routes are omitted so
-    /// that traffic reaches the router.
+    /// Returns a network's routes of type "unreachable": one per subnet and one per local address block. With
+    /// <c>between_racks=routed</c>, the subnet routes are omitted so that traffic reaches the router.
     /// </summary>
     public static IEnumerable<Route> GetUnreachableRoutes(HostNetworkState network, Fabric? fabric = null) =>
         network.Spec is { IsRouted: true } spec

@@ -21,7 +21,8 @@ public static class HostEndpoint
         && view.Endpoints.GetValueOrDefault(hostEndpoint) is { IsJoined: true };
 
     /// <summary>
-    /// Checks that the host endpoint is joined if there are other local endpoints, and absent otherwise.
+    /// Returns whether the host's own endpoint is as required: connected while the network has other endpoints on this
+    /// host, and absent otherwise.
     /// </summary>
     public static bool IsInDesiredState(HostNetworkState network, HostView view)
     {

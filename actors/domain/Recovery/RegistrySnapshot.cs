@@ -12,8 +12,8 @@ public sealed record NetworkJournal(NetworkState State, long Events)
     public NetworkJournal Apply(NetworkEvent @event) => new(NetworkDecider.Evolve(State, @event), Events + 1);
 }
 
-/// <summary>The state of the registry's journal and of all its networks' journals at one moment.</summary>
-/// <param name="Events">The length of the registry's own journal.</param>
+/// <summary>The state of the registry and of every network at one moment, as rebuilt from their events.</summary>
+/// <param name="Events">The number of events in the registry's own journal.</param>
 /// <param name="Networks">Includes networks that are not published to hosts because of a conflict.</param>
 public sealed record RegistrySnapshot(RegistryState State, long Events, SortedMap<NetworkId, NetworkJournal> Networks)
 {
@@ -25,7 +25,8 @@ public sealed record RegistrySnapshot(RegistryState State, long Events, SortedMa
     public NetworkJournal Journal(NetworkId network) => Networks.GetValueOrDefault(network) ?? NetworkJournal.Empty;
 
     /// <summary>
-    /// Returns the network that the event removes, or null. Its journal's length is then no longer part of the version.
+    /// Returns the network that the event removes, or null. A removed network's own journal no longer counts towards
+    /// the registry's version, which is a sum of event counts.
     /// </summary>
     public static NetworkId? GetRetiredNetwork(RegistryEvent @event) =>
         @event switch
@@ -49,19 +50,21 @@ public sealed record RegistrySnapshot(RegistryState State, long Events, SortedMa
         };
 }
 
-/// <summary>Membership information that a merge needs in addition to the host reports.</summary>
+/// <summary>The cluster membership facts needed to rebuild the registry from the state that hosts report.</summary>
 /// <param name="Reachable">
-/// Current members. Their blocks never pass to a new host ID, and a full recovery waits for all of them.
+/// Current members. Their address blocks never pass to a new host ID, and a full recovery waits for all of them.
 /// </param>
 public sealed record MergeContext(ImmutableHashSet<HostId> Reachable)
 {
-    /// <summary>Hosts that an operator has declared lost. A host of the same name may inherit their blocks.</summary>
+    /// <summary>
+    /// Hosts that an operator has declared lost. A host of the same name may inherit their address blocks.
+    /// </summary>
     public ImmutableHashSet<HostId> DeclaredLost { get; init; } = [];
 }
 
 /// <summary>
-/// The outcome of <see cref="RegistryMerge.Run"/>. Journal the network events first. If that is interrupted, run the
-/// merge again.
+/// The events that update the registry with the state that hosts reported (<see cref="RegistryMerge.Run"/>). Persist
+/// the network events before the registry events. If that is interrupted, run the merge again.
 /// </summary>
 /// <param name="Missing">Hosts whose reports a full recovery is still waiting for.</param>
 /// <param name="After">The state after all events.</param>

@@ -19,10 +19,10 @@ public sealed record Catalogue(
     /// <summary>Revoked credentials and when they were revoked. See <see cref="AccessRevoked"/>.</summary>
     public ImmutableDictionary<string, Stamp> Revoked { get; init; } = [];
 
-    /// <summary>The cluster that issued this state and its sequence numbers, or default if it is unknown.</summary>
+    /// <summary>The ID of the cluster whose registry published this state, or default if it is unknown.</summary>
     public Guid Cluster { get; init; }
 
-    /// <summary>Whether removals are recorded as tombstones. False if the registry runs version 0.9 or older.</summary>
+    /// <summary>Whether the registry keeps a record of each removed network. False for version 0.9 or older.</summary>
     public bool RecordsRemovals { get; init; }
 
     public Tombstones Tombstones { get; init; } = Tombstones.Empty;
@@ -32,12 +32,13 @@ public sealed record Catalogue(
     /// <summary>Compares versions. Catalogues of different clusters have no order.</summary>
     public bool IsOlderThan(Catalogue other) => Cluster == other.Cluster && Version < other.Version;
 
-    /// <summary>Returns whether the network was removed from the cluster, so that a host may tear it down.</summary>
+    /// <summary>Returns whether the network was removed from the cluster. If so, hosts may tear it down.</summary>
     public bool HasRemoved(NetworkId network) =>
         !Networks.ContainsKey(network) && (!RecordsRemovals || Tombstones.IsRemoved(network));
 
     /// <summary>
-    /// Returns the key in <see cref="Networks"/> for a network that may have several IDs after a merge.
+    /// Returns the ID under which <see cref="Networks"/> lists a network. A network can have several IDs after two
+    /// clusters merge.
     /// </summary>
     public NetworkId GetKey(NetworkId network) =>
         Tombstones.Aliases.IsEmpty ? network : GetIds(network).FirstOrDefault(Networks.ContainsKey, network);
@@ -65,7 +66,7 @@ public sealed record Catalogue(
 }
 
 /// <summary>A host as the registry knows it.</summary>
-/// <param name="Incarnation">The host's latest start count reported to the registry, or 0 if none was.</param>
+/// <param name="Incarnation">How many times the host's daemon has started, or 0 if it has not reported that.</param>
 public sealed record KnownHost(string Name, long Incarnation)
 {
     /// <inheritdoc cref="HostRegistered.Machine"/>
@@ -83,14 +84,17 @@ public sealed record CatalogueEntry(
     long LastEpoch = 0
 )
 {
-    /// <summary>See <see cref="NetworkState.Granted"/>. Null if the registry is of version 0.9 or older.</summary>
+    /// <summary>
+    /// The sequence number of each host's latest block assignment (<see cref="NetworkState.Granted"/>), or null if the
+    /// registry runs version 0.9 or older.
+    /// </summary>
     public SortedMap<HostId, long>? Granted { get; init; }
 
     public PrefixMap<Contest> Contested { get; init; } = PrefixMap<Contest>.Empty;
 
     /// <summary>
-    /// Returns whether this entry already reflects the host's block assignment with this number (epoch). If so, and the
-    /// block is not listed, the assignment has ended.
+    /// Returns whether this entry is recent enough to know of a block assignment, given its sequence number (epoch). A
+    /// known assignment whose block is not listed has ended.
     /// </summary>
     public bool CoversEpoch(HostId host, long epoch) => epoch <= (Granted?.GetValueOrDefault(host) ?? LastEpoch);
 
@@ -98,7 +102,7 @@ public sealed record CatalogueEntry(
     public BlockOwner? FindOwner(Prefix prefix) => Blocks.FindLongestMatch(prefix)?.Value;
 
     /// <summary>
-    /// Compares only the changed blocks of related entries, because dictionaries call this on every update.
+    /// Compares by value. Dictionaries call this on every update, so it skips data that both entries share in memory.
     /// </summary>
     public bool Equals(CatalogueEntry? other) =>
         other is not null

@@ -47,7 +47,7 @@ public sealed record Conflict(
     public override int GetHashCode() => HashCode.Combine(Kind, Network, Text);
 }
 
-/// <summary>One host's claim on a block or on a single borrowed address.</summary>
+/// <summary>An address block, or a single address, that a host reports as assigned to it.</summary>
 public readonly record struct HostClaim(Prefix Block, HostId Host, long Epoch);
 
 /// <summary>A dispute between hosts over one address block. Each keeps its assignment until it is resolved.</summary>

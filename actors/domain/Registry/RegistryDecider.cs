@@ -103,7 +103,10 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
             _ => state,
         };
 
-    /// <summary>A network without events was never created, so freeing its name is not a removal.</summary>
+    /// <summary>
+    /// Frees a network's name and records its removal. If the network has no events, it was never created, so no
+    /// removal is recorded.
+    /// </summary>
     private static RegistryState ApplyNameFreed(RegistryState state, NetworkNameFreed e)
     {
         if (e.Events > 0 && state.Networks.TryGetValue(e.Network, out var spec))

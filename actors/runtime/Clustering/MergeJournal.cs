@@ -7,22 +7,22 @@ using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>Persists a joining host's state before the other cluster's registry takes over.</summary>
+/// <summary>Persists the local changes needed when this host merges into another cluster.</summary>
 internal sealed class MergeJournal(NodeContext node, ClusterListeners listeners)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Stores the other cluster as this host's cluster, so that future connections join it. The cluster
-    /// connection must be closed, or the previous registry could overwrite the change.
+    /// Records that this host now belongs to the cluster it is merging into. Close the cluster connection first, or the
+    /// old cluster's registry could overwrite the record.
     /// </summary>
     /// <returns>The failure, or null on success.</returns>
     public async Task<Refusal?> Commit(StartMerge merge)
     {
         var (check, other) = (merge.Check, merge.Check.Other);
 
-        // Tag the cached catalogue with a placeholder cluster ID, or the next start would take it for the new
-        // cluster's.
+        // If the cached network list has no cluster ID, give it a placeholder. Otherwise the next start would assume
+        // that the list came from the new cluster.
         if (
             check is { MustFollow: false, Joining: [var own, ..] }
             && own.Catalogue.Cluster == default
@@ -54,7 +54,8 @@ internal sealed class MergeJournal(NodeContext node, ClusterListeners listeners)
     }
 
     /// <summary>
-    /// Removes an unused network locally, for a lone host that has no registry while it awaits a merge.
+    /// Removes an unused network without the registry. A standalone host has no registry while it waits to merge into a
+    /// cluster.
     /// </summary>
     public async Task<IClusterMessage> Remove(RemoveNetworkRequest request)
     {
@@ -65,7 +66,7 @@ internal sealed class MergeJournal(NodeContext node, ClusterListeners listeners)
         };
         var (_, _, refusal) = await new HostRequestHandler(node, listeners.Networks).Handle(new SurrenderRequest(id));
 
-        // If this host runs its own registry again, the higher version makes that registry pick up the removal.
+        // Increment the cached network list's version, so that a registry started here later adopts the removal.
         refusal ??= await Amend(c =>
             c with
             {

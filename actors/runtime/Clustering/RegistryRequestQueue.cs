@@ -5,8 +5,8 @@ using IpvlanActors.Runtime.Protocol;
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>
-/// Passes this host's registry requests to the cluster connection. Block claims are queued while the connection is
-/// reopened; other requests are refused. Runs inside <see cref="ClusterSupervisor"/>.
+/// Passes this host's registry requests to the cluster connection. During a reconnect, requests for address blocks are
+/// queued and all others are refused. Runs inside <see cref="ClusterSupervisor"/>.
 /// </summary>
 internal sealed class RegistryRequestQueue(ClusterConnection connection, ClusterStatus status)
 {

@@ -4,7 +4,7 @@ using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Runtime.EventSourcing;
 
-/// <summary>A decided command, and the callback to run once the events it depends on are persisted.</summary>
+/// <summary>A command's outcome, and the callback to run once the events it depends on are persisted.</summary>
 internal sealed record PendingReply<TEvent>(
     ImmutableArray<TEvent> Events,
     Refusal? Refusal,
@@ -13,8 +13,8 @@ internal sealed record PendingReply<TEvent>(
 );
 
 /// <summary>
-/// Queues decided commands until their replies are sent. Waiting commands are written as one batch as soon as the
-/// previous write completes.
+/// Holds the replies to commands until their events are persisted. Events that queue up during one journal write form
+/// the next batch.
 /// </summary>
 internal sealed class PendingReplyQueue<TEvent>
 {

@@ -16,11 +16,11 @@ namespace IpvlanActors.Runtime.Feeds;
 internal sealed record PublishCatalogue(Catalogue Catalogue) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Publishes this host's next hops and, if the registry runs here, the catalogue (<see cref="FeedPublisher"/>), and
-/// replicates other hosts' feeds (<see cref="FeedReplicas"/>). Changes go directly to all peers. Digests are gossiped,
-/// so that late joiners and partitioned hosts detect and request missed changes.
+/// Replicates each host's next hops and the registry's network list (catalogue) to all hosts, using
+/// <see cref="FeedPublisher"/> and <see cref="FeedReplicas"/>. Changes go directly to all peers. Checksums are
+/// gossiped, so that new and partitioned hosts detect and request missed changes.
 /// </summary>
-/// <param name="host">The actors in the host system that receive peer updates.</param>
+/// <param name="host">The local actors that receive peer updates.</param>
 /// <param name="onCatalogue">Receives each new catalogue.</param>
 internal sealed class FeedsActor(HostId self, ClusterListeners host, Action<Catalogue> onCatalogue)
     : UntypedActor,
@@ -33,7 +33,7 @@ internal sealed class FeedsActor(HostId self, ClusterListeners host, Action<Cata
     private const int MaxHops = 20_000;
     private const int MaxCatalogueItems = 1_000_000;
 
-    /// <summary>Coalesces digests for changes in quick succession. The changes themselves are not delayed.</summary>
+    /// <summary>Delays gossiping checksums, so that one message covers a burst of changes (sent immediately).</summary>
     private static readonly TimeSpan DigestDelay = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
@@ -44,7 +44,7 @@ internal sealed class FeedsActor(HostId self, ClusterListeners host, Action<Cata
     private FeedReplicas _replicas = null!;
     private Catalogue _catalogue = Catalogue.Empty;
 
-    /// <summary>The registered hosts whose next hops are replicated here, or null if this must be recomputed.</summary>
+    /// <summary>The hosts whose next-hop updates this host subscribes to, or null if not up to date.</summary>
     private SortedMap<HostId, KnownHost>? _subscribedHosts;
     private bool _admitted;
 

@@ -2,7 +2,7 @@ using static IpvlanActors.Runtime.HealthCondition;
 
 namespace IpvlanActors.Runtime.Health;
 
-/// <summary>Conditions for checks against duplicate addresses that could not run.</summary>
+/// <summary>Reports a health problem when a check that prevents duplicate addresses cannot run.</summary>
 internal static class SafetyConditions
 {
     public static IEnumerable<HealthCondition> Evaluate(ReadModels models)

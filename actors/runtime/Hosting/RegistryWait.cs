@@ -1,8 +1,8 @@
 namespace IpvlanActors.Runtime.Hosting;
 
 /// <summary>
-/// Tracks whether the registry can still be expected to confirm this host's blocks after a reboot. Each step has its
-/// own timeout, because on a busy machine one step could use up a shared one.
+/// Decides how long to wait after a reboot for the registry to confirm this host's address blocks. Each connection step
+/// has its own timeout, because on a busy machine one step could use up an overall timeout.
 /// </summary>
 internal sealed class RegistryWait(NodeContext node)
 {
@@ -28,7 +28,7 @@ internal sealed class RegistryWait(NodeContext node)
 
     public TimeSpan Elapsed => node.Clock.GetElapsedTime(_started);
 
-    /// <summary>Whether the step found by the last <see cref="Update"/> is still within its timeout.</summary>
+    /// <summary>Whether the current step of contacting the registry (see <see cref="Update"/>) has time left.</summary>
     public bool IsReplyExpected => node.Clock.GetElapsedTime(_stepStarted) < GetTimeout(_step);
 
     /// <summary>Records that another host of the cluster has responded.</summary>

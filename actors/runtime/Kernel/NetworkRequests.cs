@@ -8,8 +8,8 @@ namespace IpvlanActors.Runtime.Kernel;
 internal sealed class NetworkRequests(NodeContext node, NetlinkWorkerPool netlink, KernelEchoFilter echo)
 {
     /// <summary>
-    /// Networks attached since the last full reconciliation. Both the create command and the registry's broadcast
-    /// request the same attachment, which must run only once.
+    /// The kernel setup task of each network added since the last full reconciliation. Setup must run only once,
+    /// although it is requested twice: by the create command and by the registry's broadcast.
     /// </summary>
     private readonly Dictionary<NetworkId, Task<bool>> _attached = [];
 

@@ -10,7 +10,10 @@ namespace IpvlanActors.Runtime.Kernel;
 /// <summary>A request for one link, network or route. It waits while a full reconciliation is running.</summary>
 public interface IKernelRequest : INoSerializationVerificationNeeded;
 
-/// <summary>Creates a slave whose join is already persisted. The reply is <see cref="SlaveHandled"/>.</summary>
+/// <summary>
+/// Creates a container's ipvlan link after its connection to the network has been persisted. The reply is
+/// <see cref="SlaveHandled"/>.
+/// </summary>
 /// <param name="Fresh">True if the link cannot exist yet. Otherwise it is read first, then created or repaired.</param>
 public sealed record PlugEndpoint(Slave Slave, bool Fresh) : IKernelRequest
 {
@@ -18,14 +21,14 @@ public sealed record PlugEndpoint(Slave Slave, bool Fresh) : IKernelRequest
 }
 
 /// <summary>
-/// Deletes an endpoint's ipvlan link. The reconciler does not re-create it while the leave is being persisted. The
+/// Deletes an endpoint's ipvlan link. The reconciler does not re-create it while the disconnect is being persisted. The
 /// reply is <see cref="SlaveHandled"/>.
 /// </summary>
 /// <param name="IsHandedOver">Whether the link may be in either the host namespace or the sandbox.</param>
 public sealed record UnplugEndpoint(NetworkId Network, EndpointId Endpoint, Sandbox Sandbox, bool IsHandedOver = false)
     : IKernelRequest;
 
-/// <summary>Cancels a leave and restores the link deleted by <see cref="UnplugEndpoint"/>. There is no reply.</summary>
+/// <summary>Undoes <see cref="UnplugEndpoint"/> by restoring the endpoint's link. There is no reply.</summary>
 public sealed record CancelUnplug(EndpointId Endpoint) : IKernelRequest;
 
 /// <summary>
@@ -38,8 +41,8 @@ public sealed record PrepareRuntimeLink(RuntimeLink Slave, Sandbox Sandbox, bool
 public sealed record SlaveHandled(EndpointId Endpoint, KernelFault? Fault) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Requests a run after the desired state changed. The reply is the <see cref="KernelReport"/> of a run that includes
-/// the change.
+/// Requests a reconciliation after the desired state changed. The reply is the <see cref="KernelReport"/> of a
+/// reconciliation that includes the change.
 /// </summary>
 /// <param name="WithSandboxes">Whether to scan all containers in addition to the host namespace.</param>
 public sealed record Reconcile(bool WithSandboxes) : INoSerializationVerificationNeeded;
@@ -54,7 +57,7 @@ public sealed record SyncNetwork(NetworkId Network, HostNetworkState? DetachedSt
 public sealed record NetworkSynced(bool IsDone) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// The desired routes to peers: either the full table, which triggers a run, or a delta, which is applied directly.
+/// The desired routes to peers. A full table triggers a reconciliation, while a delta is applied directly.
 /// </summary>
 public sealed record PeerRoutes(bool IsFullTable, ImmutableArray<Route> Adds, ImmutableArray<Route> Removes)
     : IKernelRequest;
@@ -74,7 +77,7 @@ public sealed class ResendPeerRoutes : INoSerializationVerificationNeeded
 public sealed record OwnRoute(Route Route, bool IsDesired = true) : IKernelRequest;
 
 /// <summary>
-/// Published when address allocation is suspended (fenced) or resumes, so that announcements to routers are updated.
+/// Published when this host suspends or resumes address allocation, so that the routes it exports to BGP are updated.
 /// </summary>
 public sealed class FenceChanged : INoSerializationVerificationNeeded
 {

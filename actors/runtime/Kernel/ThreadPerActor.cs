@@ -10,7 +10,9 @@ namespace IpvlanActors.Runtime.Kernel;
 public sealed class ThreadPerActor(Config config, IDispatcherPrerequisites prerequisites)
     : MessageDispatcherConfigurator(config, prerequisites)
 {
-    /// <summary>Akka stops an unused thread through the scheduler, which ends with the actor system.</summary>
+    /// <summary>
+    /// Stops an unused thread immediately. A delayed stop needs Akka's scheduler, which ends with the actor system.
+    /// </summary>
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.Zero;
 
     public override MessageDispatcher Dispatcher() =>

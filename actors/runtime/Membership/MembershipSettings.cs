@@ -23,10 +23,13 @@ internal sealed record MembershipSettings(
     private const string RolesKey = "akka.cluster.roles";
     private const string AkkaSeedsKey = "akka.cluster.seed-nodes";
 
-    /// <summary>The address to try first, or null.</summary>
+    /// <summary>The address of the host to try first when joining the cluster, or null.</summary>
     public string? PreferredSeed { get; private init; }
 
-    /// <summary>See <see cref="Domain.Clustering.SearchFacts.IgnoresQuorum"/>.</summary>
+    /// <summary>
+    /// Whether this host may form the cluster without a quorum. See
+    /// <see cref="Domain.Clustering.SearchFacts.IgnoresQuorum"/>.
+    /// </summary>
     public bool IgnoresQuorum { get; private init; }
 
     /// <summary>The registry is in PostgreSQL.</summary>
@@ -49,7 +52,9 @@ internal sealed record MembershipSettings(
         };
     }
 
-    /// <summary>Hides the seeds from Akka, which would found a cluster if they did not respond.</summary>
+    /// <summary>
+    /// Moves the seed addresses out of Akka's settings, because Akka would start a new cluster if no seed responded.
+    /// </summary>
     /// <param name="other">An additional member to use as a seed.</param>
     public static Config WithoutAkkaSeeds(Config config, JoinInstead? other) =>
         ConfigurationFactory
@@ -71,7 +76,7 @@ internal sealed record MembershipSettings(
     public static bool HasSharedRegistry(Config config) =>
         config.GetStringList(RolesKey).Contains(MemberRoles.ProtocolRole(MemberRoles.PostgresRegistry));
 
-    /// <summary>Replaces the configured registry role with the given roles.</summary>
+    /// <summary>Replaces the Akka role that lets this host run the registry with the given roles.</summary>
     public static Config WithRegistryRoles(Config config, params string[] roles)
     {
         var all = config.GetStringList(RolesKey).Where(r => r != MemberRoles.Registry).Concat(roles);

@@ -10,13 +10,16 @@ namespace IpvlanActors.Runtime.Membership;
 /// </summary>
 internal sealed class PartitionResolver(Cluster cluster, IActorRef supervisor)
 {
-    /// <summary>Allows for gossip delay, so that a joining host is not mistaken for a member elsewhere.</summary>
+    /// <summary>
+    /// How long a split must last to count as real. Until gossip spreads, a new member appears to be in another
+    /// cluster.
+    /// </summary>
     public static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(2);
 
     /// <summary>When each address was first seen in another partition.</summary>
     private readonly Dictionary<string, TimeSpan> _firstSeenAt = [];
 
-    /// <summary>Moves this host to the cluster of an older version, once the split has lasted long enough.</summary>
+    /// <summary>Joins a partition that runs an older ipvland version, if the split has lasted long enough.</summary>
     public void JoinLegacyWhenSettled(string address, TimeSpan now)
     {
         if (IsSettled(address, now, SettleTime * 2))
@@ -43,7 +46,9 @@ internal sealed class PartitionResolver(Cluster cluster, IActorRef supervisor)
     /// Decides which of two partitions must join the other. Both sides reach the same result. If only one of two hosts
     /// lists the other as a member, the unlisted host has been removed and rejoins.
     /// </summary>
-    /// <param name="isReply">The report is a reply. Only then does its sender know this host's instance.</param>
+    /// <param name="isReply">
+    /// Whether the peer's report answers our request. Only then does the peer know our Akka instance ID.
+    /// </param>
     public void Compare(Address address, MembershipReport own, MembershipReport other, bool isReply, TimeSpan now)
     {
         var isLocalMember = cluster.State.Members.Any(m =>

@@ -11,8 +11,9 @@ using IpvlanActors.Runtime.Kernel;
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>
-/// Compares this host's blocks with the catalogue. Drops blocks that now belong to another host and disconnects the
-/// endpoints that use them. Releases blocks that the registry lists for this host but the host does not hold.
+/// Compares this host's address blocks with the registry's records. Drops blocks that now belong to another host and
+/// disconnects the endpoints that use them. Releases blocks that the registry lists for this host but the host does not
+/// hold.
 /// </summary>
 internal sealed class BlockOwnership(
     IHostNetwork network,
@@ -23,8 +24,8 @@ internal sealed class BlockOwnership(
 )
 {
     /// <summary>
-    /// How long to wait for the blocks that this machine held under another host ID. The registry returns them when the
-    /// host registers, which takes seconds.
+    /// How long to wait for the registry to return the address blocks that this machine owned under another host ID.
+    /// That happens when the host registers, which takes seconds.
     /// </summary>
     private static readonly TimeSpan InheritanceGracePeriod = TimeSpan.FromSeconds(30);
 
@@ -103,8 +104,8 @@ internal sealed class BlockOwnership(
     }
 
     /// <summary>
-    /// Returns whether the block is about to be returned to this host. While its data directory was missing, this
-    /// machine ran under another ID with the same name and containers, and that ID still owns the block.
+    /// Returns whether the registry is expected to return the address block to this host. A machine that starts without
+    /// its data directory gets a new host ID. After a restore, that ID briefly still owns the machine's blocks.
     /// </summary>
     private bool IsAwaitingReturn(Prefix block, CatalogueEntry entry) =>
         node.Clock.GetElapsedTime(_firstCompared!.Value) < InheritanceGracePeriod
@@ -146,9 +147,9 @@ internal sealed class BlockOwnership(
     }
 
     /// <summary>
-    /// Releases blocks that the registry assigns to this host but the local journal lacks. Skipped while a block
-    /// request is pending, which may explain the difference, and while allocation is suspended, because a copied
-    /// journal may be stale or another host's. Blocks used by containers that are missing from the journal are kept.
+    /// Releases address blocks that the registry lists for this host but the local journal lacks, unless a container
+    /// uses them. Does nothing while a block request is pending, because its reply may be on the way. Also does nothing
+    /// while allocation is suspended, because the journal may be a stale copy or another host's.
     /// </summary>
     private void ReleaseUnheld(CatalogueEntry entry, IEnumerable<Prefix> unverified)
     {

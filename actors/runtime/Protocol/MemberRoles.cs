@@ -27,8 +27,8 @@ public static class MemberRoles
     /// The cluster protocol version. Hosts with different versions refuse each other, so increment it only for breaking
     /// changes, not for additions.
     /// </summary>
-    // 2: routes and catalogue as feeds; 3: multi-part host reports; 4: claims omit the host's holdings; 5: hosts
-    // advertise only next hops
+    // Changes by version. 2: routes and the network list are replicated with checksums; 3: a host reports its state in
+    // several messages; 4: block requests omit the blocks already owned; 5: hosts advertise only next hops.
     private const int ProtocolVersion = 5;
 
     /// <summary>The role of client applications that join the cluster to use its API.</summary>
@@ -89,8 +89,8 @@ public static class MemberRoles
             : null;
 
     /// <summary>
-    /// Returns the registry's member, or null if it is absent or unreachable. This is the oldest candidate that has not
-    /// left, not Akka's role leader, which has the lowest address.
+    /// Returns the member that runs the registry, or null if it is absent or unreachable. That is the oldest eligible
+    /// member still in the cluster. Akka's "role leader" differs: it is the one with the lowest address.
     /// </summary>
     public static Member? FindRegistry(ClusterEvent.CurrentClusterState state)
     {

@@ -22,9 +22,7 @@ public sealed record ProbeSettings(TimeSpan Interval, int Count, Func<Action<ulo
     public static ProbeSettings Off { get; } = new(TimeSpan.FromMilliseconds(200), 3, null);
 }
 
-/// <summary>
-/// Monitors peer liveness. Runs the probes and neighbour queries that the tracker requests, and publishes changes.
-/// </summary>
+/// <summary>Monitors peer liveness with probes and the kernel's neighbour table, and publishes changes.</summary>
 internal sealed class PeerWatchActor(NodeContext node, NetlinkWorkerPool workers, ProbeSettings settings)
     : UntypedActor,
         IWithTimers
@@ -35,8 +33,8 @@ internal sealed class PeerWatchActor(NodeContext node, NetlinkWorkerPool workers
     private const int OpenRetryTicks = 40;
 
     /// <summary>
-    /// The ticks between pings to hosts behind routers, even healthy ones. A lost ping indicates failure only if the
-    /// host has responded to one before.
+    /// Timer ticks between pings to hosts behind routers. Healthy hosts are pinged too, because a lost ping indicates
+    /// failure only if the host has responded to one before.
     /// </summary>
     private const int RoutedPingIntervalTicks = 150;
 

@@ -20,7 +20,7 @@ internal static class JournalPager
         if (from.Fingerprint is null)
             return await ReadUnverified(history, from, max);
 
-        // Include the cursor's own event to verify its fingerprint.
+        // Also read the event at the cursor, to verify that the cursor came from this journal.
         var events = await history.ReadAfter(from.Ordering - 1, max + 1);
         return !events.IsEmpty && events[0].Cursor == from
             ? new(from, events.RemoveAt(0), Reset: false, HasMore: events.Length > max)

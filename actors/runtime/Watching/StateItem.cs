@@ -86,10 +86,10 @@ public sealed record HostStateItem(
 }
 
 /// <param name="Mode"><c>l2</c>, <c>l3</c> or <c>l3s</c>.</param>
-/// <param name="Parent">The link on this host.</param>
-/// <param name="Endpoints">How many are on this host.</param>
+/// <param name="Parent">The parent interface on this host.</param>
+/// <param name="Endpoints">The number of the network's endpoints on this host.</param>
 /// <param name="State"><c>ready</c>, <c>degraded</c> or <c>attaching</c> on this host.</param>
-/// <param name="Reason">Why it is degraded; empty otherwise.</param>
+/// <param name="Reason">Why the network is degraded; empty otherwise.</param>
 public sealed record NetworkStateItem(
     NetworkId Id,
     string Name,
@@ -101,7 +101,10 @@ public sealed record NetworkStateItem(
     string Reason
 ) : StateItem(StateItemKind.Network, Id.Value)
 {
-    /// <summary><c>given</c>, <c>vlan</c>, <c>dummy</c> or <c>container</c>.</summary>
+    /// <summary>
+    /// The kind of parent link: <c>given</c> (an existing host interface), <c>vlan</c>, <c>dummy</c> or
+    /// <c>container</c> (an interface inside the container).
+    /// </summary>
     public string ParentKind { get; init; } = "";
 
     /// <summary>Labels are immutable, so equality ignores them.</summary>
@@ -147,7 +150,7 @@ public sealed record BlockStateItem(
 public sealed record EndpointStateItem(EndpointState State, string NetworkName)
     : StateItem(StateItemKind.Endpoint, State.Endpoint.Value)
 {
-    /// <summary>Why a joined endpoint's link is missing or unusable; otherwise empty.</summary>
+    /// <summary>Why the link of a connected container is missing or unusable; otherwise empty.</summary>
     public string Problem { get; init; } = "";
 
     /// <summary><c>created</c>, <c>joined</c>, <c>degraded</c>, <c>left</c> or <c>failed</c>.</summary>
@@ -166,7 +169,10 @@ public sealed record EndpointStateItem(EndpointState State, string NetworkName)
 /// <c>own</c>, <c>accepted</c>, <c>suspect</c> (host unreachable), <c>stale</c> (host not a member or long
 /// unreachable), <c>withdrawn</c> (next hop dead), <c>routed</c> (reached through a router) or <c>rejected</c>.
 /// </param>
-/// <param name="Kernel"><c>installed</c>, <c>missing</c>, <c>conflict</c>, <c>overruled</c> or <c>-</c>.</param>
+/// <param name="Kernel">
+/// The route's state in the kernel: <c>installed</c>, <c>missing</c>, <c>conflict</c>, <c>overruled</c> (another route
+/// takes precedence) or <c>-</c> (not applicable).
+/// </param>
 /// <param name="Reason">Why the route was rejected, or what it conflicts with; otherwise empty.</param>
 public sealed record RouteStateItem(
     Prefix Prefix,

@@ -7,8 +7,8 @@ using IpvlanActors.Domain.Deciding;
 namespace IpvlanActors.Runtime.Watching;
 
 /// <summary>
-/// Handles <see cref="WatchCommand"/> as a long poll. It holds only pending requests, each with a timeout, and no
-/// subscriptions. A slow watcher polls later and is served from the journal and the state table.
+/// Handles <see cref="WatchCommand"/> as a long poll. Nothing is kept for a client between its requests, which have a
+/// timeout. A slow client catches up from the journal and the current state.
 /// </summary>
 [SuppressMessage(
     "Design",

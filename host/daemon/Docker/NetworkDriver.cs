@@ -62,8 +62,8 @@ internal sealed class NetworkDriver(
         JsonSerializer.Deserialize(body, type) ?? throw new JsonException("null");
 
     /// <summary>
-    /// Skips gateway allocation in L3 mode, where it would waste an address. An existing network is the exception,
-    /// because it may have reserved a gateway that Docker's own IPAM must know about.
+    /// Tells Docker whether to skip allocating a gateway address. A new L3 network needs none. An existing ipvland
+    /// network may already have reserved one, which Docker's own IPAM driver must then reserve too.
     /// </summary>
     private JsonObject CheckGateway(CreateNetworkCall call)
     {
@@ -253,7 +253,8 @@ internal sealed class NetworkDriver(
         };
 
     /// <summary>
-    /// Explains an address conflict. This plugin reserves its addresses, so another IPAM chose this one.
+    /// Returns advice for an "address in use" error. ipvland's IPAM driver never picks a used address, so another
+    /// driver must have chosen it.
     /// </summary>
     private static string GetIpamConflictAdvice(string network) =>
         "The address was chosen by Docker's default IPAM driver, which is unaware of other hosts. Create the Docker "
@@ -300,7 +301,9 @@ internal sealed class NetworkDriver(
         return response;
     }
 
-    /// <summary>Returns routes to gateways outside the subnets, which dockerd accepts only with such a route.</summary>
+    /// <summary>
+    /// Returns an on-link route to each gateway outside the subnets. Without one, dockerd rejects the gateway.
+    /// </summary>
     private static IEnumerable<Route> GetGatewayRoutes(IEnumerable<Route> gateways) =>
         gateways
             .Where(r => r.OnLink)

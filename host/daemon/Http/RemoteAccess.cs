@@ -32,7 +32,8 @@ internal sealed class RemoteAccess(RevocationListState revocations)
         if (!revocations.IsKnown && authenticate().Caller is not null)
             await WaitForList(context.RequestAborted);
 
-        // Read before authenticating, or a revocation list that arrives in between would count as checked.
+        // Read this first. If the revocation list arrived just after authentication, we would otherwise wrongly assume
+        // that the credential was checked against it.
         var hasList = revocations.IsKnown;
         var (caller, error) = authenticate();
         if (caller is null)

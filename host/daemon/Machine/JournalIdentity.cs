@@ -4,15 +4,15 @@ using IpvlanActors.Sqlite;
 namespace IpvlanActors.Daemon.Machine;
 
 /// <summary>
-/// Identifies the journal file by inode, birth time, machine and backup number, so that a copied or restored file is
-/// detected. The identity survives restarts and reboots. Device numbers can change at boot, so they are used only if
-/// the file system records no birth time.
+/// Identifies the journal file by inode, birth time, machine UUID and the ID stored in each backup, so that a copied or
+/// restored file is detected. The identity survives restarts and reboots. Device numbers can change at boot, so they
+/// are used only if the file system records no birth time.
 /// </summary>
 internal static class JournalIdentity
 {
     /// <summary>
-    /// Returns the identity. Creates a missing file, so that the journal of the first start can be distinguished from
-    /// its copies.
+    /// Returns the journal file's identity. Creates the file if it is missing, so that it has an inode to record on the
+    /// first start.
     /// </summary>
     public static string Read(string path)
     {

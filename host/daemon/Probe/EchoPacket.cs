@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace IpvlanActors.Daemon.Probe;
 
 /// <summary>
-/// The 16-byte probe packet: "ipvlec" (6), version (1), request or reply (1), and the sender's number (8). A reply is
-/// the same size as its request, which prevents amplification.
+/// The 16-byte probe packet: the magic string "ipvlec" (6 bytes), version (1), request or reply (1), and a probe number
+/// chosen by the sender (8). A reply is the same size as its request, which prevents amplification.
 /// </summary>
 public static class EchoPacket
 {

@@ -1,14 +1,16 @@
 namespace IpvlanActors.Postgres.Storage;
 
 /// <summary>
-/// A single-row table that identifies the current writer. Every append transaction increments its counter, so the
-/// database rejects both a superseded writer and an append after lost commits, such as after a failover to a lagging
-/// replica. The counter detects lost events of any persistence ID, through any pooler or proxy. Checking per-ID rows,
-/// the server's timeline (which a restored copy keeps) or each new connection would not.
+/// A single-row table that holds the current writer's ID and a commit counter. Every append checks both, so it fails if
+/// another writer took over or if commits were lost, as in a failover to a lagging replica. The counter detects any
+/// lost event, even through a pooler or proxy. The alternatives miss cases: checking rows per persistence ID, checking
+/// each new connection, or checking the server's timeline (which a restored copy keeps).
 /// </summary>
 internal static class TermTable
 {
-    /// <summary>The name of the constraint that rejects appends by a replaced writer or after lost commits.</summary>
+    /// <summary>
+    /// The constraint that fails a write if another writer has taken over or the database has lost commits.
+    /// </summary>
     public const string OwnerConstraint = "journal_term_is_own";
 
     public const string Exists = "SELECT to_regclass('journal_term') IS NOT NULL";

@@ -4,7 +4,9 @@ using IpvlanActors.Tests.Lab.Support;
 
 namespace IpvlanActors.Tests.Lab.Cluster;
 
-/// <summary>Schedule steps for normal cluster operations.</summary>
+/// <summary>
+/// The test steps that perform normal operations, such as creating networks and connecting containers.
+/// </summary>
 internal sealed partial class ClusterLab
 {
     private const int MaxNetworks = 5;

@@ -7,8 +7,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Cluster;
 
 /// <summary>
-/// Runs random schedules of operations and faults against a cluster and checks the invariants. Configured by
-/// IPVLAND_SEED, IPVLAND_STEPS, IPVLAND_HOSTS, IPVLAND_SCHEDULE (a schedule in text form) and IPVLAND_SOAK_MINUTES.
+/// Runs random sequences of operations and faults (schedules) against a cluster and checks its invariants. Configured
+/// by IPVLAND_SEED, IPVLAND_STEPS, IPVLAND_HOSTS, IPVLAND_SCHEDULE (explicit steps) and IPVLAND_SOAK_MINUTES.
 /// </summary>
 public class ScheduleTests
 {
@@ -16,7 +16,7 @@ public class ScheduleTests
 
     [LabFact]
     [Trait("run", "first")]
-    public async Task A_short_schedule_with_a_crash_and_a_partition_breaks_no_invariant()
+    public async Task Cluster_stays_consistent_after_a_crash_and_a_partition()
     {
         var schedule = Schedule.Parse(
             3,
@@ -32,7 +32,7 @@ public class ScheduleTests
 
     [LabFact]
     [Trait("run", "full")]
-    public async Task A_schedule_with_every_kind_of_fault_breaks_no_invariant()
+    public async Task Cluster_stays_consistent_under_every_kind_of_fault()
     {
         var evidence = await AssertInvariants(Schedule.AllActions, "everything");
 

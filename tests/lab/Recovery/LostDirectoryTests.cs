@@ -13,8 +13,8 @@ namespace IpvlanActors.Tests.Lab.Recovery;
 public sealed class LostDirectoryTests : TwoHostFixture
 {
     /// <summary>
-    /// Makes a released block reusable after one second. With four-address blocks, the other host soon claims every
-    /// available block.
+    /// Makes a released address block reusable after one second. Blocks hold only four addresses, so a host that starts
+    /// containers soon takes every free block.
     /// </summary>
     protected override string ExtraConfig => "addresses { rest = 0s, block-rest = 1s }";
 

@@ -19,7 +19,9 @@ internal sealed class RoundLog(string profile)
         Write($"-- {title}");
     }
 
-    /// <returns>Whether the round passed. After a failure, the next round would report the same fault.</returns>
+    /// <returns>
+    /// Whether the test round passed. If not, further rounds on the same cluster would repeat its failure.
+    /// </returns>
     public bool Record(Outcome outcome, RoundsLab lab)
     {
         _rounds++;

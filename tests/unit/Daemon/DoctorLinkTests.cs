@@ -15,7 +15,7 @@ public sealed class DoctorLinkTests : DoctorTestBase
     public void Path_MTU_below_the_link_MTU_is_an_error()
     {
         PathProbeTarget[] targets = [.. PathChecks.GetTargets(Cluster())];
-        // h3 is not probed, because the router on its path would report a smaller MTU itself.
+        // Host h3 is behind a router, which would itself report a smaller MTU, so only h2 is probed.
         Assert.Equal([new("h2", I("10.0.0.2"), Link("eth0"), 1500)], targets);
         AssertFinding(
             PathChecks.Evaluate([(targets[0], 1400)]),

@@ -56,7 +56,7 @@ internal sealed class KernelScene
 
     public void Detach(char digit) => ApplyEvent(digit, new NetworkDetached(At()));
 
-    /// <summary>Joins an endpoint to a network, by default in a new sandbox.</summary>
+    /// <summary>Connects a container to a network, by default in a new network namespace (sandbox).</summary>
     /// <param name="parent">The name of an externally created parent link inside the sandbox.</param>
     public KernelScene Join(
         char network,

@@ -37,7 +37,7 @@ public class HostTests
     [InlineData("file 1", "file 1", false)]
     [InlineData("file 1", "", false)]
     [InlineData("file 1", "file 2", true)]
-    public void Host_with_a_moved_journal_needs_registry_confirmation(string before, string now, bool mustConfirm)
+    public void Registry_must_confirm_a_host_whose_journal_was_copied(string before, string now, bool mustConfirm)
     {
         var state = Start(Start(HostDecider.Initial, before), now);
         Assert.Equal(mustConfirm, state.MustConfirm);
@@ -49,7 +49,7 @@ public class HostTests
     [InlineData(1, 2)]
     [InlineData(2, 2)]
     [InlineData(9, 9)]
-    public void Host_adopts_the_higher_of_its_own_and_the_registry_start_count(long recorded, long confirmed)
+    public void Daemon_start_count_becomes_the_maximum_of_local_and_registry_values(long recorded, long confirmed)
     {
         var state = Start(Start(HostDecider.Initial, "file 1"), "file 2");
         var events = Accepted(HostDecider.Decide(new ConfirmHost(At(5), recorded), state));
@@ -61,7 +61,7 @@ public class HostTests
     }
 
     [Fact]
-    public void Host_with_its_original_journal_records_the_start_count_from_the_registry_only_if_it_is_higher()
+    public void Host_needing_no_confirmation_stores_the_registry_count_of_its_starts_only_if_higher()
     {
         var state = Start(HostDecider.Initial, "file 1");
         Assert.Empty(Accepted(HostDecider.Decide(new ConfirmHost(At(5), 1), state)));
@@ -83,7 +83,7 @@ public class HostTests
     }
 
     [Fact]
-    public void View_ignores_unrelated_events()
+    public void Host_state_is_unchanged_by_registry_events_and_unknown_events()
     {
         var view = CreateHistory().Aggregate(HostView.Empty, (v, e) => v.Apply(e.Id, e.Event));
         Assert.Same(view, view.Apply(PersistenceIds.Registry, new HostRegistered(At(), HostB, "h2")));
@@ -105,7 +105,7 @@ public class HostTests
     }
 
     [Fact]
-    public void Prefix_belongs_to_the_owner_of_the_smallest_enclosing_block()
+    public void Address_owner_is_found_by_longest_prefix_match()
     {
         var entry = new CatalogueEntry(
             Small,

@@ -11,7 +11,7 @@ public sealed class AddressRecoveryTests : ClusterRecoveryTestBase
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Host_that_lost_data_keeps_its_containers_and_skips_an_address_it_lent_out(bool hasBackup)
+    public async Task Host_that_lost_data_keeps_its_containers_and_skips_an_address_used_elsewhere(bool hasBackup)
     {
         await StartBoth();
         var block = await H2.Join("web", "first");

@@ -21,7 +21,7 @@ public sealed class MergeCheckTests
     [InlineData("self", true, false)]
     [InlineData("third other self", false, false)]
     [InlineData("", true, false)]
-    public void Seed_list_decides_if_a_lone_host_merges_automatically(string seeds, bool hasPeers, bool expected)
+    public void Standalone_host_auto_merges_depending_on_its_seed_list(string seeds, bool hasPeers, bool expected)
     {
         var check = Joiner with
         {
@@ -33,7 +33,7 @@ public sealed class MergeCheckTests
     }
 
     [Fact]
-    public void Exactly_one_cluster_must_join_the_other_when_both_record_having_absorbed_the_other()
+    public void Only_one_cluster_must_join_the_other_when_their_merge_records_contradict()
     {
         var (one, two) = (Report(One, new MergedCluster(Two.Value)), Report(Two, new MergedCluster(One.Value)));
         Assert.Equal((false, true), (Check(one, two).MustFollow, Check(two, one).MustFollow));

@@ -81,7 +81,7 @@ public class TunnelRouteTests
     /// one.
     /// </summary>
     [Fact]
-    public void Unresponsive_link_local_hop_switches_permanently_to_a_tunnel()
+    public void Route_switches_permanently_to_a_tunnel_when_its_link_local_next_hop_is_unresponsive()
     {
         var (scene, ad) = (new RouteScene(), RouteScene.Hop("fe80::3", IpFamily.V4) with { Tunnel = I("10.2.0.3") });
         var table = scene.CreateTable(ad);

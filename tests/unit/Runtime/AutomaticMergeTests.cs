@@ -87,7 +87,7 @@ public sealed class AutomaticMergeTests : MergeScenario
 
     [Fact]
     [Trait("run", "full")]
-    public async Task Joining_host_keeps_running_the_registry_if_the_other_cluster_has_none()
+    public async Task Host_keeps_running_the_registry_after_merging_into_a_cluster_without_one()
     {
         await Task.WhenAll(FormCluster(H1), FormCluster(H2));
         await H1.Join("web", "a", "10.1.0.10");
@@ -102,7 +102,7 @@ public sealed class AutomaticMergeTests : MergeScenario
 
     [Fact]
     [Trait("run", "full")]
-    public async Task Reinstalled_first_seed_that_formed_its_own_cluster_merges_back()
+    public async Task Reinstalled_seed_host_rejoins_its_original_cluster_after_running_standalone()
     {
         await FormCluster(H1, H2, H3);
         await H2.Join("web", "b", "10.1.0.11");

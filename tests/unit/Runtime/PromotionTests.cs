@@ -92,7 +92,7 @@ public sealed class PromotionTests : IAsyncLifetime
 
     [Fact]
     [Trait("run", "full")]
-    public async Task Previous_registry_host_stays_demoted_after_losing_its_data()
+    public async Task Registry_stays_on_its_new_host_when_the_previous_host_loses_its_data()
     {
         await Promote(_two);
         await _one.Stop();
@@ -138,7 +138,7 @@ public sealed class PromotionTests : IAsyncLifetime
 
     [Fact]
     [Trait("run", "full")]
-    public async Task Registry_host_that_ran_without_its_data_runs_the_registry_again_after_a_restore()
+    public async Task Registry_works_after_its_host_starts_with_no_data_and_is_then_restored_from_backup()
     {
         var block = await _two.Join("web", "c2");
         var (backup, term) = (_one.Backup(), _one.View.Host.Cluster!.Term);
@@ -157,7 +157,7 @@ public sealed class PromotionTests : IAsyncLifetime
 
     [Fact]
     [Trait("run", "full")]
-    public async Task Former_registry_host_stays_demoted_when_restored_while_its_successor_is_down()
+    public async Task Former_registry_host_restored_from_backup_gives_up_the_role_even_if_the_new_one_is_down()
     {
         var backup = _one.Backup();
         await Promote(_two);
@@ -171,7 +171,7 @@ public sealed class PromotionTests : IAsyncLifetime
 
     [Fact]
     [Trait("run", "full")]
-    public async Task Former_registry_host_that_lost_its_data_stays_demoted_while_its_successor_recovers()
+    public async Task Wiped_registry_host_rejoins_as_an_ordinary_host_while_another_host_is_taking_over()
     {
         await Promote(_two);
         await WaitForRegistryMachine("h2@m2");
@@ -228,8 +228,8 @@ public sealed class PromotionTests : IAsyncLifetime
         );
 
     /// <summary>
-    /// Waits until every host has journaled a later registry leadership term. A host does so only after the registry
-    /// has accepted its registration.
+    /// Waits until every host has stored a registry generation number (term) above the given one. A host stores it only
+    /// after the registry has accepted its registration.
     /// </summary>
     private Task WaitForTermAfter(long term) =>
         Eventually.True(

@@ -13,9 +13,7 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 /// </summary>
 public partial class ReconcilerTests
 {
-    /// <summary>
-    /// A BGP daemon would announce a local block's route even though another host may own the block by now.
-    /// </summary>
+    /// <summary>If the route stayed, BGP would announce an address block that another host may own by now.</summary>
     [Fact]
     public async Task Route_for_a_local_block_is_withdrawn_while_its_ownership_is_unconfirmed()
     {
@@ -79,7 +77,7 @@ public partial class ReconcilerTests
     }
 
     [Fact]
-    public async Task Network_setup_on_a_down_parent_link_is_left_to_a_full_reconciliation_that_reports_it()
+    public async Task Down_parent_link_fails_incremental_network_setup_and_is_reported_by_full_reconciliation()
     {
         Attach("eth0");
         _kernel.SetLink("eth0", up: false);

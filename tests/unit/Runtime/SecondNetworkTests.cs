@@ -41,7 +41,7 @@ public sealed class SecondNetworkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Default_route_moves_permanently_to_the_next_network_when_the_first_is_left()
+    public async Task Default_route_moves_permanently_to_the_second_network_when_the_first_is_disconnected()
     {
         await _node.Create("two", "192.168.2.0/24", ("parent", "eth0"));
         await _node.Join("one", "c1");
@@ -109,7 +109,7 @@ public sealed class SecondNetworkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Foreign_default_route_is_kept_even_if_an_endpoint_requests_the_default()
+    public async Task Request_for_the_default_route_is_refused_if_another_program_installed_one()
     {
         _host.Kernel.AddSandboxLink("/run/netns/c1", "veth0");
         var foreign = Route.Default(IpFamily.V4, Ip.Parse("10.9.0.1"), LinkName.Parse("veth0"));
@@ -138,7 +138,7 @@ public sealed class SecondNetworkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Concurrent_joins_install_one_default_route()
+    public async Task Connecting_a_container_to_two_networks_concurrently_installs_one_default_route()
     {
         await _node.Create("two", "192.168.2.0/24", ("parent", "eth0"));
         await Task.WhenAll(_node.Join("one", "c1"), _node.AssertSuccess<EndpointReply>(Second("two")));
@@ -150,7 +150,7 @@ public sealed class SecondNetworkTests : IAsyncLifetime
     /// The kernel can reuse a namespace's inode number before the daemon notices that it was destroyed.
     /// </summary>
     [Fact]
-    public async Task New_container_with_a_reused_inode_gets_its_own_default_route()
+    public async Task Container_gets_a_default_route_when_it_reuses_the_namespace_inode_of_a_dead_container()
     {
         var dead = await _node.Join("one", "c1");
         _host.EndContainer("c1");
@@ -219,7 +219,7 @@ public sealed class SecondNetworkTests : IAsyncLifetime
         );
     }
 
-    /// <summary>The endpoint may have moved to another namespace since the old one was found missing.</summary>
+    /// <summary>A "namespace gone" notification can arrive after the endpoint has moved to a new namespace.</summary>
     [Fact]
     public async Task Endpoint_stays_joined_when_a_namespace_other_than_its_own_is_reported_gone()
     {

@@ -11,7 +11,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>
-/// Tests journals in which the names of existing networks were freed, as earlier versions did after a registry failure.
+/// Tests recovery of networks that still exist but lost their name reservation. Earlier versions caused this after a
+/// registry failure.
 /// </summary>
 public sealed class UnnamedNetworkTests : IAsyncLifetime
 {
@@ -23,7 +24,7 @@ public sealed class UnnamedNetworkTests : IAsyncLifetime
     public Task DisposeAsync() => _host.DisposeAsync().AsTask();
 
     [Fact]
-    public async Task Wrongly_freed_network_names_are_restored_at_startup()
+    public async Task Startup_restores_missing_name_reservations_of_existing_networks()
     {
         var node = await _host.Start();
         var web = await node.Create("web", "10.1.0.0/24", ("parent", "eth0"));
@@ -51,7 +52,7 @@ public sealed class UnnamedNetworkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Network_whose_subnet_was_reused_is_reported_and_restored_when_the_conflict_ends()
+    public async Task Network_whose_subnet_was_taken_by_a_newer_network_is_in_conflict_until_that_is_removed()
     {
         var node = await _host.Start();
         var web = await node.Create("web", "10.1.0.0/24", ("parent", "eth0"));

@@ -39,7 +39,7 @@ public sealed class WatchdogActorTests : IAsyncLifetime
     public Task DisposeAsync() => _system.Terminate();
 
     [Fact]
-    public async Task Heartbeat_follows_each_reconciler_pass_while_the_journal_responds()
+    public async Task Heartbeat_is_sent_after_each_reconciliation_as_long_as_the_journal_responds()
     {
         Assert.Equal(0, _beats);
         await CompletePass(expectedBeats: 1);
@@ -62,7 +62,8 @@ public sealed class WatchdogActorTests : IAsyncLifetime
         _system.EventStream.Publish(KernelReport.Empty);
         await called.Task.WaitAsync(WaitTimeout);
 
-        // The watchdog's own timeout is not observable, so obtain an identical reply and deliver that too.
+        // The test cannot see when the watchdog's journal request times out. Send a similar request, wait for it to
+        // fail, and forward that failure to the watchdog.
         var journal = Persistence.Instance.Apply(_system).JournalFor("");
         _watchdog.Tell(
             await journal.Ask<DeleteMessagesFailure>(

@@ -15,7 +15,7 @@ internal sealed class FakeLink(int index, string name)
 
     public string Alias { get; set; } = "";
 
-    /// <summary>The index of a VLAN's base link or a slave's parent, in the host namespace or the sandbox.</summary>
+    /// <summary>The interface index of this VLAN or ipvlan link's parent, on the host or in the container.</summary>
     public int ParentIndex { get; init; }
 
     public int Mtu { get; set; } = 1500;
