@@ -19,10 +19,11 @@ using Microsoft.Build.Utilities;
 /// </remarks>
 public class CorrectRuntime : Task
 {
-    // cmp rbx, [rbp-60h] (the target, the method's start); jb; cmp rbx, [rbp-58h] (its end); mov eax, r14d; jb; jmp
+    // The faulty x64 code, which tests whether a jump target (rbx) is inside the method: cmp rbx, [rbp-60h] (method
+    // start); jb; cmp rbx, [rbp-58h] (method end); mov eax, r14d; jb; jmp
     private const string Faulty = "48-3B-5D-A0-72-30-48-3B-5D-A8-44-89-F0-72-0D-EB-0D";
 
-    // The same sequence with jbe as the first jump.
+    // The corrected machine code: the first jump is jbe (76) instead of jb (72).
     private const string Right = "48-3B-5D-A0-76-30-48-3B-5D-A8-44-89-F0-72-0D-EB-0D";
 
     // Latin-1 maps each byte to one character, which allows string search and replace on binary data.

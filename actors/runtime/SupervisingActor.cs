@@ -7,15 +7,13 @@ using IpvlanActors.Domain.Deciding;
 namespace IpvlanActors.Runtime;
 
 /// <summary>Supervision settings for an actor that must always be available.</summary>
-/// <param name="Actor">The props used to create each instance.</param>
+/// <param name="Actor">The factory (Akka Props) that creates the actor at each start.</param>
 internal sealed record Supervised(Props Actor)
 {
-    /// <summary>Message types whose latest message is replayed to each new instance, as it is not resent.</summary>
+    /// <summary>Message types to replay after a restart. The new actor gets the last message of each type.</summary>
     public ImmutableArray<Type> ReplayedTypes { get; init; } = [];
 
-    /// <summary>
-    /// Matches external messages. Those that an instance leaves unprocessed are passed to the next instance.
-    /// </summary>
+    /// <summary>Selects the messages to redeliver after a restart if the failed actor had not processed them.</summary>
     public Func<object, bool> ShouldRedeliver { get; init; } = static _ => false;
 
     /// <summary>Matches shutdown messages. Once one has been forwarded, the child is not restarted.</summary>

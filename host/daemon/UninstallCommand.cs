@@ -138,8 +138,8 @@ public static class UninstallCommand
     }
 
     /// <summary>
-    /// Resolves paths to their current namespaces, since the journal has only the path for links handed to Docker. A
-    /// reused path is safe, because only ipvland's links are removed. The host namespace is handled separately.
+    /// Resolves paths to network namespaces, excluding the host's. For Docker containers, the journal stores only the
+    /// path. If another container now uses it, no harm is done: only ipvland's links are removed.
     /// </summary>
     internal static ImmutableArray<Sandbox> ResolveSandboxes(IEnumerable<string> paths, IKernel kernel)
     {

@@ -26,7 +26,7 @@ internal sealed class PeerCertificates(PeerCertificate local)
     /// <summary>Checks whether a certificate has been revoked.</summary>
     public Func<PeerCertificate, bool> IsRevoked { get; set; } = static _ => false;
 
-    /// <summary>Whether <see cref="IsRevoked"/> is reliable yet. Until then, API clients are ignored.</summary>
+    /// <summary>Whether the list of revoked certificates is available. Until it is, API clients are ignored.</summary>
     public Func<bool> HasRevocationList { get; set; } = static () => true;
 
     public TimeProvider Clock { get; set; } = TimeProvider.System;

@@ -44,7 +44,9 @@ internal sealed class VettingTransport : Transport
 
     public override long MaximumPayloadBytes => _wrapped.MaximumPayloadBytes;
 
-    /// <summary>Starts listening, and guards inbound connections if peer certificates are tracked.</summary>
+    /// <summary>
+    /// Starts listening. If peer certificates are available, adds certificate checks to each inbound connection.
+    /// </summary>
     public override async Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen()
     {
         var (address, listener) = await _wrapped.Listen().ConfigureAwait(false);

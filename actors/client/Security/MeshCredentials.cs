@@ -48,7 +48,8 @@ public sealed class MeshCredentials(X509Certificate2 certificate, X509Certificat
     }
 
     /// <summary>
-    /// Creates the TLS setup for Akka.Remote. Inbound peers may be clients; outbound peers must be hosts.
+    /// Creates the TLS setup for Akka.Remote. It accepts connections from hosts and API clients, but connects only to
+    /// peers with a host certificate.
     /// </summary>
     public DotNettySslSetup ForRemoting()
     {

@@ -11,8 +11,8 @@ public interface IDecider<TCommand, TEvent, TState>
     static abstract TState Initial { get; }
 
     /// <summary>
-    /// Handles a command. Repeating a command on the resulting state yields no events, except where documented (a host
-    /// start, or a request for an address block whose reply was lost).
+    /// Handles a command idempotently: repeating it yields no further events. The exceptions are recording a host's
+    /// start, and retrying an address block request after a lost reply.
     /// </summary>
     static abstract Decision<TEvent> Decide(TCommand command, TState state);
 

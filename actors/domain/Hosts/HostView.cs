@@ -13,7 +13,7 @@ namespace IpvlanActors.Domain.Hosts;
 /// startup and updated by each actor after it persists an event.
 /// </summary>
 /// <param name="Events">
-/// The number of events replayed or applied. Excludes ended journals that were skipped at startup.
+/// The number of events applied. Excludes those of removed entities, whose replay is skipped at startup.
 /// </param>
 public sealed record HostView(
     HostState Host,
@@ -64,8 +64,8 @@ public sealed record HostView(
         Endpoints.Values.Where(e => e.Network == network);
 
     /// <summary>
-    /// Returns the endpoints joined to a namespace under any path, excluding those that a container runtime moved
-    /// there.
+    /// Returns the endpoints in a network namespace, matched by inode instead of path. Omits endpoints whose link was
+    /// moved into the namespace by a container runtime.
     /// </summary>
     public IEnumerable<EndpointState> GetEndpointsIn(Sandbox sandbox) =>
         EndpointsByInode
@@ -78,7 +78,7 @@ public sealed record HostView(
 
     /// <summary>Updates a network's local state.</summary>
     /// <param name="events">
-    /// The number of new events. Pass 0 to share the actor's instance of an unchanged state.
+    /// The number of new events, or 0 when only replacing an equal state with the actor's own instance.
     /// </param>
     public HostView With(NetworkId network, HostNetworkState state, int events = 1)
     {
@@ -98,7 +98,9 @@ public sealed record HostView(
         };
     }
 
-    /// <summary>Reserves a parent for a network until the network's next state update.</summary>
+    /// <summary>
+    /// Reserves a parent link for a network being set up on this host, until the network's state is next updated.
+    /// </summary>
     public HostView WithAttaching(NetworkId network, NetworkSpec spec, ParentLink parent)
     {
         var state = HostNetworkDecider.Initial with { Spec = spec, Parent = parent };

@@ -10,7 +10,7 @@ public static class FreeBlocks
     /// <summary>With single-address blocks, a subnet's first and last blocks cannot be claimed.</summary>
     private const int UnusableEndBlocks = 2;
 
-    /// <summary>Whether no block is left to claim. Hosts then release their unused blocks.</summary>
+    /// <summary>Whether the subnet has no free address block. Hosts then release their unused blocks.</summary>
     public static bool AreExhausted(SubnetSpec subnet, CatalogueEntry entry) =>
         // Compare the counts first to avoid a scan.
         CountBlocks(subnet, entry) - subnet.CountReserved(subnet.Prefix.First, subnet.Prefix.Last) - UnusableEndBlocks
@@ -18,8 +18,8 @@ public static class FreeBlocks
         && BlockPlan.FindFirstFree(subnet, entry.Spec.Settings, entry.Blocks.ContainsKey) is null;
 
     /// <summary>
-    /// Whether a host may claim a block in advance. One block must remain for each host that has none, and at least one
-    /// overall, or the new block would be released immediately.
+    /// Whether a host may request a spare address block. That must leave one free block for each host without one. It
+    /// must also not take the last free block, because hosts release their spares when none is free.
     /// </summary>
     /// <param name="hosts">The number of hosts in the cluster.</param>
     public static bool CanPreallocate(SubnetSpec subnet, CatalogueEntry entry, int hosts)

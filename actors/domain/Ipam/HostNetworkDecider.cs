@@ -215,7 +215,9 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
     private static long? GetLoanEpoch(Ip address, HostNetworkState state) =>
         state.FindBlock(address)?.Value.Lent.GetValueOrDefault(address)?.Epoch;
 
-    /// <summary>Keeps an address in use here as a borrowed address when its block passes to another host.</summary>
+    /// <summary>
+    /// Lets a local endpoint keep its address when the enclosing block moves to another host, by marking it borrowed.
+    /// </summary>
     private static HostNetworkState ConvertToLoan(HostNetworkState state, BlockReceived e, Prefix from)
     {
         var (block, loan, address) = (state.Blocks[from], OwnBlock.Create(e.Epoch), e.Block.First);
@@ -225,7 +227,8 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
     }
 
     /// <summary>
-    /// Creates a received block's state. If the block was lost earlier, endpoints may still hold its addresses.
+    /// Creates the state of an address block assigned to this host. If the block was revoked from this host earlier,
+    /// local endpoints may still be using its addresses.
     /// </summary>
     private static OwnBlock CreateReceivedBlock(BlockReceived e, HostNetworkState state) =>
         state.Lost.IsEmpty
@@ -240,7 +243,8 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
             };
 
     /// <summary>
-    /// Removes a lost block. An endpoint keeps a borrowed address if this host now owns the enclosing block.
+    /// Removes an address block revoked from this host. Addresses in use stay valid if this host owns a larger block
+    /// that contains them.
     /// </summary>
     private static HostNetworkState ApplyBlockLost(HostNetworkState state, BlockLost e)
     {
@@ -265,7 +269,7 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
             : state;
 
     /// <summary>
-    /// Starts a returned address's cooldown, because neighbour caches may still point to the borrower.
+    /// Delays reuse of an address that another host borrowed and returned: neighbour caches may still point to it.
     /// </summary>
     private static HostNetworkState ApplyAddressReturned(HostNetworkState state, AddressCameBack e)
     {

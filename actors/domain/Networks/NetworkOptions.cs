@@ -100,7 +100,8 @@ public static class NetworkOptions
         {
             Values = [None, OnLink],
             DefaultText = "the --gateway address, or the first address of the subnet",
-            // The CNI plugin requests gateway=none if IPAM returns no gateway, which affects only that container.
+            // May differ from the existing network: the CNI plugin sets gateway=none for a single container when IPAM
+            // returns no gateway.
             MustMatch = false,
         };
 
@@ -109,7 +110,7 @@ public static class NetworkOptions
         {
             Values = ["yes", "no"],
             Default = "yes",
-            // The tool that created the container's parent link has already added a default route.
+            // With parent_in=container, the tool that created the parent link has already added a default route.
             DefaultFor = options => ParentIn!.GetValue(options) == "container" ? "no" : "yes",
             DefaultText = "yes, but no with parent_in=container",
         };

@@ -3,15 +3,17 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Recovery;
 
-/// <summary>Determines during recovery which assignments of a network's blocks and addresses still apply.</summary>
-/// <param name="registered">The network in the registry's journal before the merge.</param>
+/// <summary>
+/// Determines which address block assignments in a network are still valid when the registry is recovered.
+/// </summary>
+/// <param name="registered">The network as the registry recorded it before the recovery.</param>
 internal sealed class ClaimEvidence(MergeDraft draft, CatalogueEntry registered, List<NetworkEvidence> sources)
 {
     private readonly ILookup<HostId, Holding> _holdings = sources
         .Where(s => s.Holding is not null)
         .ToLookup(s => s.Report!.Host, s => s.Holding!);
 
-    /// <summary>False during a full recovery, when the registry's journal is only one source among others.</summary>
+    /// <summary>False while the registry may have lost events and is being rebuilt from all hosts' state.</summary>
     private bool IsRegistryTrusted => !draft.State.IsDoubted;
 
     public IEnumerable<HostClaim> GetValidClaims()
@@ -29,7 +31,7 @@ internal sealed class ClaimEvidence(MergeDraft draft, CatalogueEntry registered,
     }
 
     /// <summary>
-    /// Returns each host's highest block assignment number (epoch) known to any host or the registry.
+    /// Returns, for each host, the sequence number (epoch) of its latest known address block assignment.
     /// </summary>
     public IEnumerable<(HostId Host, long Epoch)> GetHighestEpochs() =>
         sources.SelectMany(GetEpochs).GroupBy(e => e.Host, e => e.Epoch).Select(g => (g.Key, g.Max())).Order();
@@ -40,7 +42,9 @@ internal sealed class ClaimEvidence(MergeDraft draft, CatalogueEntry registered,
             .Concat(GetHighestEpochs().Select(e => e.Epoch))
             .Max();
 
-    /// <summary>Returns whether the owner of a block is certain not to allocate a lent address in it.</summary>
+    /// <summary>
+    /// Returns whether a block's owner knows that one of its addresses is lent to another host, and so will not use it.
+    /// </summary>
     public bool OwnerKnowsLoan(HostClaim owner, HostClaim loan)
     {
         if (IsRegistryTrusted && Lists(registered, owner) && Lists(registered, loan))
@@ -56,14 +60,14 @@ internal sealed class ClaimEvidence(MergeDraft draft, CatalogueEntry registered,
             );
         }
 
-        // A host that restores a block from the registry's state also records which of its addresses are lent.
+        // If the owner has yet to restore the block from the registry, it will learn of the lent addresses then.
         return Holds(owner)
             ? _holdings[owner.Host].Any(h => h.Lent.ContainsKey(loan.Block))
             : !IsRegistryTrusted || !Lists(registered, owner);
     }
 
     /// <summary>
-    /// Returns whether the host knows that the block is disputed, and so has stopped allocating in it.
+    /// Returns whether the host has learned of an ownership conflict over the block and stopped allocating from it.
     /// </summary>
     public bool HasAcknowledged(HostId host, Prefix block, Contest contest) =>
         sources.Exists(s =>
@@ -86,8 +90,8 @@ internal sealed class ClaimEvidence(MergeDraft draft, CatalogueEntry registered,
         if (IsRegistryTrusted && registered.CoversEpoch(claim.Host, claim.Epoch))
             return Lists(registered, claim);
 
-        // State from an older release records no removals, so it ends an assignment only if the owner has sent its own
-        // state too.
+        // Older releases do not record removals. A block missing from their state therefore counts as released only
+        // once its owner has reported too.
         return !sources.Exists(s =>
             s.Entry is { } entry
             && GetCluster(s) == cluster
@@ -108,7 +112,7 @@ internal sealed class ClaimEvidence(MergeDraft draft, CatalogueEntry registered,
         if (source is not { Report: { } report, Holding: { } holding })
             return epochs;
 
-        // A host on an older release does not report the assignment numbers of blocks that it has released.
+        // Older hosts omit the sequence numbers (epochs) of address blocks they gave up, so use the network's highest.
         return epochs.Append((report.Host, Math.Max(holding.LastEpoch, report.IsLegacy ? source.Entry!.LastEpoch : 0)));
     }
 

@@ -51,7 +51,7 @@ public sealed record HostReport(HostId Host, Catalogue Catalogue, SortedMap<Netw
         return new(view.Host.Id!.Value, catalogue, holdings) { Members = view.Host.Cluster?.Members ?? [] };
     }
 
-    /// <summary>Reads the format of version 0.9 and older: a catalogue with the host's own blocks added.</summary>
+    /// <summary>Converts a report from version 0.9 or older: the cluster state plus the host's own blocks.</summary>
     public static HostReport FromLegacy(HostId host, Catalogue catalogue) =>
         new(host, catalogue, catalogue.Networks.ToSortedMap(n => n.Key, n => CreateHolding(host, n.Value)))
         {

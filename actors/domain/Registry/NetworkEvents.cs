@@ -19,13 +19,15 @@ public sealed record BlockClaimed(Stamp Stamp, Prefix Block, HostId Owner, long 
 
 public sealed record BlockReleased(Stamp Stamp, Prefix Block, long Epoch) : NetworkEvent(Stamp);
 
-/// <summary>Block assignment numbers up to this value were used by lost events and must not be reused.</summary>
+/// <summary>
+/// Advances the block assignment counter to <c>To</c>, so that numbers issued before a data loss are not reused.
+/// </summary>
 public sealed record EpochsSkipped(Stamp Stamp, long To) : NetworkEvent(Stamp);
 
-/// <summary>The block was revoked from a host that was declared dead.</summary>
+/// <summary>An address block was revoked from a host that was declared dead.</summary>
 /// <param name="Host">The previous owner.</param>
 /// <param name="Epoch">
-/// A sequence number above the revoked assignment's, so that any host that sees it knows the assignment has ended.
+/// The revocation's sequence number. It is higher than the assignment's, so hosts can tell which came last.
 /// </param>
 public sealed record BlockFenced(Stamp Stamp, Prefix Block, HostId Host, long Epoch) : NetworkEvent(Stamp);
 
@@ -47,8 +49,8 @@ public sealed record AddressReturned(Stamp Stamp, Ip Address, long Epoch) : Netw
 public sealed record NetworkRemoved(Stamp Stamp) : NetworkEvent(Stamp);
 
 /// <summary>
-/// Recovery restored or reassigned a block or a borrowed address. Its assignment number (epoch) may be lower than the
-/// network's latest.
+/// Registry recovery set the owner of an address block or a single borrowed address. <c>Epoch</c>, the assignment's
+/// sequence number, may be lower than the network's latest.
 /// </summary>
 public sealed record ClaimRecovered(Stamp Stamp, Prefix Block, HostId Owner, long Epoch) : NetworkEvent(Stamp);
 

@@ -23,8 +23,8 @@ public sealed record HopHealth(int LostProbes, int NeighbourFailures, bool IsPro
     public static HopHealth Healthy { get; } = new(0, 0, false, false);
 
     /// <summary>
-    /// Whether to probe now. An unresponsive hop is probed every tick until its state is settled, and others only on
-    /// their turn.
+    /// Whether to probe the next hop now. An unresponsive hop gets extra, unscheduled probes until enough are lost to
+    /// decide whether it is down.
     /// </summary>
     public bool IsDue(bool isScheduled, int lossThreshold) =>
         isScheduled || (IsProbePending && LostProbes < lossThreshold + NeighbourFailureThreshold);
@@ -38,7 +38,7 @@ public sealed record HopHealth(int LostProbes, int NeighbourFailures, bool IsPro
         };
 
     /// <summary>
-    /// Records the neighbour state. It is ignored unless probes are being lost, because an earlier result may be stale.
+    /// Records the next hop's ARP/NDP state. Ignores it while echo probes succeed, because it may then be stale.
     /// </summary>
     /// <param name="lossThreshold">The number of lost probes required to declare the hop dead.</param>
     public HopHealth OnNeighbourState(NeighbourState neighbour, int lossThreshold)

@@ -1,8 +1,8 @@
 namespace IpvlanActors.Domain.Routes;
 
 /// <summary>
-/// A peer's state based on cluster membership. It never withdraws routes, because containers keep running without their
-/// daemon.
+/// A peer's cluster membership state. Routes to the peer stay in every state, because its containers keep running
+/// without its daemon.
 /// </summary>
 public enum PeerState : byte
 {

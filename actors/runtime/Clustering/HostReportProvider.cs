@@ -11,7 +11,7 @@ internal sealed class HostReportProvider(NodeContext node)
 
     public static HostReport Build(ReadModels models)
     {
-        // Read the journal view last, so that it has every container added before the catalogue and orphans were read.
+        // Read this host's endpoints (View) last, so that they are at least as recent as the cluster and kernel state.
         var (catalogue, orphans) = (models.Catalogue.Current, models.Kernel.Current.Orphans);
         return HostReport.Create(models.View.Current, catalogue, orphans.ByNetwork);
     }
@@ -49,8 +49,9 @@ internal sealed class HostReportProvider(NodeContext node)
     }
 
     /// <summary>
-    /// Returns the catalogue's version, or 0 if the catalogue may be from another cluster. In ipvland 0.9 and older, a
-    /// higher version makes the registry assume that it lost data and remove every network that this catalogue lacks.
+    /// Returns the version of this host's copy of the cluster state, or 0 if the copy may be from another cluster. A
+    /// registry of ipvland 0.9 or older would mistake a higher version for its own data loss, and delete every network
+    /// missing from the copy.
     /// </summary>
     private long GetComparableVersion()
     {

@@ -6,7 +6,9 @@ using IpvlanActors.Runtime.Clustering;
 
 namespace IpvlanActors.Runtime.Commands;
 
-/// <summary>Moves the registry to this host, and waits until it serves requests or needs a missing host.</summary>
+/// <summary>
+/// Moves the cluster's registry to this host. Returns once the registry is ready, or is blocked by an unreachable host.
+/// </summary>
 internal sealed class PromoteHandler(NodeContext node, IActorRef cluster)
 {
     /// <summary>Shorter than the timeout of ipvlanctl.</summary>
@@ -31,7 +33,7 @@ internal sealed class PromoteHandler(NodeContext node, IActorRef cluster)
     private RegistrationReadModel Registration => node.ReadModels.Registration.Current;
 
     /// <summary>
-    /// Unreachable hosts' names, except this host's old entry from before it lost its data directory.
+    /// The names of unreachable hosts. Omits this host, whose old identity is listed if it lost its data directory.
     /// </summary>
     private ImmutableArray<string> Missing =>
         KnownMembers.GetMissingNames(node.ReadModels).RemoveAll(n => n == node.HostName);
@@ -58,7 +60,7 @@ internal sealed class PromoteHandler(NodeContext node, IActorRef cluster)
             stale = Registration; // the previous registry's last reply
         }
 
-        // After a planned move, the previous host is missing only until it has rejoined.
+        // In a planned move, the registry's previous host briefly leaves the cluster. Give it time to rejoin.
         var rejoinedBy = clock.Elapsed + (isPlanned ? JoinTimeout : TimeSpan.Zero);
         var isSettled = await WaitUntil(() => IsSettled() || IsSuperseded, Timeout);
         if (IsSuperseded)

@@ -57,7 +57,7 @@ internal abstract class EntityActor<TDecider, TCommand, TEvent, TState>(string p
             OnRequest(message);
     }
 
-    /// <summary>Passes the current sender and the operation's result to the callback when it completes.</summary>
+    /// <summary>When the operation completes, calls <c>reply</c> with the requester and the result.</summary>
     protected void Run<T>(ActorTask<T> operation, Action<IActorRef, T> reply) => _ = Track(operation, reply);
 
     /// <summary>Fails the requests whose operations can no longer complete.</summary>

@@ -6,7 +6,7 @@ using IpvlanActors.Domain.Hosts;
 
 namespace IpvlanActors.Runtime.Membership;
 
-/// <summary>Leaves the cluster until the next restart. Sent after the host has released everything.</summary>
+/// <summary>Makes this host leave the cluster until it restarts. Sent after it has released its addresses.</summary>
 public sealed class EndMembership : INoSerializationVerificationNeeded
 {
     private EndMembership() { }
@@ -15,8 +15,8 @@ public sealed class EndMembership : INoSerializationVerificationNeeded
 }
 
 /// <summary>
-/// An operator's request to form the cluster regardless of missing hosts. The reply indicates whether the host does so.
-/// An existing member does not.
+/// An operator's request to form the cluster without waiting for missing hosts. The reply says whether it was accepted.
+/// A host that is already a cluster member declines.
 /// </summary>
 public sealed class FormMembership : INoSerializationVerificationNeeded
 {
@@ -25,8 +25,8 @@ public sealed class FormMembership : INoSerializationVerificationNeeded
     public static FormMembership Instance { get; } = new();
 }
 
-/// <summary>Tells the supervisor why this host has not joined yet.</summary>
-/// <param name="IsWaiting">Peers respond but cannot admit this host, so the connection is healthy.</param>
+/// <summary>Tells the cluster supervisor why this host has not joined the cluster yet.</summary>
+/// <param name="IsWaiting">True if the connection works, but the peers cannot admit this host yet.</param>
 internal sealed record SearchStatusChanged(string Problem, bool IsWaiting) : INoSerializationVerificationNeeded;
 
 /// <summary>Tells the supervisor that peers have removed this member. Rejoining needs a new actor system.</summary>
@@ -38,16 +38,20 @@ internal sealed class RemovedFromCluster : INoSerializationVerificationNeeded
 /// <summary>Tells the supervisor that a member rejects this actor system for good (Akka quarantine).</summary>
 internal sealed record QuarantinedByPeer(Address By) : INoSerializationVerificationNeeded;
 
-/// <summary>Tells the supervisor to leave its cluster partition and join the one at this address.</summary>
+/// <summary>Tells the cluster supervisor to leave this side of a split cluster and join the given peer.</summary>
 /// <param name="IsLegacy">The peer runs an older version that responds only to Akka's own messages.</param>
 internal sealed record JoinInstead(Address Address, bool IsLegacy = false) : INoSerializationVerificationNeeded;
 
-/// <summary>Tells the supervisor that this host's registry has been superseded by one on another host.</summary>
+/// <summary>Tells the cluster supervisor that another host now runs the registry instead of this one.</summary>
 /// <param name="ReportedBy">The source of this information.</param>
-/// <param name="Successor">Set if this is expected, because this host is joining from a cluster of its own.</param>
+/// <param name="Successor">
+/// The new registry. Set only for an expected change: this host is leaving its own cluster for another.
+/// </param>
 internal sealed record RegistryReplaced(string ReportedBy, Promotion? Successor) : INoSerializationVerificationNeeded;
 
-/// <summary>Tells the supervisor that this host has taken the registry back and must rejoin to run it.</summary>
+/// <summary>
+/// Tells the cluster supervisor to reconnect, because the registry has moved back to this host and must start here.
+/// </summary>
 internal sealed record RegistryReclaimed : INoSerializationVerificationNeeded;
 
 /// <summary>Tells the host actor which cluster it is about to join.</summary>
@@ -62,12 +66,12 @@ internal sealed record MemberGone(HostId Host) : INoSerializationVerificationNee
 /// <summary>Tells the host actor whether the registry may run here.</summary>
 internal sealed record SetRegistryAllowed(bool IsAllowed) : INoSerializationVerificationNeeded;
 
-/// <summary>The host at this address is a member of a cluster that this host cannot join without a merge.</summary>
-/// <param name="Id">Default if that cluster has no ID.</param>
-/// <param name="IsListed">One of the two hosts has the other as a seed or a remembered peer.</param>
+/// <summary>Reports a peer in a different cluster, which this host can join only by merging the clusters.</summary>
+/// <param name="Id">The ID of the peer's cluster, or empty if it has none.</param>
+/// <param name="IsListed">Whether this host or the peer lists the other as a seed or a known member.</param>
 internal sealed record OtherCluster(string Address, Guid Id, bool IsListed) : INoSerializationVerificationNeeded;
 
-/// <summary>Makes the membership actor query these hosts, so that they notice this host's cluster.</summary>
+/// <summary>Tells the membership actor to contact the given hosts, so that they discover this cluster.</summary>
 internal sealed record Announce(ImmutableArray<string> Addresses) : INoSerializationVerificationNeeded
 {
     public IEnumerable<string> ToAkkaAddresses(Address self) =>
@@ -75,6 +79,6 @@ internal sealed record Announce(ImmutableArray<string> Addresses) : INoSerializa
 }
 
 /// <summary>
-/// Asks the host actor to journal the registry's new host. The reply is <see cref="Done"/> or a refusal.
+/// Asks the host actor to persist which host now runs the registry. The reply is <see cref="Done"/> or a refusal.
 /// </summary>
 internal sealed record PersistPromotion(RecordPromotion Command) : INoSerializationVerificationNeeded, IRequest<Done>;

@@ -33,7 +33,7 @@ internal sealed class NetworkAttachment(IHostNetwork network, NodeContext node, 
 
         refusal = await network.Execute(CreateCommand(attach, parent));
         node.CrashPoint("network-create.attached");
-        // This releases the reserved parent if the attachment was refused.
+        // Publishing the state frees the reserved parent link if the network could not be set up on this host.
         node.View.Update(view => view.With(network.Id, network.State, events: 0));
         return refusal;
     }

@@ -14,13 +14,16 @@ public sealed record FeedUpdate(FeedPart Part) : IClusterMessage
     public override int GetHashCode() => Part.GetHashCode();
 }
 
-/// <summary>Requests changes newer than <paramref name="Have"/>, which arrive as <see cref="FeedUpdate"/>.</summary>
-/// <param name="Seen">See <see cref="FeedReader.LastWriterMark"/>. Null if the caller runs an older version.</param>
+/// <summary>
+/// Requests the changes to a replicated data set since version <paramref name="Have"/>. They arrive as
+/// <see cref="FeedUpdate"/>.
+/// </summary>
+/// <param name="Seen">The last version received directly from the publisher. Null from an older release.</param>
 public sealed record FeedRequest(FeedId Feed, FeedMark Have, FeedMark? Seen) : IClusterMessage;
 
 /// <summary>
-/// A feed's version and hash, gossiped in place of the feed. A host that sees a newer digest requests the changes.
-/// Merging takes the maximum, so it is independent of order, duplicates and clocks.
+/// The version and hash of a replicated data set, gossiped instead of the data. A host that sees a newer version
+/// requests the changes. Merging keeps the maximum, so message order, duplicates and clocks do not matter.
 /// </summary>
 public sealed record GossipedDigest(FeedDigest Digest) : IReplicatedData<GossipedDigest>
 {
@@ -31,7 +34,7 @@ public sealed record GossipedDigest(FeedDigest Digest) : IReplicatedData<Gossipe
     public IReplicatedData Merge(IReplicatedData other) => Merge((GossipedDigest)other);
 }
 
-/// <summary>The key of one feed's <see cref="GossipedDigest"/>.</summary>
+/// <summary>The key under which a replicated data set's <see cref="GossipedDigest"/> is gossiped.</summary>
 public sealed class GossipedDigestKey(string feed) : Key<GossipedDigest>(Prefix + feed)
 {
     private const string Prefix = "feed/";

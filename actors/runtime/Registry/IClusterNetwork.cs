@@ -4,7 +4,7 @@ using IpvlanActors.Runtime.EventSourcing;
 
 namespace IpvlanActors.Runtime.Registry;
 
-/// <summary>The view of <see cref="NetworkActor"/> for the operations that run inside it.</summary>
+/// <summary>The members of <see cref="NetworkActor"/> that its request handlers may use.</summary>
 internal interface IClusterNetwork : IEntity<NetworkCommand, NetworkState>
 {
     NetworkId Id { get; }

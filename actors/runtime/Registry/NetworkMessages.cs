@@ -18,16 +18,21 @@ internal sealed record NetworkReady(NetworkId Network, IActorRef ReplyTo) : INoS
 internal sealed record NetworkDeleted(NetworkId Network, long EventCount, IActorRef ReplyTo)
     : INoSerializationVerificationNeeded;
 
-/// <summary>Tells a network to reclaim everything that a host owns. The reply is <see cref="Done"/>.</summary>
-/// <param name="Stamp">Identifies the host itself if it released everything voluntarily.</param>
+/// <summary>Tells a network's actor to take back all of a host's addresses. The reply is <see cref="Done"/>.</summary>
+/// <param name="Stamp">The time and the initiator, which is the host itself if it leaves voluntarily.</param>
 internal sealed record ReclaimHostBlocks(Stamp Stamp, HostId Host) : INoSerializationVerificationNeeded, IRequest<Done>;
 
-/// <summary>A host's request for an address block, with the unresolved conflicts that may prevent it.</summary>
+/// <summary>A host's request for an address block, plus the ownership conflicts that may cause its refusal.</summary>
 internal sealed record CheckedClaim(ClaimBlockRequest Request, ImmutableArray<Conflict> Conflicts)
     : INoSerializationVerificationNeeded;
 
-/// <summary>Tells a network to persist its merge events. The reply is <see cref="NetworkMergeWritten"/>.</summary>
+/// <summary>
+/// Tells a network's actor to persist the changes recovered from the hosts' state. The reply is
+/// <see cref="NetworkMergeWritten"/>.
+/// </summary>
 internal sealed record WriteNetworkMerge(ApplyNetworkMerge Command) : INoSerializationVerificationNeeded;
 
-/// <param name="IsAccepted">False if the network changed after the merge was computed.</param>
+/// <param name="IsAccepted">
+/// False if nothing was written because the network changed while recovery computed its new state.
+/// </param>
 internal sealed record NetworkMergeWritten(NetworkId Network, bool IsAccepted) : INoSerializationVerificationNeeded;

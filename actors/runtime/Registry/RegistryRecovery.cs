@@ -8,9 +8,9 @@ using IpvlanActors.Runtime.Protocol;
 namespace IpvlanActors.Runtime.Registry;
 
 /// <summary>
-/// Collects host reports and runs <see cref="RegistryMerge"/> on them. Normally one host's report is merged while the
-/// registry keeps serving. If the registry itself has lost history, it runs a full recovery: it grants nothing until
-/// every host has reported.
+/// Repairs the registry from the state that hosts report, using <see cref="RegistryMerge"/>. Normally it merges one
+/// host's state while the registry keeps serving. If the registry has lost events, a full recovery runs instead: no
+/// address blocks are assigned until every host has reported.
 /// </summary>
 internal sealed class RegistryRecovery
 {
@@ -47,8 +47,8 @@ internal sealed class RegistryRecovery
 
     public bool IsAwaiting(HostId host) => _afterReport.ContainsKey(host);
 
-    /// <summary>Starts a full recovery if this host has evidence that the registry's journal is incomplete.</summary>
-    /// <param name="isTakeover">The cluster had a later registry than the one in this journal.</param>
+    /// <summary>Starts rebuilding the registry from all hosts' state if its journal appears to be incomplete.</summary>
+    /// <param name="isTakeover">Whether another registry has run since this journal was last used.</param>
     public void CheckJournal(bool isTakeover)
     {
         var models = _node.ReadModels;
@@ -109,7 +109,10 @@ internal sealed class RegistryRecovery
         Writer.Start();
     }
 
-    /// <summary>Repeats the merge after a host or network is removed, which may end a conflict or a recovery.</summary>
+    /// <summary>
+    /// Merges the hosts' reported state again. Call after removing a host or network, which may resolve an ownership
+    /// conflict or complete a recovery.
+    /// </summary>
     public void Reevaluate(Action onMerged)
     {
         if (_registry.PendingState is { IsDoubted: false, Conflicts.IsEmpty: true })
@@ -187,7 +190,7 @@ internal sealed class RegistryRecovery
         foreach (var forgotten in result.RegistryEvents.OfType<HostForgotten>())
             _hosts.DownUnreachable(forgotten.Id);
 
-        // Resolving a conflict requires the reports of all hosts involved, so keep those.
+        // Discard the state that hosts reported, unless it is still needed to resolve an ownership conflict.
         foreach (var (host, report) in _reports.Where(_ => !_registry.State.IsDoubted).ToList())
         {
             if (!IsInConflict(host) || (!report.IsLegacy && report.Catalogue.Cluster != _registry.State.Cluster))

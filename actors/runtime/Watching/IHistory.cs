@@ -3,9 +3,7 @@ using IpvlanActors.Domain.Addressing;
 
 namespace IpvlanActors.Runtime.Watching;
 
-/// <summary>
-/// This host's journal as one sequence: all events of all ids in the order in which they were written.
-/// </summary>
+/// <summary>This host's journal as one sequence: the events of all actors, in write order.</summary>
 public interface IHistory : IDisposable
 {
     /// <summary>Registers a callback that runs, on any thread, whenever new events may be readable.</summary>
@@ -15,7 +13,7 @@ public interface IHistory : IDisposable
     Task<Cursor> GetLastCursor();
 
     /// <summary>
-    /// Reads up to max events after the given ordering. Once an event is visible, no earlier one can appear.
+    /// Reads up to <c>max</c> events after the journal position <c>ordering</c>. Events become visible in order.
     /// </summary>
     Task<ImmutableArray<RecordedEvent>> ReadAfter(long ordering, int max);
 

@@ -5,7 +5,7 @@ using IpvlanActors.Domain.Kernel;
 namespace IpvlanActors.Runtime.Watching;
 
 /// <summary>
-/// Looks up why a joined endpoint's link is missing or unusable, based on the last reconciler report.
+/// Looks up why a container's ipvlan link is missing or unusable, as of the last kernel reconciliation.
 /// </summary>
 internal sealed class LinkProblemIndex
 {

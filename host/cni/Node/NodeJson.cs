@@ -80,8 +80,8 @@ internal static class NodeJson
         });
 
     /// <param name="network">
-    /// The exact network name to filter by. If no network has this name, the daemon treats it as an ID prefix and may
-    /// return another network's endpoints.
+    /// The exact network name to keep. The daemon also matches ID prefixes, so its response may list another network's
+    /// endpoints.
     /// </param>
     /// <exception cref="JsonException">The body is not an endpoint list.</exception>
     public static IReadOnlyList<string> ReadEndpointNames(byte[] body, string network) =>

@@ -19,7 +19,7 @@ internal sealed class HelpWithExamples : SynchronousCommandLineAction
 
     public override int Invoke(ParseResult parseResult)
     {
-        // Otherwise the help of a command that forwards unknown arguments would claim that it accepts anything.
+        // Stops the help from advertising extra arguments for commands that forward unknown ones to the daemon.
         parseResult.CommandResult.Command.TreatUnmatchedTokensAsErrors = true;
         var code = _help.Invoke(parseResult);
         if (parseResult.CommandResult.Command is Verb verb)

@@ -29,7 +29,7 @@ internal static class KernelFeatureMonitor
         }
     }
 
-    /// <summary>Probes the kernel, records the conditions, and returns true if there are none.</summary>
+    /// <summary>Checks the kernel's features and records any health problems. Returns true if there are none.</summary>
     public static async Task<bool> Refresh(DaemonContext facts, Func<KernelFeatures> probe)
     {
         ImmutableArray<HealthCondition> conditions;

@@ -79,7 +79,7 @@ internal static class ClusterKeys
             """
         );
 
-    // With an interval below the minimum, a busy host would appear to be down.
+    // The minimum is 50 ms, because with faster probes a busy host would appear to be down.
     public static Setting<TimeSpan> ProbeInterval { get; } =
         Group.Add(
             "cluster.probe.interval",

@@ -38,7 +38,7 @@ public sealed class StderrLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
         }
     }
 
-    /// <summary>Logs the events left at actor system shutdown, which Akka's default would write to stdout.</summary>
+    /// <summary>Logs to stderr during actor system shutdown, when Akka would fall back to stdout.</summary>
     public sealed class Rest : MinimalLogger
     {
         protected override void Log(object message)

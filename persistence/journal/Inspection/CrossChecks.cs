@@ -8,9 +8,9 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Journal.Inspection;
 
 /// <summary>
-/// Checks the invariants between the event streams in one file, which hold even during a join or after a crash. An
-/// address is allocated before its endpoint is created and released after it is removed. The registry assigns an
-/// address block before the host records it, and frees it only after the host has given it up.
+/// Checks that the event streams in a journal file agree, using rules that hold even mid-operation or after a crash. An
+/// address stays allocated for the whole life of its endpoint. The registry assigns an address block before the host
+/// records it, and frees it only after the host has given it up.
 /// </summary>
 internal sealed class CrossChecks
 {

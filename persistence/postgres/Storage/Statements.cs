@@ -8,7 +8,8 @@ namespace IpvlanActors.Postgres.Storage;
 internal static class Statements
 {
     /// <summary>
-    /// Builds one append transaction, which first checks that the writer's leadership term, if any, is still current.
+    /// Builds a transaction that appends events. If <c>term</c> is set, the transaction first checks that no other
+    /// writer has taken over the journal.
     /// </summary>
     /// <param name="writer">The ID of the journal instance that writes.</param>
     public static IEnumerable<NpgsqlBatchCommand> Append(Term? term, string writer, IEnumerable<PendingAppend> appends)

@@ -3,18 +3,18 @@ using System.Globalization;
 
 namespace IpvlanActors.Tests.Lab.Cluster;
 
-/// <summary>The kinds of schedule step: normal operations, followed by faults.</summary>
+/// <summary>The kinds of step in a cluster test scenario. Normal operations are listed first, then faults.</summary>
 public enum Act
 {
-    /// <summary>Creates a network. The step's number selects the kind.</summary>
+    /// <summary>Creates a network of the kind chosen by <c>Step.Number</c>.</summary>
     Create,
     RemoveNetwork,
 
-    /// <summary>Joins a container to the network selected by the step's number.</summary>
+    /// <summary>Connects a container to the network chosen by <c>Step.Number</c>.</summary>
     Join,
 
     /// <summary>
-    /// Joins a container at an address selected by the step's number, possibly in another host's block.
+    /// Connects a container with a fixed IP chosen by <c>Step.Number</c>, possibly from another host's address block.
     /// </summary>
     JoinAt,
     Remove,
@@ -26,7 +26,7 @@ public enum Act
     Bogus,
 
     /// <summary>
-    /// Restarts the daemon while a container pings. An even number uses SIGKILL and an odd one a graceful stop.
+    /// Restarts the daemon while a container pings: with SIGKILL if <c>Step.Number</c> is even, otherwise gracefully.
     /// </summary>
     Restart,
     Kill,
@@ -37,7 +37,7 @@ public enum Act
     PowerOff,
     Boot,
 
-    /// <summary>Powers off all hosts, then boots them in an order selected by the step's number.</summary>
+    /// <summary>Powers off all hosts, then boots them in an order chosen by <c>Step.Number</c>.</summary>
     Blackout,
 
     /// <summary>Drops all traffic between two hosts.</summary>
@@ -69,27 +69,25 @@ public enum Act
     /// <summary>Backs up the data directory.</summary>
     CopyDisk,
 
-    /// <summary>Reboots the machine from its backup.</summary>
+    /// <summary>Reboots the machine with its data directory restored from a backup.</summary>
     RestoreDisk,
 
-    /// <summary>
-    /// Reboots the second machine with a copy of the first one's disk, while the first keeps running.
-    /// </summary>
+    /// <summary>Reboots <c>Step.Other</c> with a copy of the disk of <c>Step.Host</c>, which keeps running.</summary>
     Clone,
 
     /// <summary>Reboots a cloned machine with its original disk.</summary>
     Unclone,
 
-    /// <summary>Runs <c>cluster forget</c> on the first host for the second, which is powered off.</summary>
+    /// <summary>Makes <c>Step.Host</c> remove the powered-off <c>Step.Other</c> with <c>cluster forget</c>.</summary>
     Forget,
 
-    /// <summary>Moves the host's clock forwards or backwards by whole days, selected by the step's number.</summary>
+    /// <summary>Moves the host's clock forwards or backwards by whole days, chosen by <c>Step.Number</c>.</summary>
     ClockJump,
 
     /// <summary>Restarts the host with a configuration that is incompatible with the cluster.</summary>
     Misfit,
 
-    /// <summary>Restarts the host with its correct configuration.</summary>
+    /// <summary>Undoes <c>Misfit</c>: restarts the host with a configuration that matches the cluster.</summary>
     Fit,
 
     /// <summary>Sends garbage from the first host to the second host's cluster port.</summary>
@@ -166,7 +164,7 @@ public sealed partial record Schedule(int Hosts, ImmutableArray<Step> Steps)
             ]
         );
 
-    /// <summary>A three-host schedule containing every kind of step.</summary>
+    /// <summary>A three-host test scenario containing every kind of step.</summary>
     public static Schedule AllActions { get; } =
         Parse(
             3,

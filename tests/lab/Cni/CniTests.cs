@@ -131,7 +131,7 @@ public class CniTests(SingleHostFixture fixture) : SingleHostTestBase(fixture)
     /// The two containers are connected directly by a veth pair, so nothing changes in the host's namespace.
     /// </summary>
     [LabFact]
-    public async Task LinkInContainer_uses_a_container_link_as_master_and_restores_a_deleted_slave()
+    public async Task LinkInContainer_creates_the_ipvlan_link_on_a_container_interface_and_restores_it_if_deleted()
     {
         var conf = _runtime.CreateConfig(
             "inside",
@@ -183,8 +183,8 @@ public class CniTests(SingleHostFixture fixture) : SingleHostTestBase(fixture)
         );
         await c1.Namespace.Ip("addr add 192.0.2.1/24 dev vif", "route add default via 192.0.2.2 dev vif");
         await c2.Namespace.Ip("addr add 192.0.2.2/24 dev vif", "route add default via 192.0.2.1 dev vif");
-        // Without arp_announce, vif sends ARP requests for its gateway from a slave's address (see arp_solicit), and
-        // the NOARP slave receives and drops the reply.
+        // Make the parent link (vif) send ARP requests from its own address. Otherwise the kernel's arp_solicit uses
+        // the ipvlan link's address, and that link, being NOARP, drops the reply.
         await c1.Namespace.SetSysctl("ipv4/conf/vif/arp_announce", "1");
         await c2.Namespace.SetSysctl("ipv4/conf/vif/arp_announce", "1");
         await _runtime.Add(conf, c1, "net1");

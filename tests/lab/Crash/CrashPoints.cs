@@ -44,8 +44,8 @@ internal static class CrashPoints
     public static readonly TheoryData<string> Fence = ["block-lost.journaled", "endpoint-fence.journaled"];
 
     /// <summary>
-    /// Crash points while one host lends an address from its block to another. The second is on the lending host, the
-    /// others on the registry host.
+    /// Crash points while one host lends an IP address to another. "loan.lent-out" crashes the lender; the others crash
+    /// the host that runs the registry.
     /// </summary>
     public static readonly TheoryData<string> Lend = ["loan.offered", "loan.lent-out", "loan.agreed", "loan.lent"];
 

@@ -7,8 +7,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Support;
 
 /// <summary>
-/// Runs <c>ipvlanctl</c> command lines against one daemon. Queries that tests poll call the API directly, because
-/// starting a process in the lab kernel takes as long as a join.
+/// Runs <c>ipvlanctl</c> against one daemon. Polled queries call the API directly instead, because starting a process
+/// is slow under User-Mode Linux, where the tests run.
 /// </summary>
 public sealed class Ctl(DaemonProcess daemon)
 {

@@ -3,9 +3,9 @@ using System.Diagnostics;
 namespace IpvlanActors.Tests.Lab.Support;
 
 /// <summary>
-/// A long-running <c>ip -batch</c> process. In the lab kernel, starting <c>ip</c> takes hundreds of times longer than
-/// running a command. The process exits on the first error and is restarted on next use. Do not use it to modify links
-/// by name: it caches interface indexes, which go stale when a name is reused.
+/// A long-running <c>ip -batch</c> process. Under User-Mode Linux, starting <c>ip</c> takes hundreds of times longer
+/// than running a command. The process exits on the first error and is restarted on next use. Do not use it to modify
+/// links by name: it caches interface indexes, which go stale when a name is reused.
 /// </summary>
 /// <param name="netns">The namespace name, or null for the namespace of the test process.</param>
 internal sealed class IpProcess(string? netns) : IAsyncDisposable

@@ -20,7 +20,7 @@ public sealed record Link(
 {
     public bool IsUp => Flags.Contains("UP");
 
-    /// <summary>Whether the alias or name marks the link as owned by ipvland. See Ownership in the domain.</summary>
+    /// <summary>Whether the link's alias or name has a prefix that ipvland uses for its own links.</summary>
     public bool IsOurs =>
         Alias.StartsWith("ipvland:", StringComparison.Ordinal)
         || Name.StartsWith("di-", StringComparison.Ordinal)
@@ -71,8 +71,8 @@ public sealed record NetnsSnapshot(IReadOnlyList<Link> Links, IReadOnlyList<Rout
     public IReadOnlyList<string> AllState => Describe(_ => true, _ => true);
 
     /// <summary>
-    /// The state that ipvland does not own and must never change. Links are read before routes, so routes on a link
-    /// created in between are omitted: their owner is unknown until the next snapshot.
+    /// The links, addresses and routes that ipvland does not own and must never change. Omits routes on a link created
+    /// during the snapshot, because that link's owner is unknown.
     /// </summary>
     public IReadOnlyList<string> ForeignState
     {

@@ -13,8 +13,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Clustering;
 
 /// <summary>
-/// Tests registry requests made before the host has passed the cluster's compatibility check. Akka's singleton proxy
-/// would buffer them and deliver them to the first registry it finds, just before the host is rejected.
+/// Verifies that a host holds back its registry requests until it passes the cluster's compatibility check. Otherwise
+/// Akka would deliver them even for a host that is about to be rejected.
 /// </summary>
 public sealed class AdmissionTests : TestKit
 {

@@ -100,7 +100,7 @@ public class ClusterSerializerTests() : TestKit(ClusterSerializer.Config)
     }
 
     [Fact]
-    public void Random_catalogues_round_trip_with_identical_bytes()
+    public void Random_cluster_states_round_trip_with_identical_bytes()
     {
         var blocks = Gen.Dictionary(
             AnyPrefix,

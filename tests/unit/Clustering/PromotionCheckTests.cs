@@ -17,7 +17,7 @@ public sealed class PromotionCheckTests
     }
 
     [Fact]
-    public void Unreachable_host_prevents_only_a_planned_move_of_a_SQLite_registry()
+    public void Unreachable_host_blocks_a_registry_move_unless_the_move_is_unplanned_or_the_database_is_shared()
     {
         var check = Planned with { Missing = ["h3"] };
         Refuses(check, "these hosts are unreachable: h3");

@@ -57,7 +57,7 @@ public sealed class TlsTests : IAsyncLifetime
     [InlineData("expired")]
     [InlineData("foreign")]
     [InlineData("client")]
-    public async Task Peer_with_an_invalid_certificate_is_rejected_without_a_restart_until_it_is_renewed(string defect)
+    public async Task Host_rejects_an_invalid_seed_certificate_and_joins_after_renewal_without_restarting(string defect)
     {
         var bad = Host(0, seed: 0, () => defect switch
             {

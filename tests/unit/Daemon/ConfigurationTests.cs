@@ -40,8 +40,8 @@ public sealed class ConfigurationTests : IDisposable
     }
 
     /// <summary>
-    /// Settings exempt from the invalid-value test: free-form strings, a port that applies only with its bind address,
-    /// and files that are reported missing before they are read.
+    /// Settings that the invalid-value test skips. Most accept any string. The API port is ignored without a bind
+    /// address, and the TLS files fail earlier as missing.
     /// </summary>
     private static readonly string[] UnvalidatedSettings =
     [
@@ -283,7 +283,7 @@ public sealed class ConfigurationTests : IDisposable
     [InlineData("10.0.0.3", "sqlite", false)]
     [InlineData("10.0.0.2", "postgresql", true)]
     [InlineData("10.0.0.3", "postgresql", false)]
-    public void Registry_auto_means_first_seed_or_all_seeds_if_Postgres(string self, string journal, bool runsHere)
+    public void Registry_auto_picks_the_first_seed_or_all_with_Postgres(string self, string journal, bool runsHere)
     {
         File.WriteAllText(
             _file,

@@ -55,7 +55,7 @@ public class NamespaceLockTests
     }
 
     [Fact]
-    public void Lock_name_held_by_another_user_does_not_block_the_node()
+    public void Daemon_can_start_when_an_unprivileged_user_has_bound_its_lock_socket_name()
     {
         using var other = NamespaceLock.Acquire(TimeSpan.Zero, _name, root: _uid + 1);
         NamespaceLock.Acquire(TimeSpan.Zero, _name, root: _uid + 1).Dispose();
@@ -63,7 +63,7 @@ public class NamespaceLockTests
 
     /// <summary>The owner of a socket that is not listening cannot be determined.</summary>
     [Fact]
-    public void Lock_name_held_by_a_non_listening_socket_does_not_block_the_node()
+    public void Daemon_can_start_when_a_non_listening_socket_has_bound_its_lock_socket_name()
     {
         using var other = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         other.Bind(new UnixDomainSocketEndPoint("\0" + _name));

@@ -32,7 +32,7 @@ public class ProgramTests
         Assert.DoesNotContain($"{long.MaxValue}", help, StringComparison.Ordinal);
     }
 
-    /// <summary>The commit is absent when the sources are not in a git checkout.</summary>
+    /// <summary>A build outside a git checkout has no commit hash in its version.</summary>
     [Fact]
     public async Task Version_includes_the_commit_when_available() =>
         Assert.Matches(@"^0\.\d+\.\d+(\+[0-9a-f]{12})?\n$", (await Run("--version")).Output);

@@ -36,7 +36,7 @@ public sealed class DockerBindingRestorerTests : DockerPluginTestBase
     }
 
     [Fact]
-    public async Task Docker_network_is_rebound_when_its_cluster_network_appears_after_dockerd_was_polled()
+    public async Task Docker_network_is_mapped_to_an_ipvland_network_that_appears_later()
     {
         await Node.Create("other", "10.2.0.0/24");
         await using var engine = await StartEngine();
@@ -53,7 +53,7 @@ public sealed class DockerBindingRestorerTests : DockerPluginTestBase
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Docker_is_rebound_to_an_undeleted_network_but_not_a_new_one_of_the_same_name(bool isLabelled)
+    public async Task Docker_network_is_remapped_to_its_recovered_network_not_a_new_one_of_that_name(bool isLabelled)
     {
         var web = await Node.Create("web", Subnet);
         await using var engine = await StartEngine(label: isLabelled ? web : null);
@@ -85,7 +85,7 @@ public sealed class DockerBindingRestorerTests : DockerPluginTestBase
     }
 
     [Fact]
-    public async Task Network_newer_than_the_Docker_network_matches_by_name_only_after_a_cluster_merge()
+    public async Task Docker_network_matches_a_newer_network_of_the_same_name_only_after_a_cluster_merge()
     {
         var web = await Node.Create("web", Subnet);
         var catalogue = await Node.Catalogue();

@@ -117,7 +117,7 @@ public class SqliteDatabaseTests : SqliteTestBase
     [InlineData("synchronous = OFF")]
     [InlineData("readers = 0")]
     [InlineData("max-group = -1")]
-    public void Invalid_setting_is_rejected_by_name(string setting)
+    public void Error_for_an_invalid_setting_names_the_setting(string setting)
     {
         var e = Assert.Throws<ConfigurationException>(() =>
             SqliteSettings.From(ConfigurationFactory.ParseString(setting))

@@ -39,7 +39,7 @@ public sealed class BlockAnnouncementsTests
     }
 
     [Fact]
-    public void Route_is_deleted_from_both_tables() =>
+    public void Block_route_is_deleted_from_the_main_table_and_the_BGP_table() =>
         Assert.Equal(
             [new DeleteRoute(Block), new DeleteRoute(Block with { Table = 4213 })],
             new BlockAnnouncements(4213, MayAnnounce: false).Apply([new DeleteRoute(Block)]).AsEnumerable()

@@ -52,7 +52,7 @@ public class LinkTests
         Assert.Empty(Directory.GetFiles(ManualFolder, "*.md").Except(linked));
     }
 
-    /// <summary>The packages ship these pages without the rest of the repository.</summary>
+    /// <summary>The manual and the client's README are packaged without the rest of the repository.</summary>
     [Fact]
     public void Packaged_pages_do_not_link_into_the_source_tree()
     {

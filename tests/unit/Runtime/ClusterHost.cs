@@ -80,8 +80,8 @@ internal sealed class ClusterHost(string name, string address, int port, params 
     public string Machine { get; set; } = "";
 
     /// <summary>
-    /// Ports of hosts that accept TCP connections but exchange no messages with this one during its first connection
-    /// after the next start. Null disables this fault injection.
+    /// The ports of peers to blackhole, or null for none: TCP connects, but no messages pass. Applies only to this
+    /// host's first cluster connection after its next start.
     /// </summary>
     public int[]? BlackholedPorts { get; set; }
 

@@ -48,7 +48,7 @@ public sealed class ClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Networks_replicate_and_routes_track_endpoints_across_restarts()
+    public async Task Networks_and_container_routes_reach_the_other_host_and_survive_its_restart()
     {
         var created = Assert.IsType<NetworkReply>(
             await _one.Ask(TestNode.BuildCreate("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
@@ -93,7 +93,7 @@ public sealed class ClusterTests : IAsyncLifetime
 
     /// <summary>If the restarted seed forms a separate cluster, the other host must detect this and join it.</summary>
     [Fact]
-    public async Task A_host_whose_cluster_has_lost_the_registry_joins_the_one_that_has_it()
+    public async Task Hosts_form_one_cluster_again_after_the_registry_host_restarts()
     {
         await _one.Stop();
         await _one.Start();
@@ -181,7 +181,7 @@ public sealed class ClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Late_joiner_gets_the_catalogue_and_all_routes_from_a_remaining_member()
+    public async Task New_host_gets_the_cluster_state_and_all_routes_from_a_peer_while_the_registry_is_down()
     {
         Assert.IsType<NetworkReply>(
             await _one.Ask(TestNode.BuildCreate("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))

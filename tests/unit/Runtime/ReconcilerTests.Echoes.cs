@@ -40,7 +40,7 @@ public sealed partial class ReconcilerTests
     }
 
     [Fact]
-    public async Task Combined_notification_for_own_slave_and_route_changes_triggers_no_scan()
+    public async Task Notification_caused_by_its_own_link_and_route_changes_triggers_no_kernel_scan()
     {
         Attach("eth0");
         await RunPass();

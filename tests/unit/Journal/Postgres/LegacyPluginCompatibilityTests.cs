@@ -84,7 +84,7 @@ public sealed class LegacyPluginCompatibilityTests(TestPostgres postgres)
         await first.AssertRecovers("a", [], 7);
     }
 
-    /// <summary>Drives one plugin as a persistent actor would.</summary>
+    /// <summary>Sends a persistence plugin the requests that a persistent actor would send.</summary>
     private sealed class PluginDriver : PluginSpec, IAsyncDisposable
     {
         private static readonly DateTime Noon = new(2030, 1, 2, 12, 0, 0, DateTimeKind.Utc);
