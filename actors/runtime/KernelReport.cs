@@ -22,7 +22,7 @@ public sealed record KernelReport(
     public ImmutableArray<EndpointId> VanishedEndpoints { get; init; } = [];
 
     /// <summary>
-    /// Destroyed namespaces that need no cleanup. They are scanned again only if an endpoint is joined to them.
+    /// Destroyed network namespaces that need no cleanup. Scans skip them unless an endpoint uses them.
     /// </summary>
     public ImmutableHashSet<Sandbox> DestroyedSandboxes { get; init; } = [];
 
@@ -32,13 +32,18 @@ public sealed record KernelReport(
     /// <summary>Whether all namespaces on the machine have been scanned since the node started.</summary>
     public bool IsScanComplete { get; init; }
 
-    /// <summary>See <see cref="StaleEndpoints"/>. Null until the first scan of the containers.</summary>
+    /// <summary>
+    /// Endpoints that a restored backup lists although they have since been removed (see <see cref="StaleEndpoints"/>).
+    /// Null until the first scan of the containers.
+    /// </summary>
     public ImmutableHashSet<EndpointId>? Stale { get; init; }
 
     /// <summary>Why the last run was aborted, or null if it completed.</summary>
     public string? Failure { get; init; }
 
-    /// <summary>The refusal for new addresses while the search for <see cref="Orphans"/> fails, or null.</summary>
+    /// <summary>
+    /// The error that blocks address allocation while the startup scan for containers fails, or null.
+    /// </summary>
     public Refusal? ScanRefusal =>
         IsScanComplete || Failure is null
             ? null

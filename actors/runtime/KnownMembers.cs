@@ -30,9 +30,7 @@ internal static class KnownMembers
         );
     }
 
-    /// <summary>
-    /// Returns the name from the catalogue, or from the journal if the catalogue is stale or missing.
-    /// </summary>
+    /// <summary>Returns a host's name from the registry's host list, falling back to the local journal.</summary>
     public static string GetName(HostId host, ReadModels models) =>
         !models.Catalogue.Current.Hosts.ContainsKey(host) && FindJournaled(host, models) is { Name.Length: > 0 } known
             ? known.Name

@@ -90,9 +90,9 @@ internal sealed class NodeReload(
     }
 
     /// <summary>
-    /// Returns whether a change applies without a restart. TLS and authentication methods are enabled at startup, so a
-    /// change to or from an empty value does not. Akka.NET's loggers check for DEBUG only on creation, so that level
-    /// must have been enabled at startup.
+    /// Returns whether a changed setting applies without a restart. Setting or clearing a value needs a restart,
+    /// because TLS and authentication methods are enabled at startup. Switching to DEBUG needs one unless the daemon
+    /// started at that level, because Akka.NET's loggers check for it only on creation.
     /// </summary>
     private bool CanApply(Setting setting, SettingValues next) =>
         setting.IsReloadable

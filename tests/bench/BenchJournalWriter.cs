@@ -36,9 +36,8 @@ internal static class BenchJournalWriter
     public static Task<int> WriteLeases(string folder, int leases) => Write(folder, CreateLeaseEvents(leases));
 
     /// <summary>
-    /// Writes the journal of a host that runs the registry and owns /32 address blocks in L3 networks but has no
-    /// endpoints, so the blocks are not advertised. Adding a network's first endpoint advertises all its routes
-    /// together, and removing the last one withdraws them.
+    /// Writes the journal of a registry host that owns /32 address blocks in L3 networks without endpoints. A benchmark
+    /// can then advertise all of a network's routes by adding one endpoint, and withdraw them by removing it.
     /// </summary>
     public static Task<int> WriteBlocks(
         string folder,

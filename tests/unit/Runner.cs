@@ -12,7 +12,7 @@ namespace IpvlanActors.Tests;
 
 /// <summary>
 /// Runs this assembly's xunit tests in one process, because the standard test hosts take three times as long to start
-/// on the lab kernel. Usage: <c>dotnet X.dll [--full] [--parallel N] [--shared DIR] [part of a test name]...</c>.
+/// under User-Mode Linux. Usage: <c>dotnet X.dll [--full] [--parallel N] [--shared DIR] [part of a test name]...</c>.
 /// Prints failures and skip reasons, then <c>N passed, N failed, N skipped</c>. Exits with 0 if at least one test
 /// passed and none failed. The options and the <c>run</c> trait are described in tests/README.md.
 /// </summary>

@@ -10,8 +10,8 @@ namespace IpvlanActors.Domain.Clustering;
 public sealed record SearchFacts(MembershipReport Own, ImmutableArray<string> Peers, bool MayForm)
 {
     /// <summary>
-    /// The host that stores the registry's journal. Its vote breaks a tie when exactly half of the hosts vote. Default
-    /// if there is none.
+    /// The host whose vote breaks a tie when exactly half of the hosts vote, or <c>default</c> if there is none. It is
+    /// the host that stores the registry's journal.
     /// </summary>
     public HostId TieBreaker { get; init; }
 
@@ -28,8 +28,8 @@ public sealed record SearchFacts(MembershipReport Own, ImmutableArray<string> Pe
     public bool IsNew { get; init; }
 
     /// <summary>
-    /// An operator has just moved the registry to this host, so it re-forms the cluster without a majority if it finds
-    /// no member.
+    /// Whether this host may re-form the cluster without a majority when it finds no member. Set after an operator
+    /// moves the registry to this host.
     /// </summary>
     public bool IgnoresQuorum { get; init; }
 }
@@ -74,8 +74,8 @@ public sealed record ClusterSearch(TimeSpan StartedAt)
     public static readonly TimeSpan ReportLifetime = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// How long another host's vote stays valid after it was requested. A host does not vote for this long after
-    /// starting, because it may have voted before the restart.
+    /// How long a peer's vote stays valid, measured from the request. A host also waits this long after startup before
+    /// voting, so that any vote it cast before the restart has expired.
     /// </summary>
     public static readonly TimeSpan VoteWindow = TimeSpan.FromSeconds(2);
 
@@ -202,7 +202,10 @@ public sealed record ClusterSearch(TimeSpan StartedAt)
         return (allReplied || areDown) && (2 * votes > hosts || winsTie) ? SearchStep.Form : SearchStep.KeepSearching;
     }
 
-    /// <summary>Picks the best member to join. Skips other clusters, whose registries lack this host's state.</summary>
+    /// <summary>
+    /// Picks the best peer through which to join the cluster. Skips members of other clusters, which have no record of
+    /// this host's networks and addresses.
+    /// </summary>
     private static string? FindBestMember(MembershipReport own, List<KeyValuePair<string, ReceivedReport>> fresh)
     {
         KeyValuePair<string, ReceivedReport>? best = null;
@@ -223,8 +226,8 @@ public sealed record ClusterSearch(TimeSpan StartedAt)
     }
 
     /// <summary>
-    /// Returns whether a host may join another host's cluster without merging their data. If either cluster ID is
-    /// missing, a host that has peers assumes that it is the same cluster, and a standalone host does not.
+    /// Returns whether a host may join another host's cluster without a data merge: it has no data, or the cluster IDs
+    /// match. A missing ID counts as a match unless the joining host is standalone.
     /// </summary>
     public static bool CanJoin(MembershipReport own, MembershipReport other) =>
         own.IsPristine

@@ -2,10 +2,8 @@ using IpvlanActors.Domain.Addressing;
 
 namespace IpvlanActors.Domain.Clustering;
 
-/// <summary>An operator's decision to run the registry on a host, whatever the configuration files specify.</summary>
-/// <param name="Term">
-/// The new leadership term, higher than any that the host knew of, including those of earlier promotions.
-/// </param>
+/// <summary>An operator's decision to run the registry on a host, overriding the configuration files.</summary>
+/// <param name="Term">The registry's new generation number. It exceeds every generation known to the host.</param>
 public sealed record Promotion(HostId Host, long Term)
 {
     /// <summary>

@@ -13,9 +13,9 @@ public readonly record struct FeedChange(Octets Key, Octets? Value)
 }
 
 /// <summary>
-/// The items of a feed in a two-level Merkle tree, indexed by the first two bytes of each key's SHA-256. A change
-/// rehashes one leaf, one branch and the root, and comparisons skip subtrees with equal hashes. A sum of item hashes is
-/// not used, because a relay could forge items that match it.
+/// A replicated set of key-value items, stored in a two-level Merkle tree indexed by the first two bytes of each key's
+/// SHA-256. A change rehashes one leaf, one branch and the root, and comparisons skip subtrees with equal hashes.
+/// Simply summing the item hashes would let a relaying host forge items with the same sum.
 /// </summary>
 public sealed class FeedContent
 {

@@ -43,7 +43,7 @@ public sealed record HostTunnels(
             );
         }
 
-        // If two hosts' 32-bit numbers collide, pick one deterministically.
+        // Two IPv6 hosts can hash to the same gateway address. Keep the host with the lower address.
         hops = [.. hops.OrderBy(h => h.Host).DistinctBy(h => (h.Link, h.Gateway))];
         return new(self, hops, subnets.DistinctBy(s => s.Subnet).ToImmutableDictionary(s => s.Subnet, s => s.Parent));
     }
@@ -84,8 +84,9 @@ public readonly record struct TunnelHop(LinkName Link, Ip Gateway, Ip Host)
         route is { Tunnel: { } host, NextHop: { } gateway, Device: { } link } ? new(link, gateway, host) : null;
 
     /// <summary>
-    /// Returns the host's address if both it and the route are IPv4. Otherwise returns a link-local address, because
-    /// the kernel rejects gateways that are reached through another link.
+    /// Returns the gateway for a tunnelled route to a remote host. An IPv4 route to an IPv4 host uses the host's
+    /// address. Other routes use a synthetic link-local address, because the kernel rejects gateways that are reached
+    /// through another link.
     /// </summary>
     public static Ip GetGateway(Ip host, IpFamily family) =>
         host.IsV4 && family == IpFamily.V4

@@ -72,8 +72,8 @@ public sealed record OrphanedLink(
     }
 
     /// <summary>
-    /// Infers the original join options from the link's routes. A missing default route is attributed to another link,
-    /// and additional routes are treated as user-specified.
+    /// Infers the endpoint's original route options from the routes on its link. If the default route is missing,
+    /// assumes that another link provides it. Treats extra routes as user-specified.
     /// </summary>
     private (Families OtherDefaults, GivenRoutes? Given) InferRouteOptions(
         ImmutableArray<InterfaceAddress> addresses,
@@ -102,7 +102,8 @@ public sealed record OrphanedLink(
 }
 
 /// <summary>
-/// All orphaned links, with the addresses and parents that they protect from allocation and deletion.
+/// The container links whose endpoints are missing from the journal. Their addresses must not be reallocated, and their
+/// parent links must not be deleted.
 /// </summary>
 public sealed class OrphanedLinks
 {
@@ -136,7 +137,8 @@ public sealed class OrphanedLinks
     public ImmutableDictionary<Ip, string> Addresses { get; }
 
     /// <summary>
-    /// Returns the addresses of all other endpoints' links, so that this endpoint can be allocated its own.
+    /// Returns the addresses in use by orphaned links. Omits the given endpoint's link, so that the endpoint can get
+    /// its previous addresses back.
     /// </summary>
     public ImmutableDictionary<Ip, string> GetAddressesExcept(EndpointId endpoint) =>
         All.IsEmpty

@@ -21,24 +21,28 @@ public sealed record RegisterHost(Stamp Stamp, string Name, long Incarnation = 0
     public string Machine { get; init; } = "";
 }
 
-/// <param name="Version">The version of the registry's published state according to this journal.</param>
+/// <summary>Starts rebuilding the registry's state from the data that the hosts hold.</summary>
+/// <param name="Version">The latest cluster state version recorded in the registry's journal.</param>
 public sealed record BeginRegistryRecovery(Stamp Stamp, string Reason, long Version) : RegistryCommand(Stamp);
 
-/// <summary>Persists the events that recovery computed for the registry. Rejected if it has changed since.</summary>
+/// <summary>Persists the events computed by recovery, unless the registry's state has changed meanwhile.</summary>
 /// <param name="Basis">The state that the events were computed from.</param>
 public sealed record ApplyRegistryMerge(Stamp Stamp, RegistryState Basis, ImmutableArray<RegistryEvent> Events)
     : RegistryCommand(Stamp);
 
 /// <summary>
-/// Restores a removed network under a new ID, with the old ID as an alias. The registry then collects reports, because
-/// only the hosts know which of its addresses are still in use.
+/// Restores a removed network under a new ID, with the old ID as an alias. The registry then asks the hosts which of
+/// the network's addresses are still in use.
 /// </summary>
 /// <param name="Version">The current version of the registry's published state.</param>
 public sealed record RecoverNetwork(Stamp Stamp, NetworkId Removed, NetworkId Network, long Version)
     : RegistryCommand(Stamp);
 
-/// <summary>Sets the cluster ID and leadership term at registry startup, from those stored by its host.</summary>
-/// <param name="NewId">The id of a new cluster, if there is none yet.</param>
+/// <summary>
+/// Sets the cluster ID and the registry's generation number (term) when the registry starts, based on the values saved
+/// in the local host's journal.
+/// </summary>
+/// <param name="NewId">The ID to use if the cluster has none yet.</param>
 public sealed record InitializeCluster(Stamp Stamp, Guid StoredId, long Term, Guid NewId) : RegistryCommand(Stamp);
 
 public sealed record ForgetHost(Stamp Stamp, HostId Id) : RegistryCommand(Stamp);

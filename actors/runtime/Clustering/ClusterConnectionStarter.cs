@@ -51,7 +51,7 @@ internal sealed class ClusterConnectionStarter(
         if (database is null)
             Open(config);
         else if (_lateDatabaseId is { } databaseId)
-            // Reuse the result: a slow database would miss the short timeout every time.
+            // Reuse the ID from the previous query, because a slow database would time out again.
             Open(MemberRoles.WithDatabaseRole(config, databaseId));
         else
             database.Query(isStart: true);

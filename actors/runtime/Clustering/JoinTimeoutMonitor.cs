@@ -9,9 +9,9 @@ namespace IpvlanActors.Runtime.Clustering;
 internal sealed record SeedsProbed(ClusterSystem System, Address? Seed) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Probes the seeds over TCP when a join takes too long. A host that restarts while peers are removing its previous
-/// instance may send but never receive, because remoting has quarantined its address and directs replies to that
-/// instance. Only a new actor system fixes this.
+/// Probes the seed hosts over TCP when joining the cluster takes too long. If a host restarts while peers are removing
+/// it, Akka.Remote may quarantine its address and keep sending replies to the old process. The host then receives
+/// nothing until it creates a new actor system.
 /// </summary>
 internal sealed class JoinTimeoutMonitor(TimeSpan joinTimeout, IActorRef supervisor)
 {

@@ -40,7 +40,7 @@ internal sealed class MergeSurvey(NodeContext node, ActorSystem system)
         if (await FetchReport(address) is not { } contact || await FetchReport(Self) is not { } self)
             return null;
 
-        // Query as a non-member, so that the contact does not report a second cluster.
+        // Omit this host's cluster ID, so that the queried host does not warn about a second cluster.
         var query = new MembershipQuestion(new(node.Host, default, 0, 0), TimeSpan.Zero);
         var other = (await Ask<MembershipAnswer>(address, MembershipActor.Name, query))?.Report;
         if (other is null && !contact.IsLegacy)
@@ -64,7 +64,7 @@ internal sealed class MergeSurvey(NodeContext node, ActorSystem system)
     {
         var sides = await Task.WhenAll(WithPeers(check.Joining[0], check), WithPeers(check.Target[0], check));
 
-        // During a merge, both clusters may list a host. Count it in the cluster whose network list it holds.
+        // During a merge, both clusters may list the same host. Use the cluster ID that the host itself reports.
         var joining = sides[0].RemoveAll(r => !r.IsLegacy && r.Catalogue.Cluster != sides[0][0].Catalogue.Cluster);
         var target = sides[1]
             .RemoveAll(r => r.Host != check.Target[0].Host && !r.IsLegacy && joining.Any(j => j.Host == r.Host));

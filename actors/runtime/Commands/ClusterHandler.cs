@@ -35,7 +35,10 @@ internal sealed class ClusterHandler(NodeContext node, CommandBackend backend, I
         }
     }
 
-    /// <summary>A stopped host remains a member for a few seconds, here or on the registry host.</summary>
+    /// <summary>
+    /// Returns whether the host is leaving the cluster or has left, as seen locally. The registry may still consider it
+    /// a member for a few seconds.
+    /// </summary>
     private bool IsStopping(HostId host) =>
         node
             .ReadModels.Cluster.Current.Members.Where(m => m.Host == host)

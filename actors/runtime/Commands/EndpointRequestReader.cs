@@ -10,7 +10,7 @@ namespace IpvlanActors.Runtime.Commands;
 /// <summary>Parses the names, addresses and routes in an endpoint request and reports all errors.</summary>
 internal static class EndpointRequestReader
 {
-    /// <returns>The join without its sandbox, which is looked up in the kernel.</returns>
+    /// <returns>The parsed request or its errors. The caller must still resolve the network namespace.</returns>
     public static (Join? Join, ImmutableArray<Refusal> Refusals) Read(
         JoinEndpointCommand command,
         NetworkId network,

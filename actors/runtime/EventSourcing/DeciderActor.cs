@@ -38,7 +38,7 @@ public abstract class DeciderActor<TDecider, TCommand, TEvent, TState>(string pe
     protected TState PendingState => _pendingState;
 
     /// <summary>
-    /// The caller of the current operation. Continuations use it as their sender, so it is notified if they fail.
+    /// The caller of the current operation. It is also notified if a later asynchronous step of the operation fails.
     /// </summary>
     protected IActorRef ReplyTo => _replyTo ?? Sender;
 

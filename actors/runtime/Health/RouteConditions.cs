@@ -4,7 +4,7 @@ using static IpvlanActors.Runtime.HealthCondition;
 
 namespace IpvlanActors.Runtime.Health;
 
-/// <summary>Conditions of the routes between this host and its peers.</summary>
+/// <summary>Reports health problems with the routes between this host and its peers.</summary>
 internal static class RouteConditions
 {
     public static IEnumerable<HealthCondition> Evaluate(ReadModels models) =>
@@ -46,8 +46,8 @@ internal static class RouteConditions
                 yield return Error(
                     HealthCodes.RouteShadowed,
                     $"block {block} belongs to this host, but {other}",
-                    "If BIRD or FRR learnt it from a router, another host still announces the block: stop BIRD or "
-                        + "FRR there, or start ipvland there. Otherwise delete that route."
+                    "If BIRD or FRR learnt that route from a router, another host still announces the block: stop "
+                        + "BIRD or FRR there, or start ipvland there. Otherwise delete that route."
                 );
             }
         }

@@ -130,7 +130,7 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
             ReportOtherCluster(address.ToString(), report.Cluster, _reports.IsListed(address, report));
         if (IsMember)
         {
-            // A reinstalled host whose only seed is itself finds its old cluster when a member queries it.
+            // A reinstalled host may know no peers. If a cluster member contacts it, query that member to rejoin.
             if (
                 sentAt is null
                 && own.IsPristine

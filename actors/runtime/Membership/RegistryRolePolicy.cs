@@ -5,8 +5,9 @@ using IpvlanActors.Domain.Clustering;
 namespace IpvlanActors.Runtime.Membership;
 
 /// <summary>
-/// Decides whether a joining host runs the SQLite registry. It gives the role up if another machine has taken over, and
-/// takes it back if peers report that the registry last ran here although the local journal has no record of that.
+/// Decides whether this host runs the SQLite registry when it joins the cluster. The host gives up the role if another
+/// machine has taken over. After losing its journal, it resumes the role if peers report that the registry last ran
+/// here.
 /// </summary>
 internal sealed class RegistryRolePolicy(
     NodeContext node,
@@ -16,22 +17,25 @@ internal sealed class RegistryRolePolicy(
 )
 {
     /// <summary>
-    /// Members keep reporting a lost registry host for about ten seconds, and its replacement may start sooner. During
-    /// this grace period, only a report from that host itself is trusted.
+    /// How long to wait for the host that reportedly runs the registry to confirm it. Peers keep naming a failed
+    /// registry host for about ten seconds, and its replacement may start sooner.
     /// </summary>
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(30);
 
     private TimeSpan? _waitingSince;
     private Promotion? _reclaimed;
 
-    /// <summary>The host that peers name as running the registry, until that is confirmed. Otherwise null.</summary>
+    /// <summary>The host that peers say runs the registry, or null if no confirmation from it is pending.</summary>
     public HostId? UnconfirmedHost { get; private set; }
 
     /// <summary>Returns an identity that survives the loss of the data directory, or an empty string.</summary>
     public static string GetMachineId(NodeContext node) =>
         node.Machine.Length > 0 ? $"{node.HostName}@{node.Machine}" : "";
 
-    /// <summary>Returns the registry host of the cluster that this previously standalone host joins, or null.</summary>
+    /// <summary>
+    /// Returns the host that takes over the registry when this standalone host joins another cluster, or null in any
+    /// other situation.
+    /// </summary>
     public Promotion? GetSuccessor(MembershipReport member) =>
         member.Cluster != default
         && node.View.Current.Host is { HasHadPeers: false } host
@@ -48,7 +52,8 @@ internal sealed class RegistryRolePolicy(
             return null;
         if (!settings.OwnsRegistry || node.View.Current.Host.Cluster is not { } known)
             return true;
-        // A promoted host joins with the role unless a newer takeover happened. RegistryPlacement picks the winner.
+        // If an operator moved the registry here, keep the role unless another host has taken over since.
+        // RegistryPlacement resolves competing moves.
         if (member.Cluster == known.Id && node.View.Current.Host.Promotion is { } promotion)
             return member.Term <= Math.Max(known.Term, promotion.Term);
         if (member.Cluster == known.Id && member.Term > known.Term)
@@ -67,10 +72,10 @@ internal sealed class RegistryRolePolicy(
     }
 
     /// <summary>
-    /// Takes the registry back after this machine lost its journal. Records the leadership term that peers report, so
-    /// that the registry restarts in a higher one, and promotes this host if needed. Returns true while joining must
-    /// wait.
+    /// Moves the registry back to this host after the host lost its journal. Saves the registry's generation number
+    /// (term) reported by peers, so that the registry restarts with a higher one.
     /// </summary>
+    /// <returns>True if the host must wait before joining the cluster.</returns>
     private bool IsReclaiming(MembershipReport member, ClusterSearch search, TimeSpan now)
     {
         if (_reclaimed is not null && _reclaimed == node.View.Current.Host.Promotion)
@@ -105,8 +110,8 @@ internal sealed class RegistryRolePolicy(
     }
 
     /// <summary>
-    /// Returns whether the journal lacks the registry's current leadership term. A host that knows the term but has no
-    /// registry role gave the role up deliberately.
+    /// Returns whether this host's journal has no record of the registry's latest generation (term). This distinguishes
+    /// data loss from a deliberate handover of the registry.
     /// </summary>
     private bool HasLostTerm(MembershipReport member) =>
         !settings.IsShared

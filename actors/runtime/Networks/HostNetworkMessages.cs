@@ -31,18 +31,20 @@ public sealed record Surrender(NetworkId Network) : INetworkMessage, IRequest<Su
 
 public sealed record SurrenderResult(ImmutableArray<Claim> Claims) : INoSerializationVerificationNeeded;
 
-/// <summary>Lends an address from a local block to another host.</summary>
+/// <summary>Lets another host use one address from an address block that this host owns.</summary>
 public sealed record Lend(NetworkId Network, Ip Address, HostId To, long Epoch) : INetworkMessage, IRequest<Done>;
 
 /// <summary>Checks this host's blocks against the registry's latest assignments. There is no reply.</summary>
 public sealed record CompareBlocks(NetworkId Network) : INetworkMessage;
 
-/// <summary>Surrenders all blocks and detaches the network because this host is leaving the cluster.</summary>
+/// <summary>Releases this host's address blocks and detaches the network before the host leaves the cluster.</summary>
 public sealed record Depart(NetworkId Network) : INetworkMessage, IRequest<Done>;
 
-/// <summary>Joins a container.</summary>
-/// <param name="Endpoint">A new ID, used if no endpoint has that name.</param>
-/// <param name="RequestedAddresses">One prefix per address. See <see cref="Domain.Ipam.RequestedAddresses"/>.</param>
+/// <summary>Connects a container to the network.</summary>
+/// <param name="Endpoint">The ID to use if a new endpoint is created.</param>
+/// <param name="RequestedAddresses">
+/// The prefix to allocate each address from. See <see cref="Domain.Ipam.RequestedAddresses"/>.
+/// </param>
 public sealed record Join(
     NetworkId Network,
     EndpointId Endpoint,
@@ -54,7 +56,7 @@ public sealed record Join(
 {
     public EndpointSpec Spec { get; init; } = EndpointSpec.Default;
 
-    /// <summary>Whether to refuse the join if an endpoint with this name already exists.</summary>
+    /// <summary>Whether the request fails if an endpoint with the same name already exists.</summary>
     public bool MustBeNew { get; init; }
 
     public ActivityContext Trace { get; init; }
@@ -66,7 +68,7 @@ public sealed record Adopt(OrphanedLink Link) : INetworkMessage, IRequest<Endpoi
     public NetworkId Network => Link.Network;
 }
 
-/// <summary>Records a local container runtime's key for the network.</summary>
+/// <summary>Records the ID by which a local container runtime, such as Docker, knows the network.</summary>
 public sealed record Bind(NetworkId Network, string Key, bool IsCreator) : AuditedNetworkRequest<Done>(Network);
 
 /// <summary>Removes the container runtime's binding.</summary>

@@ -6,12 +6,12 @@ using IpvlanActors.Runtime.EventSourcing;
 
 namespace IpvlanActors.Runtime.Networks;
 
-/// <summary>The view of <see cref="HostNetworkActor"/> for the operations that run inside it.</summary>
+/// <summary>The members of <see cref="HostNetworkActor"/> that its helper classes use.</summary>
 internal interface IHostNetwork : IEntity<HostNetworkCommand, HostNetworkState>
 {
     NetworkId Id { get; }
 
-    /// <summary>The network's entry in the latest catalogue that this host has received.</summary>
+    /// <summary>The network's definition and address block owners, as last received from the registry.</summary>
     CatalogueEntry? Entry { get; }
 
     IActorRef Self { get; }

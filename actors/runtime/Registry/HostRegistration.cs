@@ -59,7 +59,8 @@ internal sealed class HostRegistration(
     }
 
     /// <summary>
-    /// Refuses unregistered hosts, because an operator could not name them to free their blocks later.
+    /// Returns an error if the host is not registered. Such a host must not get address blocks, because an operator
+    /// needs its registered name to free them later.
     /// </summary>
     public Refusal? CheckRegistered(HostId host)
     {
@@ -78,7 +79,7 @@ internal sealed class HostRegistration(
     }
 
     /// <param name="laterIncarnation">
-    /// The registry's start count for the host if the host's journal is stale, or 0.
+    /// How many times the host has started according to the registry. 0 unless the host's own journal is outdated.
     /// </param>
     private void OnRegistered(HostId host, long laterIncarnation, bool needsMerge, IActorRef replyTo)
     {

@@ -13,19 +13,20 @@ public interface IHostDirectory
     /// <summary>The hosts that are reachable members, whether or not they have registered.</summary>
     IEnumerable<HostId> Members => [];
 
-    /// <param name="claimant">The address that claims the host ID.</param>
-    /// <param name="mustConfirm">The claimant's journal was copied, moved or restored.</param>
-    /// <returns>The address of a member with a stronger claim to the ID, or null.</returns>
+    /// <summary>Finds another cluster member that has the same host ID and takes precedence.</summary>
+    /// <param name="claimant">The address of the host being checked.</param>
+    /// <param name="mustConfirm">Whether that host's journal was copied, moved or restored.</param>
+    /// <returns>The other member's address, or null if there is none.</returns>
     Address? FindDuplicate(HostId host, Address claimant, bool mustConfirm);
 
     /// <returns>The peer's certificate, or null without TLS or before the handshake.</returns>
     PeerCertificate? GetCertificate(Address address) => null;
 
     /// <summary>
-    /// Marks the unreachable members of a dead or moved host as down. Until then, no member can leave or finish
-    /// joining.
+    /// Marks a host's unreachable Akka cluster entries as down after it died or changed address. Such entries prevent
+    /// all other hosts from joining or leaving the cluster.
     /// </summary>
     /// <param name="except">The host's current address, which is excluded.</param>
-    /// <returns>Whether there was such a member.</returns>
+    /// <returns>Whether any entry was marked as down.</returns>
     bool DownUnreachable(HostId host, Address? except = null);
 }

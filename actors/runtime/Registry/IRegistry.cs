@@ -8,8 +8,8 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Runtime.Registry;
 
 /// <summary>
-/// The view of <see cref="RegistryActor"/> used by its helpers. They run inside the actor, so they call each other
-/// directly and need no locks.
+/// The members of <see cref="RegistryActor"/> that its helper classes use. The helpers run inside the actor, so they
+/// call each other directly and need no locks.
 /// </summary>
 internal interface IRegistry
 {
@@ -19,7 +19,7 @@ internal interface IRegistry
     /// <summary>The state including pending writes. Commands are validated against it.</summary>
     RegistryState PendingState { get; }
 
-    /// <summary>The current catalogue version.</summary>
+    /// <summary>The current version of the cluster state that the registry publishes to hosts.</summary>
     long Version { get; }
 
     /// <summary>The state reported by the network actors.</summary>
@@ -39,9 +39,9 @@ internal interface IRegistry
     /// </summary>
     void Decide(RegistryCommand command, Action<Refusal?> then);
 
-    /// <summary>Publishes the catalogue to all hosts if it has changed.</summary>
+    /// <summary>Publishes the list of networks, hosts and address blocks to all hosts if it has changed.</summary>
     void Publish();
 
-    /// <summary>Publishes the catalogue and handles the requests that were deferred during a merge.</summary>
+    /// <summary>Publishes the cluster state and handles the requests deferred while merging data from hosts.</summary>
     void Resume();
 }

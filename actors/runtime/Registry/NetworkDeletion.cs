@@ -27,7 +27,7 @@ internal sealed class NetworkDeletion(IClusterNetwork network, NodeContext node,
         var objection = replies.FirstOrDefault(r => r.Refusal is not null)?.Refusal;
         foreach (var reply in replies.Where(r => r.Refusal is null))
         {
-            // If deletion proceeds, also release the blocks that the host is unaware of.
+            // If no host objects, release every address block assigned to this host, even those it did not list.
             _ = Release(reply.Host, objection is null ? [.. network.State.GetClaims(reply.Host)] : reply.Claims);
         }
 

@@ -5,8 +5,8 @@ using IpvlanActors.Runtime.Protocol;
 namespace IpvlanActors.Runtime.Registry;
 
 /// <summary>
-/// Continuations for commands that only a journal failure can reject. On failure the continuation is skipped, and the
-/// refusal tells the caller whether the command may have been persisted.
+/// Creates callbacks that run the next step once a command is persisted. Use them for commands that can fail only in
+/// the journal. On failure, the caller gets an error that says whether the command may have been persisted.
 /// </summary>
 internal static class PersistCallback
 {

@@ -14,9 +14,9 @@ using IpvlanActors.Runtime.Protocol;
 namespace IpvlanActors.Runtime.Registry;
 
 /// <summary>
-/// The cluster singleton that owns names, subnets and hosts, and supervises the networks. A duplicate would fail on the
-/// journal's unique key at its first write. It grants nothing until all networks are recovered, or while its journal
-/// may be incomplete. Messages are handled by helpers that run inside the actor (<see cref="IRegistry"/>).
+/// The cluster singleton that records network names, subnets and hosts, and supervises the network actors. It assigns
+/// nothing until all networks are loaded, or while its journal may be incomplete. The journal's unique key stops a
+/// second instance at its first write. Helper classes handle the messages (see <see cref="IRegistry"/>).
 /// </summary>
 internal sealed class RegistryActor
     : DeciderActor<RegistryDecider, RegistryCommand, RegistryEvent, RegistryState>,
@@ -46,9 +46,9 @@ internal sealed class RegistryActor
     }
 
     /// <summary>
-    /// Restarts the registry after a journal failure, which the singleton manager would not do. Messages from a
-    /// previous instance's networks are dropped, because during recovery they could free the name of an existing
-    /// network.
+    /// Restarts the registry after a journal failure, which Akka's singleton manager would not do. Messages from the
+    /// failed instance's child actors are dropped, because they could make the new instance release a network name that
+    /// is still in use.
     /// </summary>
     public static Supervised Supervised(NodeContext node, IHostDirectory hosts, IActorRef publisher) =>
         new(Props.Create<RegistryActor>(node, hosts, publisher))
@@ -209,7 +209,7 @@ internal sealed class RegistryActor
             Version
         );
 
-        // A new or outdated registry journal keeps this host's cluster ID and starts a new leadership term.
+        // If the registry's journal is new or outdated, reuse this host's cluster ID with a higher generation number.
         var known = _node.View.Current.Host.Cluster ?? ClusterMemory.Empty;
         PersistAsBatch(() =>
         {
@@ -241,7 +241,7 @@ internal sealed class RegistryActor
         Stash.UnstashAll();
     }
 
-    /// <summary>Publishes only complete catalogues: not during startup, a merge or a full recovery.</summary>
+    /// <summary>Publishes the cluster state, except while startup, a merge or recovery leaves it incomplete.</summary>
     private void Publish()
     {
         if (

@@ -141,15 +141,15 @@ internal sealed class NetavarkPlugin
         }
         catch (CniException e) when (!e.IsNodeUnreachable)
         {
-            // Podman does not call teardown after a failed setup, and a join that timed out may have succeeded.
+            // A request that timed out may have created the endpoint, and Podman skips teardown after a failed setup.
             _node.Remove(request.Name!, request.Network);
             throw;
         }
     }
 
     /// <summary>
-    /// Joins the network. A container joins each network only once, so an endpoint with its name is stale and is
-    /// replaced.
+    /// Connects a container to the network, replacing any endpoint of the same name. Such an endpoint is stale, because
+    /// Podman connects a container to each network only once.
     /// </summary>
     private EndpointDetail Join(JoinEndpointRequest request)
     {

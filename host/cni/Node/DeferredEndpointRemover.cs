@@ -1,8 +1,9 @@
 namespace IpvlanActors.Cni.Node;
 
 /// <summary>
-/// Defers a DEL while the node is down by writing one marker file per attachment next to its socket. The node reads
-/// them at startup. It detects destroyed namespaces on its own, but not a running container that left the network.
+/// Defers a CNI DEL while ipvland is down by writing a marker file next to the daemon's socket. ipvland reads the
+/// markers at startup. Without them it would detect destroyed namespaces, but not running containers that were
+/// disconnected from a network.
 /// </summary>
 internal static class DeferredEndpointRemover
 {

@@ -58,8 +58,7 @@ internal sealed class DockerBindingRestorer(
     }
 
     /// <summary>
-    /// Returns whether the ipvland network's name referred to it, rather than to an earlier network of the same name,
-    /// when the Docker network was created.
+    /// Returns whether the network owned its name at the given time. A deleted network may have had the name earlier.
     /// </summary>
     internal static bool HadNameAt(NetworkId id, DateTimeOffset time, Catalogue catalogue)
     {
@@ -68,13 +67,13 @@ internal sealed class DockerBindingRestorer(
         var removed = catalogue.Tombstones.Networks;
         if (removed.Values.Where(n => n.Name == entry.Spec.Name && n.At >= time).MinBy(n => n.At) is { } holder)
             return catalogue.GetKey(holder.Network) == id;
-        // When a cluster merge combines networks into one, only one of their creation times is kept.
+        // A network merged from several keeps only one creation time, so skip the time check for it.
         return entry.Created <= time || catalogue.GetIds(id).Count(part => !removed.ContainsKey(part)) > 1;
     }
 
     /// <summary>
-    /// Returns the local networks that have no Docker network. Skips those not yet in the cluster's network list, which
-    /// is needed to match them to Docker's.
+    /// Returns this host's ipvland networks that are not mapped to a Docker network. Skips networks that the registry
+    /// has not published yet, because they cannot be matched.
     /// </summary>
     private IEnumerable<NetworkId> GetUnboundNetworks(HostView view) =>
         view

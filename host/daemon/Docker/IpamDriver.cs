@@ -24,8 +24,8 @@ internal sealed class IpamDriver(DockerCommands commands, ReadModels models, Pen
     public async Task<JsonObject?> Handle(string method, string body) =>
         method switch
         {
-            // RequiresRequestReplay makes dockerd load the plugin at startup and report what it cleans up. ipvland
-            // stores its allocations, so the replayed requests simply get the same results as before.
+            // RequiresRequestReplay makes dockerd load the plugin at startup, so ipvland sees dockerd's startup
+            // cleanup. dockerd also repeats its earlier requests, which return the stored allocations.
             "GetCapabilities" => new() { ["RequiresMACAddress"] = false, ["RequiresRequestReplay"] = true },
             "GetDefaultAddressSpaces" => new()
             {
@@ -75,8 +75,8 @@ internal sealed class IpamDriver(DockerCommands commands, ReadModels models, Pen
     }
 
     /// <summary>
-    /// Returns a subnet of an existing network. dockerd retries indefinitely while the offered subnet overlaps a host
-    /// route, as an L3 subnet does. The second request therefore fails and asks for an explicit subnet.
+    /// Returns a subnet of an existing network. If the subnet overlaps a host route, as in L3 mode, dockerd keeps
+    /// asking for another. To end that loop, a repeated request fails and tells the user to pass --subnet.
     /// </summary>
     private Prefix SelectExistingSubnet(string name, RequestPoolCall call)
     {
@@ -143,7 +143,8 @@ internal sealed class IpamDriver(DockerCommands commands, ReadModels models, Pen
             return new() { ["Address"] = reserved.Address.ToString(), ["Data"] = new JsonObject() };
         }
 
-        // The network does not exist yet and is validated on creation. No container address is requested before then.
+        // Before a network exists, Docker requests only gateway and auxiliary addresses, which are validated when it is
+        // created. Any other request comes from a network of another driver.
         if (!isGateway && requested is null)
         {
             throw Refuse(

@@ -84,8 +84,8 @@ internal static partial class RequestErrors
         };
 
     /// <summary>
-    /// Follows a JSON path through the contract. The exception is no help, because for a constructor parameter it
-    /// names the enclosing type.
+    /// Returns the type of the field at a JSON path in the request body. JsonException cannot supply it, because for a
+    /// constructor parameter it names the enclosing type.
     /// </summary>
     private static JsonTypeInfo? FindFieldType(Type? bodyType, string path)
     {

@@ -123,7 +123,7 @@ internal sealed class JournalPrinter(TextWriter output, bool json)
         WriteLine($"Restored {restore.Events} events of host {restore.HostId} to {restore.Journal}.");
         if (restore.Previous.Length > 0)
             WriteLine($"The previous journal is kept as {restore.Previous}.");
-        WriteLine("Start ipvland. The host stays fenced until the registry has confirmed what it owns.");
+        WriteLine("Start ipvland. It allocates no addresses until the registry has confirmed what it owns.");
     }
 
     private void WriteLine(string text) => output.WriteLine(PrintableText.Sanitize(text));

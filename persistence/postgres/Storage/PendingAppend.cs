@@ -2,7 +2,9 @@ using IpvlanActors.Rows;
 
 namespace IpvlanActors.Postgres.Storage;
 
-/// <summary>One actor's write batch and its outcome, which the caller reads once it holds the writer lock.</summary>
+/// <summary>
+/// One actor's batch of events to write, and the outcome. Read the outcome only under the writer lock.
+/// </summary>
 /// <param name="Predecessor">The sequence number that must already be stored, or 0 for an actor's first write.</param>
 internal sealed record PendingAppend(IReadOnlyList<EventRow> Rows, long Predecessor)
 {

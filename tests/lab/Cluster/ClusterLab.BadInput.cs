@@ -3,10 +3,10 @@ using IpvlanActors.Tests.Lab.Support;
 
 namespace IpvlanActors.Tests.Lab.Cluster;
 
-/// <summary>Schedule steps that a node must reject without side effects.</summary>
+/// <summary>Test steps that give a node invalid input, which it must reject without side effects.</summary>
 internal sealed partial class ClusterLab
 {
-    /// <summary>Invalid commands.</summary>
+    /// <summary>Command lines for ipvlanctl that must be rejected.</summary>
     private static readonly string[] InvalidCommands =
     [
         "network create --subnet=10.300.0.0/16 nonsense",

@@ -5,7 +5,7 @@ namespace IpvlanActors.Tests.Lab.Recovery;
 public class AnyPortTests
 {
     /// <summary>
-    /// The cluster address changes on every start, which must not prevent the host from re-forming its cluster.
+    /// With port 0, the host listens on a different port after each start. It must still re-form its cluster.
     /// </summary>
     [LabFact]
     public async Task Host_with_an_ephemeral_cluster_port_creates_networks_before_and_after_a_restart()

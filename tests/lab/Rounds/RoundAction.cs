@@ -103,7 +103,7 @@ public sealed record Round(ImmutableArray<RoundAction> Actions)
     public bool Affects(int host, params Act[] acts) =>
         Actions.Any(d => acts.Contains(d.Act) && d.Hosts.Contains(host));
 
-    /// <summary>Returns whether the host's journal keeps the networks that existed before this round.</summary>
+    /// <summary>Returns whether the networks in the host's journal survive this round of faults.</summary>
     public bool KeepsNetworks(int host) => !Affects(host, Act.Lose, Act.Replace, Act.Revert, Act.Merge);
 
     /// <param name="text">Rounds with a slash between them: <c>Kill h1 3; Cut h2 5 / Restart h1 h2</c>.</param>

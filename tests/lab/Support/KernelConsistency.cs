@@ -45,7 +45,7 @@ internal static class KernelConsistency
     }
 
     /// <summary>
-    /// Asserts that each joined endpoint has a link with exactly its addresses, and that each link has an endpoint.
+    /// Asserts that connected endpoints and container links match one to one and have the same addresses.
     /// </summary>
     private static async Task AssertEndpoints(LabHost host)
     {

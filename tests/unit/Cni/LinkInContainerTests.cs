@@ -87,7 +87,7 @@ public sealed class LinkInContainerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Master_defaults_to_the_default_route_link_of_the_container_and_stays_fixed()
+    public async Task Master_defaults_to_the_link_that_has_the_container_default_route_at_ADD_time()
     {
         var conf = Conf(("master", null));
         Container("c1", "vif");
@@ -190,7 +190,7 @@ public sealed class LinkInContainerTests : IAsyncLifetime
             AssertSingleProblem(await _cni.Node.Reconcile()),
             StringComparison.Ordinal
         );
-        // A reconcile run that skips container namespaces neither adds nor clears their problems.
+        // The problem stays reported after a reconciliation that does not scan container namespaces.
         AssertSingleProblem(await _cni.Node.Reconciler.Ask<KernelReport>(new Reconcile(WithSandboxes: false)));
         Assert.Contains(
             "parent vif does not exist in",

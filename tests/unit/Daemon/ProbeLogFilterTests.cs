@@ -26,7 +26,7 @@ public class ProbeLogFilterTests
     }
 
     [Fact]
-    public void TLS_rejection_line_is_suppressed_only_for_peers_whose_handshake_error_was_suppressed()
+    public void Suppressing_a_TLS_handshake_error_also_suppresses_the_follow_up_error_for_that_peer_only()
     {
         var filter = new ProbeLogFilter();
         Assert.True(filter.ShouldSuppress(CreateError(Failed + "Channel is closed")));

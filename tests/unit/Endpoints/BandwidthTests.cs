@@ -113,9 +113,11 @@ public sealed class BandwidthTests : IAsyncLifetime
         Assert.Equal(new Bandwidth(null, Limits.Ingress), ObserveLimits());
     }
 
-    /// <summary>The minimum burst exceeds a quarter of a second of traffic at the lowest rate.</summary>
+    /// <summary>
+    /// The default burst size grows with the rate, so extreme rates reach its lower and upper bounds.
+    /// </summary>
     [Fact]
-    public async Task Default_burst_is_clamped_at_the_minimum_and_maximum_rates()
+    public async Task Default_burst_size_stays_within_bounds_for_the_lowest_and_highest_rates()
     {
         await _node.AssertSuccess<EndpointReply>(Join(RateLimit.MinRate, 0, RateLimit.MaxRate, 0));
         Assert.Equal(

@@ -12,7 +12,7 @@ public class AllocationRetryStateTests
     private static readonly Refusal Exhausted = new(RefusalCodes.AddressesExhausted, "");
 
     [Fact]
-    public void Allocation_in_an_exhausted_subnet_falls_back_to_borrowing_from_other_hosts_only_once()
+    public void Allocation_in_an_exhausted_subnet_is_retried_once_with_addresses_owned_by_other_hosts()
     {
         var after = AllocationRetryState.None.NextAttempt(new(Subnet, null), Exhausted, _ => [I("10.1.0.9")]);
         Assert.NotNull(after);
@@ -27,7 +27,7 @@ public class AllocationRetryStateTests
     [InlineData(RefusalCodes.RegistryUnreachable, false)]
     [InlineData(RefusalCodes.JournalFailed, false)]
     [InlineData(RefusalCodes.OutcomeUnknown, false)]
-    public void Next_address_is_tried_only_if_the_owning_host_declines_to_lend_one(string code, bool shouldRetry)
+    public void Allocation_tries_another_address_only_if_the_first_is_unavailable(string code, bool shouldRetry)
     {
         var state = new AllocationRetryState([Subnet], [I("10.1.0.9"), I("10.1.0.8")]);
         var after = state.NextAttempt(new(Subnet, I("10.1.0.9")), new(code, ""), _ => []);

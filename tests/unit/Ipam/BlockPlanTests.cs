@@ -30,7 +30,7 @@ public class BlockPlanTests
     }
 
     [Fact]
-    public void Block_is_the_whole_default_subnet_when_the_configured_block_would_be_larger()
+    public void Block_size_is_capped_at_the_size_of_an_automatically_chosen_subnet()
     {
         var spec = Spec("", "block_size=8").WithDefaultSubnet(P("172.18.0.0/16"));
         Assert.Equal(P("172.18.0.0/16"), BlockPlan.FindFirstFree(spec.Subnets[0], spec.Settings, _ => false));

@@ -46,7 +46,7 @@ public class OwnershipTests
     [InlineData("mine", false, false)]
     [InlineData("", false, false)]
     [InlineData(null, false, false)]
-    public void Owned_aliases_and_slave_aliases_are_recognized(string? alias, bool isOwned, bool slave)
+    public void Link_alias_identifies_ipvland_links_and_their_endpoints(string? alias, bool isOwned, bool slave)
     {
         Assert.Equal(isOwned, Ownership.IsOurAlias(alias));
         Assert.Equal(slave, Ownership.IsSlaveAlias(alias, out var network, out var endpoint));
@@ -142,7 +142,7 @@ public class OwnershipTests
     }
 
     [Fact]
-    public void Desired_state_lists_the_links_of_attached_networks_and_joined_endpoints()
+    public void Desired_kernel_state_lists_the_parent_links_of_networks_and_the_links_of_connected_containers()
     {
         var scene = new KernelScene()
             .Attach('1', "parent=eth0.10 mtu=1400 ipvlan_flag=private")
@@ -170,7 +170,7 @@ public class OwnershipTests
     }
 
     [Fact]
-    public void Endpoint_has_no_link_after_its_block_is_revoked()
+    public void Endpoint_gets_no_link_after_its_host_loses_the_address_block()
     {
         var scene = new KernelScene().Attach('1', "parent=eth0").Join('1', '5');
         var network = HostNetworkDecider.Evolve(

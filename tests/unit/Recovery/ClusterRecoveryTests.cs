@@ -14,7 +14,7 @@ namespace IpvlanActors.Tests.Unit.Recovery;
 public sealed class ClusterRecoveryTests : ClusterRecoveryTestBase
 {
     [Fact]
-    public async Task Cluster_keeps_its_networks_when_a_standalone_host_with_a_higher_state_version_joins()
+    public async Task Cluster_keeps_its_networks_when_joined_by_a_standalone_host_with_a_longer_history()
     {
         var shop = await Create(H1, "shop");
         await H1.Join("shop", "c1");
@@ -75,7 +75,7 @@ public sealed class ClusterRecoveryTests : ClusterRecoveryTestBase
     }
 
     [Fact]
-    public async Task Network_that_an_older_registry_removed_by_mistake_is_recovered_with_its_containers()
+    public async Task Recover_command_restores_a_network_that_was_removed_while_it_still_had_containers()
     {
         var web = await StartBoth();
         var block = await H2.Join("web", "c2");

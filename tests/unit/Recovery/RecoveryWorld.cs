@@ -267,8 +267,8 @@ internal sealed class RecoveryWorld
                 $"{address} is in use twice, and no conflict is reported"
             );
 
-            // If two networks were merged, an interface tagged with the other network's ID keeps its address,
-            // but cannot be added back to the journal.
+            // After two networks merge, a container link may still carry the discarded network ID. It keeps its
+            // address, but cannot be added back to the journal.
             var network = catalogue.GetKey(container.Network);
             Assert.True(
                 network != container.Network || !host.OrphanedContainers.Contains(container),

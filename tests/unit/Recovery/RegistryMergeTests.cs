@@ -20,7 +20,7 @@ public class RegistryMergeTests
         .Apply(Web, new BlockClaimed(At(), P("10.1.0.0/28"), HostB, 1));
 
     [Fact]
-    public void Empty_network_list_from_an_older_release_removes_nothing_even_with_a_higher_version()
+    public void Merging_an_empty_network_list_from_an_older_release_removes_no_networks()
     {
         var standalone = HostReport.FromLegacy(HostA, Catalogue.Empty with { Version = 500 });
 
@@ -32,7 +32,7 @@ public class RegistryMergeTests
     }
 
     [Fact]
-    public void Merging_a_host_from_another_cluster_records_that_cluster_but_ignores_its_state_version()
+    public void Merging_an_empty_host_from_another_cluster_records_only_the_ID_of_that_cluster()
     {
         var foreign = Report(HostA, Catalogue.Empty with { Version = 500, Cluster = Host('d').Value });
 
@@ -43,7 +43,7 @@ public class RegistryMergeTests
     }
 
     [Fact]
-    public void Registry_recovery_waits_for_a_host_known_only_from_the_state_of_another_host()
+    public void Registry_recovery_also_waits_for_hosts_that_it_learns_about_from_other_hosts()
     {
         var result = Merge(BeginRecovery(RegistrySnapshot.Empty), Report(HostA, CatalogueOf(WithWeb)));
 
@@ -68,7 +68,7 @@ public class RegistryMergeTests
     }
 
     [Fact]
-    public void Access_revoked_again_stays_revoked_after_recovery_even_with_an_earlier_timestamp()
+    public void Recovery_keeps_the_latest_access_revocation_even_if_the_clock_went_backwards()
     {
         var lifted = Initialized.Apply(new AccessRevoked(At(50), "ops")).Apply(new AccessAllowed(At(60), "ops"));
         var renewed = lifted.Apply(new AccessRevoked(At(10), "ops"));
@@ -83,7 +83,7 @@ public class RegistryMergeTests
     }
 
     [Fact]
-    public void Expired_network_removal_record_is_republished_when_a_host_still_has_the_network()
+    public void Deletion_of_a_network_is_announced_again_when_a_host_still_has_it_long_afterwards()
     {
         var registry = WithWeb.Apply(new NetworkNameFreed(At(), Web, 4));
         for (var n = 0; n < RegistryState.MaxPublishedRemovals; n++)

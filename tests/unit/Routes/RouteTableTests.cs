@@ -109,7 +109,7 @@ public class RouteTableTests
         Assert.Equal(PeerRoute, Assert.Single(table.Rebase(scene.Basis).Removes));
     }
 
-    /// <summary>On a busy machine, the first kernel scan can finish before the table is created.</summary>
+    /// <summary>On a busy machine, the first scan of kernel routes can finish before the RouteTable exists.</summary>
     [Fact]
     public void Table_created_after_the_first_kernel_scan_keeps_existing_routes()
     {
@@ -124,7 +124,7 @@ public class RouteTableTests
     }
 
     [Fact]
-    public void Route_is_kept_when_its_block_is_missing_only_from_a_cached_list_of_block_owners()
+    public void Route_to_an_unknown_block_is_kept_until_the_cached_owner_list_is_confirmed()
     {
         _scene.Kernel.AddRoute(PeerRoute);
         var (old, kernel) = (Catalogue.Empty with { Version = 1 }, _scene.Kernel.Observe([]));
@@ -136,7 +136,7 @@ public class RouteTableTests
     }
 
     /// <summary>
-    /// The block moved to another host after the list of owners was cached, so the kernel's route is more recent.
+    /// An address block changed owner after the owner list was cached. The kernel already routes to the new owner.
     /// </summary>
     [Fact]
     public void Cached_list_of_block_owners_does_not_revert_a_route_to_the_previous_owner()

@@ -181,7 +181,7 @@ internal sealed class TestNode
     public async Task<Catalogue> Catalogue() =>
         (await Cluster.Ask<CatalogueUpdate>(new CatalogueRequest(), WaitTimeout)).Catalogue;
 
-    /// <summary>Waits until the journal, kernel, view and registry are consistent.</summary>
+    /// <summary>Waits until the journal, the kernel, the node's in-memory state and the registry agree.</summary>
     public async Task WaitUntilConsistent()
     {
         var catalogue = await Catalogue();

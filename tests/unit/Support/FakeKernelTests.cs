@@ -12,7 +12,7 @@ public class FakeKernelTests
     private readonly FakeKernel _kernel = new();
 
     [Fact]
-    public void Join_is_logged_as_iproute2_commands()
+    public void Creating_a_container_link_is_logged_as_iproute2_commands()
     {
         _kernel.AddLink("eth0", "10.0.0.1/24");
         var web = _kernel.AddSandbox("/run/netns/web");

@@ -10,7 +10,8 @@ using static IpvlanActors.Runtime.Protocol.Mapping.ValuesMapping;
 namespace IpvlanActors.Runtime.Protocol.Mapping;
 
 /// <summary>
-/// Encodes each host, network and block as a separate replicated item, so that assigning a block does not resend all.
+/// Encodes each host, network and address block as a separate replicated item, so that one change does not resend the
+/// whole cluster state.
 /// </summary>
 internal static class CatalogueItems
 {
@@ -23,7 +24,7 @@ internal static class CatalogueItems
     private const byte HeaderTag = (byte)'c';
     private const int IdBytes = 16;
 
-    /// <summary>Computes the delta between two catalogues, in time proportional to the changes.</summary>
+    /// <summary>Compares two versions of the cluster state, in time proportional to the number of changes.</summary>
     public static ImmutableArray<FeedChange> Diff(Catalogue from, Catalogue to)
     {
         var changes = ImmutableArray.CreateBuilder<FeedChange>();
@@ -53,15 +54,16 @@ internal static class CatalogueItems
     }
 
     /// <summary>
-    /// Applies changes atomically and reuses unchanged objects. A partial result would make unreadable networks appear
-    /// removed.
+    /// Applies changes to the cluster state, reusing unchanged objects. One unreadable item fails the whole update,
+    /// because a skipped network would appear to have been removed.
     /// </summary>
     /// <exception cref="SerializationException">A value is unreadable, or a block's network is missing.</exception>
     public static Catalogue Apply(Catalogue catalogue, long version, IEnumerable<FeedChange> changes)
     {
         var (hosts, networks, revoked) = (catalogue.Hosts, catalogue.Networks, catalogue.Revoked);
         var blocks = new Dictionary<NetworkId, PrefixMap<BlockOwner>>();
-        // Apply networks before their blocks, and delete an old removal record before adding its replacement.
+        // Apply networks before their address blocks. For each kind of item, apply deletions first, so that deleting an
+        // old tombstone does not erase its replacement.
         foreach (var change in changes.OrderByDescending(c => (ReadTag(c.Key), c.Value is null)))
         {
             var id =

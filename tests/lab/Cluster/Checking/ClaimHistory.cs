@@ -8,9 +8,8 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Tests.Lab.Cluster.Checking;
 
 /// <summary>
-/// Reconstructs block ownership over time from the network journals and checks invariant I2: a block assignment
-/// (identified by the block and its epoch number) has at most one owner, and a block never has two owners at the same
-/// time.
+/// Reconstructs the ownership of address blocks over time from the network journals. Checks that each assignment went
+/// to only one host, and that no block ever had two owners at the same time.
 /// </summary>
 internal sealed class ClaimHistory
 {
@@ -56,8 +55,8 @@ internal sealed class ClaimHistory
             : null;
 
     /// <summary>
-    /// Returns the sequence number (epoch) of the latest assignment of this exact prefix to the host up to the given
-    /// time, or null if there was none.
+    /// Returns the sequence number of the prefix's latest assignment to the host, or null if there is none. Ignores
+    /// assignments after the given time.
     /// </summary>
     public long? GetEpoch(string host, Prefix prefix, DateTimeOffset until)
     {
@@ -91,8 +90,8 @@ internal sealed class ClaimHistory
     }
 
     /// <summary>
-    /// Returns the block or address assignment in a journal entry, or null. Uses the test's clock, because the
-    /// registry's may be days ahead.
+    /// Returns the block or address assignment in a journal entry, or null. Its timestamp comes from the test's clock,
+    /// because the registry host's clock may have been set days ahead.
     /// </summary>
     private static Grant? GetGrant(NetworkId network, ObservedEvent entry) =>
         entry.Event switch
@@ -186,8 +185,8 @@ internal sealed class ClaimHistory
     }
 
     /// <summary>
-    /// Reports addresses allocated by a host that the registry did not list as their owner, which can put one address
-    /// on two hosts (invariant I1).
+    /// Reports addresses that a host allocated without owning them according to the registry. Such an address could end
+    /// up on two hosts.
     /// </summary>
     private IEnumerable<Violation> CheckAllocations(IEnumerable<RecordedHost> hosts) =>
         from host in hosts
