@@ -3,7 +3,7 @@ using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Runtime;
 
-/// <summary>The outcome of a request whose reply type does not matter to the reader.</summary>
+/// <summary>The non-generic base of request results, for code that only needs to know success or failure.</summary>
 public abstract class Result
 {
     private protected Result(Refused? refused) => Refused = refused;

@@ -34,8 +34,8 @@ internal readonly record struct SnapshotRange(string PersistenceId, long FromNr,
         );
 
     /// <summary>
-    /// Selects one snapshot by sequence number and, if set, timestamp, so that cleanup after a failed overwrite does
-    /// not delete the older snapshot.
+    /// Selects one snapshot by sequence number and, if set, timestamp. The timestamp keeps the cleanup after a failed
+    /// save from deleting an older snapshot with the same sequence number.
     /// </summary>
     public static SnapshotRange Create(SnapshotMetadata metadata)
     {

@@ -4,14 +4,14 @@ using IpvlanActors.Domain.Addressing;
 namespace IpvlanActors.Domain.Clustering;
 
 /// <summary>The cluster status that a host sends to hosts that it does not currently see as members.</summary>
-/// <param name="Cluster">Default if the host was never in a cluster, or the cluster has no ID yet.</param>
-/// <param name="Term">The registry's latest leadership term known to the host.</param>
+/// <param name="Cluster">The ID of the sender's cluster, or an empty GUID if there is none yet.</param>
+/// <param name="Term">The highest generation number of the cluster registry that the sender has seen.</param>
 /// <param name="Version">The latest version of the registry's published state known to the host.</param>
 public sealed record MembershipReport(HostId Host, Guid Cluster, long Term, long Version)
 {
     /// <summary>
-    /// The known hosts of the cluster, including the sender. Empty if the sender was never a member and is not
-    /// configured to create the cluster.
+    /// The hosts in the sender's cluster, including the sender. Empty for a new host that is waiting to join its first
+    /// cluster rather than create one.
     /// </summary>
     public ImmutableArray<HostId> KnownHosts { get; init; } = [];
 
@@ -36,7 +36,9 @@ public sealed record MembershipReport(HostId Host, Guid Cluster, long Term, long
     /// <summary>The oldest member's address, on which all members agree. Empty from a non-member.</summary>
     public string OldestMember { get; init; } = "";
 
-    /// <summary>The host that a searching sender votes for to re-form the cluster, or default if none.</summary>
+    /// <summary>
+    /// The sender's vote for the host that should re-form the cluster, or default if it has not voted.
+    /// </summary>
     public HostId Promise { get; init; }
 
     public bool IsMember => ReachableCount > 0;
@@ -44,7 +46,7 @@ public sealed record MembershipReport(HostId Host, Guid Cluster, long Term, long
     /// <summary>The sender has seen no networks or peers, so it can join another cluster without loss.</summary>
     public bool IsPristine { get; init; }
 
-    /// <summary>The sender is the only host in its cluster. Senders on version 0.9 or older leave it false.</summary>
+    /// <summary>Whether the sender is its cluster's only host. Always false from ipvland 0.9 or older.</summary>
     public bool IsAlone { get; init; }
 
     /// <summary>
@@ -54,8 +56,8 @@ public sealed record MembershipReport(HostId Host, Guid Cluster, long Term, long
     public string Roles { get; init; } = "";
 
     /// <summary>
-    /// Returns whether this sender ranks higher than the other. The order picks the most up-to-date host to re-form a
-    /// cluster, or the side of a split cluster that survives. Both sides compute the same order.
+    /// Returns whether this report's sender takes priority over the other report's. All hosts use this ranking to agree
+    /// on which host re-forms a cluster, or which side of a split cluster survives.
     /// </summary>
     public bool Outranks(MembershipReport other)
     {

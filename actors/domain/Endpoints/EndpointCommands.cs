@@ -35,7 +35,7 @@ public sealed record JoinEndpoint(
     public Families OtherDefaults { get; init; }
 }
 
-/// <summary>Creates the endpoint without joining it to anything. The addresses have been allocated.</summary>
+/// <summary>Creates the endpoint with already allocated addresses, without connecting it to a container.</summary>
 /// <param name="BringsDefault">Whether to provide the default route, or null to use the network's setting.</param>
 public sealed record CreateEndpoint(
     Stamp Stamp,
@@ -59,7 +59,7 @@ public sealed record HandOverEndpoint(Stamp Stamp, Sandbox Sandbox, LinkName Lin
 
 public sealed record FailJoin(Stamp Stamp, string Reason) : EndpointCommand(Stamp);
 
-/// <summary>Records a leave. Sent after the link has been removed from the kernel.</summary>
+/// <summary>Records that the endpoint was disconnected from its container. Sent after its link is deleted.</summary>
 public sealed record LeaveEndpoint(Stamp Stamp, LeaveReason Reason) : EndpointCommand(Stamp);
 
 /// <summary>Removes the endpoint. Sent after the link has been removed from the kernel.</summary>

@@ -23,7 +23,9 @@ public sealed record EndpointState(
 {
     public EndpointSpec Spec { get; init; } = EndpointSpec.Default;
 
-    /// <summary>The families for which other endpoints already provided a default route at join time.</summary>
+    /// <summary>
+    /// The IP families in which other endpoints already provided the container's default route when this one connected.
+    /// </summary>
     public Families OtherDefaults { get; init; }
 
     /// <summary>The time of the most recent join.</summary>
@@ -40,14 +42,15 @@ public sealed record EndpointState(
     public bool IsHandedOver { get; init; }
 
     /// <summary>
-    /// Whether a container runtime created the endpoint and will remove it. Other callers create and join in one step.
+    /// Whether a container runtime created the endpoint and will remove it. Only runtimes create an endpoint without
+    /// connecting it in the same step.
     /// </summary>
     public bool IsOfRuntime => IsHandedOver || Stage == EndpointStage.Created;
 
     /// <inheritdoc cref="EndpointCreated.Ports"/>
     public string Ports { get; init; } = "";
 
-    /// <summary>Whether an endpoint whose link the container runtime manages provides the default route.</summary>
+    /// <summary>Whether this endpoint provides the default route. Applies only to runtime-managed links.</summary>
     public bool HasDefault { get; init; }
 }
 

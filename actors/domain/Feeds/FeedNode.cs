@@ -254,7 +254,10 @@ internal sealed class FeedLeaf : FeedNode
         return items.Count == 0 ? null : new([.. items]);
     }
 
-    /// <summary>Writes a four-byte length and the data. The first byte is never 1, which marks a branch.</summary>
+    /// <summary>
+    /// Writes a four-byte length and the data. The first byte is never 1, the prefix used when hashing branch nodes, so
+    /// a leaf cannot be mistaken for a branch.
+    /// </summary>
     private static int Write(Octets octets, Span<byte> destination)
     {
         BinaryPrimitives.WriteInt32BigEndian(destination, octets.Length);

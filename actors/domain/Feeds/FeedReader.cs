@@ -17,7 +17,9 @@ public enum FeedOutcome
     /// <summary>The relayed delta is newer than any known digest and cannot be verified yet.</summary>
     Early,
 
-    /// <summary>The relayed delta conflicts with the writer's digest and was ignored.</summary>
+    /// <summary>
+    /// The delta was relayed by another host and ignored, because it contradicts the publisher's digest.
+    /// </summary>
     Unproven,
 
     /// <summary>The delta does not match its own digest.</summary>
@@ -28,8 +30,8 @@ public enum FeedOutcome
 }
 
 /// <summary>
-/// A replica of a feed. Data from the writer is trusted. Relayed data is accepted only if the result matches the latest
-/// digest, so relays cannot alter it.
+/// A local replica of data that one host publishes to all others (a feed). Data sent by the publisher is trusted. Data
+/// relayed by another host is accepted only if the result matches the publisher's latest digest.
 /// </summary>
 /// <param name="LatestDigest">The latest digest received.</param>
 /// <param name="MaxItems">The maximum number of items.</param>
@@ -39,12 +41,12 @@ public sealed record FeedReader(Feed Replica, FeedDigest LatestDigest, int MaxIt
     public static FeedReader Create(int maxItems) => new(Feed.Empty, FeedDigest.None, maxItems, NeedsSnapshot: false);
 
     /// <summary>
-    /// The latest version received directly from the writer. Delivery is ordered, so earlier messages have arrived or
-    /// are lost. Digests travel separately and often arrive before their data.
+    /// The latest data version received directly from the publishing host. Delivery is ordered, so any earlier update
+    /// that has not arrived is lost. Digests cannot show this, because they often arrive before their data.
     /// </summary>
     public FeedMark LastWriterMark { get; private init; } = FeedMark.None;
 
-    /// <summary>Whether data from the writer is known to be lost, as opposed to possibly still in flight.</summary>
+    /// <summary>Whether an update from the publishing host is known to be lost, rather than still in flight.</summary>
     public bool HasGap => LastWriterMark.CompareTo(Replica.Mark) > 0 || NeedsSnapshot;
 
     /// <summary>The version to request changes from, or null if the replica is up to date.</summary>
@@ -62,7 +64,10 @@ public sealed record FeedReader(Feed Replica, FeedDigest LatestDigest, int MaxIt
     public FeedReader WithDigest(FeedDigest digest) =>
         digest.CompareTo(LatestDigest) > 0 ? this with { LatestDigest = digest } : this;
 
-    /// <summary>Records the arrival of a part from the writer, whether or not it can be applied.</summary>
+    /// <summary>
+    /// Records an update's version when its last fragment arrives from the publishing host, even if the update cannot
+    /// be applied.
+    /// </summary>
     public FeedReader RecordWriterPart(FeedPart part) =>
         part.Number == part.Count - 1 && part.Digest.Mark.CompareTo(LastWriterMark) > 0
             ? this with
@@ -83,7 +88,7 @@ public sealed record FeedReader(Feed Replica, FeedDigest LatestDigest, int MaxIt
             return (this, FeedOutcome.Broken, []);
         if (!fromWriter && digest != LatestDigest)
         {
-            // Hosts can legitimately be at different versions after restarts.
+            // A different version does not imply tampering: after a restart, the relaying host may be ahead or behind.
             var order = digest.Mark.CompareTo(LatestDigest.Mark);
             return (
                 this,

@@ -7,8 +7,8 @@ namespace IpvlanActors.Domain.Ipam;
 public static class FreeAddresses
 {
     /// <summary>
-    /// Returns the first request (see <see cref="RequestedAddresses"/>) that cannot be met, or null. A request cannot
-    /// be met if all local blocks are full and the registry lists no free block and none to borrow an address from.
+    /// Returns the first requested prefix (see <see cref="RequestedAddresses"/>) with no address available, or null. An
+    /// address can come from this host's blocks, from an unassigned block, or be borrowed from another host.
     /// </summary>
     /// <param name="ownedBlocks">Blocks of the network that have owners.</param>
     public static Prefix? FindExhausted(

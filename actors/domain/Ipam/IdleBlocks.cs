@@ -4,11 +4,12 @@ using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Ipam;
 
-/// <summary>Decides when a host releases surplus blocks or claims another in advance.</summary>
+/// <summary>Decides when a host releases surplus address blocks or requests another in advance.</summary>
 public static class IdleBlocks
 {
     /// <summary>
-    /// Blocks with fewer host bits are claimed only on demand, because keeping spares could starve other hosts.
+    /// The minimum block size, in host bits, for requesting a spare address block in advance. Keeping smaller blocks as
+    /// spares could starve other hosts.
     /// </summary>
     private const int MinPreallocationBits = 4;
 
@@ -58,7 +59,7 @@ public static class IdleBlocks
     }
 
     /// <summary>
-    /// Whether to claim another block in advance. Applies only if the host already has one in the subnet.
+    /// Whether this host should request another address block in advance. False if it has none in the subnet yet.
     /// </summary>
     public static bool IsLowOnAddresses(SubnetSpec subnet, HostNetworkState state)
     {
@@ -76,7 +77,7 @@ public static class IdleBlocks
     }
 
     /// <summary>
-    /// Returns the low-water mark for free addresses, or 0 if blocks are too small to claim in advance.
+    /// Returns the free address count below which the host requests a spare block, or 0 if blocks are too small.
     /// </summary>
     private static double GetLowWaterMark(SubnetSpec subnet, HostNetworkState state)
     {

@@ -133,7 +133,7 @@ public static class KernelText
 
     private static string NetnsOption(Sandbox? sandbox) => sandbox is null ? "" : $" -n {GetNamespaceName(sandbox)}";
 
-    // iproute2 takes the family from the prefix, but "default" has none
+    // iproute2 infers the address family from the prefix, so an IPv6 "default" route needs an explicit -6.
     private static string FamilyOption(Route route) =>
         route.Destination is { IsDefault: true, Family: IpFamily.V6 } ? " -6" : "";
 }

@@ -38,8 +38,8 @@ public static class ContainerRoutes
         [.. ForEndpoint(ApplyDefaultPrecedence(endpoint, view), spec), .. GetInheritedRoutes(endpoint, view)];
 
     /// <summary>
-    /// Returns the routes to offer a runtime that may choose another network's default route. Includes routes to the
-    /// network's other subnets, which are needed in that case.
+    /// Returns the routes for a container runtime to install. Includes explicit routes to the network's other subnets,
+    /// in case the runtime takes the default route from a different network.
     /// </summary>
     public static ImmutableArray<Route> ForRuntime(EndpointState endpoint, NetworkSpec spec) =>
         [
@@ -49,8 +49,8 @@ public static class ContainerRoutes
         ];
 
     /// <summary>
-    /// Returns the endpoint's effective state when another endpoint in the container has explicitly requested the
-    /// default route.
+    /// Returns the endpoint's state, adjusted to give up any default route that another endpoint in the same container
+    /// has explicitly requested.
     /// </summary>
     public static EndpointState ApplyDefaultPrecedence(EndpointState endpoint, HostView view)
     {
@@ -76,8 +76,8 @@ public static class ContainerRoutes
     }
 
     /// <summary>
-    /// Returns the families for which other endpoints keep the default route when this one joins. The result is
-    /// persisted with the join so that replay is deterministic.
+    /// Returns the IP families whose default route stays with the container's other endpoints when this one connects.
+    /// The result is stored in the journal so that replay is deterministic.
     /// </summary>
     /// <param name="requestsDefault">See <see cref="EndpointSpec.BringsDefault"/>.</param>
     public static Families GetOtherDefaultFamilies(
@@ -210,8 +210,9 @@ public static class ContainerRoutes
     }
 
     /// <summary>
-    /// Whether an additional network may provide a container's default route. Several gateway routes can be offered,
-    /// because the runtime picks one. A device route must be the only one, because the kernel would reject a second.
+    /// Whether an additional network may provide a container's default route. Several L2 networks may each offer a
+    /// gateway, because the runtime picks one. An L3 default route has no gateway and must be the only one, because the
+    /// kernel would reject a second.
     /// </summary>
     /// <param name="requested">The endpoint's override, or null to use the network's setting.</param>
     /// <param name="others">The networks that already provide the container's default route.</param>

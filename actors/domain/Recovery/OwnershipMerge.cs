@@ -7,13 +7,15 @@ namespace IpvlanActors.Domain.Recovery;
 
 /// <summary>Decides during recovery which host owns each address block and borrowed address of a network.</summary>
 /// <remarks>
-/// Hosts keep allocating after they report, so competing claims are settled in two steps. First the block is published
-/// as contested, which stops allocation in it. Once every party reports that it has seen this, the addresses in use are
-/// final: one host gets the block and the others borrow their addresses.
+/// Hosts keep allocating during recovery, so a block that several hosts report owning is resolved in two steps. First
+/// the block is published as contested, which stops allocation in it. Once all of those hosts have acknowledged this,
+/// the addresses in use are final: one host gets the block and the others borrow their addresses.
 /// </remarks>
 internal sealed class OwnershipMerge
 {
-    /// <summary>A placeholder for a block assignment that has no sequence number (epoch) yet.</summary>
+    /// <summary>
+    /// A placeholder sequence number for a new address block assignment, until it is given a real one.
+    /// </summary>
     private const long NewEpoch = long.MaxValue;
 
     private readonly MergeDraft _draft;
@@ -97,8 +99,8 @@ internal sealed class OwnershipMerge
             if (!contest.Equals(previous))
                 _draft.Emit(_id, new BlockContested(_draft.Now, block, contest));
 
-            // A conflicting network is not published, so hosts cannot see this dispute. The network's own conflict
-            // already stops allocation in the block.
+            // A network that conflicts with another is not published to hosts and already allows no allocation, so the
+            // dispute over this block need not be reported.
             if (!_draft.State.Networks.ContainsKey(_id))
                 return;
             _draft.Conflicts.Add(
@@ -120,7 +122,8 @@ internal sealed class OwnershipMerge
     }
 
     /// <summary>
-    /// Returns whether a lent address merely passes to the borrower's new host ID, which does not affect the lender.
+    /// Returns whether a borrowed address changes owner only because the borrowing host has a new host ID. The host
+    /// that lent the address is then unaffected.
     /// </summary>
     private bool IsInheritedLoan(HostClaim owner, HostClaim loan) =>
         _before.Blocks.TryGetValue(loan.Block, out var before)
@@ -149,7 +152,8 @@ internal sealed class OwnershipMerge
     }
 
     /// <summary>
-    /// Records one owner per prefix. If hosts compete, the current owner wins, so that its routes stay in place.
+    /// Records one owner per prefix. If several hosts report owning it, the owner already on record is kept, so that
+    /// its routes stay in place.
     /// </summary>
     private void SetOwners(Prefix block, List<HostClaim> claims, bool keepOffers)
     {
@@ -168,7 +172,8 @@ internal sealed class OwnershipMerge
         foreach (var (prefix, owner) in owners.Where(o => o.Value != _before.Blocks.GetValueOrDefault(o.Key)))
             _draft.Emit(_id, new ClaimRecovered(_draft.Now, prefix, owner.Host, owner.Epoch));
 
-        // The containers of a removed host may still run, so its block needs a cooldown and a probe before reuse.
+        // A removed host's containers may still be running, so its address block is reused only after a delay and a
+        // probe for live addresses.
         foreach (var (prefix, owner) in owners.Where(o => !IsMember(o.Value.Host)))
         {
             _draft.Emit(
@@ -181,8 +186,8 @@ internal sealed class OwnershipMerge
     }
 
     /// <summary>
-    /// Keeps one assignment per prefix and host, and numbers the new ones. Discards a borrowed address if the borrower
-    /// owns the whole block.
+    /// Removes duplicate address assignments (same prefix and host) and gives new ones a sequence number. Also removes
+    /// a single-address assignment if the same host owns the whole block.
     /// </summary>
     private List<HostClaim> Normalize(Prefix block, List<HostClaim> claims) =>
         [
@@ -194,7 +199,10 @@ internal sealed class OwnershipMerge
                 .Select(c => c.Epoch == NewEpoch ? c with { Epoch = ++_lastEpoch } : c),
         ];
 
-    /// <summary>Discards a removed host's assignments where a current member owns or uses the same addresses.</summary>
+    /// <summary>
+    /// Discards the address assignments of hosts removed from the cluster, if a current member owns or uses the same
+    /// addresses.
+    /// </summary>
     private List<HostClaim> DropRemovedHostClaims(List<HostClaim> claims, bool hasContainers) =>
         claims.FindAll(c =>
             IsMember(c.Host) || (!hasContainers && !claims.Exists(o => IsMember(o.Host) && o.Block.Contains(c.Block)))

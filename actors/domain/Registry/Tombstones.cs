@@ -16,20 +16,22 @@ public abstract record Tombstone;
 
 public sealed record RemovedNetwork(NetworkId Network, string Name, DateTimeOffset At) : Tombstone
 {
-    /// <summary>The definition, from which any later registry can recover the network, or null if unknown.</summary>
+    /// <summary>The removed network's definition, kept so that it can be restored, or null if unknown.</summary>
     public NetworkSpec? Spec { get; init; }
 
     public static RemovedNetwork Create(NetworkId network, NetworkSpec spec, DateTimeOffset at) =>
         new(network, spec.Name, at) { Spec = spec };
 }
 
-/// <summary>The network was unified with another one, or recovered under a new ID. Its old ID is an alias.</summary>
+/// <summary>Records that a network has a new ID after a merge or a restore. Its old ID becomes an alias.</summary>
 public sealed record ReplacedNetwork(NetworkId Network, NetworkId By) : Tombstone;
 
 /// <param name="Count">How many times the host has been removed. A removed host can register again.</param>
 public sealed record RemovedHost(HostId Host, long Count) : Tombstone;
 
-/// <param name="RevokedAt">Identifies the revocation, so that a later one for the same holder stays in force.</param>
+/// <param name="RevokedAt">
+/// When the certificate or token was revoked. Only that revocation is lifted, not a later one.
+/// </param>
 public sealed record LiftedRevocation(string Holder, DateTimeOffset RevokedAt) : Tombstone;
 
 /// <summary>Records another cluster that was merged into this one. Its remaining hosts join automatically.</summary>

@@ -8,12 +8,12 @@ using IpvlanActors.Runtime.Protocol;
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>
-/// Delivers each received catalogue (the cluster's networks and block owners) to this host's actors. If it lacks
-/// something that this host knows, it is held back until the registry has merged in this host's state.
+/// Delivers each received catalogue (the cluster's networks and block owners) to this host's actors. A catalogue that
+/// is missing data known to this host is held back until the registry has recovered that data.
 /// </summary>
 /// <remarks>
-/// <see cref="Runtime.Feeds.FeedsActor"/> and <see cref="ClusterNodeActor"/> share it under a lock. An actor would add
-/// a hop to the path of every route.
+/// <see cref="Runtime.Feeds.FeedsActor"/> and <see cref="ClusterNodeActor"/> share this object under a lock. Making it
+/// an actor would delay every route update by one more message.
 /// </remarks>
 internal sealed class CatalogueGate(NodeContext node, ClusterListeners host)
 {
@@ -22,21 +22,24 @@ internal sealed class CatalogueGate(NodeContext node, ClusterListeners host)
     private Catalogue? _pending;
 
     /// <summary>
-    /// The first catalogue version that includes the state reported by this host. Null once it has been delivered.
+    /// The first version of the registry's published state (catalogue) that includes the data recovered from this host.
+    /// Null once that version has been delivered to local actors.
     /// </summary>
     private long? _mergedVersion;
 
     private (Catalogue, HostView, ILookup<NetworkId, Ip>)? _lastCheckInputs;
     private HashSet<NetworkId> _unexplained = [];
 
-    /// <returns>Whether the registry now needs to fetch this host's state.</returns>
+    /// <returns>
+    /// Whether this update reveals a new mismatch, so the cluster registry must fetch this host's state.
+    /// </returns>
     public bool Offer(Catalogue catalogue)
     {
         lock (_lock)
         {
             var (wasPending, conflicts) = (_pending is not null, _delivered?.Conflicts ?? []);
 
-            // A registry of version 0.9 or older does not name its cluster in the catalogue.
+            // Updates from ipvland 0.9 or older have no cluster ID, so assume this host's cluster.
             _pending =
                 catalogue.Cluster != default
                     ? catalogue
@@ -51,7 +54,10 @@ internal sealed class CatalogueGate(NodeContext node, ClusterListeners host)
         }
     }
 
-    /// <summary>Returns whether the registry must merge in this host's state. Called once per registration.</summary>
+    /// <summary>
+    /// Returns whether the cluster registry must fetch this host's state because the two disagree. Called once each
+    /// time this host registers.
+    /// </summary>
     public bool NeedsMerge()
     {
         lock (_lock)
@@ -94,8 +100,8 @@ internal sealed class CatalogueGate(NodeContext node, ClusterListeners host)
     }
 
     /// <summary>
-    /// Returns whether a local network disagreed with the catalogue in two consecutive checks. One is not enough,
-    /// because a host can receive a block before the catalogue that lists it.
+    /// Returns whether a local network differed from the registry's published state in two consecutive checks. A single
+    /// mismatch is normal, because a host can receive an address block before its assignment is published.
     /// </summary>
     private bool HasUnexplainedState()
     {

@@ -25,8 +25,8 @@ internal sealed record ClusterSystem(ActorSystem System, IActorRef Node, IActorR
         Cluster.Get(System) is var cluster
         && cluster.State.Members.Any(m => m.UniqueAddress == cluster.SelfUniqueAddress);
 
-    /// <param name="supervisor">The actor in the host system that receives membership changes.</param>
-    /// <param name="host">The actors in the host system that receive all other messages.</param>
+    /// <param name="supervisor">The local actor that receives membership changes.</param>
+    /// <param name="host">The local actors that receive all other messages from the cluster.</param>
     public static ClusterSystem Start(
         Config config,
         ActorSystemSetup setup,
@@ -76,7 +76,9 @@ internal sealed record ClusterSystem(ActorSystem System, IActorRef Node, IActorR
         return new(system, clusterNode, feeds, membership);
     }
 
-    /// <summary>Lets this host participate once it is known to be compatible. Idempotent.</summary>
+    /// <summary>
+    /// Lets this host exchange data with the cluster after it has passed the compatibility check. Idempotent.
+    /// </summary>
     public void Admit()
     {
         Node.Tell(Admitted.Instance);

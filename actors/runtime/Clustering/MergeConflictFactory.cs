@@ -11,7 +11,7 @@ internal static class MergeConflictFactory
 {
     private const int MaxListed = 5;
 
-    /// <param name="check">Null if the other cluster has not reported.</param>
+    /// <param name="check">The state of both clusters, or null if the other cluster has not sent its state.</param>
     /// <param name="refusals">Why the automatic merge was refused. Empty if none was attempted.</param>
     public static Conflict NotMerged(
         NodeContext node,

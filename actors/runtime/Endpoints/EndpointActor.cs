@@ -23,7 +23,7 @@ internal sealed class EndpointActor : EntityActor<EndpointDecider, EndpointComma
     private readonly EndpointOperations _operations;
     private bool _isBusy;
 
-    /// <summary>Set once the addresses are being released. Further joins are rejected.</summary>
+    /// <summary>Set once the endpoint's addresses are being released. It can then no longer be connected.</summary>
     private bool _hasEnded;
 
     public EndpointActor(NodeContext node, EndpointId endpoint, IActorRef reconciler)
@@ -44,7 +44,9 @@ internal sealed class EndpointActor : EntityActor<EndpointDecider, EndpointComma
     protected override void OnEventPersisted(EndpointEvent @event) =>
         _node.View.Update(view => view.With(_endpoint, State));
 
-    /// <summary>Refreshes the view on recovery: a write reported as failed may still have been persisted.</summary>
+    /// <summary>
+    /// Updates the host's in-memory state after journal replay, because a write reported as failed may have been saved.
+    /// </summary>
     protected override void OnRecover(object message)
     {
         base.OnRecover(message);

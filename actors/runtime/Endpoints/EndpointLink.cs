@@ -15,7 +15,7 @@ internal sealed class EndpointLink(EndpointId endpoint, IActorRef reconciler)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
-    /// <param name="fresh">True if the link cannot exist yet. Otherwise the reconciler checks first.</param>
+    /// <param name="fresh">True if the link is known not to exist, which skips the check for an existing one.</param>
     public Task<KernelFault?> Create(Slave slave, bool fresh, ActivityContext trace) =>
         Ask(new PlugEndpoint(slave, fresh) { Trace = trace });
 
@@ -26,7 +26,7 @@ internal sealed class EndpointLink(EndpointId endpoint, IActorRef reconciler)
     public Task<KernelFault?> Delete(EndpointState joined) =>
         Ask(new UnplugEndpoint(joined.Network, endpoint, joined.Sandbox!, joined.IsHandedOver));
 
-    /// <summary>Cancels a leave. The link is re-created if it was, or is being, deleted.</summary>
+    /// <summary>Cancels the link's deletion. The link is re-created if the deletion has already started.</summary>
     public void CancelDelete() => reconciler.Tell(new CancelUnplug(endpoint));
 
     /// <summary>Reconciles the link with the journal when its state is unknown.</summary>

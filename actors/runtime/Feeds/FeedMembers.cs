@@ -25,8 +25,8 @@ internal sealed class FeedMembers(Cluster cluster)
     public bool Contains(HostId host) => cluster.State.Members.Any(m => MemberRoles.GetHostId(m) == host);
 
     /// <summary>
-    /// Checks whether the address writes the feed. If members share a host ID, the oldest reachable one does
-    /// (<see cref="MemberRoles.GetPrimaryMembers"/>).
+    /// Checks whether the member at this address publishes the given replicated data (feed). Among members that share a
+    /// host ID, the publisher is the oldest reachable one (<see cref="MemberRoles.GetPrimaryMembers"/>).
     /// </summary>
     public bool IsWriter(FeedId feed, Address address) => FindWriter(feed)?.Address == address;
 

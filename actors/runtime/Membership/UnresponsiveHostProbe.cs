@@ -4,16 +4,16 @@ using Akka.Actor;
 namespace IpvlanActors.Runtime.Membership;
 
 /// <summary>
-/// Tells the supervisor that a peer accepts TCP connections but does not respond to the search. The supervisor sends it
-/// back if reconnecting has already failed to help, so that the search continues without that peer.
+/// Tells the cluster supervisor that a peer accepts TCP connections but does not reply during cluster discovery. If
+/// reconnecting has already been tried, the supervisor returns this message and discovery skips the peer.
 /// </summary>
 internal sealed record HostUnresponsive(Address Host) : INoSerializationVerificationNeeded;
 
 internal sealed record HostProbed(Address Host, ProbeResult Result) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Probes unresponsive hosts over TCP during a search, because remoting may still be addressing a previous instance.
-/// Runs inside <see cref="MembershipActor"/>.
+/// Probes unresponsive peers over TCP during cluster discovery. A restarted peer can be up but silent, because Akka may
+/// still be sending to its previous instance. Runs inside <see cref="MembershipActor"/>.
 /// </summary>
 internal sealed class UnresponsiveHostProbe(IActorRef membership)
 {
@@ -39,14 +39,19 @@ internal sealed class UnresponsiveHostProbe(IActorRef membership)
         );
     }
 
-    /// <summary>Treats a host as down. It is frozen, or runs an older version that responds only to Akka.</summary>
+    /// <summary>
+    /// Treats a host that accepts TCP connections but never replies as down. It is either hung, or runs a version too
+    /// old to reply to cluster discovery.
+    /// </summary>
     public void AssumeDown(string address)
     {
         _assumedDown.Add(address);
         AcceptingSince = AcceptingSince.SetItem(address, value: null);
     }
 
-    /// <param name="now">Time since the connection opened. The first probe waits to allow for replies.</param>
+    /// <param name="now">
+    /// Time since this host's cluster connection started. Nothing is probed in the first second, so peers can reply.
+    /// </param>
     public void Probe(IEnumerable<string> unresponsive, TimeSpan now)
     {
         if (now - _lastProbeAt < ProbeInterval)

@@ -66,7 +66,9 @@ internal sealed class HostNetworkActor
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    /// <summary>Each container adds two events, so the journal keeps growing over the years.</summary>
+    /// <summary>
+    /// The number of events between snapshots. Each container adds two events, so a full replay gets slow.
+    /// </summary>
     protected override int SnapshotInterval => 2_000;
 
     NetworkId IHostNetwork.Id => _network;
@@ -101,7 +103,7 @@ internal sealed class HostNetworkActor
     protected override void OnFault() => _hasFailed = true;
 
     /// <summary>
-    /// After a failure, triggers a reconciliation, which applies the journal and re-creates this actor.
+    /// After a failure, requests a sync of the kernel with the journal, which also causes this actor to be re-created.
     /// </summary>
     protected override void PostStop()
     {

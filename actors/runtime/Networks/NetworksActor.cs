@@ -10,8 +10,8 @@ using IpvlanActors.Runtime.Protocol;
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>
-/// Attaches the networks in the catalogue, detaches removed ones, and retries when a parent link may have reappeared.
-/// Has one <see cref="HostNetworkActor"/> child per network.
+/// Sets up the cluster's networks on this host, tears down removed ones, and retries when a parent link may have
+/// reappeared. Has one <see cref="HostNetworkActor"/> child per network.
 /// </summary>
 /// <param name="changes">State that survives restarts of this actor.</param>
 internal sealed class NetworksActor(NodeContext node, NetworkServices services, RecentNetworkChanges changes)
@@ -25,12 +25,12 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
     private NetworkDetachments _detachments = null!;
 
     /// <summary>
-    /// The last catalogue compared with the journal since startup, used to process only the differences. It is not
-    /// initialized from the stored catalogue.
+    /// The last cluster network list that this actor applied, kept so that it processes only the differences in the
+    /// next one. Starts empty, even if a list is cached on disk.
     /// </summary>
     private Catalogue _compared = Catalogue.Empty;
 
-    /// <summary>Replays the latest catalogue to each new instance, because the registry sends it only once.</summary>
+    /// <summary>Resends the cluster's network list to this actor on restart. The registry sends it only once.</summary>
     public static Supervised Supervised(NodeContext node, NetworkServices services) =>
         new(Props.Create<NetworksActor>(node, services, new RecentNetworkChanges()))
         {
@@ -213,8 +213,8 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
     }
 
     /// <summary>
-    /// Retries failed attachments and the work of actors that stopped, for example after a journal failure. Runs after
-    /// each reconciliation, because no event signals that a disk has recovered.
+    /// Retries network setup and teardown that failed, for example because of a journal error. Runs after each kernel
+    /// sync, because no event signals that a disk has recovered.
     /// </summary>
     private void RetryPending()
     {
@@ -242,7 +242,7 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
         }
     }
 
-    /// <summary>Returns whether the last applied network list is recent enough to include this network.</summary>
+    /// <summary>Returns whether this host has applied a cluster network list no older than this network.</summary>
     private bool IsCompared(NetworkId id) =>
         !ReferenceEquals(_compared, Catalogue.Empty) && changes.Granted.GetValueOrDefault(id) <= _compared.Version;
 

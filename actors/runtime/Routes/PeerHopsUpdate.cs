@@ -43,6 +43,6 @@ public sealed record PeerHopsUpdate(
     }
 }
 
-/// <summary>A feed message was rejected because it does not match what the writer published.</summary>
+/// <summary>Reports that replicated data was rejected because it differs from what its source host published.</summary>
 public sealed record FeedRefused(FeedId Feed, FeedMark Mark, FeedOutcome Outcome, string From)
     : INoSerializationVerificationNeeded;

@@ -86,7 +86,7 @@ internal static class LinkChecks
             yield return Finding.Error(
                 "parent",
                 $"{other.Name} is a {other.Kind} link on {link.Name}. A parent cannot have both {other.Kind} and "
-                    + $"ipvlan links, so {FormatNames(networks)} cannot be joined",
+                    + $"ipvlan links, so containers cannot connect to {FormatNames(networks)}",
                 $"Run 'ip link del {other.Name}', or use another parent."
             );
         }

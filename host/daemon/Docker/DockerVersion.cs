@@ -14,11 +14,14 @@ internal sealed class DockerVersion(string? file)
 
     /// <summary>
     /// Whether dockerd installs only the default route with the highest gw-priority, and replaces it when that network
-    /// is disconnected. Older versions install all of them, and fail on the second without a gateway.
+    /// is disconnected. Before Docker 28, it installs every network's default route, and fails if two of them have no
+    /// gateway.
     /// </summary>
     public bool PicksDefaultRoute => Volatile.Read(ref _api) >= Docker28;
 
-    /// <summary>Raises the known version after a request that older versions do not send.</summary>
+    /// <summary>
+    /// Records that dockerd supports at least this API version, as inferred from a request that it sent.
+    /// </summary>
     public void RaiseTo(Version api)
     {
         if (Volatile.Read(ref _api) < api)
@@ -38,7 +41,7 @@ internal sealed class DockerVersion(string? file)
         }
         catch (IOException)
         {
-            // The disk may be full. The version is detected again shortly after the next start.
+            // Ignore a failed cache write (full disk). dockerd's version is detected again after the next start.
         }
     }
 

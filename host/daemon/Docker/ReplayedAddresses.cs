@@ -4,8 +4,8 @@ using IpvlanActors.Domain.Endpoints;
 namespace IpvlanActors.Daemon.Docker;
 
 /// <summary>
-/// Tracks the address requests that a restarted dockerd replays, once per endpoint, after requesting each network's
-/// pool. They change nothing. If a new container requests such an address meanwhile, its endpoint is refused.
+/// Tracks the addresses of existing endpoints, which dockerd requests again after it restarts. Each repeat is accepted
+/// once and allocates nothing. If it came from a new container instead, creating that container's endpoint fails.
 /// </summary>
 internal sealed class ReplayedAddresses
 {

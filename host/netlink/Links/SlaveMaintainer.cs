@@ -11,8 +11,8 @@ namespace IpvlanActors.Netlink.Links;
 internal sealed class SlaveMaintainer(NetlinkConnection connection)
 {
     /// <summary>
-    /// Reads the links in a container's network namespace. It is reported as gone, which removes its endpoints, only if
-    /// the namespace itself is not found. Individual links may disappear during the scan.
+    /// Reads the links in a container's network namespace. Reports the namespace as gone only if it is not found, not
+    /// if a link disappears during the scan, because that report removes all of its endpoints.
     /// </summary>
     public ObservedSandbox Observe(Sandbox sandbox)
     {

@@ -57,7 +57,7 @@ internal sealed class NetworkNamespace : SafeHandleZeroOrMinusOneIsInvalid
     /// <summary>
     /// Like <see cref="Open(Sandbox, string)"/>, but falls back to other paths, because the process in the recorded
     /// /proc/PID path may have exited while others remain. The result may be a newer namespace that reuses the inode,
-    /// so callers must only touch links marked as the expected endpoint's.
+    /// so callers must only touch links that they can identify as their endpoint's.
     /// </summary>
     public static NetworkNamespace Find(Sandbox sandbox, string operation)
     {

@@ -6,7 +6,7 @@ namespace IpvlanActors.Netlink.Routes;
 /// <summary>Queries which route the kernel selects, like <c>ip route get fibmatch</c>.</summary>
 internal sealed class RouteLookup(NetlinkConnection connection)
 {
-    /// <summary>Finds ipvland routes over which the kernel prefers another program's route, and returns both.</summary>
+    /// <summary>Finds ipvland routes that are shadowed by another program's route, and returns each pair.</summary>
     public ImmutableArray<ShadowedRoute> FindShadowedRoutes(ImmutableArray<Route> ownRoutes)
     {
         var found = new List<(Route Ours, RouteReply Chosen)>();

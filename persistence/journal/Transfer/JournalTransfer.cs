@@ -57,7 +57,7 @@ public static class JournalTransfer
             events.AddRange(await journal.Read(PersistenceIds.Network(network)));
         return Write(destination, events);
 
-        // A network that conflicts with another has its own events but no name reservation, so check conflicts too.
+        // Networks that conflict with another have no NetworkNameReserved event, so also take IDs from conflicts.
         static IEnumerable<NetworkId> GetNetworkIds(object @event) =>
             @event switch
             {

@@ -38,8 +38,8 @@ internal static class PostgresErrors
     }
 
     /// <summary>
-    /// Returns whether the journal_term table rejected a write (another writer took over, or commits were lost), or is
-    /// missing after a restore of an older backup.
+    /// Returns whether the error means that this process is no longer the journal's recorded writer: another writer
+    /// took over, the database lost commits, or a restored backup lacks the journal_term table.
     /// </summary>
     public static bool IsTermViolation(PostgresException error) =>
         error.ConstraintName == TermTable.OwnerConstraint || error.SqlState == PostgresErrorCodes.UndefinedTable;
@@ -57,5 +57,7 @@ internal static class PostgresErrors
         : error.Message;
 }
 
-/// <summary>Thrown when appends are blocked until a new leadership term begins. The message gives the reason.</summary>
+/// <summary>
+/// Thrown when this process may not append until it becomes the journal's writer again. The message gives the reason.
+/// </summary>
 internal sealed class TermEndedException(string message) : Exception(message);

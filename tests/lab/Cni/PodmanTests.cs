@@ -9,8 +9,8 @@ public sealed class PodmanTests(SingleHostFixture fixture) : SingleHostTestBase(
     private readonly string _folder = Directory.CreateTempSubdirectory("podman-").FullName;
 
     /// <summary>
-    /// Sets up Podman with all its state in the test's folder. Cgroups are not used, because all tests share them in
-    /// the lab kernel.
+    /// Sets up Podman with all its state in the test's folder. Cgroups are not used, because all tests run on one
+    /// kernel and would share them.
     /// </summary>
     private string SetupScript =>
         $$"""

@@ -5,9 +5,9 @@ namespace IpvlanActors.Tests.Lab.Rounds;
 /// <summary>Detects networks that disappear, even temporarily, from a host that has kept its data.</summary>
 internal static class NetworkLossMonitor
 {
-    /// <param name="networks">Networks that no user removes while the watch runs.</param>
-    /// <param name="until">Ends the watch when it completes.</param>
-    /// <returns>The first violation, or null.</returns>
+    /// <param name="networks">Networks that must stay listed on the host.</param>
+    /// <param name="until">Monitoring stops when this task completes.</param>
+    /// <returns>A message naming the first network that disappeared, or null.</returns>
     public static async Task<string?> Run(LabMachine survivor, IReadOnlyList<string> networks, Task until)
     {
         while (!until.IsCompleted)

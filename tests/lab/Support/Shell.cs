@@ -25,7 +25,7 @@ public sealed class LabException : Exception
 internal static class Shell
 {
     /// <summary>
-    /// Runs a program to completion. Each process costs 30-200 ms in the lab kernel, so batch commands where possible.
+    /// Runs a program to completion. Each process costs 30-200 ms in User-Mode Linux, so batch commands where possible.
     /// </summary>
     public static async Task<ShellResult> Run(
         string program,

@@ -143,7 +143,7 @@ public class RouteTests(TwoHostFixture pair) : IClassFixture<TwoHostFixture>, IA
         await pair.H1.CreateNetwork("--subnet=10.78.0.0/16 --internal -o ipvlan_mode=l3 inside");
         var container = await pair.H1.RunContainer("inside");
         await Eventually.Holds(() => pair.H2.Ctl.ReadyNetwork("inside"), seconds: 10, pair.H1, pair.H2);
-        // Wait for the route of a second, routed network. Any route for the internal one would reach h2 before it.
+        // Use a second, routed network as a barrier: a route leaked by the internal network would reach h2 first.
         await pair.H1.CreateNetwork(NetworkArguments);
         await pair.H1.RunContainer("wide");
         await WaitForRoutesVia(pair.H2, "10.0.0.1");
@@ -162,7 +162,7 @@ public class RouteTests(TwoHostFixture pair) : IClassFixture<TwoHostFixture>, IA
         return (c1, await JoinOnH2());
     }
 
-    /// <summary>Joins a container on h2 once the network is ready there, shortly after h2 learns of it.</summary>
+    /// <summary>Waits until the network is ready on host h2, then starts a container in it on that host.</summary>
     private async Task<Container> JoinOnH2(string network = "wide")
     {
         await Eventually.Holds(() => pair.H2.Ctl.ReadyNetwork(network), seconds: 10, pair.H1, pair.H2);

@@ -19,24 +19,24 @@ public partial class CheckerTests
     public void Valid_run_has_no_violations() => Assert.Empty(Checker.Check(ValidRun()));
 
     [Fact]
-    public void I1_detects_an_address_used_on_a_second_host_before_the_first_released_it() =>
+    public void Checker_detects_an_address_used_on_a_second_host_before_the_first_released_it() =>
         AssertViolation("I1", ValidRun(editH2: h2 => h2.Joined(20, "10.9.0.2", 7)), "10.9.0.2", "h1", "h2");
 
     [Fact]
-    public void I1_allows_an_address_to_move_between_hosts() =>
+    public void Checker_allows_an_address_to_move_between_hosts() =>
         Assert.DoesNotContain(
             Checker.Check(ValidRun(h1 => h1.Removed(19, "10.9.0.2", 1), h2 => h2.Joined(20, "10.9.0.2", 7))),
             v => v.Invariant == "I1"
         );
 
     [Fact]
-    public void I1_ignores_addresses_of_a_powered_off_host() =>
+    public void Checker_ignores_addresses_of_a_powered_off_host() =>
         Assert.DoesNotContain(Checker.Check(ValidRun(h1 => h1.PowerCut(19), h2 => h2.Joined(20, "10.9.0.2", 7))), v =>
             v.Invariant == "I1"
         );
 
     [Fact]
-    public void I1_detects_an_unjournaled_address_in_two_kernels() =>
+    public void Checker_detects_a_duplicate_address_on_two_hosts_even_if_no_journal_records_it() =>
         AssertViolation(
             "I1",
             With(Snapshot("h1", containers: "10.9.0.99"), Snapshot("h2", containers: "10.9.0.99")),
@@ -46,7 +46,7 @@ public partial class CheckerTests
         );
 
     [Fact]
-    public void I1_ignores_events_inherited_from_a_cloned_disk()
+    public void Checker_does_not_count_addresses_in_a_cloned_journal_as_duplicates()
     {
         var (h1, h2, h3) = Hosts();
         var copy = new RecordedHostBuilder("h4", HostB, "10.0.0.4").CopyOf(h2);
@@ -55,7 +55,7 @@ public partial class CheckerTests
     }
 
     [Fact]
-    public void I2_detects_one_block_assignment_recorded_for_two_hosts() =>
+    public void Checker_detects_one_block_assignment_recorded_for_two_hosts() =>
         AssertViolation(
             "I2",
             ValidRun(h1 => h1.Released(10, Block2, 2).Claimed(11, Block2, HostC, 2)),
@@ -65,7 +65,7 @@ public partial class CheckerTests
         );
 
     [Fact]
-    public void I2_detects_a_block_with_two_concurrent_owners() =>
+    public void Checker_detects_a_block_with_two_concurrent_owners() =>
         AssertViolation(
             "I2",
             ValidRun(h1 => h1.Claimed(11, "10.9.0.64/27", HostC, 3)),
@@ -75,15 +75,15 @@ public partial class CheckerTests
         );
 
     [Fact]
-    public void I2_detects_one_block_assignment_received_by_two_hosts() =>
+    public void Checker_detects_one_block_assignment_received_by_two_hosts() =>
         AssertViolation("I2", ValidRun(editH2: h2 => h2.Received(11, Block1, 1)), Block1, "received by h1 and h2");
 
     [Fact]
-    public void I2_detects_an_allocation_from_a_block_owned_by_another_host() =>
+    public void Checker_detects_an_allocation_from_a_block_owned_by_another_host() =>
         AssertViolation("I2", ValidRun(editH2: h2 => h2.Joined(20, "10.9.0.3", 7)), "h2 allocated 10.9.0.3", "h1");
 
     [Fact]
-    public void I2_detects_an_allocation_from_a_forcibly_reclaimed_block() =>
+    public void Checker_detects_an_allocation_from_a_forcibly_reclaimed_block() =>
         AssertViolation(
             "I2",
             ValidRun(h1 => h1.Fenced(10, Block2, HostB, 3), h2 => h2.Joined(20, "10.9.0.67", 7)),
@@ -108,7 +108,7 @@ public partial class CheckerTests
     }
 
     [Fact]
-    public void I2_detects_a_released_block_still_held_in_steady_state() =>
+    public void Checker_detects_a_host_that_keeps_a_block_after_the_registry_released_it() =>
         AssertViolation(
             "I2",
             ValidRun(h1 => h1.Released(30, Block2, 2)) with
@@ -121,15 +121,15 @@ public partial class CheckerTests
         );
 
     [Fact]
-    public void I3_detects_a_route_to_a_host_that_never_owned_the_prefix() =>
+    public void Checker_detects_a_route_to_a_host_that_never_owned_the_prefix() =>
         AssertViolation("I3", With(Snapshot("h3", $"{Block1} 10.0.0.2")), Block1, "h2 has never owned");
 
     [Fact]
-    public void I3_detects_a_route_to_an_unknown_host() =>
+    public void Checker_detects_a_route_to_an_unknown_host() =>
         AssertViolation("I3", With(Snapshot("h3", $"{Block1} 10.0.0.99")), "10.0.0.99", "no host");
 
     [Fact]
-    public void I3_detects_a_route_that_reverts_to_the_previous_owner_of_a_block()
+    public void Checker_detects_a_route_that_reverts_to_the_previous_owner_of_a_block()
     {
         var moved = ValidRun(h1 => h1.Released(30, Block2, 2).Claimed(31, Block2, HostC, 3));
         AssertViolation(
@@ -148,7 +148,7 @@ public partial class CheckerTests
     }
 
     [Fact]
-    public void I3_detects_a_route_to_a_previous_owner_in_steady_state()
+    public void Checker_detects_a_route_to_a_previous_owner_in_steady_state()
     {
         var moved = ValidRun(h1 => h1.Released(30, Block2, 2).Claimed(31, Block2, HostC, 3));
         AssertViolation(
@@ -162,11 +162,11 @@ public partial class CheckerTests
     }
 
     [Fact]
-    public void I4_detects_a_route_for_a_locally_owned_block() =>
+    public void Checker_detects_a_host_that_routes_its_own_block_to_a_peer() =>
         AssertViolation("I4", With(Snapshot("h1", $"{Block1} 10.0.0.2")), "its own block");
 
     [Fact]
-    public void I5_detects_a_stale_route_to_a_released_block()
+    public void Checker_detects_a_stale_route_to_a_released_block()
     {
         var gone = ValidRun(
             h1 => h1.Released(30, Block2, 2),
@@ -190,7 +190,7 @@ public partial class CheckerTests
     }
 
     [Fact]
-    public void I6_detects_added_and_removed_foreign_kernel_objects()
+    public void Checker_detects_added_and_removed_foreign_kernel_objects()
     {
         AssertViolation(
             "I6",
@@ -201,7 +201,7 @@ public partial class CheckerTests
     }
 
     [Fact]
-    public void I7_detects_packet_loss_during_a_restart() =>
+    public void Checker_detects_packet_loss_during_a_restart() =>
         AssertViolation(
             "I7",
             ValidRun() with
@@ -216,7 +216,7 @@ public partial class CheckerTests
         );
 
     [Fact]
-    public void I7_detects_a_valid_route_deleted_during_a_restart()
+    public void Checker_detects_a_valid_route_deleted_during_a_restart()
     {
         var flap = ValidRun() with
         {
@@ -231,7 +231,7 @@ public partial class CheckerTests
     }
 
     [Fact]
-    public void I8_detects_a_missing_route_in_steady_state() =>
+    public void Checker_detects_a_missing_route_in_steady_state() =>
         AssertViolation(
             "I8",
             ValidRun() with
@@ -243,7 +243,7 @@ public partial class CheckerTests
         );
 
     [Fact]
-    public void I8_detects_a_kernel_write_in_steady_state()
+    public void Checker_detects_a_kernel_write_in_steady_state()
     {
         var quiet = ValidRun() with { QuietTimes = [new(Noon.AddSeconds(60), Noon.AddSeconds(70))] };
         AssertViolation(
@@ -265,7 +265,7 @@ public partial class CheckerTests
     }
 
     [Fact]
-    public void I9_detects_invalid_input_that_is_journaled_applied_or_not_reported()
+    public void Checker_detects_invalid_input_that_is_journaled_applied_or_not_reported()
     {
         var refused = new InvalidInputResult("h1", "a join at 300.1.2.3", (9, 9), ("a", "a"), "address-invalid");
         Assert.Empty(Checker.Check(ValidRun() with { InvalidInputs = [refused] }));
@@ -282,7 +282,7 @@ public partial class CheckerTests
     }
 
     [Fact]
-    public void I10_detects_an_incompatible_host_that_participates_or_reports_no_error()
+    public void Checker_detects_an_incompatible_host_that_participates_or_reports_no_error()
     {
         AssertViolation(
             "I10",

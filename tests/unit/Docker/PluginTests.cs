@@ -2,7 +2,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Docker;
 
-/// <summary>Tests Docker usage that the recorded scenarios do not cover.</summary>
+/// <summary>Tests Docker plugin API calls that the replays of recorded dockerd traffic do not cover.</summary>
 public sealed class PluginTests : DockerPluginTestBase
 {
     [Fact]
@@ -193,7 +193,7 @@ public sealed class PluginTests : DockerPluginTestBase
     }
 
     [Fact]
-    public async Task Plugin_rejects_an_address_request_before_CreateNetwork_and_a_duplicate_subnet()
+    public async Task Plugin_rejects_duplicate_subnets_and_address_requests_sent_before_CreateNetwork()
     {
         var pool = await CallOk("IpamDriver.RequestPool", Pool("10.1.0.0/24"));
         Assert.Contains(

@@ -50,7 +50,7 @@ public class NetworkDeciderTests
     }
 
     [Fact]
-    public void Retried_request_gets_the_most_recently_assigned_block_unless_the_host_has_released_it()
+    public void Retried_block_request_gets_the_same_block_unless_it_was_released()
     {
         Execute(Claim(HostA));
         Execute(Claim(HostA, "10.1.0.77"));

@@ -90,7 +90,7 @@ public sealed class AdoptionClusterTests : IAsyncLifetime
     /// A restored registry waits for every known host, so it would wait forever for the lost host ID.
     /// </summary>
     [Fact]
-    public async Task Restored_registry_accepts_the_new_host_identity_in_place_of_the_lost_one()
+    public async Task Restored_registry_gives_a_host_its_block_back_when_it_returns_with_a_new_id()
     {
         var block = await _two.Join("web", "c1");
         var backup = _one.Backup();

@@ -39,7 +39,7 @@ public sealed class IdentityTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Isolated_node_loads_its_cached_catalogue()
+    public async Task Node_loads_the_cached_cluster_state_when_the_registry_is_unreachable()
     {
         var last = _node.Context.ReadModels.Catalogue.Current;
         await Eventually.True(() => ReadCachedCatalogue().Equals(last), "the catalogue is cached");
@@ -50,7 +50,7 @@ public sealed class IdentityTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Corrupt_cached_catalogue_does_not_prevent_startup()
+    public async Task Corrupt_cache_of_the_cluster_state_does_not_prevent_startup()
     {
         await Eventually.True(() => ReadCachedCatalogue().Version > 0, "the catalogue is cached");
         await _host.Stop();
@@ -68,7 +68,7 @@ public sealed class IdentityTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Moved_journal_blocks_allocation_until_the_registry_confirms_it()
+    public async Task Host_with_a_moved_journal_allocates_no_addresses_until_it_reaches_the_registry()
     {
         (_host.IsRegistryUnreachable, _host.Identity) = (true, "another file");
         _node = await _host.Start();
@@ -89,10 +89,11 @@ public sealed class IdentityTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// Other programs export the listed routes, but this host's address blocks may now belong to another host.
+    /// A host with a duplicate ID may no longer own its address blocks, so it must hide their routes from programs that
+    /// export its route list.
     /// </summary>
     [Fact]
-    public async Task Host_lists_no_routes_to_its_own_blocks_while_an_older_member_has_the_same_host_id()
+    public async Task Host_with_a_duplicate_id_omits_its_own_routes_from_the_route_list()
     {
         var models = _node.Context.ReadModels;
         var follower = new Follower(new() { State = WatchCommand.Now, Kinds = [StateItemKind.Route] });

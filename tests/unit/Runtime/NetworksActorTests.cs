@@ -87,7 +87,7 @@ public sealed class NetworksActorTests : TestKit
     /// An older network list (catalogue) may still be in flight when the registry removes the network.
     /// </summary>
     [Fact]
-    public async Task Stale_catalogue_does_not_bring_back_a_removed_network()
+    public async Task Stale_network_list_does_not_bring_back_a_removed_network()
     {
         var one = Entry("one", "10.1.0.0/24");
         SendCatalogue((One, one));
@@ -112,7 +112,7 @@ public sealed class NetworksActorTests : TestKit
     }
 
     [Fact]
-    public async Task Detach_gets_a_reply_even_if_the_network_actor_initially_fails_to_start()
+    public async Task Network_teardown_completes_even_if_the_network_actor_initially_fails_to_start()
     {
         await AttachNetwork();
         Journal.FailBeforeWrite = typeof(NetworkDetached);
@@ -149,7 +149,7 @@ public sealed class NetworksActorTests : TestKit
 
     /// <summary>Updates are frequent: every host gets one whenever any host is assigned an address block.</summary>
     [Fact]
-    public async Task Catalogue_update_is_delivered_only_to_changed_networks()
+    public async Task Cluster_state_update_is_delivered_only_to_the_actors_of_changed_networks()
     {
         var (one, two) = (Entry("one", "10.1.0.0/24"), Entry("two", "10.2.0.0/24"));
         SendCatalogue((One, one), (Two, two));

@@ -45,7 +45,7 @@ public sealed partial class RegistryActorTests : TestKit
     }
 
     [Fact]
-    public async Task Nothing_is_granted_before_every_network_is_recovered()
+    public async Task Requests_wait_until_the_journal_of_every_network_is_replayed()
     {
         var network = Id('a');
         await Create(network, "web");
@@ -180,7 +180,7 @@ public sealed partial class RegistryActorTests : TestKit
     }
 
     [Fact]
-    public async Task New_host_process_is_sent_the_recorded_start_count_unless_its_own_is_higher()
+    public async Task Registration_reply_flags_a_restarted_host_whose_start_count_did_not_increase()
     {
         var (instance, other) = (Guid.NewGuid(), Guid.NewGuid());
         Assert.Equal(0, await RegisterIncarnation(5, instance));
@@ -205,7 +205,7 @@ public sealed partial class RegistryActorTests : TestKit
     }
 
     [Fact]
-    public async Task A_copy_of_a_host_is_not_registered()
+    public async Task Registration_is_refused_when_another_member_has_the_same_host_id()
     {
         var elsewhere = Address.Parse("akka.tcp://ipvland@10.0.0.9:4053");
         _hosts.Others[Two] = (elsewhere, OnlyUnconfirmed: true);
@@ -292,7 +292,7 @@ public sealed partial class RegistryActorTests : TestKit
         Assert.Contains(expectedText, Assert.IsType<RegistryRefused>(reply).Reason.Text, StringComparison.Ordinal);
 
     [Fact]
-    public async Task Catalogue_version_never_decreases()
+    public async Task Published_state_version_increases_with_each_change_and_survives_a_restart()
     {
         var last = (await Catalogue()).Version;
         foreach (var (name, digit) in new[] { ("one", 'a'), ("two", 'b'), ("three", 'c') })
@@ -368,8 +368,8 @@ public sealed partial class RegistryActorTests : TestKit
         public ICanTell? Find(HostId host) => Known.GetValueOrDefault(host);
 
         /// <summary>
-        /// The address of another member that claims each host ID, and whether the conflict applies only to hosts that
-        /// need confirmation.
+        /// Simulated duplicate host IDs, each with the address of the other member that uses it. With OnlyUnconfirmed,
+        /// the duplicate is reported only for registrations that set MustConfirm.
         /// </summary>
         public Dictionary<HostId, (Address At, bool OnlyUnconfirmed)> Others { get; } = [];
 

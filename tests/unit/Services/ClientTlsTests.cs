@@ -184,7 +184,7 @@ public sealed class ClientTlsTests
     }
 
     /// <summary>
-    /// The test host skips the check of its own certificate, which would fail before the registry could reject it.
+    /// The test bypasses the host's startup check of its own certificate, so that the registry's check is reached.
     /// </summary>
     [Fact]
     public async Task Host_cannot_register_with_a_certificate_issued_to_another_host()

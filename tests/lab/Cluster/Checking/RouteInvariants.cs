@@ -3,9 +3,9 @@ using IpvlanActors.Domain.Addressing;
 namespace IpvlanActors.Tests.Lab.Cluster.Checking;
 
 /// <summary>
-/// Checks the peer route invariants that hold even during faults. I3: the next hop is a current or former owner of the
-/// prefix, and a route never reverts to an older assignment of its block. I4: a host never routes its own block to a
-/// peer.
+/// Checks the rules for routes between hosts that must hold even during faults. The next hop must be a current or
+/// former owner of the prefix, and never revert to an earlier one (reported as I3). A host must never route its own
+/// address block to a peer (reported as I4).
 /// </summary>
 internal static class RouteInvariants
 {
@@ -74,7 +74,7 @@ internal static class RouteInvariants
             yield return new("I4", $"{where}, which was its own block");
     }
 
-    /// <summary>Checks whether the host owned the prefix both well before and after the snapshot.</summary>
+    /// <summary>Checks whether the host owned the prefix both MaxLag before the observation and at its end.</summary>
     private static bool IsOwn(Prefix prefix, RecordedHost host, ClusterObservation round, ClaimHistory claims) =>
         claims.OwnerAt(prefix, round.From - MaxLag) == host.Name
         && claims.OwnerAt(prefix, round.Until) == host.Name

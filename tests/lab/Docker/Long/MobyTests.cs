@@ -5,8 +5,8 @@ namespace IpvlanActors.Tests.Lab.Docker.Long;
 
 /// <summary>
 /// Ports of moby's ipvlan integration tests, under their original names. Cases that need Docker 25 to 28 are omitted
-/// (M13's usage counts, M15 and M17 to M20); the built-in driver of 20.10 fails them too. Two containers run throughout
-/// and are connected to each test's network.
+/// (IPAM usage counts, DNS forwarding, custom interface names, gateway selection and /etc/hosts updates); the built-in
+/// driver of Docker 20.10 fails them too. Two containers run throughout and are connected to each test's network.
 /// </summary>
 [Trait("run", "by name")]
 public class MobyTests(DockerHostFixture fixture) : DockerHostTestBase(fixture), IAsyncLifetime
