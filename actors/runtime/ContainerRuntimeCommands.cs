@@ -67,8 +67,7 @@ public sealed record CreateEndpointCommand(
 public sealed record HandOverEndpointCommand(EndpointId Endpoint, string Sandbox) : INodeCommand<HandOverReply>
 {
     /// <summary>
-    /// Whether the runtime accepts a default route from each of a container's networks and installs the one that the
-    /// user prefers.
+    /// Whether the container runtime itself chooses among the default routes of a container's networks.
     /// </summary>
     public bool PicksDefault { get; init; }
 }

@@ -7,9 +7,9 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Runtime;
 
 /// <summary>
-/// Indexes attached and catalogued networks by name. Each lookup applies only the changes since the previous one, so
-/// its cost is independent of the number of networks. An attached network may be missing from the catalogue while the
-/// registry is unavailable.
+/// Indexes this host's and the registry's networks by name. The registry's list alone may be incomplete while the
+/// registry is unavailable. Each lookup updates the index incrementally, so its cost is independent of the number of
+/// networks.
 /// </summary>
 public sealed class NetworkNameIndex
 {

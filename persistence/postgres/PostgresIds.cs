@@ -6,7 +6,7 @@ namespace IpvlanActors.Postgres;
 public static class PostgresIds
 {
     /// <summary>
-    /// Selects each persistence ID's last event type with two index lookups, however long its history.
+    /// Selects the type of each persistence ID's last event. Costs two index lookups per ID, regardless of event count.
     /// </summary>
     private const string LastEventsSql = """
         WITH RECURSIVE ids (id) AS (

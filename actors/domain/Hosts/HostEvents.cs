@@ -15,7 +15,7 @@ public abstract record HostEvent
 /// <summary>The first event in a host journal. It assigns the host ID.</summary>
 public sealed record HostBorn(Stamp Stamp, HostId Id) : HostEvent(Stamp);
 
-/// <param name="Incarnation">Counts starts of the node, from 1.</param>
+/// <param name="Incarnation">How many times the daemon has started, including this start.</param>
 /// <param name="BootId">The kernel's boot ID. A change means that all links and namespaces were lost.</param>
 /// <param name="Journal">
 /// Identifies the journal's file and machine. A change means that it was copied, moved or restored. Empty in events
@@ -23,16 +23,17 @@ public sealed record HostBorn(Stamp Stamp, HostId Id) : HostEvent(Stamp);
 /// </param>
 public sealed record HostStarted(Stamp Stamp, long Incarnation, string BootId, string Journal = "") : HostEvent(Stamp);
 
-/// <summary>The journal has been checked against the registry's record of what this host owns.</summary>
+/// <summary>This host checked its journal against the registry's record of its address blocks.</summary>
 /// <param name="Incarnation">This host's new start count, higher than any that other hosts have seen.</param>
 public sealed record HostConfirmed(Stamp Stamp, long Incarnation) : HostEvent(Stamp);
 
-/// <summary>The cluster's ID, leadership term or member list changed.</summary>
+/// <summary>Records a change to the cluster's ID, its member list, or the registry's generation number.</summary>
 public sealed record ClusterRemembered(Stamp Stamp, ClusterMemory Cluster) : HostEvent(Stamp);
 
 /// <summary>
-/// The local registry was disabled or enabled. It is disabled when another host takes over, which means local state may
-/// be stale. It is enabled once an operator removes it from the configuration, so that adding it back takes effect.
+/// Records whether this host may run the registry. False once another host takes over, because the local data may be
+/// stale. Resets to true when an operator turns the registry off in this host's configuration, so that turning it on
+/// again works.
 /// </summary>
 public sealed record RegistryAllowed(Stamp Stamp, bool IsAllowed) : HostEvent(Stamp);
 

@@ -121,8 +121,8 @@ public static class ParentRules
     }
 
     /// <summary>
-    /// Finds a network that uses the same parent in this namespace with a different mode or flag. Endpoints that joined
-    /// through another path are identified by their link alias.
+    /// Finds a network that uses the same parent in this namespace with a different mode or flag. A namespace can have
+    /// several paths, so its endpoints are also matched by link alias.
     /// </summary>
     private static NetworkSpec? FindModeConflict(
         ObservedSandbox sandbox,

@@ -1,8 +1,8 @@
 namespace IpvlanActors.Domain.Kernel;
 
 /// <summary>
-/// The options of a join. This one value passes from the API through the journal to the kernel, so the code in between
-/// needs no change for a new option.
+/// The options for attaching a container to a network. This one value passes from the API through the journal to the
+/// kernel, so the code in between needs no change for a new option.
 /// </summary>
 public sealed record EndpointSpec
 {

@@ -4,19 +4,20 @@ using IpvlanActors.Domain.Addressing;
 namespace IpvlanActors.Domain.Kernel;
 
 /// <summary>
-/// The markers that identify ipvland's kernel objects without stored state: a protocol number for routes, an alias for
-/// links, and also a name for dummies and partially created slaves. Unmarked objects are never changed or deleted.
+/// Recognizes ipvland's kernel objects without stored state: routes by protocol number and links by alias. Dummy links
+/// and half-created ipvlan links are also recognized by name. Other objects are never changed or deleted.
 /// </summary>
 public static class Ownership
 {
     /// <summary>
-    /// Unused in linux/rtnetlink.h, in iproute2's rt_protos and by the routing daemons that we know of.
+    /// The protocol number of ipvland's host routes. It is unused in linux/rtnetlink.h, iproute2's rt_protos and the
+    /// routing daemons that we know of.
     /// </summary>
     public const byte RouteProtocol = 213;
 
     /// <summary>
-    /// The metric of routes to local containers through the host's own slave. They win by prefix length, so it only
-    /// identifies them.
+    /// The metric of routes from the host to its local containers. It only identifies these routes: their longer prefix
+    /// already gives them priority.
     /// </summary>
     public const uint HostAccessMetric = 4212;
 

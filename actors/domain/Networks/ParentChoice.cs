@@ -30,8 +30,8 @@ public sealed record ParentChoice(string Name, ImmutableSortedDictionary<string,
     public string ForHost(string host) => ByHost.GetValueOrDefault(host, Name);
 
     /// <summary>
-    /// Rejects <c>parent_in=container</c> for runtimes. Such a slave must be created inside the container, but runtimes
-    /// expect it on the host.
+    /// Returns the error for using <c>parent_in=container</c> with Docker. That option creates the ipvlan link inside
+    /// the container, but Docker expects it on the host.
     /// </summary>
     public static Refusal UnsupportedByRuntime(string name) =>
         new(
@@ -59,7 +59,9 @@ public sealed record ParentLink(LinkName Name, ParentKind Made, LinkName? Base, 
 {
     public static ParentLink Given(LinkName name) => new(name, ParentKind.Given, null, null);
 
-    /// <summary>A link of that name in each container, or <see cref="ParentChoice.Auto"/>.</summary>
+    /// <summary>
+    /// Describes a parent link inside each container. The name may be <see cref="ParentChoice.Auto"/>.
+    /// </summary>
     public static ParentLink InContainer(LinkName name) => new(name, ParentKind.Container, null, null);
 
     public static ParentLink Dummy(LinkName name) => new(name, ParentKind.Dummy, null, null);

@@ -182,8 +182,8 @@ internal static class SubnetReader
     }
 
     /// <summary>
-    /// Whether a gateway is validly outside all subnets. Unless it is IPv6 link-local, this requires
-    /// <c>gateway=onlink</c>, to catch typos.
+    /// Returns whether the gateway is outside all subnets and allowed to be. An IPv6 link-local gateway is always
+    /// allowed. Others require <c>gateway=onlink</c>, to catch typos.
     /// </summary>
     private static bool IsOffSubnetGateway(
         string text,

@@ -8,7 +8,7 @@ namespace IpvlanActors.Domain.Recovery;
 internal static class HostMerge
 {
     /// <summary>
-    /// Merges the host lists. A host is kept if it appears in a list that is newer than its last recorded removal.
+    /// Merges all copies of the cluster's host list. A removed host is kept only if it registered again afterwards.
     /// </summary>
     public static void MergeHosts(MergeDraft draft, MergeContext context)
     {
@@ -46,8 +46,8 @@ internal static class HostMerge
     }
 
     /// <summary>
-    /// Returns the hosts that have not sent their state. A machine's old ID is excused once it has replied under its
-    /// new ID.
+    /// Returns the hosts that have not sent their state to the registry. Omits the old host ID of a machine that has
+    /// replied under a new ID.
     /// </summary>
     public static ImmutableArray<HostId> GetMissingHosts(MergeDraft draft, MergeContext context) =>
         [
@@ -58,9 +58,9 @@ internal static class HostMerge
         ];
 
     /// <summary>
-    /// Finds machines that lost their data and returned with a new host ID, by matching name and machine ID. If no
-    /// machine ID is recorded, an operator must have declared the old host lost, or the new one must run containers in
-    /// its address blocks.
+    /// Finds machines that lost their data and returned with a new host ID, by matching name and machine ID. A match by
+    /// name alone needs more evidence: either an operator declared the old host lost, or the new host runs containers
+    /// in the old host's address blocks.
     /// </summary>
     public static void FindSuccessors(MergeDraft draft, MergeContext context)
     {

@@ -4,7 +4,7 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Recovery;
 
-/// <summary>A network's state according to one host report or the registry's journal.</summary>
+/// <summary>A network's state as known to one source during recovery: a host or the registry's journal.</summary>
 /// <param name="Report">Null if the source is the registry's own journal.</param>
 /// <param name="Entry">The network's entry in the source's copy of the registry state, or null.</param>
 /// <param name="Holding">The reporting host's own blocks and addresses, or null.</param>

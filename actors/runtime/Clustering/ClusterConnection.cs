@@ -158,7 +158,9 @@ internal sealed class ClusterConnection(
     }
 
     /// <summary>Terminates the cluster actor system, including one that is still starting.</summary>
-    /// <returns>A task that completes when this host's registry can no longer open its journal.</returns>
+    /// <returns>
+    /// A task that waits for termination if this host may run the registry, which could still open the journal.
+    /// </returns>
     public async Task Shutdown()
     {
         var cluster = Cluster;

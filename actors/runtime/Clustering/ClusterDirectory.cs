@@ -20,9 +20,9 @@ internal sealed class ClusterDirectory(ActorSystem system) : IHostDirectory
     }
 
     /// <summary>
-    /// Finds another member with a stronger right to the host ID. If the claimant's journal was copied or restored, any
-    /// member with that ID wins, since it may be partitioned and still allocating addresses. Otherwise only an older,
-    /// reachable member wins.
+    /// Returns another member that uses the same host ID and takes precedence, or null. Normally only an older,
+    /// reachable member does. If the registering host's journal was copied or restored, any member with the ID does,
+    /// because even an unreachable one may still be allocating addresses.
     /// </summary>
     public Address? FindDuplicate(HostId host, Address claimant, bool mustConfirm)
     {

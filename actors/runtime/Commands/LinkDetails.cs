@@ -6,8 +6,8 @@ namespace IpvlanActors.Runtime.Commands;
 internal sealed class LinkDetails(NodeContext node, NetlinkWorkerPool kernel)
 {
     /// <summary>
-    /// The link inherits its parent's MAC address and, unless the network overrides it, its MTU. A newly created parent
-    /// is not in the read model yet, so this falls back to querying the kernel.
+    /// Adds the parent link's MAC address and MTU to the reply. An MTU set on the network takes precedence. Queries the
+    /// kernel if the parent is too new to be cached.
     /// </summary>
     public async Task<EndpointReply> AddTo(EndpointReply reply)
     {

@@ -18,7 +18,7 @@ internal sealed record JoinWithAddresses(JoinEndpoint Command) : AdmittedEndpoin
 /// <summary>Creates the endpoint if it does not exist.</summary>
 internal sealed record CreateWithAddresses(CreateEndpoint Command) : AdmittedEndpoint(Command.Endpoint);
 
-/// <summary>Adopts an existing link by running the commands.</summary>
+/// <summary>Records an existing container link that the journal lacks. The commands re-create its endpoint.</summary>
 internal sealed record AdoptWithAddresses(EndpointId Endpoint, ImmutableArray<EndpointCommand> Commands)
     : AdmittedEndpoint(Endpoint);
 

@@ -2,7 +2,7 @@ using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Runtime.Health;
 
-/// <summary>The errors of <see cref="NodeHealth"/> as plain text, for the <c>problems</c> fields.</summary>
+/// <summary>The errors of <see cref="NodeHealth"/> as plain text, for <c>problems</c> in API responses.</summary>
 public static class NodeProblems
 {
     public static IEnumerable<string> List(ReadModels models) => List(NodeHealth.Evaluate(models));

@@ -13,15 +13,15 @@ using IpvlanActors.Runtime.Routes;
 namespace IpvlanActors.Runtime.Hosting;
 
 /// <summary>
-/// Journals the host's identity, its start count and whether the registry has confirmed its state. A copied, moved or
-/// restored journal may be stale. It is confirmed once the registry has accepted this host and the journal has been
-/// compared with a catalogue at least as recent as that acceptance.
+/// Journals the host's identity, its start count and whether its state is confirmed. A copied, moved or restored
+/// journal may be stale. To confirm it, the host first registers, then checks the journal against a copy of the
+/// registry's state that is no older than that registration.
 /// </summary>
 internal sealed class HostActor(NodeContext node)
     : DeciderActor<HostDecider, HostCommand, HostEvent, HostState>(PersistenceIds.Host),
         IWithTimers
 {
-    /// <summary>The longest time that an address request waits for the confirmation.</summary>
+    /// <summary>How long an address request waits for the registry to confirm this host's address blocks.</summary>
     private static readonly TimeSpan ConfirmationTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
     private readonly TaskCompletionSource<Done> _confirmation = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -33,8 +33,8 @@ internal sealed class HostActor(NodeContext node)
     public ITimerScheduler Timers { get; set; } = null!;
 
     /// <summary>
-    /// Re-creates the actor after a journal failure, so that the host can still be confirmed. No second
-    /// <see cref="Start"/> is needed, because periodic registration delivers the same information again.
+    /// Returns props that re-create the actor after a journal failure. The new actor needs no <see cref="Start"/>: the
+    /// host registers periodically, so the registry's confirmation arrives again.
     /// </summary>
     public static Props Supervised(NodeContext node) => new Supervised(Props.Create<HostActor>(node)).Props;
 
@@ -46,7 +46,7 @@ internal sealed class HostActor(NodeContext node)
 
     protected override void OnEventPersisted(HostEvent @event) => node.View.Update(view => view.With(State));
 
-    /// <summary>Refreshes the view, because a write reported as failed may have reached the disk.</summary>
+    /// <summary>Republishes the host's state after replay, because a failed write may have reached the disk.</summary>
     protected override void OnRecover(object message)
     {
         base.OnRecover(message);
@@ -125,8 +125,8 @@ internal sealed class HostActor(NodeContext node)
     }
 
     /// <summary>
-    /// Releases waiting requests after the timeout. They are refused for as long as a registry reply is still expected,
-    /// including when other hosts are discovered late.
+    /// Unblocks address requests once the wait for the registry times out. They are then refused whenever a registry
+    /// reply is still expected, even if the cluster is only discovered later.
     /// </summary>
     private void OnPollConfirmation()
     {
@@ -150,8 +150,8 @@ internal sealed class HostActor(NodeContext node)
     }
 
     /// <summary>
-    /// Handles a successful registration. If the registry already has this start count (incarnation) or a higher one,
-    /// another process ran with this host's ID, unless this process registered that count itself.
+    /// Handles a successful registration. If the registry reports an equal or higher start count, another process has
+    /// used this host's ID. An equal count is ignored if this process has already registered.
     /// </summary>
     private void OnAccepted(HostKnown known)
     {
@@ -167,16 +167,16 @@ internal sealed class HostActor(NodeContext node)
         UpdateFence();
     }
 
-    /// <summary>Persists the member list. Keeps the journaled list until the registry provides a current one.</summary>
+    /// <summary>Persists the cluster's members, keeping the old list until the registry sends a current one.</summary>
     private void PersistMembers(Guid cluster, long term, string machine = "")
     {
-        // During a merge, the catalogue still lists the hosts of the previous cluster.
+        // While two clusters merge, the cached registry state still lists the hosts of the previous cluster.
         var listed = node.ReadModels.Catalogue.Current.Cluster;
         var isCurrent = listed == default || listed == (cluster == default ? State.Cluster?.Id : cluster);
         var hasCurrentMembers = _accepted && isCurrent && node.ReadModels.Cluster.Current.Registry is not null;
         var members = hasCurrentMembers ? KnownMembers.FromCatalogue(node.ReadModels) : State.Cluster?.Members ?? [];
 
-        // The first host may register before it receives a host list. It must list itself to re-form the cluster later.
+        // The cluster's first host may have no member list yet. Record it, so that it can re-form the cluster later.
         if (members.IsEmpty && _accepted && node.ReadModels.Cluster.Current.Members is [{ IsSelf: true } self])
             members = [new(node.Host, node.HostName, KnownMembers.HostPort(self.Address))];
         if (hasCurrentMembers || cluster != default)
@@ -187,7 +187,7 @@ internal sealed class HostActor(NodeContext node)
     }
 
     /// <summary>
-    /// Journals the new cluster and registry host atomically, so a crash cannot leave two registries.
+    /// Journals a cluster merge and the new registry host atomically, so a crash cannot leave two registries.
     /// </summary>
     private void Merge(PersistMerge merge, IActorRef replyTo) =>
         PersistAsBatch(() =>

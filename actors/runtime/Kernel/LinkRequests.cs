@@ -61,7 +61,7 @@ internal sealed class LinkRequests(NodeContext node, NetlinkWorkerPool netlink, 
     public void OnCompleted(SlaveHandled handled)
     {
         if (handled.Fault is { Class: not FaultClass.NotFound })
-            // The request failed, so the journal still records the endpoint as joined.
+            // The link operation failed, so the endpoint stays attached to its container in the journal.
             _leaving.Remove(handled.Endpoint);
         if (_callers.Remove(handled.Endpoint, out var replyTo))
             replyTo.Tell(handled);
@@ -74,7 +74,7 @@ internal sealed class LinkRequests(NodeContext node, NetlinkWorkerPool netlink, 
     }
 
     /// <summary>
-    /// Notifies the reconciler when the operation ends, even on failure, because a full reconciliation waits for it.
+    /// Notifies the reconciler when the link operation ends, even on failure. Full reconciliations wait until then.
     /// </summary>
     private void Track(EndpointId endpoint, IActorRef replyTo, Task<OpsApplied> operation)
     {
@@ -90,9 +90,8 @@ internal sealed class LinkRequests(NodeContext node, NetlinkWorkerPool netlink, 
     }
 
     /// <summary>
-    /// Checks that the endpoint is still joined. A join is persisted before its link is requested, so a mismatch means
-    /// that the caller timed out. The address may have been reallocated, and no run cleans up a removed endpoint's
-    /// link.
+    /// Checks that the journal still has the endpoint attached to this namespace. If not, the caller timed out and the
+    /// link must not exist: its address may have been reallocated, and reconciliation would not delete it.
     /// </summary>
     private bool IsJoined(Slave slave) =>
         node.View.Current.Endpoints.GetValueOrDefault(slave.Endpoint) is { IsJoined: true } endpoint

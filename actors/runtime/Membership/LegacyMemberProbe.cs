@@ -6,7 +6,7 @@ namespace IpvlanActors.Runtime.Membership;
 
 /// <summary>
 /// Discovers hosts of older versions, which have no <see cref="MembershipActor"/> and respond only to Akka's messages.
-/// Such a host may have founded its own cluster, in which case the cluster with the registry wins. Runs inside the
+/// If such a host has formed a separate cluster, the cluster that runs the registry is the one to keep. Runs inside the
 /// membership actor.
 /// </summary>
 internal sealed class LegacyMemberProbe(Cluster cluster, IActorContext context)
@@ -20,7 +20,7 @@ internal sealed class LegacyMemberProbe(Cluster cluster, IActorContext context)
     /// <summary>When each address was first found to run an older version.</summary>
     private readonly Dictionary<string, TimeSpan> _legacySince = [];
 
-    /// <summary>Checks whether a host without a membership actor is down or just runs an older version.</summary>
+    /// <summary>Checks whether a host that ignores membership queries is down or just runs an older version.</summary>
     public void Probe(string address) =>
         context.ActorSelection(address + AkkaClusterPath).Tell(new Identify(MemberProbePrefix + address), context.Self);
 

@@ -35,7 +35,9 @@ internal static class MemberCompatibility
             members.Where(m => m.IsOlderThan(self)).Select(MemberCapabilities.From)
         );
 
-    /// <param name="olderMembers">Older members, including unreachable ones. Services are always compatible.</param>
+    /// <param name="olderMembers">
+    /// Members that joined earlier, including unreachable ones. Client applications among them are skipped.
+    /// </param>
     /// <returns>The mismatch and how to fix it, or null if compatible.</returns>
     public static string? FindMismatch(MemberCapabilities self, IEnumerable<MemberCapabilities> olderMembers) =>
         olderMembers

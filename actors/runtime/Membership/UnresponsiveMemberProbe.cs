@@ -10,9 +10,9 @@ namespace IpvlanActors.Runtime.Membership;
 internal sealed record MemberUnresponsive(UniqueAddress Member, bool IsListening) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Checks that older members respond after this host joins. After a restart, remoting on one side can keep addressing
-/// the previous instance indefinitely, which disconnects just that pair. Only a new actor system fixes this. The checks
-/// end soon after the join, so that a paused member cannot make all others reconnect. Runs inside
+/// Checks that existing members respond after this host joins the cluster. After a restart, Akka.Remote can keep
+/// sending to a peer's previous process, which disconnects the two hosts until the actor system is re-created. Probing
+/// stops after a minute, so that a paused member cannot make all others reconnect. Runs inside
 /// <see cref="MembershipActor"/>.
 /// </summary>
 internal sealed class UnresponsiveMemberProbe(Cluster cluster, IActorContext context, IActorRef supervisor)
@@ -29,7 +29,7 @@ internal sealed class UnresponsiveMemberProbe(Cluster cluster, IActorContext con
     private readonly Dictionary<UniqueAddress, TimeSpan> _lastReplyAt = [];
     private TimeSpan _lastProbeAt = -ProbeInterval;
 
-    /// <returns>Whether the reply belongs to one of this class's probes.</returns>
+    /// <returns>True if the message is a reply to a probe, or false if it is unrelated.</returns>
     public bool TryHandleReply(ActorIdentity reply, TimeSpan now)
     {
         if (reply.MessageId is not string id || !id.StartsWith(ProbeIdPrefix, StringComparison.Ordinal))

@@ -7,15 +7,15 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>
-/// Persists the latest catalogue, so that a restarted host knows the networks and can verify peer routes without the
-/// registry. There are no events, so each snapshot has the same sequence number and replaces the previous one. This is
-/// only a cache: losing it costs time, and it is never authoritative for address ownership.
+/// Persists the registry's latest list of networks, hosts and block owners (the catalogue), so that a restarted host
+/// knows the networks and can verify peer routes without the registry. There are no events, so each snapshot has the
+/// same sequence number and replaces the previous one. This is only a cache: losing it costs time, and it is never
+/// authoritative for address ownership.
 /// </summary>
 internal sealed class CatalogueCacheActor(NodeContext node) : UntypedPersistentActor, IWithTimers
 {
     /// <summary>
-    /// Each snapshot writes the whole catalogue, so the next is delayed by one second per this many networks and
-    /// blocks.
+    /// Limits the snapshot rate, in networks and address blocks written per second. Each snapshot rewrites them all.
     /// </summary>
     private const double ItemsPerSecond = 3_000;
 
@@ -76,7 +76,7 @@ internal sealed class CatalogueCacheActor(NodeContext node) : UntypedPersistentA
         }
     }
 
-    /// <summary>Publishes the catalogue once it is on disk. Other messages wait until then.</summary>
+    /// <summary>Saves the copy of the registry's state, then publishes it. Other messages wait until then.</summary>
     private void Save(Catalogue catalogue, IActorRef replyTo) =>
         RunTask(async () =>
         {
@@ -93,14 +93,15 @@ internal sealed class CatalogueCacheActor(NodeContext node) : UntypedPersistentA
         });
 
     /// <summary>
-    /// Version 0.9 stored the catalogue without its cluster ID. Add the ID before the host can join another cluster.
+    /// Adds the cluster ID to a cache written by version 0.9, which omitted it. Must run before the host can join
+    /// another cluster.
     /// </summary>
     private void BackfillClusterId()
     {
         var (cached, cluster) = (node.ReadModels.Catalogue.Current, node.View.Current.Host.Cluster?.Id ?? default);
 
-        // A joining host without networks records the new cluster's ID early, while the cache is still from the old
-        // one.
+        // A host without networks records a new cluster's ID before it has joined. Its cache still describes the old
+        // cluster, so it must not get that ID.
         var isJoining =
             cached is { Networks.IsEmpty: true, Hosts.Count: 1 }
             && node.View.Current.Host.Cluster is { Members.IsEmpty: true };
@@ -108,13 +109,15 @@ internal sealed class CatalogueCacheActor(NodeContext node) : UntypedPersistentA
             SaveSnapshot(node.ReadModels.Catalogue.Current = cached with { Cluster = cluster });
     }
 
-    /// <summary>The reply is <see cref="Done"/> once the stored catalogue is in the read model.</summary>
+    /// <summary>Loads the cached registry state from disk and publishes it. The reply is <see cref="Done"/>.</summary>
     internal sealed class Load : INoSerializationVerificationNeeded
     {
         public static readonly Load Instance = new();
     }
 
-    /// <summary>Changes the catalogue while no registry runs. The reply is <see cref="Done"/> or a refusal.</summary>
+    /// <summary>
+    /// Changes the cached registry state while no registry is running. The reply is <see cref="Done"/> or a refusal.
+    /// </summary>
     internal sealed record Amend(Func<Catalogue, Catalogue> Change)
         : INoSerializationVerificationNeeded,
             IRequest<Done>;

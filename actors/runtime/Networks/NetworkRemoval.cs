@@ -9,8 +9,8 @@ using IpvlanActors.Runtime.Protocol;
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>
-/// Removes a network from this host. Each host surrenders its blocks before the network is removed from the cluster,
-/// and detaches it afterwards. A host that leaves the cluster does both in one step.
+/// Removes a network from this host in two steps. The host releases its address blocks, then tears the network down
+/// once the registry has removed it. A host that leaves the cluster does both in one step.
 /// </summary>
 internal sealed class NetworkRemoval(
     IHostNetwork network,
@@ -26,7 +26,8 @@ internal sealed class NetworkRemoval(
         if (claims.SurrenderRefusal is { } busy)
             return busy;
 
-        // The reply lists at most MaxClaims blocks. If the removal fails, a later ownership check releases the rest.
+        // Limit the reply's size. If the network's removal fails, the unlisted blocks are released when this host next
+        // compares its blocks with the registry's.
         ImmutableArray<Claim> released =
         [
             .. network

@@ -23,9 +23,9 @@ public interface IRegistryRequest<TReply> : IRegistryRequest, IRequest<TReply>
 
 /// <summary>Registers a host. Repeated in case the registry loses state.</summary>
 /// <param name="Incarnation">The host's start count.</param>
-/// <param name="SeenVersion">The highest catalogue version that the host has seen, or 0.</param>
+/// <param name="SeenVersion">The highest version of the registry's state that the host has seen, or 0.</param>
 /// <param name="MustConfirm">The host's journal was copied, moved or restored, and is not confirmed yet.</param>
-/// <param name="InstanceId">Unique per start. Distinguishes journal copies with the same incarnation.</param>
+/// <param name="InstanceId">Unique per start. Distinguishes journal copies with the same start count.</param>
 public sealed record RegisterHostRequest(
     Stamp Stamp,
     string Name,
@@ -38,7 +38,7 @@ public sealed record RegisterHostRequest(
     /// <inheritdoc cref="HostRegistered.Machine"/>
     public string Machine { get; init; } = "";
 
-    /// <summary>The cluster that <see cref="SeenVersion"/> belongs to, or default if it is unknown.</summary>
+    /// <summary>The ID of the cluster whose state the host last received, or an empty GUID if unknown.</summary>
     public Guid Cluster { get; init; }
 
     /// <summary>The host has state that the registry lacks, which the registry must fetch and merge first.</summary>
@@ -65,7 +65,9 @@ public sealed record CreateNetworkRequest(
 public sealed record RemoveNetworkRequest(Stamp Stamp, NetworkId Network) : IRegistryRequest<NetworkGone>;
 
 /// <summary>Requests an address block.</summary>
-/// <param name="SeenEpoch">The highest block assignment number that the host has held in this network.</param>
+/// <param name="SeenEpoch">
+/// The registry numbers a network's block assignments in order. This is the highest number the host has received.
+/// </param>
 public sealed record ClaimBlockRequest(
     Stamp Stamp,
     NetworkId Network,
@@ -85,35 +87,38 @@ public sealed record ReleaseBlocksRequest(Stamp Stamp, NetworkId Network, Immuta
 /// <summary>Declares a host permanently lost.</summary>
 public sealed record ForgetHostRequest(Stamp Stamp, HostId Host) : IRegistryRequest<HostGone>;
 
-/// <summary>Removes the sender, which has released everything.</summary>
+/// <summary>Removes the sending host from the cluster, after it has released its address blocks.</summary>
 public sealed record LeaveClusterRequest(Stamp Stamp) : IRegistryRequest<HostGone>;
 
 /// <summary>Revokes or restores a certificate or token holder's access on all hosts.</summary>
 /// <param name="Holder">See <see cref="AccessRevoked.Holder"/>.</param>
 public sealed record ChangeAccessRequest(Stamp Stamp, string Holder, bool IsRevoked) : IRegistryRequest<AccessChanged>;
 
-/// <param name="Version">The first catalogue version that includes the change.</param>
+/// <param name="Version">The first version of the registry's state that includes the change.</param>
 public sealed record AccessChanged(long Version) : IClusterMessage;
 
-/// <param name="Version">The catalogue version at the time of the reply.</param>
+/// <param name="Version">The version of the registry's state at the time of the reply.</param>
 /// <param name="LaterIncarnation">
-/// An equal or higher start count that another process registered with this host's ID, or 0.
+/// The start count of another process that registered with this host's ID, if it is at least this host's. Otherwise 0.
 /// </param>
 /// <param name="At">The registry's clock time, or null if not reported. Informational only.</param>
 public sealed record HostKnown(HostId Host, long Version = 0, long LaterIncarnation = 0, DateTimeOffset? At = null)
     : IClusterMessage
 {
-    /// <summary>The cluster ID, or default if the registry's version assigns none.</summary>
+    /// <summary>The cluster ID, or an empty GUID if the registry runs an older version without cluster IDs.</summary>
     public Guid Cluster { get; init; }
 
-    /// <summary>The leadership term, incremented each time a new registry takes over.</summary>
+    /// <summary>The registry's generation number, incremented each time a new registry takes over.</summary>
     public long Term { get; init; }
 
     /// <inheritdoc cref="ClusterMemory.RegistryMachine"/>
     public string RegistryMachine { get; init; } = "";
 }
 
-/// <summary>Queries a host outside the sender's membership view. The reply is <see cref="MembershipAnswer"/>.</summary>
+/// <summary>
+/// Asks a host that the sender does not see as a member which cluster it is in. The reply is
+/// <see cref="MembershipAnswer"/>.
+/// </summary>
 /// <param name="At">The send time on the sender's clock.</param>
 public sealed record MembershipQuestion(MembershipReport Report, TimeSpan At) : IClusterMessage;
 
@@ -121,7 +126,7 @@ public sealed record MembershipQuestion(MembershipReport Report, TimeSpan At) : 
 public sealed record MembershipAnswer(MembershipReport Report, TimeSpan At) : IClusterMessage;
 
 /// <param name="Spec">The requested specification, with a default subnet filled in if needed.</param>
-/// <param name="Version">The first catalogue version that includes the network.</param>
+/// <param name="Version">The first version of the registry's state that includes the network.</param>
 public sealed record NetworkGranted(NetworkId Network, NetworkSpec Spec, DateTimeOffset Created, long Version)
     : IClusterMessage;
 
@@ -130,8 +135,8 @@ public sealed record NetworkGone(NetworkId Network) : IClusterMessage;
 public sealed record BlockGranted(NetworkId Network, Prefix Block, long Epoch) : IClusterMessage
 {
     /// <summary>
-    /// The previous owner, which may still use addresses in the block. Null if there was none, or an older registry
-    /// omits it.
+    /// The block's previous owner, which may still use addresses in it. Null if there was none, or if the registry's
+    /// version is too old to report it.
     /// </summary>
     public HostId? PreviousOwner { get; init; }
 }
@@ -152,7 +157,7 @@ public sealed record RegistryRefused(Refusal Reason) : IClusterMessage, IRefusal
 /// </summary>
 public sealed record SurrenderRequest(NetworkId Network) : IClusterMessage;
 
-/// <param name="Refusal">Why the host keeps the blocks, or null if it has journaled their release.</param>
+/// <param name="Refusal">Why the host refused to release its address blocks, or null on success.</param>
 public sealed record BlocksSurrendered(NetworkId Network, HostId Host, Refusal? Refusal) : IClusterMessage
 {
     /// <summary>The block assignments released by this request. Others may have been released earlier.</summary>
@@ -165,7 +170,9 @@ public sealed record BlocksSurrendered(NetworkId Network, HostId Host, Refusal? 
 /// </summary>
 public sealed record LendRequest(NetworkId Network, Ip Address, HostId To, long Epoch) : IClusterMessage;
 
-/// <param name="Refusal">Why the owner will not lend the address, or null if it has journaled the loan.</param>
+/// <param name="Refusal">
+/// Why the address's owner refused to let another host use it, or null if it agreed and journaled that.
+/// </param>
 public sealed record AddressLoan(NetworkId Network, Ip Address, long Epoch, Refusal? Refusal) : IClusterMessage;
 
 /// <summary>
@@ -176,13 +183,15 @@ public sealed record AddressLoan(NetworkId Network, Ip Address, long Epoch, Refu
 /// <param name="Part">The zero-based index of the requested part.</param>
 public sealed record HostReportRequest(int Part) : IClusterMessage
 {
-    /// <summary>False if the caller runs version 0.9 or older, which reads only a catalogue.</summary>
+    /// <summary>
+    /// Whether to reply in the detailed format. Callers up to version 0.9 read only the older format, a network list.
+    /// </summary>
     public bool IsDetailed { get; init; }
 }
 
 /// <param name="Part">
-/// One chunk of the host's cached cluster state and its own blocks and addresses. If the requested part does not exist,
-/// the host starts over and returns part 0.
+/// One chunk of the state that a host sends for registry recovery: its cached cluster state, blocks and addresses. If
+/// the requested part does not exist, the host starts over and returns part 0.
 /// </param>
 public sealed record HostReportPart(HostId Host, FeedPart Part) : IClusterMessage;
 
@@ -192,5 +201,5 @@ public sealed record HostReportPart(HostId Host, FeedPart Part) : IClusterMessag
 /// </summary>
 public sealed record CatalogueUpdate(Catalogue Catalogue) : IClusterMessage;
 
-/// <summary>Requests the full catalogue. The reply is <see cref="CatalogueUpdate"/>.</summary>
+/// <summary>Requests all networks, hosts and block owners. The reply is <see cref="CatalogueUpdate"/>.</summary>
 public sealed record CatalogueRequest : IClusterMessage;

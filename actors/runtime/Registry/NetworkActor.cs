@@ -78,7 +78,7 @@ internal sealed class NetworkActor
         }
     }
 
-    /// <summary>Creates the network. The reply goes through the registry, which adds the catalogue version.</summary>
+    /// <summary>Creates the network. The parent registry actor sends the reply, adding its state version.</summary>
     private void Create(CreateNetworkRequest request, IActorRef replyTo) =>
         Decide(new CreateNetwork(request.Stamp, _network, request.Spec), PersistCallback.OnSuccess(replyTo, () =>
             {
@@ -118,7 +118,7 @@ internal sealed class NetworkActor
             );
     }
 
-    /// <summary>Applies a command that validation never rejects.</summary>
+    /// <summary>Persists the events of a command that is always valid, then sends the given reply.</summary>
     private void PersistAndReply(NetworkCommand command, string crashPoint, object reply)
     {
         var replyTo = Sender;
@@ -131,7 +131,7 @@ internal sealed class NetworkActor
     }
 
     /// <summary>
-    /// Replaces the caller's timestamp, because the delay before block reuse uses the registry's clock.
+    /// Replaces the caller's timestamp with the registry's time, which determines when a released block can be reused.
     /// </summary>
     private Stamp Restamp(Stamp stamp) => new(_node.Now().At, stamp.Host) { Asker = stamp.Asker };
 
@@ -146,7 +146,9 @@ internal sealed class NetworkActor
 
     private void NotifyRegistry() => Context.Parent.Tell(new NetworkChanged(_network, State, LastSequenceNr));
 
-    /// <summary>On success, the registry frees the network's name and replies to the caller.</summary>
+    /// <summary>
+    /// Finishes removing the network. On success, the parent registry actor frees its name and replies to the caller.
+    /// </summary>
     private void CompleteRemoval(IActorRef replyTo, Refusal? refusal)
     {
         if (refusal is null)

@@ -10,7 +10,10 @@ namespace IpvlanActors.Runtime.Registry;
 /// </summary>
 internal sealed class RegistryGateActor(NodeContext node, Props registry) : UntypedActor, IWithTimers
 {
-    /// <summary>Requests wait this long, because a database's recovery is detected with a short delay.</summary>
+    /// <summary>
+    /// How long a request waits during a database outage before it fails. The database may already be back, because
+    /// detecting that takes a moment.
+    /// </summary>
     private static readonly TimeSpan OutageGracePeriod = TimeSpan.FromSeconds(1.5);
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);

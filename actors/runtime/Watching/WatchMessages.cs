@@ -19,7 +19,7 @@ public sealed record WatchCommand : INodeCommand<WatchReply>
     /// <summary>From the beginning of the journal.</summary>
     public const string Beginning = "0";
 
-    /// <summary>Requests only future events or, for state, a full listing.</summary>
+    /// <summary>A cursor that skips past events. A state watch that uses it starts with a full listing.</summary>
     public const string Now = "";
 
     public const int MaxLimit = 1000;

@@ -38,7 +38,7 @@ internal sealed class PodmanContainer
     public string Network => PodmanNetwork.GetName(_network);
 
     /// <summary>
-    /// The endpoint name: the container name for readability, and the ID, which survives a rename, for lookup.
+    /// The endpoint name, as <c>NAME.ID</c> of the container. Lookups use only the ID, which survives a rename.
     /// </summary>
     public string Endpoint { get; }
 
@@ -107,7 +107,8 @@ internal sealed class PodmanContainer
     }
 
     /// <summary>
-    /// Returns the requested addresses of a family or, if there are none and the network has that family, a wildcard.
+    /// Returns the requested addresses of one IP family. If there are none, returns the wildcard (any free address),
+    /// provided that the network has a subnet of that family.
     /// </summary>
     private List<string> GetAddressesOrWildcard(List<string> requested, string wildcard) =>
         requested.Count > 0 ? requested

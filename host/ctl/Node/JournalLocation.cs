@@ -18,7 +18,8 @@ internal static class JournalLocation
             );
         }
 
-        // The configured journal may belong to another node, and backing up or replacing the wrong one loses data.
+        // The node did not report its data directory. The one in the configuration may belong to another node, and
+        // backing up or replacing the wrong journal loses data.
         var command = session.Parsed.CommandResult.Command.Name;
         if (
             socket != GlobalOptions.DefaultSocket

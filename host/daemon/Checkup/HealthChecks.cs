@@ -85,8 +85,8 @@ internal static class HealthChecks
     }
 
     /// <summary>
-    /// Checks the networks' parent interfaces. Skips those for which the kernel reconciler already reports a problem,
-    /// and those created since it last listed the links.
+    /// Checks the networks' parent interfaces that were up in the last kernel scan. Skips networks that already have a
+    /// reported problem.
     /// </summary>
     private static IEnumerable<DoctorFinding> CheckWorkingParents(ReadModels models)
     {

@@ -17,8 +17,8 @@ internal sealed class DockerReconciler : IAsyncDisposable
     private static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The shorter polling interval used while dockerd does not list one of our endpoints or networks, or after it
-    /// released an address that is in use.
+    /// The polling interval while dockerd and ipvland disagree: dockerd lacks one of our endpoints or networks, or has
+    /// released an address that is still in use.
     /// </summary>
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(3);
 

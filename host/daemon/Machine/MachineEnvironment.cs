@@ -56,9 +56,9 @@ internal static class MachineEnvironment
     }
 
     /// <summary>
-    /// Returns the destinations in /proc/net/route. Ignores default routes, including a VPN's two /1 routes, and
-    /// gateway routes to a whole private range such as 10.0.0.0/8, which are equally unspecific. The node's own routes
-    /// do not matter: they are unreachable routes or lie within existing networks.
+    /// Returns the destinations in /proc/net/route. Skips unreachable routes and catch-all routes: default routes, a
+    /// VPN's two /1 routes, and gateway routes to a whole private range such as 10.0.0.0/8. ipvland's own unicast
+    /// routes need no filtering, because they lie within existing networks.
     /// </summary>
     internal static IEnumerable<Prefix> ParseRoutedPrefixes(IEnumerable<string> lines)
     {

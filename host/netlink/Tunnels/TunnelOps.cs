@@ -55,7 +55,7 @@ internal sealed class TunnelOps(NetlinkConnection connection, HostLinks links)
         AddHostFilters(hosts, desired.Self, actual);
         ReconcileNextHops(desired, actual);
 
-        // Delete the filters of hosts that no longer need a tunnel. Their next hops are already removed.
+        // Delete the tc filters of hosts that no longer need a tunnel, now that no neighbour entry points to them.
         foreach (var host in actual.Senders.Where(h => !hosts.Contains(h)))
         {
             DeleteFilter(TunnelFilters.FromHost(actual.Link, host));
@@ -120,7 +120,7 @@ internal sealed class TunnelOps(NetlinkConnection connection, HostLinks links)
             );
         }
 
-        // Remove the neighbour entries of unused gateways. Entries whose host changed are already overwritten.
+        // Remove the neighbour entries of unused gateways. A gateway that moved to another host was updated in place.
         RemoveNeighbours(actual.Neighbours.Where(n => !gateways.Contains((n.Link, n.Gateway))));
         foreach (var (parent, (filter, _)) in actual.Parents.Where(p => !parents.Contains(p.Key)))
             RemoveFromParent(parent, filter);
@@ -198,7 +198,8 @@ internal sealed class TunnelOps(NetlinkConnection connection, HostLinks links)
     /// <returns>False if the filter could not be added to the parent.</returns>
     private bool TryAddParentFilter(int parent, TunnelState actual)
     {
-        // A stale filter may point to a deleted VXLAN link. Keep its handle, which records who created the qdisc.
+        // An existing filter may point to a deleted VXLAN link. Replace it under the same handle, because the handle
+        // encodes whether ipvland created the clsact qdisc.
         var ownsClsact = actual.Parents.TryGetValue(parent, out var old) && TunnelFilters.OwnsClsact(old.Filter);
         if (old.Filter == default)
         {

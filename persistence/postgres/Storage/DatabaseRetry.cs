@@ -3,7 +3,7 @@ using System.Diagnostics;
 namespace IpvlanActors.Postgres.Storage;
 
 /// <summary>
-/// Retries operations that are safe to repeat: reads, and writes where only the last attempt matters.
+/// Retries database operations that are safe to repeat: reads, and writes that overwrite earlier attempts.
 /// </summary>
 internal static class DatabaseRetry
 {

@@ -13,9 +13,9 @@ internal static class Schema
         """;
 
     /// <summary>
-    /// Creates the schema in one transaction. The advisory lock, with an arbitrary key, serializes hosts that start
-    /// together, because IF NOT EXISTS fails against an uncommitted creation. The separate unique index completes a
-    /// table that an earlier version left half-created.
+    /// Creates the schema in one transaction. IF NOT EXISTS can fail when hosts run it concurrently, so an advisory
+    /// lock (with an arbitrary key) serializes them. The unique index has its own statement, because an earlier version
+    /// may have created the table without it.
     /// </summary>
     public const string Create = """
         SELECT pg_advisory_xact_lock(7206149358);
@@ -60,8 +60,8 @@ internal static class Schema
         """;
 
     /// <summary>
-    /// Inserts the first event of a write. If its predecessor ($8) is missing, the sequence number is null and the
-    /// insert fails. This detects lost commits even for a writer that does not use the journal_term table.
+    /// Inserts the first event of a write. Fails with a NOT NULL violation if the previous event (sequence number $8)
+    /// is missing, so that every writer detects when the database has lost commits.
     /// </summary>
     public const string InsertNextEvent = """
         INSERT INTO journal (persistence_id, sequence_number, created, deleted, message, manifest, identifier, writer_uuid)

@@ -64,7 +64,7 @@ internal sealed class Writer(string path, SqliteSettings settings)
         _writeFailure = null;
     }
 
-    /// <summary>Returns the ID's last pending write from any actor system, or null.</summary>
+    /// <summary>Returns the last unfinished write for the persistence ID in this process, or null.</summary>
     public Task? GetPendingWrite(string persistenceId)
     {
         lock (_gate)

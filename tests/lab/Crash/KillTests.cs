@@ -53,18 +53,18 @@ public class KillTests(KillTests.UnderlayFixture fixture) : IClassFixture<KillTe
         }
     }
 
-    // The default test run covers only a few crash points. The full run covers all, through the theories below.
+    // The default test run kills the daemon at only a few points. 'tests/run full' covers every crash point.
     [LabFact]
     public Task Node_recovers_from_a_crash_after_creating_a_parent_link() =>
         Node_recovers_from_a_crash_during_network_creation("network-create.linked");
 
     [LabFact]
-    public Task Node_recovers_from_a_crash_after_journaling_a_join() =>
-        Node_recovers_from_a_crash_during_a_join("endpoint-join.journaled");
+    public Task Node_recovers_from_a_crash_after_journaling_a_container_attachment() =>
+        Node_recovers_from_a_crash_while_attaching_a_container("endpoint-join.journaled");
 
     [LabFact]
     public Task Node_recovers_from_a_crash_after_deleting_a_container_link() =>
-        Node_recovers_from_a_crash_during_a_leave("endpoint-leave.unplugged");
+        Node_recovers_from_a_crash_while_detaching_a_container("endpoint-leave.unplugged");
 
     [LabFact]
     public Task Node_recovers_from_a_crash_after_the_registry_removes_a_network() =>
@@ -93,7 +93,7 @@ public class KillTests(KillTests.UnderlayFixture fixture) : IClassFixture<KillTe
     [LabTheory]
     [MemberData(nameof(Join))]
     [Trait("run", "full")]
-    public async Task Node_recovers_from_a_crash_during_a_join(string point)
+    public async Task Node_recovers_from_a_crash_while_attaching_a_container(string point)
     {
         await _host.Daemon.Start(point);
         await _host.Ctl.RunChecked(CreateCommand);
@@ -111,7 +111,7 @@ public class KillTests(KillTests.UnderlayFixture fixture) : IClassFixture<KillTe
     [LabTheory]
     [MemberData(nameof(Leave))]
     [Trait("run", "full")]
-    public async Task Node_recovers_from_a_crash_during_a_leave(string point)
+    public async Task Node_recovers_from_a_crash_while_detaching_a_container(string point)
     {
         await _host.Daemon.Start(point);
         await _host.Ctl.RunChecked(CreateCommand);
@@ -138,7 +138,7 @@ public class KillTests(KillTests.UnderlayFixture fixture) : IClassFixture<KillTe
         await RunUntilCrash("network rm net");
 
         await RestartAndVerify();
-        // The host learns of the removal shortly after its APIs open, so "network-unknown" is also valid.
+        // The crashed removal may have been committed, so the retry may fail with "network-unknown".
         var retry = await _host.Ctl.Run("network rm net");
         Assert.True(
             retry.ExitCode == 0 || retry.ToString().Contains("network-unknown", StringComparison.Ordinal),

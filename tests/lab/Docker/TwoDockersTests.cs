@@ -30,7 +30,7 @@ public sealed class TwoDockersTests() : TwoDockerHostsTestBase(autoCreate: false
         Assert.True(await Dockers[0].CanPing("aa", b.Split('/')[0], seconds: 20));
         Assert.True(await Dockers[1].CanPing("bb", a.Split('/')[0], seconds: 20));
 
-        // An address in use on the other host is rejected, but a free address in its block can be borrowed.
+        // Requesting an address from the other host's address block fails if it is in use, and succeeds if it is free.
         var result = await Dockers[1].Run($"run --net=blue --name=cc --ip={a.Split('/')[0]} -id alpine /bin/sh");
         Assert.Contains("Address already in use", result.Err, StringComparison.Ordinal);
         await Dockers[1].RunChecked("rm -f cc");

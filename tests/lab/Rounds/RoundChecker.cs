@@ -17,7 +17,7 @@ internal sealed class RoundChecker(
     int round
 )
 {
-    /// <summary>The recovery deadline, extended when the CPUs are overloaded.</summary>
+    /// <summary>How long the cluster may take to recover: 10 s, or up to 60 s when the CPUs are overloaded.</summary>
     private readonly TimeSpan _deadline =
         10 * TimeSpan.FromSeconds(Math.Clamp(ReadLoadAverage() / Environment.ProcessorCount, 1, 6));
 
@@ -90,8 +90,8 @@ internal sealed class RoundChecker(
         + $"{member.Status}{(member.Reachable ? "" : " unreachable")}";
 
     /// <summary>
-    /// Creates a network on one host and adds a container to it on every host, so that each must request an address
-    /// block from the registry.
+    /// Checks that the registry serves every host, by creating a network and attaching a container on each host. That
+    /// makes each host request an address block.
     /// </summary>
     private async Task<string?> CheckRegistry()
     {

@@ -99,7 +99,7 @@ public class WallTests
             .ToLookup(f => Path.GetDirectoryName(Path.GetRelativePath(sources, f))!.Split('/')[0]);
         Assert.Equal(order.Append("").Order(), files.Select(f => f.Key).Order());
 
-        // A sibling namespace can also be used without an import, as in Watching.Cursor.
+        // Also detect qualified names such as Watching.Cursor, which need no using directive.
         var types = typeof(NodeContext)
             .Assembly.GetTypes()
             .Where(t => !t.IsNested)
@@ -115,7 +115,7 @@ public class WallTests
         );
     }
 
-    /// <summary>Code for specific netlink messages belongs in the link, address and route folders.</summary>
+    /// <summary>The netlink transport must not use the code for link, address or route messages.</summary>
     [Theory]
     [InlineData("Sockets")]
     [InlineData("Wire")]

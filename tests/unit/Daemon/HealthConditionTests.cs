@@ -143,7 +143,7 @@ public sealed class HealthConditionTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task No_address_is_allocated_while_the_search_for_running_containers_fails()
+    public async Task Address_allocation_is_refused_until_the_scan_for_running_containers_succeeds()
     {
         await _node.Create("web", "10.1.0.0/16", ("parent", "eth0"));
         _host.Kernel.ScanFailure = "/proc cannot be read";

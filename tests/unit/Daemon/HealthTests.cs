@@ -37,7 +37,7 @@ public sealed class HealthTests : IAsyncLifetime
             Assert.Equal((HttpStatusCode.OK, "ipvland is responding.\n"), await Get(http, "/livez"));
         });
 
-    /// <summary>Liveness must succeed, because a restart would not let the host allocate addresses again.</summary>
+    /// <summary>A failed liveness probe triggers a restart, which would not restore address allocation.</summary>
     [Fact]
     public async Task Host_barred_from_allocating_addresses_passes_liveness_but_fails_readiness() =>
         await WithWebServer(async http =>

@@ -28,7 +28,7 @@ public class EndpointSpecTests
 
     [Theory]
     [MemberData(nameof(Options))]
-    public void Option_is_journaled_described_and_part_of_the_idempotency_hash(string option)
+    public void Each_option_appears_in_the_journal_the_description_and_the_idempotency_hash(string option)
     {
         var (spec, property) = (new EndpointSpec(), typeof(EndpointSpec).GetProperty(option)!);
         property.SetValue(spec, property.GetValue(AllOptions));
@@ -48,7 +48,7 @@ public class EndpointSpecTests
         );
 
     [Fact]
-    public void Journal_JSON_keeps_the_options_as_top_level_fields()
+    public void Endpoint_options_are_top_level_fields_in_journal_JSON()
     {
         var joined = Joined with { Spec = AllOptions };
         foreach (var value in (object[])[joined, EndpointDecider.Evolve(EndpointDecider.Initial, joined)])

@@ -8,7 +8,7 @@ namespace IpvlanActors.Tests.Unit.Ipam;
 public class BlockProbeTests
 {
     [Fact]
-    public void Probe_covers_the_lowest_addresses_and_the_requested_one_without_duplicates()
+    public void Conflict_probe_targets_the_first_addresses_of_a_block_and_the_requested_address_once_each()
     {
         var spec = Spec("10.1.0.0/16", "parent=eth0");
         Assert.Equal(

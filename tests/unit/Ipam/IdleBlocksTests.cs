@@ -13,7 +13,7 @@ public class IdleBlocksTests
     private readonly HostNetworkScene _scene = new(Spec("10.1.0.0/20 2001:db8::/64", "parent=eth0"));
 
     [Fact]
-    public void Used_block_and_the_only_block_of_a_subnet_are_kept()
+    public void Block_is_not_released_if_it_is_in_use_or_is_the_last_one_the_host_has_in_its_subnet()
     {
         Assert.Equal("", FormatReleasable(_scene.WithBlocks("10.1.0.0/26", "2001:db8::/122")));
         Assert.Equal("10.1.0.64/26", FormatReleasable(_scene.WithBlocks("10.1.0.64/26")));
@@ -88,7 +88,7 @@ public class IdleBlocksTests
     }
 
     [Fact]
-    public void Host_requests_no_spare_block_if_it_has_no_block_yet_or_blocks_are_small()
+    public void Host_with_no_blocks_or_a_small_block_size_is_not_considered_low_on_addresses()
     {
         Assert.False(IsLowOnAddresses(_scene));
         Assert.False(

@@ -212,7 +212,7 @@ public class ConvergenceTests
     private static void TearDownAndRestoreView(KernelScene scene)
     {
         var (view, routes) = (scene.View, scene.PeerRoutes.ToArray());
-        // Remove all networks, but keep the endpoints (marked Left) so that their namespaces are still scanned.
+        // Remove all networks, but keep the endpoints as detached, so that their namespaces are still scanned.
         foreach (var endpoint in view.Endpoints.Values.Where(e => e.IsJoined))
         {
             scene.View = scene.View with

@@ -90,7 +90,7 @@ public class ReaderTests
     [InlineData("1400 0100 fe800000000000000000000000000002")] // address does not match the header's family
     [InlineData("0600 0100 0a00 0000")]
     [InlineData("0800 0200 0a000002")]
-    public void Neighbour_without_an_address_of_its_family_is_rejected(string attribute)
+    public void Neighbour_message_with_a_missing_or_wrong_sized_IP_address_is_rejected(string attribute)
     {
         var bytes = Hex.Bytes($"00000000 1c00 0000 07000000 00000000 02 00 0000 05000000 2000 00 01 {attribute}");
         BitConverter.TryWriteBytes(bytes, bytes.Length);
@@ -218,7 +218,7 @@ public class ReaderTests
     }
 
     [Fact]
-    public void Notification_for_an_unchanged_link_is_reported_as_a_slave_change()
+    public void Repeated_identical_link_notification_is_treated_as_a_change_to_its_ipvlan_slaves()
     {
         var reader = new ChangeReader();
         Assert.Equal(KernelChanges.Links, reader.Read(Hex.Bytes(Slave)));

@@ -119,7 +119,7 @@ public sealed class ClusterSearchTests
     }
 
     [Fact]
-    public void New_host_waits_a_minute_to_create_a_cluster_unless_each_peer_refuses_TCP_or_is_in_no_cluster()
+    public void New_host_waits_a_minute_to_create_a_cluster_while_a_silent_peer_might_be_in_one()
     {
         var facts = new SearchFacts(CreateReport(One, One), ["two", "three"], MayForm: true)
         {

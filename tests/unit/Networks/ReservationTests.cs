@@ -67,7 +67,7 @@ public class ReservationTests
     }
 
     [Fact]
-    public void Endpoint_expecting_a_reservation_gets_just_its_requested_address_even_if_it_was_not_reserved()
+    public void Taking_over_a_free_unreserved_address_assigns_only_that_address()
     {
         _scene.Execute(CreateTakeover('1', "10.1.0.9"));
         Assert.Equal(["10.1.0.9/24"], _scene.State.GetAddresses(Endpoint('1')).Select(a => a.ToString()));

@@ -52,8 +52,8 @@ internal sealed class SimHost
     public bool IsFenced { get; set; }
 
     /// <summary>
-    /// Whether an operator removed this host from the cluster and freed its address blocks. Until it rejoins, its
-    /// containers may lose their interfaces.
+    /// Whether an operator forcibly removed this host from the cluster and freed its address blocks. While true, the
+    /// simulation allows its containers to lose their interfaces.
     /// </summary>
     public bool IsForgotten { get; set; }
 
@@ -96,7 +96,7 @@ internal sealed class SimHost
     }
 
     /// <returns>
-    /// False if the host rejects the cluster state because the registry must first merge this host's own state.
+    /// False if the host rejects the registry's state as outdated or as missing data that the host has.
     /// </returns>
     public bool Accept(Catalogue catalogue, bool isMerged)
     {

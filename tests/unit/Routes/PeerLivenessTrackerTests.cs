@@ -47,7 +47,7 @@ public class PeerLivenessTrackerTests
     [InlineData(true, true)]
     [InlineData(true, false)]
     [InlineData(false, true)]
-    public void Reply_from_the_daemon_or_kernel_revives_a_dead_hop(bool daemon, bool kernel)
+    public void Dead_next_hop_is_alive_again_once_the_peer_daemon_or_peer_kernel_replies(bool daemon, bool kernel)
     {
         var scene = new Scene { DaemonResponds = false, KernelResponds = false };
         scene.Run(100);
@@ -60,7 +60,7 @@ public class PeerLivenessTrackerTests
     [InlineData(1, 400)]
     [InlineData(20, 200)]
     [InlineData(100, 100)]
-    public void Healthy_hops_need_no_neighbour_lookups_and_fewer_probes_as_their_number_grows(
+    public void Healthy_next_hops_are_probed_less_often_in_larger_clusters_and_need_no_neighbour_lookups(
         int hops,
         int expectedProbes
     )
@@ -84,7 +84,7 @@ public class PeerLivenessTrackerTests
     [InlineData(NeighbourState.Unconfirmed)]
     [InlineData(NeighbourState.Permanent)]
     [InlineData(NeighbourState.Reachable)]
-    public void Lost_probes_do_not_mark_a_hop_dead_unless_the_kernel_confirms_it(NeighbourState neighbour)
+    public void Next_hop_is_not_marked_dead_without_consecutive_failed_neighbour_lookups(NeighbourState neighbour)
     {
         var health = HopHealth.Healthy with { LostProbes = 100, IsProbePending = true };
         Assert.False(
@@ -97,7 +97,7 @@ public class PeerLivenessTrackerTests
     }
 
     [Fact]
-    public void Unwatched_hops_are_dropped_and_watched_hops_keep_their_state()
+    public void Updating_the_next_hop_set_forgets_removed_hops_and_keeps_the_state_of_the_rest()
     {
         var scene = new Scene { DaemonResponds = false, KernelResponds = false };
         scene.Run(20);
@@ -110,7 +110,7 @@ public class PeerLivenessTrackerTests
     }
 
     [Fact]
-    public void Unreachable_peer_becomes_suspect_then_stale_and_recovers_immediately()
+    public void Peer_state_goes_from_suspect_to_stale_while_unreachable_and_back_to_live_once_reachable()
     {
         var tracker = PeerLivenessTracker.Create(LostProbeThreshold);
         var states = new List<PeerState>();
@@ -163,7 +163,7 @@ public class PeerLivenessTrackerTests
     }
 
     [Fact]
-    public void Hop_is_dead_only_if_daemon_and_kernel_are_both_silent_regardless_of_membership() =>
+    public void Next_hop_is_marked_dead_only_if_neither_the_peer_daemon_nor_the_peer_kernel_replies() =>
         Gen.Select(Gen.Bool, Gen.Bool, Gen.Int[0, 12], OneOf<bool?>(true, false, null))
             .Array[1, 30]
             .Seeded()

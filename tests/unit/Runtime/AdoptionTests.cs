@@ -67,7 +67,7 @@ public sealed class AdoptionTests : IAsyncLifetime
 
     /// <summary>The kernel reuses the inode number of a destroyed namespace.</summary>
     [Fact]
-    public async Task Adopted_container_is_named_after_its_own_namespace_when_the_inode_is_reused()
+    public async Task Container_found_after_a_restore_is_not_mistaken_for_an_old_one_with_the_same_netns_inode()
     {
         var backup = _host.Backup();
         var inode = _node.View.Endpoints.Values.Single().Sandbox!.Inode;
@@ -101,7 +101,7 @@ public sealed class AdoptionTests : IAsyncLifetime
         Assert.Equal(before, _host.Kernel.ToString());
     }
 
-    /// <summary>The registry is stored in the host's data directory, so losing that also loses the network.</summary>
+    /// <summary>This host also stores the registry, so losing its journal loses the network's definition.</summary>
     [Fact]
     public async Task Container_of_a_lost_network_keeps_its_link_and_its_address_is_not_reallocated()
     {

@@ -15,8 +15,8 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>
-/// A host's blocks may have been reassigned while it was powered off, so it waits for confirmation from its cluster
-/// however long joining takes.
+/// Tests that a rebooted host waits for the registry before allocating addresses, even if joining the cluster is slow.
+/// Its address blocks may have been reassigned while it was off.
 /// </summary>
 public sealed class AwaitedConfirmationTests()
     : TestKit(
@@ -55,7 +55,7 @@ public sealed class AwaitedConfirmationTests()
     }
 
     [Fact]
-    public async Task Each_stage_of_reaching_the_registry_has_its_own_timeout()
+    public async Task Rebooted_host_restarts_its_registry_timeout_at_each_stage_of_joining_the_cluster()
     {
         var (node, host) = await Reboot();
         node.ReadModels.Cluster.Current = ClusterReadModel.Empty;
@@ -71,7 +71,7 @@ public sealed class AwaitedConfirmationTests()
     }
 
     [Fact]
-    public async Task Rebooted_host_stops_allocating_again_when_it_finds_its_cluster_after_the_timeout()
+    public async Task Rebooted_host_that_gave_up_waiting_suspends_allocation_when_it_finds_its_cluster()
     {
         var (node, host) = await Reboot();
         await AdvanceAndAssertFence(fenced: false, node, host, after: 20);

@@ -15,7 +15,7 @@ public sealed class FirstSeedTests
     private readonly OffsetClock _clock = new();
 
     [Fact]
-    public async Task First_seed_forms_the_cluster_only_after_an_unresponsive_seed_refuses_connections()
+    public async Task First_seed_host_waits_for_a_silent_peer_and_forms_the_cluster_once_the_peer_refuses_TCP()
     {
         // Linux drops connection attempts while the accept queue is full.
         using var silent = new TcpListener(IPAddress.Loopback, _ports[1]);

@@ -48,7 +48,7 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Address_in_a_remote_block_is_borrowed_routed_and_returned()
+    public async Task Host_can_borrow_an_address_from_the_block_of_another_host_and_return_it()
     {
         Assert.Equal(Prefix.Parse("10.1.0.0/26"), await _one.Join("web", "c1"));
         Assert.Equal(Prefix.Parse("10.1.0.9/32"), await _two.Join("web", "c2", "10.1.0.9"));
@@ -149,7 +149,7 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Forcibly_removed_host_loses_its_block_and_container_link_when_it_returns()
+    public async Task Forcibly_removed_host_gives_up_its_addresses_and_disconnects_its_container_on_restart()
     {
         var block = await _two.Join("web", "c2");
         await Eventually.True(
@@ -207,7 +207,7 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Rebooted_host_confirms_its_blocks_before_allocating()
+    public async Task Rebooted_host_does_not_allocate_from_a_block_it_lost_while_down()
     {
         var block = await _two.Join("web", "c2");
         await _two.Stop();

@@ -120,7 +120,7 @@ public sealed partial class ReconcilerTests : TestKit
     }
 
     [Fact]
-    public async Task Existing_peer_routes_are_kept_until_the_full_route_set_arrives()
+    public async Task Routes_to_other_hosts_are_kept_at_startup_until_the_full_route_list_arrives()
     {
         _kernel.AddRoute(Peer);
         Assert.Equal(0, (await RunPass()).Writes);
@@ -177,7 +177,7 @@ public sealed partial class ReconcilerTests : TestKit
     }
 
     [Fact]
-    public async Task Route_received_during_a_scan_is_applied_after_the_pass()
+    public async Task Route_received_during_a_reconciliation_is_installed_when_it_ends()
     {
         _reconciler.Tell(FullTable());
         await RunPass();
@@ -240,10 +240,10 @@ public sealed partial class ReconcilerTests : TestKit
     }
 
     /// <summary>
-    /// Searching for a namespace scans all of /proc, and an endpoint that has left may exist indefinitely.
+    /// Searching for a namespace scans all of /proc, so it must not be repeated forever for a detached endpoint.
     /// </summary>
     [Fact]
-    public async Task Destroyed_namespace_is_not_searched_for_again_after_its_endpoint_has_left()
+    public async Task Destroyed_namespace_of_a_detached_endpoint_is_searched_for_only_once()
     {
         Attach("eth0");
         Join();

@@ -6,7 +6,7 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 
 public sealed class RegistryBackupTests
 {
-    /// <summary>The registry must wait even for a host missing from the backup, if that host has newer state.</summary>
+    /// <summary>A restored registry must wait for a host's newer state, even if the backup lacks that host.</summary>
     [Fact]
     public async Task Restored_registry_recovers_state_from_a_host_that_joined_after_the_backup()
     {

@@ -27,7 +27,7 @@ public class HostListBuilderTests
     public void Reachable_host_is_live_with_an_empty_reason() => Assert.Equal(("live", ""), GetStateAndReason("h2"));
 
     [Fact]
-    public void Unreachable_host_is_shown_as_suspect_then_stale_with_a_timestamp()
+    public void Suspect_and_stale_hosts_are_listed_with_the_time_they_became_unreachable()
     {
         SetMembership(reachable: false);
         SetPeerState(PeerState.Suspect);
@@ -43,7 +43,7 @@ public class HostListBuilderTests
     }
 
     [Fact]
-    public void Host_whose_next_hop_is_dead_is_shown_as_withdrawn_even_if_it_is_a_reachable_member()
+    public void Routes_are_shown_as_withdrawn_when_the_next_hop_of_a_reachable_host_is_dead()
     {
         var route = Route.ToPeer(P("10.9.0.0/26"), I("10.0.0.2"), Link("eth0"));
         var advertised = new[] { route }.ToHashMap(r => r.Destination, r => new RouteVerdict(Network('9'), r, null));

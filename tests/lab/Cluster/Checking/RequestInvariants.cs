@@ -6,8 +6,8 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Tests.Lab.Cluster.Checking;
 
 /// <summary>
-/// Checks that invalid input is reported and changes nothing (I9), that an incompatible configuration is rejected and
-/// reported (I10), and that every acknowledged command is in a journal.
+/// Checks that invalid input is reported and changes nothing, that an incompatible configuration is rejected and
+/// reported, and that every acknowledged command is in a journal.
 /// </summary>
 internal static class RequestInvariants
 {

@@ -71,7 +71,7 @@ public sealed class RegistryTests(TestPostgres postgres) : IAsyncLifetime
     }
 
     [PostgresFact]
-    public async Task Second_concurrent_registry_is_rejected_by_the_journal_and_then_catches_up()
+    public async Task Second_registry_on_the_same_database_cannot_duplicate_a_network_created_by_the_first()
     {
         var ports = FreePort.Take(2);
         // Two clusters accidentally share one database.
