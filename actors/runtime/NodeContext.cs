@@ -32,10 +32,10 @@ public sealed record NodeContext(
     /// </summary>
     public Guid InstanceId { get; } = Guid.NewGuid();
 
-    /// <summary>The delay before another host may claim a released block.</summary>
+    /// <summary>The delay before a released address block may be assigned to another host.</summary>
     public TimeSpan BlockCooldown { get; init; } = TimeSpan.FromSeconds(60);
 
-    /// <summary>Finds networks that have a journal in the registry's store, excluding those already known.</summary>
+    /// <summary>Lists the networks stored in the registry's journal, skipping those that match the predicate.</summary>
     public Func<Func<NetworkId, bool>, Task<ImmutableArray<NetworkId>>> FindNetworks { get; init; } =
         static _ => Task.FromResult(ImmutableArray<NetworkId>.Empty);
 
@@ -51,12 +51,14 @@ public sealed record NodeContext(
 
     public HostViewStore View => ReadModels.View;
 
-    /// <summary>Checks this host's blocks against the catalogue. Tests substitute an incomplete check.</summary>
+    /// <summary>
+    /// Compares this host's address blocks with the registry's list. Tests can inject a faulty check.
+    /// </summary>
     public BlockEvaluator CheckBlocks { get; init; } = BlockCheck.GetCommands;
 
     /// <summary>
-    /// Returns those of the given endpoints that have ever been in the journal. The default returns all, so that none
-    /// is attributed to a lost journal.
+    /// Filters endpoints to those that the journal has ever recorded. Any other endpoint indicates journal data loss.
+    /// The default keeps them all.
     /// </summary>
     public Func<ImmutableArray<EndpointId>, ImmutableHashSet<EndpointId>> FindJournaledEndpoints { get; init; } =
         static endpoints => [.. endpoints];

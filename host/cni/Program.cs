@@ -9,7 +9,8 @@ using Microsoft.Win32.SafeHandles;
 using var input = new FileStream(new SafeFileHandle(0, ownsHandle: false), FileAccess.Read, bufferSize: 0);
 using var pipe = new FileStream(new SafeFileHandle(1, ownsHandle: false), FileAccess.Write, bufferSize: 0);
 
-// A FileStream tracks its own file offset, so the next writer to the same file would overwrite our output.
+// If stdout is a file, avoid FileStream: it leaves the shared offset unchanged, so the next writer would overwrite our
+// output.
 using var output = pipe.CanSeek ? Console.OpenStandardOutput() : pipe;
 using var warnings = new FileStream(new SafeFileHandle(2, ownsHandle: false), FileAccess.Write, bufferSize: 0);
 var environment = new CniEnvironment(input, output, Environment.GetEnvironmentVariable) { Warnings = warnings };

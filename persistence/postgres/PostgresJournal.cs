@@ -148,8 +148,8 @@ public sealed class PostgresJournal : AsyncWriteJournal, IWithTimers
     }
 
     /// <summary>
-    /// Remembers the sequence numbers that rejected writes used up at the end of a batch, so that the next write does
-    /// not mistake them for lost rows.
+    /// Records the gap in sequence numbers left when the last writes of a batch are rejected, so that the next write
+    /// does not mistake it for lost rows.
     /// </summary>
     private void RecordGap(List<AtomicWrite> writes, IImmutableList<Exception?> rejections, long predecessor)
     {

@@ -143,7 +143,8 @@ internal static class ScaleBench
         }
 
         /// <summary>
-        /// Yields actions that each apply one new block assignment. The sender's work is outside the timed action.
+        /// Yields actions to time, each applying one block assignment received from a peer. Building the update is not
+        /// timed.
         /// </summary>
         public IEnumerable<Action> Claims(Feed writer, HostId host, int first)
         {

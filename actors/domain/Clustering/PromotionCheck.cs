@@ -6,7 +6,7 @@ namespace IpvlanActors.Domain.Clustering;
 /// <summary>Decides whether the registry can be moved to this host.</summary>
 public sealed record PromotionCheck
 {
-    /// <summary>This host has the cluster's host list, which a new registry needs to collect their state.</summary>
+    /// <summary>Whether this host knows the cluster's hosts. A new registry must collect state from each.</summary>
     public bool KnowsCluster { get; init; }
 
     /// <summary>The registry's journal is in PostgreSQL.</summary>
@@ -49,7 +49,7 @@ public sealed record PromotionCheck
             ),
             { IsShared: false, IsPlanned: true, Missing.IsEmpty: false } => Refuse(
                 RefusalCodes.HostUnreachable,
-                "it could not allocate addresses after the move, because these hosts are unreachable: "
+                "the registry could not allocate addresses after the move, because these hosts are unreachable: "
                     + $"{string.Join(", ", Missing)}. Start each one, or run 'ipvlanctl cluster forget HOST' if it is "
                     + "gone for good, then retry."
             ),

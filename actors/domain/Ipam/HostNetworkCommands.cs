@@ -26,8 +26,8 @@ public sealed record AttachNetwork(
 public sealed record ReceiveBlock(Stamp Stamp, Prefix Block, long Epoch) : HostNetworkCommand(Stamp)
 {
     /// <summary>
-    /// The block is in use but missing from the journal. It is accepted even with an old assignment number (epoch),
-    /// which would normally indicate a stale reply.
+    /// Whether containers already use the block although the journal lacks it. If so, an old assignment number (epoch)
+    /// is accepted instead of being treated as a stale reply.
     /// </summary>
     public bool IsRecovered { get; init; }
 }

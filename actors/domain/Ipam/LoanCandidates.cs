@@ -12,7 +12,8 @@ namespace IpvlanActors.Domain.Ipam;
 public static class LoanCandidates
 {
     /// <summary>
-    /// The candidate limit, since each attempt costs several messages. It covers every block of a small subnet.
+    /// The maximum number of addresses to try to borrow, since each attempt costs several messages. It is enough to try
+    /// every block of a small subnet.
     /// </summary>
     private const int MaxCandidates = 16;
 

@@ -50,7 +50,7 @@ public static class NetworkComparison
 
         foreach (var option in NetworkOptions.All.Where(o => o.MustMatch && !IsParent(o)))
         {
-            // Specifying a parent implies parent_in=host unless parent_in is also set.
+            // A request that sets the "parent" option also implies the default "parent_in=host".
             var isSpecified =
                 option.GetRawValue(request.Options) is not null
                 || (
@@ -83,7 +83,9 @@ public static class NetworkComparison
         string.Join(", ", subnets.Take(MaxListedSubnets).Select(s => s.Prefix))
         + (subnets.Length > MaxListedSubnets ? " and more" : "");
 
-    /// <summary>Parent options are compared separately, by the link they select on the host.</summary>
+    /// <summary>
+    /// Matches the options that name the parent link. They are compared by the link they select, not as text.
+    /// </summary>
     private static bool IsParent(NetworkOption option) =>
         option == NetworkOptions.Parent || option == NetworkOptions.ParentAt;
 }

@@ -9,9 +9,9 @@ namespace IpvlanActors.Domain.Recovery;
 public static class CatalogueCheck
 {
     /// <summary>
-    /// Returns whether the host can replace its copy of the registry's state without losing data: both copies belong to
-    /// one cluster, and everything missing from the new one has a recorded removal. Otherwise the host must first send
-    /// its own state to the registry.
+    /// Returns whether a newly received copy of the registry's state can safely replace this host's copy. It must come
+    /// from the same cluster and omit only what was explicitly removed. Otherwise the host must first send its own
+    /// state to the registry.
     /// </summary>
     public static bool CanReplace(Catalogue current, Catalogue next, HostView view)
     {
@@ -56,7 +56,7 @@ public static class CatalogueCheck
     }
 
     /// <summary>
-    /// Returns a network's container addresses that are missing from the journal, under any of its IDs.
+    /// Returns container addresses that the journal lacks. Checks every ID of the network, as a merged one has several.
     /// </summary>
     public static IEnumerable<Ip> GetUnjournaled(
         Catalogue catalogue,
@@ -100,8 +100,8 @@ public static class CatalogueCheck
     }
 
     /// <summary>
-    /// Returns whether the host ID is one that this machine used after its data was wiped and before it was restored.
-    /// The registry lists this machine's blocks under that ID until the next recovery.
+    /// Returns whether the ID is another identity of this machine. A wiped machine gets a new host ID, and restoring a
+    /// backup brings back the old one. The registry lists its blocks under the new ID until the next recovery.
     /// </summary>
     private static bool IsSuccessor(HostId host, Catalogue current, Catalogue next, HostView view) =>
         !current.Hosts.ContainsKey(host)

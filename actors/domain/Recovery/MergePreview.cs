@@ -56,8 +56,8 @@ public sealed record MergePreview(
     }
 
     /// <summary>
-    /// Merges the hosts' state into an in-memory registry. That registry belongs to no real cluster, so it treats every
-    /// host as coming from another one.
+    /// Builds a temporary in-memory registry from the hosts' state. It belongs to no real cluster, so every host is
+    /// imported as in a cluster merge.
     /// </summary>
     private static RegistrySnapshot Rebuild(
         Stamp now,
@@ -69,7 +69,7 @@ public sealed record MergePreview(
             r.Catalogue.Cluster != default ? r : r with { Catalogue = r.Catalogue with { Cluster = r.Host.Value } }
         );
 
-        // If a host stopped before it first stored the registry's state, its name is only in its own member list.
+        // A host that never stored the registry's host list is named only in the cluster members that it reports.
         var unlisted = reports
             .Where(r => r.Catalogue.Hosts.IsEmpty)
             .SelectMany(r => r.Members.Where(m => m.Host == r.Host));
@@ -99,7 +99,7 @@ public sealed record MergePreview(
             Kind = ConflictKind.Cluster,
             Advice =
                 conflict.Kind == ConflictKind.Network && joining.Hosts.Values.FirstOrDefault() is { } host
-                    ? $"{conflict.Advice} Run the first on {host.Name}, or the second in the other cluster, "
+                    ? $"{conflict.Advice} Run the first command on {host.Name}, or the second in the other cluster, "
                         + "after removing that network's endpoints."
                     : conflict.Advice,
         };

@@ -6,8 +6,8 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Domain.Recovery;
 
 /// <summary>
-/// Merges host reports into the registry. Every kind of recovery uses this one pure function: a restored backup, lost
-/// data, a database failover, a registry takeover and a cluster merge. See actors/design/recovery.md.
+/// Merges the state that hosts report into the registry. Every kind of recovery uses this one pure function: a restored
+/// backup, lost data, a database failover, a registry takeover and a cluster merge. See actors/design/recovery.md.
 /// </summary>
 public static class RegistryMerge
 {
@@ -107,7 +107,7 @@ public static class RegistryMerge
 
     /// <summary>
     /// Raises the registry's state version to the highest that any host has seen, because hosts ignore older versions.
-    /// A host on release 0.9 or older does so even if its copy is from another cluster.
+    /// Hosts on release 0.9 or older count even if they come from another cluster, as they compare only versions.
     /// </summary>
     private static void RaiseVersion(MergeDraft draft)
     {

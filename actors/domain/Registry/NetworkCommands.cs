@@ -22,8 +22,8 @@ public sealed record CreateNetwork(Stamp Stamp, NetworkId Network, NetworkSpec S
 /// </param>
 /// <param name="Cooldown">The delay before a block released by another host can be claimed.</param>
 /// <param name="LastSeenEpoch">
-/// The highest block assignment number (epoch) the host has ever held. A later grant to the host means that a reply was
-/// lost. A registry that has not reached this number was restored from an older journal, so its ownership data is
+/// The highest block assignment number (epoch) the host has ever held. If the registry gave the host a higher one, that
+/// reply was lost. If the registry has not reached this number, it was restored from an older journal and is
 /// unreliable.
 /// </param>
 public sealed record ClaimBlock(
@@ -46,7 +46,7 @@ public sealed record ClaimBlock(
 /// </summary>
 public sealed record ReleaseBlocks(Stamp Stamp, ImmutableArray<Claim> Claims) : NetworkCommand(Stamp);
 
-/// <summary>Frees all blocks of a host that is leaving (if it is the caller) or has been declared dead.</summary>
+/// <summary>Frees all address blocks of a host that is leaving the cluster or was declared dead.</summary>
 public sealed record TakeBlocks(Stamp Stamp, HostId Host) : NetworkCommand(Stamp);
 
 /// <summary>Reserves an address in another host's block for the caller, pending the owner's consent.</summary>

@@ -67,8 +67,8 @@ public sealed record NetworkState(
     private ImmutableDictionary<Prefix, HostId> PreviousOwners { get; init; } = [];
 
     /// <summary>
-    /// The highest block assignment number (epoch) ever granted to each host: a version vector. An unlisted assignment
-    /// at or below it has ended. One above it comes from events that this journal has lost.
+    /// The highest block assignment number (epoch) ever granted to each host: a version vector. If a host reports an
+    /// unknown assignment, a higher number means that this journal lost events. Otherwise the assignment has ended.
     /// </summary>
     [JsonIgnore]
     public SortedMap<HostId, long> Granted { get; private init; } = SortedMap<HostId, long>.Empty;
@@ -82,16 +82,16 @@ public sealed record NetworkState(
     public HostId? GetPreviousOwner(Prefix block) => PreviousOwners.TryGetValue(block, out var host) ? host : null;
 
     /// <summary>
-    /// The owners of blocks and of lent addresses (/32 or /128), as published to hosts. Includes pending requests to
-    /// borrow, because a lender takes an address back if an up-to-date list omits it. Maintained incrementally, because
-    /// it is read for every network on every change.
+    /// The owners of blocks and of lent addresses (/32 or /128), as published to hosts. Addresses about to be lent are
+    /// included, or the lending host would consider them returned. Maintained incrementally, because it is read for
+    /// every network on every change.
     /// </summary>
     public PrefixMap<BlockOwner> Owners { get; private init; } =
         Blocks.SetItems(Loans.Values.Select(l => KeyValuePair.Create(l.Prefix, ToBlockOwner(l))));
 
     /// <summary>
-    /// Returns the caller's latest block if the reply that granted it was lost. The host releases earlier lost grants
-    /// when it compares its blocks with the catalogue.
+    /// Returns the block last assigned to the calling host if the host never received the reply. Older blocks missed
+    /// this way are released by the host when it next checks the registry's list of owners.
     /// </summary>
     public Prefix? FindUndeliveredGrant(ClaimBlock claim) =>
         FindLatestGrant(claim) is { } newest && newest.Epoch > claim.LastSeenEpoch && !HasLoansIn(newest.Block)
@@ -99,8 +99,8 @@ public sealed record NetworkState(
             : null;
 
     /// <summary>
-    /// Returns the block granted for an accepted request. If later commands were persisted in the same batch, this is
-    /// the host's newest block in the subnet, or null if that was released.
+    /// Returns the block to send in reply to an accepted request. Commands are persisted in batches, so this may be a
+    /// newer block of the same host and subnet, or null if the block was already released.
     /// </summary>
     public Claim? FindGrant(ClaimBlock claim)
     {
@@ -129,7 +129,7 @@ public sealed record NetworkState(
     public IEnumerable<Claim> GetClaims(HostId host) =>
         Owners.Where(b => b.Value.Host == host).Select(b => new Claim(b.Key, b.Value.Epoch));
 
-    /// <summary>Returns every host that may have addresses of the network.</summary>
+    /// <summary>Returns every host that may hold addresses in this network, including disputed ones.</summary>
     public IEnumerable<HostId> GetClaimants() =>
         Owners.Values.Select(o => o.Host).Union(Contested.Values.SelectMany(c => c.Claims).Select(c => c.Host));
 

@@ -81,7 +81,7 @@ public sealed class HashMap<TKey, T> : IReadOnlyDictionary<TKey, T>
         }
     }
 
-    /// <summary>Batches changes, mutating the nodes that it created in place.</summary>
+    /// <summary>Applies many changes efficiently: each trie node is copied once and then modified in place.</summary>
     public sealed class Builder(HashMap<TKey, T> source)
     {
         private object _owner = new();

@@ -7,8 +7,8 @@ using IpvlanActors.Domain.Kernel;
 namespace IpvlanActors.Domain.Routes;
 
 /// <summary>
-/// Tracks this host's next-hop advertisements. Only changed networks are checked, and joins and leaves are skipped
-/// unless they involve the first or last endpoint.
+/// Tracks the next hops that this host advertises, rechecking only changed networks. Endpoint changes matter only when
+/// a network gains its first local endpoint or loses its last.
 /// </summary>
 public sealed class LocalHopTracker(Fabric? fabric = null)
 {

@@ -11,16 +11,18 @@ public sealed record RouteBasis(Catalogue Catalogue, HostView View, ObservedKern
     public Fabric Fabric { get; init; } = Fabric.None;
 
     /// <summary>
-    /// Whether the catalogue was cached by a previous run, so a block missing from it may still have an owner.
+    /// Whether the list of block owners was cached by a previous run, so an unlisted block may still have an owner.
     /// </summary>
     public bool IsCatalogueCached { get; init; }
 
-    /// <summary>Whether both the catalogue and the kernel state are available, as validation requires.</summary>
+    /// <summary>
+    /// Whether both the registry's state and the kernel state are available, as route validation requires.
+    /// </summary>
     public bool IsReady => Catalogue.Version > 0 && Kernel != ObservedKernel.Empty;
 
     /// <summary>
-    /// Returns the local block whose traffic a route to the prefix would divert, or null. Lent addresses do not
-    /// conflict, and borrowed ones win as the longer prefix. Does not scan all blocks.
+    /// Returns the local address block whose traffic a peer route to the prefix would divert, or null. Single addresses
+    /// lent to or borrowed from another host do not conflict. Does not scan all blocks.
     /// </summary>
     public Prefix? FindConflictingBlock(NetworkId network, Prefix prefix)
     {

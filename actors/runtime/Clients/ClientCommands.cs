@@ -25,8 +25,8 @@ internal static class ClientCommands
         };
 
     /// <summary>
-    /// Maps a watch request. A watch that starts from now returns immediately: the client has no cursor yet, so if the
-    /// reply were lost, it would miss the events that arrived during the wait.
+    /// Maps a watch request. A request for events "from now" does not wait, so that the client gets a cursor
+    /// immediately. Without a cursor, a lost reply would make it miss events.
     /// </summary>
     public static WatchCommand FromProto(Wire.Follow f) =>
         new()

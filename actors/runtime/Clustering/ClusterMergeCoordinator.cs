@@ -34,7 +34,7 @@ internal sealed class ClusterMergeCoordinator(
     private StartMerge? _merge;
     private bool _isCommitted;
 
-    /// <summary>Whether this is its cluster's only host and is waiting for a merge without a registry.</summary>
+    /// <summary>Whether this host is alone, has no registry, and is waiting to merge with another cluster.</summary>
     public bool IsWaitingAlone =>
         _merge is null
         && _candidates.Values.Any(m => m.Check is { Own.IsAlone: true, MustFollow: false })
@@ -85,7 +85,7 @@ internal sealed class ClusterMergeCoordinator(
         Update();
     }
 
-    /// <summary>Announces this cluster to every host of the other one, not only to seeds and known peers.</summary>
+    /// <summary>Announces this cluster to all hosts of each detected cluster, even those that are not seeds.</summary>
     public void Announce()
     {
         foreach (var candidate in _candidates.Values)
@@ -128,7 +128,7 @@ internal sealed class ClusterMergeCoordinator(
     }
 
     /// <summary>
-    /// Previews a merge, outside the actor. Fetches every host's state only if this host may merge automatically.
+    /// Previews a merge with another cluster, outside the actor. Queries all hosts only for an automatic merge.
     /// </summary>
     private async Task<SurveyCompleted> RunSurvey(MergeSurvey survey, SurveyCompleted result)
     {

@@ -27,8 +27,8 @@ internal sealed class DatabaseIdResolver(
     private static readonly TimeSpan TimeoutWithRoutes = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Starts the query. A host that was never in a cluster waits longer: it has no routes to update, and must not
-    /// learn the networks of the wrong cluster.
+    /// Starts querying the database's ID. A host that was never in a cluster uses a longer timeout: waiting delays no
+    /// route updates, and avoids joining the wrong cluster.
     /// </summary>
     public void Query(bool isStart)
     {

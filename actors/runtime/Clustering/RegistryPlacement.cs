@@ -9,8 +9,8 @@ namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>
 /// Decides whether this host has the registry role. Akka fixes a member's roles when it joins, so each change reopens
-/// the cluster connection. A promoted host rejoins first, advertising its promotion as a role. The previous host sees
-/// that role and rejoins in turn, and Akka hands the singleton over. Runs inside <see cref="ClusterSupervisor"/>.
+/// the cluster connection. To move the registry (a promotion), the new host rejoins with a role that announces the
+/// move. The old host then rejoins too, and Akka hands the registry over. Runs inside <see cref="ClusterSupervisor"/>.
 /// </summary>
 /// <param name="isShared">The registry is in PostgreSQL, where a promotion only reorders the candidates.</param>
 internal sealed class RegistryPlacement(NodeContext node, ClusterConnection connection, IActorRef host, bool isShared)
@@ -18,7 +18,7 @@ internal sealed class RegistryPlacement(NodeContext node, ClusterConnection conn
     /// <summary>Whether this host gave up the registry. Kept in memory, so that it works with a full disk.</summary>
     private bool _hasSteppedDown;
 
-    /// <summary>The request to move the registry here, until this host has rejoined the cluster with it.</summary>
+    /// <summary>A pending move of the registry to this host. Cleared once this host has rejoined the cluster.</summary>
     private Promotion? _pending;
 
     /// <summary>Sets the registry roles for the next connection.</summary>
@@ -27,7 +27,7 @@ internal sealed class RegistryPlacement(NodeContext node, ClusterConnection conn
         var state = node.View.Current.Host;
         var isConfigured = MembershipSettings.HasRegistry(config);
         var isReplaced = _hasSteppedDown || state.IsReplaced;
-        // Clear an obsolete journaled override of the registry role, so that later configuration changes apply.
+        // A recorded registry move overrides the configured role. Clear it once obsolete, so the setting applies again.
         if (isShared ? isReplaced || state.Promotion is not null : isReplaced && !isConfigured)
             host.Tell(new SetRegistryAllowed(IsAllowed: true));
 

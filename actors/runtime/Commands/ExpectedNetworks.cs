@@ -35,7 +35,7 @@ internal sealed class ExpectedNetworks(NodeContext node, CreateNetworkHandler cr
         return Find(name) is { } spec ? Compare(expected, spec) : NotFound(name);
     }
 
-    /// <summary>Finds a network by its full name. These clients never pass an ID prefix.</summary>
+    /// <summary>Finds a network by its full name only, never by ID prefix.</summary>
     public NetworkSpec? Find(string name) =>
         node.ReadModels.FindNetworksByName(name).Select(node.ReadModels.GetSpec).FirstOrDefault(s => s is not null);
 
@@ -91,7 +91,7 @@ internal sealed class ExpectedNetworks(NodeContext node, CreateNetworkHandler cr
         }
     }
 
-    /// <summary>Waits until this host has attached a network that the registry has, or has refused to.</summary>
+    /// <summary>Waits until this host attaches an existing cluster network, fails to, or times out.</summary>
     private async Task<bool> WaitUntilAttached(string name)
     {
         var models = node.ReadModels;

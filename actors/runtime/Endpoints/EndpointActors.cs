@@ -49,7 +49,7 @@ internal sealed class EndpointActors(
             return false;
         foreach (var (message, sender) in buffered)
         {
-            // The addresses in these requests were released when the previous actor stopped.
+            // Reject a buffered request if its endpoint was removed meanwhile: its addresses are no longer held.
             if (message is AdmittedEndpoint && !network.PendingState.Holders.ContainsKey(endpoint))
                 sender.Tell(EndpointActor.JustRemoved);
             else

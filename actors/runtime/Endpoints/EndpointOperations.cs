@@ -14,8 +14,8 @@ namespace IpvlanActors.Runtime.Endpoints;
 internal readonly record struct EndpointOutcome(Refusal? Refusal, bool HasEnded = false);
 
 /// <summary>
-/// Changes an endpoint's journal and link. A join is persisted before the link is created, and a leave after it is
-/// deleted, so after a crash the journal records every link that may exist.
+/// Connects and disconnects an endpoint. Connecting is journaled before the link is created, and disconnecting after it
+/// is deleted, so after a crash the journal records every link that may exist.
 /// </summary>
 internal sealed class EndpointOperations(
     IEntity<EndpointCommand, EndpointState> endpoint,
@@ -40,7 +40,7 @@ internal sealed class EndpointOperations(
         node.CrashPoint("endpoint-join.journaled");
         var failure = await CreateLink(isFresh, trace);
 
-        // An endpoint that was already joined stays joined, because its container may be running.
+        // Roll back only a new connection. An endpoint that was already connected may have a running container.
         if (failure is null || !isFresh)
             return new(failure);
 
@@ -93,7 +93,7 @@ internal sealed class EndpointOperations(
         return new(refusal, HasEnded: IsRejection(refusal));
     }
 
-    /// <summary>Disconnects the endpoint. It keeps its addresses and can join again.</summary>
+    /// <summary>Disconnects the endpoint. It keeps its addresses and can be reconnected.</summary>
     public async ActorTask<EndpointOutcome> Leave(LeaveReason reason, string caller)
     {
         if (await DeleteLink() is { } failure)

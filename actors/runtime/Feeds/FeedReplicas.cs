@@ -66,7 +66,7 @@ internal sealed class FeedReplicas(
         RequestMissing(feed);
     }
 
-    /// <returns>The outcome if this part completes a delta, otherwise null.</returns>
+    /// <returns>The outcome once all parts of an update have arrived, otherwise null.</returns>
     public (FeedOutcome Outcome, AppliedFeedUpdate News)? Receive(FeedPart part, Address from)
     {
         if (!_readers.TryGetValue(part.Feed, out var reader))
@@ -99,8 +99,8 @@ internal sealed class FeedReplicas(
     }
 
     /// <summary>
-    /// Requests missing data immediately, then with backoff, since peers may lack it too. Data known only from a digest
-    /// is usually in flight, so that request waits while parts keep arriving.
+    /// Requests missing data immediately, then with backoff, since peers may lack it too. A newly announced version is
+    /// usually already being sent, so it is not requested while data keeps arriving.
     /// </summary>
     public void RequestMissing(FeedId feed, bool isPoll = false)
     {

@@ -63,15 +63,15 @@ public sealed class StartNode : INoSerializationVerificationNeeded
 }
 
 /// <summary>
-/// The root actor of a host. After the journal has been replayed into the view, it synchronizes the kernel and then
-/// lets the APIs open. Children that have a journal, children of their own or waiting callers are
-/// <see cref="Supervised"/>. The others can safely be restarted in place.
+/// The root actor of a host. After journal replay, it synchronizes the kernel and then lets the APIs open. A child
+/// actor is wrapped in <see cref="Supervised"/> if it has a journal, child actors or waiting callers. The others can
+/// safely be restarted in place.
 /// </summary>
 public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedActor
 {
     /// <summary>
     /// Link deletions wait for a kernel grace period, so concurrency helps: 100/s with 4 workers, 172 to 193/s with 8.
-    /// With 12 the rate is 246/s, but a single deletion takes 24 ms instead of 20, and a join 6 ms instead of 4.
+    /// Using 12 gives 246/s, but slows one deletion from 20 to 24 ms, and connecting a container from 4 to 6 ms.
     /// </summary>
     private const int DeleteWorkerCount = 8;
     private const string CatalogueName = "catalogue";
@@ -180,7 +180,7 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
             .PipeTo(replyTo, success: _ => new NodeReady(commands, incarnation));
     }
 
-    /// <summary>Replays messages that the host sends only once to each new cluster supervisor.</summary>
+    /// <summary>The cluster supervisor. After a restart, it is given the host's one-time messages again.</summary>
     private Supervised Cluster =>
         new(
             Props.Create(() =>

@@ -18,7 +18,7 @@ internal sealed class AdoptionActor(NodeContext node, IActorRef networks, IActor
     private static readonly TimeSpan AdoptTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(3);
 
-    /// <summary>One queue per network, so that the first adoption claims the block and the rest reuse it.</summary>
+    /// <summary>Links to adopt, one at a time per network, so that each address block is requested once.</summary>
     private readonly Dictionary<NetworkId, Queue<OrphanedLink>> _waiting = [];
     private readonly HashSet<EndpointId> _adopted = [];
 

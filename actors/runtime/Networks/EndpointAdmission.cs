@@ -133,8 +133,8 @@ internal sealed class EndpointAdmission(
         network.PendingState.FindHolderByName(join.Name) ?? join.Endpoint;
 
     /// <summary>
-    /// Reads the namespace if it must contain the parent link or has other endpoints. The journal is not enough: a dead
-    /// container's endpoints may still be recorded, and namespace inode numbers are quickly reused.
+    /// Reads the container's links from the kernel if it holds the parent link or other endpoints. The journal could
+    /// mislead: it may still list the endpoints of a dead container that had the same namespace inode.
     /// </summary>
     private async ActorTask<Result<Placement>> InspectSandbox(Join join)
     {
@@ -163,6 +163,6 @@ internal sealed class EndpointAdmission(
         return link is null ? refusal! : new Placement(link, otherDefaults);
     }
 
-    /// <summary>The parts of <see cref="EndpointJoined"/> that depend on the container's current links.</summary>
+    /// <summary>The parent link inside the container, if any, and the families that have a default route.</summary>
     private sealed record Placement(LinkName? Parent, Families OtherDefaults);
 }

@@ -12,10 +12,10 @@ internal sealed class RecentNetworkChanges
 {
     private readonly HashSet<NetworkId> _removed = [];
 
-    /// <summary>Networks that were removed, and that the newest catalogue still has.</summary>
+    /// <summary>Removed networks that still appear in the latest network list from the registry.</summary>
     private readonly HashSet<NetworkId> _stillListed = [];
 
-    /// <summary>Newly created networks, each with the first catalogue version that will list it.</summary>
+    /// <summary>New networks, each with the first version of the cluster's network list to include it.</summary>
     public Dictionary<NetworkId, long> Granted { get; } = [];
 
     /// <summary>Whether this host is leaving or has left the cluster.</summary>
@@ -31,7 +31,7 @@ internal sealed class RecentNetworkChanges
         published.Current = ExcludeRemoved(published.Current);
     }
 
-    /// <summary>Filters removed networks out of a catalogue that may have been sent before their removal.</summary>
+    /// <summary>Hides removed networks in the registry's network list, which may predate their removal.</summary>
     public Catalogue Filter(Catalogue catalogue)
     {
         _stillListed.RemoveWhere(n => !catalogue.Networks.ContainsKey(n));
@@ -39,8 +39,9 @@ internal sealed class RecentNetworkChanges
     }
 
     /// <summary>
-    /// Returns the networks to recheck: all on the first update, then only changed ones, since every block assignment
-    /// causes an update. Newly created networks are included because they may already have been removed again.
+    /// Returns the networks to recheck after an update from the registry. Updates are frequent, so normally these are
+    /// only the changed networks and the new ones, which may already be removed. All local networks are added on the
+    /// first update, and when the cluster ID or its conflicts change.
     /// </summary>
     public List<NetworkId> GetNetworksToCheck(Catalogue previous, Catalogue next, IEnumerable<NetworkId> local)
     {

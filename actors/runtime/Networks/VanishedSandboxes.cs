@@ -9,7 +9,7 @@ internal static class VanishedSandboxes
     {
         var endpoints = node.View.Current.Endpoints;
 
-        // A link that was handed to a runtime before the last boot is gone, whatever its path points to now.
+        // A reboot destroys the links given to a container runtime, even if their namespace path exists again.
         var rebooted = endpoints
             .Values.Where(e => e is { IsHandedOver: true, IsJoined: true } && e.Sandbox!.BootId != node.BootId)
             .Select(e => e.Endpoint);

@@ -8,7 +8,7 @@ public sealed record ClusterListeners(IActorRef Networks, IActorRef Routes, IAct
     /// <summary>Handles requests from cluster client services. Null if they are not allowed.</summary>
     public IActorRef? Commands { get; init; }
 
-    /// <summary>Stores the catalogue for the next start.</summary>
+    /// <summary>The actor that caches the registry's state on disk for the next start.</summary>
     public IActorRef Catalogue { get; init; } = ActorRefs.Nobody;
 }
 

@@ -7,8 +7,8 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Runtime.Registry;
 
 /// <summary>
-/// Journals the result of merging hosts' state into the registry: the networks' events first, then the registry's. If
-/// their state changed meanwhile, the merge is recomputed. If a write fails, the registry restarts and hosts resend.
+/// Journals the state that the registry recovers from hosts: per-network events first, then registry-wide ones. A
+/// concurrent change repeats the merge. If a write fails, the registry restarts and hosts resend their state.
 /// </summary>
 internal sealed class MergeWriter(
     IRegistry registry,
@@ -40,7 +40,7 @@ internal sealed class MergeWriter(
             WriteRegistry();
     }
 
-    /// <summary>Waits for pending writes: a command without events completes after all earlier ones.</summary>
+    /// <summary>Waits for pending journal writes by queuing an empty command behind them.</summary>
     private void Flush() =>
         registry.Decide(
             new ApplyRegistryMerge(node.Now(), registry.PendingState, []),

@@ -31,8 +31,8 @@ public sealed record OwnRoutes(
 ) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Distributes routes in both directions. Derives this host's advertised next hops from local state, and validates peer
-/// advertisements against the catalogue to produce routes for the reconciler. Each change is processed immediately.
+/// Advertises this host's next hops, and turns peers' advertisements into routes for the reconciler after checking them
+/// against the registry's list of block owners. Each change is processed immediately.
 /// </summary>
 public sealed class RouteTableActor : UntypedActor, IWithTimers
 {
@@ -125,7 +125,9 @@ public sealed class RouteTableActor : UntypedActor, IWithTimers
         }
     }
 
-    /// <summary>Compares links and addresses, which route validation uses. Most reports change neither.</summary>
+    /// <summary>
+    /// Returns whether the kernel's links and addresses are unchanged, so routes need no revalidation.
+    /// </summary>
     private bool HasSameLinks(ObservedKernel kernel) =>
         kernel.Links.SequenceEqual(_kernel.Links) && kernel.Addresses.SequenceEqual(_kernel.Addresses);
 
@@ -171,7 +173,7 @@ public sealed class RouteTableActor : UntypedActor, IWithTimers
         };
 
     /// <summary>
-    /// Advertises changed next hops. Sends nothing while this host's block ownership is unconfirmed (fenced).
+    /// Advertises changed next hops, unless the registry has yet to confirm which address blocks this host owns.
     /// </summary>
     private void AdvertiseHops()
     {

@@ -27,8 +27,7 @@ public static class Instruments
     private static readonly Meter Meter = new(MeterName);
 
     /// <summary>
-    /// Buckets range from a join on an idle machine (milliseconds) through a block claim to a deadlocked peer (a
-    /// minute).
+    /// Histogram buckets, from milliseconds (connecting a container) to a minute (waiting for a deadlocked peer).
     /// </summary>
     private static readonly InstrumentAdvice<double> Durations = new()
     {

@@ -128,10 +128,12 @@ internal sealed class StateProjection
         return (long)_second == now ? _second : _second = now;
     }
 
-    /// <summary>Inputs are compared by reference, so this returns one of two constants.</summary>
+    /// <summary>
+    /// Returns whether allocation is blocked, as a string constant that can be compared by reference.
+    /// </summary>
     private static string GetFenceState(ReadModels models) => models.IsFenced ? "fenced" : "not fenced";
 
-    /// <param name="Inputs">Returns the values that this part depends on.</param>
+    /// <param name="Inputs">Returns the values that the items are computed from.</param>
     private sealed record Part(StateItemKind Kind, Func<IEnumerable<StateItem>> GetItems, Func<object[]> Inputs)
     {
         public object[] LastInputs { get; set; } = [];

@@ -17,7 +17,7 @@ internal sealed class RemoteCredentials(DaemonContext daemon)
 {
     private const string Bearer = "Bearer ";
 
-    /// <summary>The CAs that last verified each connection's certificate. A reload replaces them.</summary>
+    /// <summary>Caches the CA set that verified each client certificate. A reload loads a new CA set.</summary>
     private readonly ConditionalWeakTable<X509Certificate2, X509Certificate2Collection> _verified = [];
 
     private NodeContext Node => daemon.Node.Context;

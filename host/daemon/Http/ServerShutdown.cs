@@ -7,8 +7,8 @@ namespace IpvlanActors.Daemon.Http;
 internal static class ServerShutdown
 {
     /// <summary>
-    /// Long enough for joins, which take milliseconds. Requests that wait for another host can take a minute and must
-    /// be retried.
+    /// Long enough to connect a container, which takes milliseconds. Requests that wait for another host can take a
+    /// minute and must be retried.
     /// </summary>
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(3);
 

@@ -13,7 +13,7 @@ internal static class MacvlanOverride
     public static bool IsEnabled =>
         Environment.GetEnvironmentVariable(Variable)?.Split(',').Contains("macvlan") == true;
 
-    /// <summary>Logs a warning in case the variable was set unintentionally.</summary>
+    /// <summary>Logs a warning in case <c>IPVLAND_BREAK=macvlan</c> was set unintentionally.</summary>
     public static void Warn(ILoggingAdapter log)
     {
         if (IsEnabled)

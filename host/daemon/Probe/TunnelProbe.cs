@@ -6,7 +6,7 @@ using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Daemon.Probe;
 
-/// <summary>The traffic that passed a tunnel test.</summary>
+/// <summary>The kinds of traffic that got through the tunnel during a probe.</summary>
 internal enum TunnelProbeResult
 {
     /// <summary>Neither TCP nor pings.</summary>

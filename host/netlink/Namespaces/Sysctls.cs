@@ -10,7 +10,8 @@ namespace IpvlanActors.Netlink.Namespaces;
 /// <summary>
 /// Writes /proc/sys/net settings in the calling thread's namespace. Not thread-safe. The kernel caches directory
 /// entries for all namespaces together and scans them linearly (proc_sys_compare in fs/proc/proc_sysctl.c), which cost
-/// 2 ms per join with 4,000 containers. This class therefore uses a private procfs mount and replaces it regularly.
+/// 2 ms per new container with 4,000 containers. This class therefore uses a private procfs mount and replaces it
+/// regularly.
 /// </summary>
 internal sealed partial class Sysctls : IDisposable
 {

@@ -23,10 +23,10 @@ internal sealed class Database(string connectionString, DatabaseHealth health) :
             .EnableIntegratedSecurity()
             .Build();
 
-    /// <summary>Runs the work after all earlier operations on the same ID.</summary>
+    /// <summary>Runs the work after all earlier operations on the same persistence ID.</summary>
     public Task<T> Enqueue<T>(string persistenceId, Func<Task<T>> work) => _queue.Enqueue(persistenceId, work);
 
-    /// <summary>Executes the statements atomically, after earlier operations on the same ID.</summary>
+    /// <summary>Executes the statements atomically, after earlier operations on the same persistence ID.</summary>
     public Task<int> Write(
         string persistenceId,
         IEnumerable<NpgsqlBatchCommand> statements,
@@ -37,7 +37,9 @@ internal sealed class Database(string connectionString, DatabaseHealth health) :
             return await Execute(connection, statements, cancellationToken);
         });
 
-    /// <summary>Returns the first row or the default value, after earlier operations on the same ID.</summary>
+    /// <summary>
+    /// Returns the first row or the default value, after earlier operations on the same persistence ID.
+    /// </summary>
     public Task<T?> ReadFirst<T>(
         string persistenceId,
         Func<NpgsqlBatchCommand> query,

@@ -21,7 +21,7 @@ internal sealed class Writer(Database database, string host, PostgresMonitor mon
     private readonly SemaphoreSlim _writeLock = new(1);
 
     /// <summary>
-    /// This writer's leadership term, or null if it writes without locking out other writers, as earlier versions do.
+    /// The leadership term that locks out other writers, or null when writing without that lock, like older releases.
     /// </summary>
     private Term? _term;
 

@@ -3,9 +3,9 @@ namespace IpvlanActors.Sqlite.Storage;
 /// <summary>The schema of Akka.Persistence.Sqlite, so that files are compatible in both directions.</summary>
 /// <remarks>
 /// <c>ordering</c> is a plain rowid, because AUTOINCREMENT would rewrite a page of sqlite_sequence on every commit.
-/// SQLite reuses a rowid only if the table's newest row is removed, so that row becomes a tombstone (is_deleted = 1, no
-/// payload) until a later deletion finds a newer one. Deleted sequence numbers also leave the unique index, so a
-/// trigger rejects them to detect a stale writer.
+/// Removing the newest row would let SQLite reuse its rowid, so that row is only marked (is_deleted = 1, no payload)
+/// and a later deletion removes it. The unique index cannot stop a stale writer from reusing a deleted sequence number,
+/// so a trigger does.
 /// </remarks>
 internal static class Schema
 {
@@ -44,14 +44,14 @@ internal static class Schema
         VALUES ($id, $nr, 0, $manifest, $timestamp, $payload, $tags, $serializer)
         """;
 
-    /// <summary>Selects the ID's highest sequence number, including deleted events.</summary>
+    /// <summary>Selects a persistence ID's highest sequence number, including deleted events.</summary>
     public const string HighestSequenceNr = """
         SELECT MAX(
             IFNULL((SELECT MAX(sequence_nr) FROM event_journal WHERE persistence_id = $id), 0),
             IFNULL((SELECT MAX(sequence_nr) FROM journal_metadata WHERE persistence_id = $id), 0))
         """;
 
-    /// <summary>Records the highest sequence number about to be deleted, in one row per ID.</summary>
+    /// <summary>Records the highest sequence number about to be deleted, in one row per persistence ID.</summary>
     public const string RecordDeleted = """
         INSERT OR IGNORE INTO journal_metadata (persistence_id, sequence_nr)
             SELECT persistence_id, MAX(sequence_nr) FROM event_journal
@@ -75,7 +75,7 @@ internal static class Schema
     private const string SelectRow =
         "SELECT ordering, persistence_id, sequence_nr, timestamp, manifest, serializer_id, payload FROM event_journal";
 
-    /// <summary>Selects the events of all IDs in write order.</summary>
+    /// <summary>Selects the events of all persistence IDs in write order.</summary>
     public const string ReadAfter =
         SelectRow + " WHERE ordering > $after AND is_deleted = 0 ORDER BY ordering LIMIT $max";
 
@@ -85,7 +85,7 @@ internal static class Schema
         + " WHERE persistence_id = $id AND sequence_nr >= $from AND is_deleted = 0 ORDER BY sequence_nr LIMIT $max";
 
     /// <summary>
-    /// Selects the IDs in order from a starting value, with one index lookup per ID regardless of its event count.
+    /// Selects persistence IDs in order from a starting value, with one index lookup each regardless of event count.
     /// </summary>
     public const string Ids = """
         WITH RECURSIVE ids (id) AS (

@@ -5,8 +5,9 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Cluster;
 
 /// <summary>
-/// Runs a schedule against real daemons on one switch while a <see cref="Recorder"/> collects evidence. The first host
-/// is the seed and runs the registry. A node may reject any step; only the checker decides whether the run passes.
+/// Runs a sequence of operations and faults against real daemons on one switch, observed by a <see cref="Recorder"/>.
+/// The first host is the seed and runs the registry. A rejected step does not fail the test; only a violated invariant
+/// does.
 /// </summary>
 internal sealed partial class ClusterLab : IAsyncDisposable
 {
@@ -62,7 +63,7 @@ internal sealed partial class ClusterLab : IAsyncDisposable
         }
     }
 
-    /// <summary>Runs a schedule, clears all faults, waits for convergence and returns the evidence.</summary>
+    /// <summary>Runs the test steps, clears all faults, waits for convergence and returns what was recorded.</summary>
     /// <param name="timeoutSeconds">The convergence timeout in seconds, before scaling for slow machines.</param>
     public async Task<Evidence> Run(Schedule schedule, double timeoutSeconds)
     {

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace IpvlanActors.Tests.Lab.Cluster;
 
-/// <summary>Random schedule generation.</summary>
+/// <summary>Generates random sequences of operations and faults for cluster tests.</summary>
 public sealed partial record Schedule
 {
     /// <summary>

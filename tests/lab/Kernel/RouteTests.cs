@@ -62,8 +62,8 @@ public sealed class RouteTests : IDisposable
     }
 
     /// <summary>
-    /// Covers routes for both remote and local address blocks. The route with the lower metric wins, regardless of
-    /// which program added the route.
+    /// Another program's route shadows ours if it has a lower metric. Covers routes for both remote and local address
+    /// blocks.
     /// </summary>
     [KernelFact]
     public void Foreign_routes_that_shadow_ours_are_reported()
@@ -122,7 +122,7 @@ public sealed class RouteTests : IDisposable
             (missing!.Class, missing.Text.Contains("link nope not found", StringComparison.Ordinal))
         );
         _host.Ip("link set eth0 down");
-        // Without the connected route the gateway is not on-link, so only routes with no gateway fail with ENETDOWN.
+        // A link that is down has no subnet route, so a gateway gives ENETUNREACH. A device route gives ENETDOWN.
         Assert.Equal(Errno.ENETUNREACH, _host.Apply(new AddRoute(PeerRoute("10.2.0.0/26", "10.0.0.2")))!.Errno);
         Assert.Equal(
             Errno.ENETDOWN,

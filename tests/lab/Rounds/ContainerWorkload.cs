@@ -14,8 +14,8 @@ internal sealed record WorkloadContainer(string Name, string Network, string Add
 }
 
 /// <summary>
-/// Continuously adds and removes containers on one machine, and tracks the acknowledged joins. After a refused or
-/// unanswered join, the only expectation is that the container can be removed.
+/// Continuously adds and removes containers on one machine, and tracks those that the daemon confirmed as connected.
+/// Any other container is only expected to be removable.
 /// </summary>
 internal sealed class ContainerWorkload(LabMachine machine, IReadOnlyList<(string Name, string Subnet)> networks)
     : IAsyncDisposable
@@ -48,7 +48,7 @@ internal sealed class ContainerWorkload(LabMachine machine, IReadOnlyList<(strin
     /// <summary>Completes after <see cref="Pause"/> once in-flight operations have finished.</summary>
     public Task WaitForIdle() => Task.WhenAll(_work);
 
-    /// <returns>The error, or null if the join succeeded.</returns>
+    /// <returns>The error, or null if a new container was connected to the network.</returns>
     public async Task<string?> Join(string network, string? address = null)
     {
         var (name, boot) = ($"{machine.Name}c{Interlocked.Increment(ref _nameCounter)}", machine.Boots);
@@ -114,8 +114,8 @@ internal sealed class ContainerWorkload(LabMachine machine, IReadOnlyList<(strin
     }
 
     /// <summary>
-    /// Picks an address near the start of one of the first four blocks. The block usually belongs to another host,
-    /// which must lend the address and would soon allocate a duplicate if it lost track of that.
+    /// Picks an address near the start of one of the first four blocks, which usually belongs to another host. If that
+    /// host forgets that it lent the address, it soon allocates a duplicate, which exposes the bug.
     /// </summary>
     private static string FixedAddress(string subnet)
     {

@@ -61,8 +61,8 @@ internal sealed partial class RoundsLab
         await Create(machine, own);
         await Create(machine, Wide);
 
-        // The initial hosts pick addresses in the same block. Replacement hosts avoid that block, because the cluster
-        // has allocated from it since.
+        // The initial hosts deliberately use addresses in one block. A machine added later uses a different block,
+        // because by then the cluster has allocated addresses from the first.
         var address = run < Hosts ? $"10.51.100.{60 - run}" : $"10.51.{101 + (run % 150)}.60";
         if ((await clients.Join(own) ?? await clients.Join(Wide, address)) is { } error)
             throw new LabException($"A join failed on standalone {machine.Name}: {error}");

@@ -37,8 +37,8 @@ internal static class HostCounters
     }
 
     /// <summary>
-    /// Waits until the host, whose daemon must be down, has dropped five times as many probes as its peers need to
-    /// consider it failed.
+    /// Waits until peers have had ample time to notice that this host's daemon is down: 15 unanswered probes per peer,
+    /// where 3 would be enough.
     /// </summary>
     public static async Task WaitForUnansweredProbes(this LabHost host, int peers)
     {

@@ -114,7 +114,7 @@ public sealed class LabHost(Netns space, DaemonConfig config) : IAsyncDisposable
     /// Asserts that a command is rejected, that the error names the input and the rule, and that nothing changed.
     /// </summary>
     /// <param name="events">
-    /// The expected event count, or null if the command reaches the registry, which journals a rollback.
+    /// The expected event count, or null to skip that check when the rejection itself journals a rollback.
     /// </param>
     public async Task AssertRejected(string line, string input, string rule, NetnsSnapshot kernel, long? events)
     {

@@ -78,8 +78,8 @@ public sealed class TlsTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// The host rejects its own certificate because it has the client role, although the cluster's CA signed it. The
-    /// unit tests in ClientTlsTests cover the role check on the receiving host.
+    /// A host refuses to use a certificate issued for a client, even one signed by the cluster's CA. ClientTlsTests
+    /// verifies that its peers would reject that certificate too.
     /// </summary>
     [KernelFact]
     [Trait("run", "full")]

@@ -15,7 +15,7 @@ public sealed class MemberCompatibilityTests
     private static readonly string Postgres = MemberRoles.ProtocolRole(MemberRoles.PostgresRegistry);
 
     [Fact]
-    public void Member_with_the_same_protocol_as_older_members_is_compatible()
+    public void Joining_host_is_compatible_when_it_uses_the_protocol_of_the_existing_members()
     {
         Assert.Null(MemberCompatibility.FindMismatch(CreateMember("me", Sqlite), []));
         Assert.Null(
@@ -98,7 +98,7 @@ public sealed class MemberCompatibilityTests
     }
 
     /// <summary>
-    /// A join times out when the other members still send to the host's process from before a restart.
+    /// Joining can time out after a restart, when other cluster members still send to the host's old process.
     /// </summary>
     [Fact]
     public async Task Host_restarts_its_cluster_connection_when_joining_a_reachable_seed_times_out()

@@ -190,7 +190,7 @@ public class CommandOutputTests
     [Theory]
     [InlineData("pid:12", "pid:12")]
     [InlineData("/run/netns/x", "/run/netns/x")]
-    public async Task A_namespace_is_sent_as_typed(string typed, string sent) => Assert.Equal(sent, await Netns(typed));
+    public async Task Netns_argument_is_sent_as_is(string typed, string sent) => Assert.Equal(sent, await Netns(typed));
 
     [Fact]
     public async Task Namespace_path_is_resolved_relative_to_the_calling_process()

@@ -191,8 +191,8 @@ public class DeciderPropertyTests
     }
 
     /// <summary>
-    /// Asserts that repeating a command yields no events. Host starts are exempt because each one is counted. Requests
-    /// for an address block are exempt because a repeat means the response was lost, so the block is assigned again.
+    /// Asserts that repeating a command yields no events, with two exceptions. Every host start is recorded. A repeated
+    /// request for an address block means that the response was lost, so the block is assigned again.
     /// </summary>
     private static void AssertIdempotent<TDecider, TCommand, TEvent, TState>(Gen<TCommand> command)
         where TDecider : IDecider<TCommand, TEvent, TState> =>
@@ -250,7 +250,7 @@ public class DeciderPropertyTests
 
         void Try(TEvent[] before, TCommand[] commands, TEvent e)
         {
-            // Commands run only in reachable states, whereas events must apply in any order.
+            // Commands run in sequence from the initial state. Events are applied in arbitrary order.
             Assert.NotNull(commands.Aggregate(TDecider.Initial, Execute<TDecider, TCommand, TEvent, TState>));
             decided.UnionWith(commands.Select(c => c!.GetType()));
 

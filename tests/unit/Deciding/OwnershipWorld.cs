@@ -310,9 +310,7 @@ internal sealed partial class OwnershipWorld
         TryExecuteOnRegistry(new TakeBlocks(At(_now, Host('f')), host.Id));
     }
 
-    /// <summary>
-    /// Restarts a host. It must first register with the registry only if an operator removed it from the cluster.
-    /// </summary>
+    /// <summary>Starts a stopped host. If an operator removed it from the cluster, it registers again first.</summary>
     private void Restart(HostModel host)
     {
         if (host.Up)

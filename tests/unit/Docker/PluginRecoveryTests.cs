@@ -31,7 +31,7 @@ public sealed class PluginRecoveryTests : DockerPluginTestBase
     }
 
     [Fact]
-    public async Task Restarted_dockerd_can_reclaim_each_endpoint_address_once()
+    public async Task Restarted_dockerd_can_request_the_address_of_an_existing_endpoint_only_once()
     {
         var pool = await CreateNetwork('a', "10.1.0.0/24");
         await StartContainer(pool, 'a', 'b', "10.1.0.2/24");

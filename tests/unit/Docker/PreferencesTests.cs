@@ -21,7 +21,7 @@ public sealed class PreferencesTests : DockerPluginTestBase
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Every_network_offers_a_default_route_to_Docker_28_but_only_the_first_to_older_versions(bool isNew)
+    public async Task Second_network_of_a_container_offers_a_default_route_only_from_Docker_28(bool isNew)
     {
         Machine.Kernel.AddLink("eth1", "10.0.1.1/24");
         if (isNew)

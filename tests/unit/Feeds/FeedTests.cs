@@ -246,7 +246,7 @@ public class FeedTests
     }
 
     [Fact]
-    public void Data_relayed_by_another_reader_is_accepted_only_if_it_matches_the_writers_digest()
+    public void Relayed_data_is_accepted_only_if_it_matches_the_hash_from_its_publisher()
     {
         var world = new FeedWorld(readers: 2);
         world.Change(Put(1, 1), Put(2, 2));
@@ -325,7 +325,7 @@ public class FeedTests
     }
 
     [Fact]
-    public void Reader_picks_the_same_of_two_conflicting_digests_for_one_version_in_either_order()
+    public void Conflicting_hashes_for_one_version_resolve_identically_in_either_arrival_order()
     {
         var (one, two) = (Feed.Start(new(1, 1), [Put(1, 1)]).Digest, Feed.Start(new(1, 1), [Put(1, 2)]).Digest);
         var reader = FeedReader.Create(10);

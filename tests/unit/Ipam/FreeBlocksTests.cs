@@ -22,7 +22,7 @@ public class FreeBlocksTests
     [InlineData(13, 3, 6, false)]
     [InlineData(1, 1, 15, true)]
     [InlineData(1, 1, 16, false)]
-    public void Block_is_claimed_in_advance_only_if_enough_remain_for_hosts_without_one(
+    public void Spare_address_block_is_requested_only_if_enough_remain_for_hosts_without_one(
         int owned,
         int owners,
         int hosts,
@@ -64,7 +64,7 @@ public class FreeBlocksTests
         entry = entry with { Blocks = entry.Blocks.SetItem(P("10.1.0.7/32"), new(HostB, 99)) };
         Assert.Equal("14 3 6 10 13 2 5 9 12 4 8", FormatCandidates(spec, entry, turn: 3));
         Assert.Equal("6 14 5 13 4 12", FormatCandidates(spec, entry, turn: 4, self: HostA));
-        // Addresses of unreachable host A are still tried, after the others, because it may be up again.
+        // Host A is unreachable, so its addresses come last. They are still tried because it may have recovered.
         Assert.Equal("6 14 3 10 5 13 2 9 4 12 8", FormatCandidates(spec, entry, turn: 4, unreachable: HostA));
         Assert.Equal("", FormatCandidates(spec, Entry(spec, 0), turn: 5));
     }

@@ -241,7 +241,7 @@ public class AllocationTests
     }
 
     [Fact]
-    public void Address_is_borrowed_when_no_block_is_free_and_reused_before_borrowing_another()
+    public void Host_without_a_free_block_borrows_an_address_and_reuses_it_once_released()
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/24")) { Exhausted = [P("10.1.0.0/24")] };
         Refused(

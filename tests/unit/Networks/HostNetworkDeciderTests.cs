@@ -23,7 +23,7 @@ public class HostNetworkDeciderTests
     }
 
     [Fact]
-    public void Parent_ownership_is_recorded_before_the_link_is_created()
+    public void Attach_records_a_VLAN_or_dummy_parent_as_created_by_the_daemon()
     {
         var vlan = ParentLink.SubInterface(Link("eth0.10"), Link("eth0"), Vlan(10));
         foreach (var parent in new[] { vlan, ParentLink.Dummy(Link("di-111111111111")) })

@@ -19,8 +19,8 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 namespace IpvlanActors.Tests.Unit.Networks;
 
 /// <summary>
-/// Indexes over all networks are updated incrementally. Verifies that they match a full scan and that no update needs
-/// one. Cost is measured in visited entries, not time.
+/// Verifies that lookup indexes over all networks stay correct, and that changing one network does not scan the others.
+/// Cost is measured in visited entries, not time.
 /// </summary>
 public class ManyNetworksTests
 {
@@ -47,7 +47,7 @@ public class ManyNetworksTests
     ).Array[0, 30];
 
     [Fact]
-    public void New_network_is_accepted_only_if_its_name_subnets_and_parent_mode_conflict_with_no_other() =>
+    public void New_network_is_refused_if_its_name_subnet_or_ipvlan_mode_conflicts_with_another() =>
         AnyRequests
             .Seeded()
             .Sample(
@@ -122,7 +122,7 @@ public class ManyNetworksTests
             );
 
     [Fact]
-    public void Network_fixes_the_ipvlan_mode_of_its_parent_link_from_the_start_of_attach_until_detach() =>
+    public void Parent_link_is_locked_to_one_ipvlan_mode_while_a_network_is_attaching_or_attached() =>
         Gen.Select(Gen.Int[1, 5], Gen.Int[0, 2], OneOf("parent=eth0", "parent=eth0 ipvlan_mode=l3", "parent=eth0.10"))
             .Array[0, 25]
             .Seeded()

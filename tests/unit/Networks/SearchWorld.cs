@@ -191,7 +191,9 @@ internal sealed class SearchWorld
 
         public ClusterSearch Search { get; set; } = new(TimeSpan.Zero);
 
-        /// <summary>Peers that already caused a reconnect and are now treated as down.</summary>
+        /// <summary>
+        /// Peers treated as down because this host already restarted its connection once to reach them.
+        /// </summary>
         public HashSet<string> PresumedDown { get; } = [];
     }
 }

@@ -9,9 +9,9 @@ public class RecoverySimulationTests(ITestOutputHelper output)
     private const int DefaultHistories = 5_000;
 
     [Fact]
-    public void Generated_histories_keep_every_invariant()
+    public void Random_recovery_scenarios_violate_no_invariant()
     {
-        // Fewer runs than the default would miss some of the scenarios that this test requires to occur.
+        // Run at least the default number of simulations, so that every required scenario occurs.
         var (first, count) = (Setting("IPVLAND_SEED"), Math.Max(Setting("IPVLAND_HISTORIES"), DefaultHistories));
         var counts = new Dictionary<string, int>();
         var failures = Enumerable

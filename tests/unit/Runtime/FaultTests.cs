@@ -130,8 +130,7 @@ public sealed class FaultTests : IAsyncLifetime
         );
 
     /// <summary>
-    /// When the registry fails, requests are pending in the mailboxes of the registry, its network actors and the
-    /// journal.
+    /// The fault occurs while other requests are still queued in the registry, its network actors and the journal.
     /// </summary>
     [Theory]
     [InlineData("network-create.reserved", 1)]

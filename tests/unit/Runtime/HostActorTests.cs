@@ -14,7 +14,7 @@ public sealed class HostActorTests() : TestKit(GateJournal.Config)
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(15);
 
     [Fact]
-    public async Task Host_can_allocate_once_a_failed_write_of_the_registry_confirmation_succeeds_on_retry()
+    public async Task Host_retries_a_failed_journal_write_of_its_registration_and_can_then_allocate()
     {
         var self = HostId.Parse(new string('1', 32));
         var node = new NodeContext(
@@ -48,7 +48,7 @@ public sealed class HostActorTests() : TestKit(GateJournal.Config)
     }
 
     [Fact]
-    public async Task Host_that_creates_a_cluster_journals_itself_as_a_member_before_it_has_the_host_list()
+    public async Task First_host_of_a_cluster_records_its_own_membership_without_waiting_for_the_host_list()
     {
         var self = HostId.Parse(new string('1', 32));
         var models = new ReadModels(new HostViewStore(HostView.Empty));

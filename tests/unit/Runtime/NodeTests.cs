@@ -27,7 +27,7 @@ public sealed class NodeTests : IAsyncLifetime
     public Task DisposeAsync() => _host.DisposeAsync().AsTask();
 
     [Fact]
-    public async Task The_next_block_is_claimed_before_it_is_needed()
+    public async Task Next_address_block_is_requested_before_the_current_one_is_full()
     {
         var network = await _node.Create("web", Subnet, L3);
         for (var n = 1; n <= 6; n++)
@@ -148,7 +148,7 @@ public sealed class NodeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task One_of_two_concurrent_joins_with_the_same_name_is_refused()
+    public async Task One_of_two_concurrent_endpoints_with_the_same_name_is_refused()
     {
         await _node.Create("web", Subnet, L3);
         var (one, two) = (_host.Container("c1"), _host.Container("c2"));
@@ -163,7 +163,7 @@ public sealed class NodeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Repeated_join_changes_nothing()
+    public async Task Connecting_a_container_to_the_same_network_again_changes_nothing()
     {
         await _node.Create("web", Subnet, L3);
         var c1 = _host.Container("c1");
@@ -177,7 +177,7 @@ public sealed class NodeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Concurrent_joins_get_distinct_addresses()
+    public async Task Containers_connected_concurrently_get_distinct_addresses()
     {
         await _node.Create("web", "10.1.0.0/16", L3);
         var containers = Enumerable.Range(0, 100).Select(n => _host.Container($"c{n}")).ToList();
@@ -192,7 +192,7 @@ public sealed class NodeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Join_is_rolled_back_when_the_kernel_refuses_the_link()
+    public async Task New_endpoint_is_rolled_back_when_the_kernel_refuses_its_link()
     {
         await _node.Create("web", Subnet, L3);
         await _node.Join("web", _host.Container("c1"));

@@ -4,9 +4,9 @@ using IpvlanActors.Domain.Endpoints;
 namespace IpvlanActors.Tests.Lab.Cluster.Checking;
 
 /// <summary>
-/// Checks invariant I1: an address is never active on two hosts at the same time. In the journals, an address is active
-/// from its endpoint's join until its leave. Kernel snapshots are checked too, since they may contain addresses that
-/// are no longer in any journal.
+/// Checks that an address is never active on two hosts at the same time (invariant I1). In the journals, an address is
+/// active while its endpoint is connected. Kernel snapshots are checked too, since they may contain addresses that are
+/// no longer in any journal.
 /// </summary>
 internal static class AddressInvariants
 {

@@ -1,8 +1,8 @@
 namespace IpvlanActors.Tests.Lab.Cluster.Checking;
 
 /// <summary>
-/// Checks three invariants. I6: kernel state not owned by ipvland is unchanged. I7: a daemon restart loses no packets
-/// and removes no valid routes. I8: there are no kernel writes in steady state.
+/// Checks that kernel state not owned by ipvland is unchanged (invariant I6), that a daemon restart loses no packets or
+/// valid routes (I7), and that ipvland makes no kernel writes in steady state (I8).
 /// </summary>
 internal static class KernelInvariants
 {

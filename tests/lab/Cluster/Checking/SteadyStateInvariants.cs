@@ -3,16 +3,16 @@ using IpvlanActors.Domain.Addressing;
 namespace IpvlanActors.Tests.Lab.Cluster.Checking;
 
 /// <summary>
-/// Checks the converged state, with all hosts up and no active faults. A host holds only blocks that the registry
-/// assigned to it (I2) and has routes to exactly the blocks that the other hosts advertise. An extra route violates I3
-/// if it points to the wrong host and I5 otherwise. A missing route violates I8.
+/// Checks the cluster once all hosts are up and all faults are cleared. A host must hold only the address blocks
+/// assigned to it (invariant I2). It must have a route to every block that its peers advertise (I8), no route via the
+/// wrong host (I3), and no other extra route (I5).
 /// </summary>
 public static class SteadyStateInvariants
 {
     /// <param name="IsLive">True if other hosts should have a route to the block.</param>
     private sealed record Holding(NetworkId Network, Prefix Block, RecordedHost Host, bool IsLive);
 
-    /// <summary>Returns the current violations. A run polls this until it is empty or the timeout expires.</summary>
+    /// <summary>Returns the current violations. Tests poll until there are none or the timeout expires.</summary>
     public static IEnumerable<Violation> Check(ClusterObservation round, IReadOnlyCollection<RecordedHost> hosts) =>
         Check(round, hosts, ClaimHistory.FromJournals([.. hosts]));
 
@@ -80,8 +80,8 @@ public static class SteadyStateInvariants
     }
 
     /// <summary>
-    /// Lists a host's blocks. A block is live (peers need a route to it) if its network is routed, the host has an
-    /// endpoint in it (or always originates routes), and the host has an address of the same family.
+    /// Lists a host's address blocks and whether peers need a route to each. In a routed network, they do once the host
+    /// has an endpoint or is set to always advertise. The host also needs an address of the block's family.
     /// </summary>
     private static IEnumerable<Holding> GetHoldings(RecordedHost host) =>
         from network in host.View().Networks
