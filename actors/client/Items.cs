@@ -189,7 +189,10 @@ public sealed record RouteInfo() : ItemInfo(ItemKind.Route)
     /// </summary>
     public string State { get; init; } = "";
 
-    /// <summary><c>installed</c>, <c>missing</c>, <c>conflict</c> or <c>-</c>.</summary>
+    /// <summary>
+    /// The route's state in the kernel: <c>installed</c>, <c>missing</c>, <c>conflict</c>, <c>overruled</c> (another
+    /// program's route takes precedence) or <c>-</c> (no route should be installed).
+    /// </summary>
     public string Kernel { get; init; } = "";
 
     /// <summary>The cause of a rejection or conflict. Otherwise empty.</summary>

@@ -36,13 +36,15 @@ public static class FailureReplies
         );
 
     /// <summary>
-    /// Recognizes <see cref="NotStarted"/> from a host of any version. Disk failures have the same code, and only the
-    /// start of the text is the same in all versions.
+    /// Returns whether an error is <see cref="NotStarted"/>. Disk failures share its code, so the text is checked too,
+    /// but only the prefix that all releases have in common.
     /// </summary>
     public static bool IsNotStarted(Refusal reason) =>
         reason.Code == NotStarted.Code && reason.Text.StartsWith("the node stopped", StringComparison.Ordinal);
 
-    /// <summary>Wraps a refusal as a failure for local callers, which each expect a specific reply type.</summary>
+    /// <summary>
+    /// Wraps an error so that a local caller's Ask throws it, whatever reply type the caller expects.
+    /// </summary>
     public static object ToLocalReply(Refusal reason) => new Status.Failure(new RequestAbortedException(reason));
 
     /// <summary>Replies only if the sender used Ask. A sender that used Tell expects no reply.</summary>

@@ -4,9 +4,8 @@ using IpvlanActors.Domain.Hosts;
 namespace IpvlanActors.Runtime;
 
 /// <summary>
-/// Holds the shared <see cref="HostView"/>. Each persistent actor updates it before announcing an event. It is a plain
-/// object rather than an actor, so code that reacts to an event always finds it in the view, regardless of message
-/// order.
+/// Holds this host's current state (<see cref="HostView"/>). Actors update it synchronously before they publish an
+/// event, so subscribers always see state that includes the event, regardless of message order.
 /// </summary>
 public sealed class HostViewStore(HostView loaded)
 {

@@ -43,7 +43,7 @@ public sealed class SnapshotSerializer(ExtendedActorSystem system) : SerializerW
             : ReadHostNetwork(bytes, manifest)
                 ?? throw new UnreadableEventException(manifest, "the snapshot is corrupt or from another version");
 
-    /// <returns>The catalogue, or an empty one if the bytes are invalid.</returns>
+    /// <returns>The cluster's list of networks and hosts, or an empty list if the bytes are invalid.</returns>
     public static Catalogue ReadCatalogue(byte[] bytes) =>
         Read(() => Schema.Catalogue.Parser.ParseFrom(bytes).ToDomain()) ?? Catalogue.Empty;
 

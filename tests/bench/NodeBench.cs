@@ -7,8 +7,9 @@ using System.Text.Json;
 namespace IpvlanActors.Tests.Bench;
 
 /// <summary>
-/// Benchmarks the daemon built by <c>host/build</c> in a private network namespace. Measures startup time with an empty
-/// journal and with 10,000 events, idle memory use and, if the kernel has ipvlan, joins and leaves via the API.
+/// Benchmarks the daemon built by <c>host/build</c> in a private network namespace. Measures startup time (with 0 and
+/// 10,000 journal events) and idle memory use. If the kernel has ipvlan, also times connecting and disconnecting
+/// containers through the API.
 /// </summary>
 internal static class NodeBench
 {

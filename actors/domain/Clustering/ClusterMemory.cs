@@ -23,8 +23,8 @@ public sealed record ClusterMemory(Guid Id, long Term, ImmutableArray<KnownMembe
     public string RegistryMachine { get; init; } = "";
 
     /// <summary>
-    /// Records a leadership term and the machine that runs the registry in it. Older terms are ignored, and a new term
-    /// never inherits the previous machine.
+    /// Records the registry's leadership term and the machine that runs it. An older term is ignored. A newer term
+    /// always overwrites the machine, even with an empty value.
     /// </summary>
     public ClusterMemory AdvanceToTerm(long term, string registryMachine = "") =>
         term > Term || (term == Term && registryMachine.Length > 0)

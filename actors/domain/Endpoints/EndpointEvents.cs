@@ -53,15 +53,13 @@ public sealed record EndpointJoined(Stamp Stamp, Sandbox Sandbox, LinkName Inter
 
     public EndpointSpec Spec { get; init; } = EndpointSpec.Default;
 
-    /// <summary>
-    /// The families for which this endpoint adds no default route, because another already provided one.
-    /// </summary>
+    /// <summary>The address families for which the container already had a default route, so none is added.</summary>
     public Families OtherDefaults { get; init; }
 }
 
 /// <summary>
-/// The endpoint should have a link in the host namespace for a container runtime to move, rename and configure.
-/// Persisted before the kernel is changed.
+/// A container runtime requested a link in the host namespace, which it will move, rename and configure itself.
+/// Persisted before the link is created.
 /// </summary>
 /// <param name="Sandbox">The target namespace. Its inode is 0 because it may not exist yet.</param>
 /// <param name="Link">The link's name until it is moved.</param>
@@ -69,7 +67,7 @@ public sealed record EndpointJoined(Stamp Stamp, Sandbox Sandbox, LinkName Inter
 public sealed record EndpointHandedOver(Stamp Stamp, Sandbox Sandbox, LinkName Link, bool HasDefault)
     : EndpointEvent(Stamp);
 
-/// <summary>The kernel rejected the join, and the attempt was rolled back.</summary>
+/// <summary>The kernel failed to set up the endpoint's link, and the attempt was rolled back.</summary>
 public sealed record EndpointJoinFailed(Stamp Stamp, string Reason) : EndpointEvent(Stamp);
 
 /// <summary>The endpoint's link was removed. Persisted after the kernel change, so that links cannot leak.</summary>

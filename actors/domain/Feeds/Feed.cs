@@ -18,8 +18,8 @@ public readonly record struct FeedMark(long Incarnation, long Version) : ICompar
 }
 
 /// <summary>
-/// A checksum of a replicated data set. If two digests have the same version (the writer was cloned), the greater count
-/// and hash wins, so that all hosts choose the same one.
+/// A checksum of a replicated data set. A cloned writer can produce different data with the same version. Such ties are
+/// broken by item count and then by hash, so that all hosts choose the same data.
 /// </summary>
 public sealed record FeedDigest(FeedMark Mark, int Count, Octets Hash) : IComparable<FeedDigest>
 {
@@ -40,13 +40,13 @@ public sealed record FeedDelta(long Incarnation, long From, long To, ImmutableAr
 }
 
 /// <summary>
-/// Tracks what a writer has sent to one reader. Instead of resending data that may be in flight, the writer announces
-/// its version. Delivery is ordered, so a reader that is still behind after the announcement knows that data was lost
-/// and retries.
+/// Tracks the replicated data sent to one reader, to avoid resending data that is still in flight. The writer sends
+/// just its version number instead. Delivery is ordered, so a reader that lacks that version knows that data was lost
+/// and asks again.
 /// </summary>
 /// <param name="LastSent">The latest version sent to the reader.</param>
 /// <param name="LastRequested">
-/// The version in the reader's last request, if the missing data has since been sent.
+/// The reader's version at its last request, or null unless that request was answered with data.
 /// </param>
 public sealed record FeedSendState(FeedMark LastSent, FeedMark? LastRequested)
 {
@@ -55,7 +55,7 @@ public sealed record FeedSendState(FeedMark LastSent, FeedMark? LastRequested)
     public bool MayBeInFlight(FeedMark readerMark, FeedMark seen) =>
         LastRequested == readerMark || (LastSent.CompareTo(seen) > 0 && seen.CompareTo(readerMark) <= 0);
 
-    /// <summary>Records the reply to a request.</summary>
+    /// <summary>Remembers the reader's version if the reply carried data, and clears it otherwise.</summary>
     public FeedSendState WithReply(FeedDelta reply, FeedMark readerMark) =>
         this with
         {
@@ -64,8 +64,8 @@ public sealed record FeedSendState(FeedMark LastSent, FeedMark? LastRequested)
 }
 
 /// <summary>
-/// A replicated set of items with a single writer, such as a host's routes or the registry's catalogue. Any host can
-/// relay its copy, because the digest verifies it. Comparing digests recovers from loss, duplication and restarts.
+/// A data set that one host writes and all others replicate, such as that host's routes. A checksum (digest) verifies
+/// each copy, so any host can relay it. Hosts compare checksums to recover from loss, duplication and restarts.
 /// </summary>
 /// <param name="Recent">Recent deltas, which the writer keeps for readers that are slightly behind.</param>
 public sealed record Feed(FeedMark Mark, FeedContent Content, ImmutableArray<FeedDelta> Recent)
@@ -81,11 +81,11 @@ public sealed record Feed(FeedMark Mark, FeedContent Content, ImmutableArray<Fee
 
     public FeedDigest Digest => new(Mark, Content.Count, Content.Hash);
 
-    /// <summary>Creates a writer's feed from existing state at startup or restart.</summary>
+    /// <summary>Creates the writer's copy of a replicated data set from its existing items at startup.</summary>
     public static Feed Start(FeedMark mark, IReadOnlyCollection<FeedChange> items) =>
         new(mark, FeedContent.Empty.With(items), []);
 
-    /// <summary>Advances the writer's feed to a later version.</summary>
+    /// <summary>Applies the writer's changes. Returns the new data set and the delta for its readers.</summary>
     public (Feed Next, FeedDelta Delta) Advance(long version, ImmutableArray<FeedChange> changes)
     {
         if (version <= Mark.Version)
@@ -141,7 +141,7 @@ public sealed record Feed(FeedMark Mark, FeedContent Content, ImmutableArray<Fee
         };
     }
 
-    /// <returns>The updated feed, or null if the delta is based on a different version.</returns>
+    /// <returns>The updated data set, or null if the delta does not start at the current version.</returns>
     public Feed? Apply(FeedDelta delta)
     {
         if (delta.From == 0)

@@ -27,8 +27,8 @@ public sealed record HostState(
     public bool HasHadPeers { get; init; }
 
     /// <summary>
-    /// Whether another host has taken over this host's registry. The registry stays disabled here until an operator
-    /// promotes this host, or removes the registry from its configuration and adds it again.
+    /// Whether another host took over the registry from this one, which disables it here. To re-enable it, an operator
+    /// promotes this host, or turns its registry setting off and on again.
     /// </summary>
     public bool IsReplaced { get; init; }
 
@@ -52,7 +52,7 @@ public sealed record StartHost(Stamp Stamp, string BootId, string Journal = "") 
 /// Records that the registry has accepted this host, and that the local journal has been checked against the registry's
 /// state.
 /// </summary>
-/// <param name="Incarnation">The lowest start count above any that the registry has recorded for this host.</param>
+/// <param name="Incarnation">A daemon start count above that of any other process with this host ID.</param>
 public sealed record ConfirmHost(Stamp Stamp, long Incarnation) : HostCommand(Stamp);
 
 /// <summary>Records the cluster's ID, its members and the registry's leadership term.</summary>
@@ -133,8 +133,8 @@ public sealed class HostDecider : IDecider<HostCommand, HostEvent, HostState>
         };
 
     /// <summary>
-    /// Raises the stored leadership term, so that a registry journal left here from an earlier term is seen as stale.
-    /// The new registry host stores one less, because its registry increments the term when it starts.
+    /// Records that the registry moved. Raising the leadership term marks any older registry journal on this host as
+    /// stale. The promoted host stores the new term minus one, because its registry increments it on startup.
     /// </summary>
     private static HostState ApplyPromotion(HostState state, Promotion promotion)
     {

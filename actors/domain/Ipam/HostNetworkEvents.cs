@@ -31,7 +31,8 @@ public sealed record NetworkAttached(
 public sealed record ParentLinkCreated(Stamp Stamp, ParentLink Link) : HostNetworkEvent(Stamp);
 
 /// <summary>
-/// This host was granted an address block. Repeated if it is granted again with a new assignment number (epoch).
+/// The registry assigned an address block to this host. Each repeated assignment is recorded with a new sequence number
+/// (epoch).
 /// </summary>
 public sealed record BlockReceived(Stamp Stamp, Prefix Block, long Epoch) : HostNetworkEvent(Stamp);
 
@@ -45,7 +46,9 @@ public sealed record AddressAllocated(
 
 public sealed record AddressReleased(Stamp Stamp, Ip Address, EndpointId Endpoint) : HostNetworkEvent(Stamp);
 
-/// <summary>This host stopped allocating from the block. The registry may be notified later.</summary>
+/// <summary>
+/// This host gave up an address block and no longer allocates from it. The registry may not know yet.
+/// </summary>
 public sealed record BlockSurrendered(Stamp Stamp, Prefix Block, long Epoch) : HostNetworkEvent(Stamp);
 
 /// <summary>
@@ -63,7 +66,7 @@ public sealed record AddressCameBack(Stamp Stamp, Ip Address, long Epoch) : Host
 
 /// <summary>The network was bound to a container runtime's network ID on this host.</summary>
 /// <param name="IsMaker">
-/// Whether the runtime created the network. If so, removing it there removes it cluster-wide.
+/// Whether the runtime created the network. If so, removing it from the runtime removes it cluster-wide.
 /// </param>
 public sealed record NetworkBound(Stamp Stamp, string Key, bool IsMaker) : HostNetworkEvent(Stamp);
 
@@ -80,8 +83,8 @@ public enum AddressKind : byte
     Explicit = 2,
 
     /// <summary>
-    /// Reserved for a future endpoint, because some runtimes request addresses first. The endpoint takes it over with
-    /// an atomic release and allocation. An unused reservation is released.
+    /// Reserved for an endpoint that does not exist yet, because some container runtimes request the address first. The
+    /// address is later transferred to the endpoint atomically, or released if it stays unused.
     /// </summary>
     Reserved = 3,
 }

@@ -75,15 +75,16 @@ public sealed record ObservedAddress(int LinkIndex, InterfaceAddress Address)
     public bool Tentative { get; init; }
 
     /// <summary>
-    /// IFA_F_SECONDARY, which is IFA_F_TEMPORARY for IPv6, or IFA_F_DEPRECATED: the kernel itself prefers another.
+    /// Whether the kernel prefers another address: this one is secondary (IFA_F_SECONDARY), an IPv6 privacy address
+    /// (IFA_F_TEMPORARY) or deprecated (IFA_F_DEPRECATED).
     /// </summary>
     public bool Secondary { get; init; }
 }
 
-/// <summary>A sandbox and the ipvland links in it.</summary>
+/// <summary>A container's network namespace and the ipvland links in it.</summary>
 /// <param name="Exists">
-/// False if the path is missing or now refers to another namespace. Any slaves listed in that case were found through
-/// another path to the same inode, and their endpoints are still alive.
+/// Whether the path still refers to this namespace. Even if false, links are listed when another path reaches the
+/// namespace, and their endpoints are then still alive.
 /// </param>
 public sealed record ObservedSandbox(Sandbox Sandbox, bool Exists, ImmutableArray<ObservedSlave> Slaves)
 {

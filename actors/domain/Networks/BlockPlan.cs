@@ -35,7 +35,8 @@ public static class BlockPlan
 
     /// <summary>Returns the lowest unowned block with an address available for automatic allocation, or null.</summary>
     /// <param name="findEndOfRun">
-    /// An optional shortcut that returns the last block in a run of owned blocks, or its argument if that is unowned.
+    /// Optionally speeds up the search by skipping consecutive owned blocks. Given an owned block, it returns the last
+    /// of them. Given an unowned block, it returns that block.
     /// </param>
     public static Prefix? FindFirstFree(
         SubnetSpec subnet,

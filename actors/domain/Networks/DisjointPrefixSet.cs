@@ -8,7 +8,7 @@ internal sealed class DisjointPrefixSet
     private readonly HashSet<Prefix> _members = [];
     private readonly HashSet<int> _lengths = [];
 
-    /// <summary>Maps each member and each of its supernets to the earliest member it contains.</summary>
+    /// <summary>Maps a prefix to the earliest-added member that lies within it or equals it.</summary>
     private readonly Dictionary<Prefix, Prefix> _firstBySupernet = [];
 
     public List<Prefix> All { get; } = [];

@@ -107,8 +107,8 @@ public sealed record KernelDelta(
     }
 
     /// <summary>
-    /// Returns the MTU to restore on a VLAN, or null. The kernel lowers a VLAN's MTU with its base link's but does not
-    /// raise it again; containers follow the VLAN in both directions. A VLAN on MACsec must stay smaller.
+    /// Returns the base link's MTU if the VLAN should be raised to it, or null. The kernel passes MTU decreases on to a
+    /// VLAN, but not increases. Container links follow the VLAN automatically. A VLAN on MACsec must stay smaller.
     /// </summary>
     private static int? GetMtuToRestore(ObservedLink link, ObservedKernel observed) =>
         link.Kind == "vlan" && observed.Link(link.ParentIndex) is { Kind: not "macsec", Mtu: var mtu } && link.Mtu < mtu
@@ -129,8 +129,8 @@ public sealed record KernelDelta(
         );
 
     /// <summary>
-    /// Returns the links that exist or are about to be created. Slaves of other parents are deferred, and the problem
-    /// is reported on the parent.
+    /// Returns the links that exist or are about to be created. If a parent link is not among them, it is reported as a
+    /// problem and its ipvlan links are not created yet.
     /// </summary>
     private static HashSet<LinkName> GetAvailableLinks(List<KernelOp> parents, ObservedKernel observed) =>
         [

@@ -5,7 +5,9 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Recovery;
 
-/// <summary>The working state of one merge: its input, the events so far, and the state that they lead to.</summary>
+/// <summary>
+/// Accumulates events and the resulting state while the registry merges the hosts' reported state into its own.
+/// </summary>
 internal sealed class MergeDraft
 {
     private readonly List<RegistryEvent> _registryEvents = [];
@@ -29,7 +31,7 @@ internal sealed class MergeDraft
 
     public IEnumerable<Catalogue> Catalogues => Reports.Values.Select(r => r.Catalogue);
 
-    /// <summary>Maps a host that lost its data to the new identity of its machine.</summary>
+    /// <summary>For each host that lost its data and rejoined with a new ID, maps the old ID to the new one.</summary>
     public SortedDictionary<HostId, HostId> Successors { get; } = [];
 
     public List<Conflict> Conflicts { get; } = [];
@@ -55,7 +57,7 @@ internal sealed class MergeDraft
         Registry = Registry.Apply(network, @event);
     }
 
-    /// <summary>Journals the tombstone unless the registry already has it.</summary>
+    /// <summary>Emits an event that records a removal, unless the registry already knows of it.</summary>
     public void Record(Tombstone tombstone)
     {
         if (!ReferenceEquals(State.Tombstones.With(tombstone), State.Tombstones))
@@ -66,8 +68,8 @@ internal sealed class MergeDraft
         new(_networkEvents.ToLookup(e => e.Network, e => e.Event), [.. _registryEvents], missing, Registry);
 
     /// <summary>
-    /// Returns whether the report is from this cluster. Without a cluster ID, it must have a network or another host in
-    /// common with the registry.
+    /// Returns whether a host's state report comes from this cluster. A report without a cluster ID qualifies if it
+    /// names a network or another host that the registry knows.
     /// </summary>
     private static bool BelongsTo(HostReport report, RegistryState state) =>
         report.Catalogue.Cluster != default

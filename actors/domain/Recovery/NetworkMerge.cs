@@ -4,8 +4,8 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Domain.Recovery;
 
 /// <summary>
-/// Decides which networks exist after recovery: applies recorded removals, then imports each remaining network or
-/// combines it with an identical one.
+/// Rebuilds the registry's network list during recovery. Drops networks that are recorded as removed, imports the rest,
+/// and combines identical ones.
 /// </summary>
 internal static class NetworkMerge
 {
@@ -15,7 +15,7 @@ internal static class NetworkMerge
         ApplyTombstones(draft);
         CreateRecovered(draft);
 
-        // Of two conflicting networks, only the first is published to hosts. Prefer one that is in use.
+        // Import networks that are in use first: if two conflict, only the one imported first is published to hosts.
         var unlisted = evidence
             .Where(e => e.Spec is not null)
             .GroupBy(e => draft.Resolve(e.Network))
@@ -81,7 +81,9 @@ internal static class NetworkMerge
         draft.Emit(new TombstoneRecorded(draft.Now, RemovedNetwork.Create(id, state.Spec!, removedAt)));
     }
 
-    /// <summary>Starts the journal of each network whose name <see cref="RecoverNetwork"/> has reserved.</summary>
+    /// <summary>
+    /// Emits the creation event of each removed network that <see cref="RecoverNetwork"/> is restoring.
+    /// </summary>
     private static void CreateRecovered(MergeDraft draft)
     {
         foreach (var id in draft.State.Tombstones.Aliases.Values.Order())
@@ -123,9 +125,9 @@ internal static class NetworkMerge
     }
 
     /// <summary>
-    /// Returns whether two same-named networks can be combined. Each host keeps using its own ID for the result, so no
-    /// host may have both. Only networks from different clusters guarantee that, and only until they have coexisted in
-    /// a conflict. Hosts on version 0.9 or older do not support several IDs for one network.
+    /// Returns whether two networks with the same name can be combined into one that has both IDs. Each host keeps the
+    /// ID it knows, so no host may know both. The networks must therefore come from different clusters and must not
+    /// already be recorded as conflicting. Hosts on version 0.9 or older do not support combined networks.
     /// </summary>
     private static bool CanUnify(
         MergeDraft draft,
@@ -148,7 +150,9 @@ internal static class NetworkMerge
             && reports.DistinctBy(r => r.Host).Count() == reports.Count;
     }
 
-    /// <summary>Protects the addresses of containers whose network is gone.</summary>
+    /// <summary>
+    /// Records a conflict for each host that still has containers in a removed network, to protect their addresses.
+    /// </summary>
     private static void ReportOrphans(MergeDraft draft, List<NetworkEvidence> evidence)
     {
         var orphans = draft

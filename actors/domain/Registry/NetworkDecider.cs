@@ -24,8 +24,8 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
         );
 
     /// <summary>
-    /// Handles a command. Block requests are not idempotent: a repeat implies a lost reply, so the block is granted
-    /// with a new assignment number (epoch).
+    /// Handles a command. Block requests are not idempotent: a repeated request means that the reply was lost, so the
+    /// same block is granted again with a new sequence number (epoch).
     /// </summary>
     public static Decision<NetworkEvent> Decide(NetworkCommand command, NetworkState state) =>
         (command, state) switch
@@ -120,7 +120,8 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
     }
 
     /// <summary>
-    /// Lends an address again to the host that already borrows it, since a repeated request implies a lost reply.
+    /// Handles a request for an address that one host has lent to another. If the borrower is asking, the earlier reply
+    /// was lost, so the address is granted again.
     /// </summary>
     private static Decision<NetworkEvent> ClaimLoan(Loan loan, ClaimBlock claim, long nextEpoch)
     {
@@ -145,8 +146,8 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
     }
 
     /// <summary>
-    /// Claims the block containing an address. If the caller already owns it, the reply was lost and it is granted
-    /// again.
+    /// Assigns the block that contains an address to the requesting host. If that host already owns the block, the
+    /// earlier reply was lost, so the block is granted again.
     /// </summary>
     private static Decision<NetworkEvent> ClaimContaining(
         Ip requested,
@@ -230,8 +231,9 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
     }
 
     /// <summary>
-    /// Releases a host's blocks if it is the caller, and revokes them otherwise. Addresses that it lent stay with the
-    /// borrowers, whose containers use them. Their blocks cannot be reassigned until they are returned.
+    /// Takes back all of a host's address blocks. They count as released if that host asked, and as revoked otherwise.
+    /// Other hosts keep the addresses that they borrowed from it, and a block cannot be reassigned until its borrowed
+    /// addresses are returned.
     /// </summary>
     private static IEnumerable<NetworkEvent> ReclaimBlocks(TakeBlocks c, NetworkState state)
     {

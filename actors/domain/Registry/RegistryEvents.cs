@@ -35,12 +35,13 @@ public sealed record HostForgotten(Stamp Stamp, HostId Id) : RegistryEvent(Stamp
 /// </param>
 public sealed record AccessRevoked(Stamp Stamp, string Holder) : RegistryEvent(Stamp);
 
-/// <param name="Holder">See <see cref="AccessRevoked"/>.</param>
+/// <summary>An earlier revocation of certificates or tokens was lifted.</summary>
+/// <param name="Holder">The credential name or hash, as in <see cref="AccessRevoked"/>.</param>
 public sealed record AccessAllowed(Stamp Stamp, string Holder) : RegistryEvent(Stamp);
 
 /// <summary>
-/// The registry's journal may be stale, for example after a restore. Grants are suspended until every known host has
-/// reported its state.
+/// The registry's journal may be stale, for example after a restore. No address blocks are assigned until every known
+/// host has reported its state.
 /// </summary>
 /// <param name="Version">The version of the registry's published state according to this journal.</param>
 public sealed record RegistryDoubted(Stamp Stamp, string Why, long Version) : RegistryEvent(Stamp);
@@ -51,7 +52,7 @@ public sealed record TestimonyAdopted(Stamp Stamp, HostId From, long Version) : 
 
 /// <summary>Recovery is complete: all hosts have sent their state, and the registry assigns blocks again.</summary>
 /// <param name="Lost">
-/// The number of lost events, added to keep the catalogue version above any that hosts have seen.
+/// The number of lost events. Added to the registry's state version to keep it above any that hosts have seen.
 /// </param>
 public sealed record RegistryTrusted(Stamp Stamp, long Lost) : RegistryEvent(Stamp);
 
@@ -59,14 +60,16 @@ public sealed record RegistryTrusted(Stamp Stamp, long Lost) : RegistryEvent(Sta
 public sealed record NetworkNameReserved(Stamp Stamp, NetworkId Network, NetworkSpec Spec) : RegistryEvent(Stamp);
 
 /// <param name="Events">
-/// The network journal's final event count, kept so that the catalogue version never decreases.
+/// The removed network's event count. It stays part of the registry's state version, which must never decrease.
 /// </param>
 public sealed record NetworkNameFreed(Stamp Stamp, NetworkId Network, long Events) : RegistryEvent(Stamp);
 
-/// <summary>Records a removal that recovery learned from a host, or that no other event describes.</summary>
+/// <summary>
+/// Records a removal that has no event of its own, such as one that a host reported during registry recovery.
+/// </summary>
 public sealed record TombstoneRecorded(Stamp Stamp, Tombstone Tombstone) : RegistryEvent(Stamp);
 
-/// <summary>Raises the catalogue version by this count, so that it never decreases for any host.</summary>
+/// <summary>Adds Count to the registry's state version, so that no host sees the version decrease.</summary>
 public sealed record VersionsSkipped(Stamp Stamp, long Count) : RegistryEvent(Stamp);
 
 /// <param name="Conflicts">All conflicts that are open from now on.</param>

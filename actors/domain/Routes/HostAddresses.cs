@@ -10,7 +10,7 @@ namespace IpvlanActors.Domain.Routes;
 /// </summary>
 public sealed class HostAddresses
 {
-    /// <summary>The latest addresses. A null hop key denotes the host's cluster address.</summary>
+    /// <summary>The latest next-hop addresses of each host. The entry with a null Hop is its cluster address.</summary>
     private readonly Dictionary<(HostId Host, HopKey? Hop), Ip> _addresses = [];
 
     /// <summary>The owner of each address.</summary>

@@ -15,12 +15,12 @@ public sealed record PeerLivenessTracker(
 )
 {
     /// <summary>
-    /// The longest probe interval in ticks. It applies to persistently unresponsive hops, and to healthy ones if there
-    /// are many.
+    /// The longest probe interval, in timer ticks. Used for next hops that stay unresponsive. Healthy next hops reach
+    /// it only when there are many to probe.
     /// </summary>
     public const int MaxProbeIntervalTicks = 4;
 
-    /// <summary>The probe interval starts at one tick and grows by one for each multiple of this many hops.</summary>
+    /// <summary>Each time the number of next hops grows by this amount, the probe interval grows by one tick.</summary>
     private const int HopsPerTick = 16;
 
     public static PeerLivenessTracker Create(int lossThreshold) => new([], [], lossThreshold);

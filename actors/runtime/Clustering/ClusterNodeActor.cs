@@ -10,15 +10,15 @@ using IpvlanActors.Runtime.Registry;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>A registry request from the host system. The reply goes to <paramref name="ReplyTo"/>.</summary>
+/// <summary>A request from this host to the registry. The reply goes to <paramref name="ReplyTo"/>.</summary>
 internal sealed record RegistryRequestEnvelope(IRegistryRequest Request, IActorRef ReplyTo)
     : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// Represents this host in the cluster. Relays requests to and from the registry, and monitors membership.
 /// </summary>
-/// <param name="supervisor">The actor in the host system that receives membership changes.</param>
-/// <param name="host">The actors in the host system that receive the registry's messages.</param>
+/// <param name="supervisor">The local actor that receives membership changes.</param>
+/// <param name="host">The local actors that receive the registry's messages.</param>
 /// <param name="registry">A <see cref="RegistryProxyActor"/>.</param>
 internal sealed class ClusterNodeActor(
     NodeContext node,
@@ -106,7 +106,7 @@ internal sealed class ClusterNodeActor(
             case RegistryRequestEnvelope request when _isBuffering:
                 _buffered.Add(request);
                 break;
-            // The proxy would buffer the request and send it to the first registry it finds.
+            // Reject until this host is in a cluster, or the request would go to whichever registry is found first.
             case RegistryRequestEnvelope request when !_admitted:
                 request.ReplyTo.Tell(NotJoined);
                 break;
@@ -191,7 +191,7 @@ internal sealed class ClusterNodeActor(
         }
     }
 
-    /// <summary>Sends this host's state, but only after the first kernel scan has found all containers.</summary>
+    /// <summary>Sends this host's state to the registry, once the first kernel scan has found all containers.</summary>
     private void SendReport(HostReportRequest request)
     {
         var scanned = node.ReadModels.Kernel.NextChange;
@@ -202,8 +202,8 @@ internal sealed class ClusterNodeActor(
     }
 
     /// <summary>
-    /// Marks a lost host as down if no registry is available. The registry cannot move to another host while its
-    /// previous host is still a member.
+    /// Marks an unreachable host as down when no registry is running to do so. The registry cannot move to a new host
+    /// while its old host is still a cluster member.
     /// </summary>
     private void DownWithoutRegistry(HostId lost)
     {

@@ -14,7 +14,7 @@ internal interface IMergeMessage : INoSerializationVerificationNeeded;
 /// <summary>Requests the <see cref="MergeState"/>.</summary>
 internal sealed record GetMergeState : IMergeMessage;
 
-/// <param name="Survey">Null while the cluster connection is closed.</param>
+/// <param name="Survey">Fetches host state for a merge preview. Null while the cluster connection is closed.</param>
 /// <param name="Contacts">One address for each other cluster that this host sees.</param>
 internal sealed record MergeState(MergeSurvey? Survey, ImmutableArray<string> Contacts, bool IsMerging)
     : INoSerializationVerificationNeeded;
@@ -24,7 +24,7 @@ internal sealed record StartMerge(MergeCheck Check, ImmutableArray<Prefix> Share
     : IMergeMessage,
         IRequest<Done>;
 
-/// <summary>Makes the host actor journal its new cluster.</summary>
+/// <summary>Asks the host actor to persist which cluster this host belongs to after two clusters merge.</summary>
 /// <param name="Registry">Where the registry runs from now on, or null if this host's role does not change.</param>
 internal sealed record PersistMerge(RememberCluster Cluster, Promotion? Registry)
     : INoSerializationVerificationNeeded,

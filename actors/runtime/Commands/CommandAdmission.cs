@@ -46,7 +46,9 @@ internal sealed class CommandAdmission
         }
     }
 
-    /// <summary>Returns the command's limit, or null for commands that operators need during an outage.</summary>
+    /// <summary>
+    /// Returns the command's concurrency limit. Commands that operators need during an outage are unlimited (null).
+    /// </summary>
     private ConcurrencyLimit? GetLimit(INodeCommand command) =>
         command switch
         {

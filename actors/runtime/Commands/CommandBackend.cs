@@ -29,7 +29,7 @@ internal sealed class CommandBackend(NodeContext node, IActorRef networks, IActo
 
     public Task<Result<Done>> DetachAll() => Ask(networks, LeaveAll.Instance);
 
-    /// <summary>Attaches the network to this host. Returns the refusal, or null on success.</summary>
+    /// <summary>Sets up a cluster network on this host. Returns the error, or null on success.</summary>
     public async Task<Refusal?> Attach(NetworkGranted network) =>
         (await networks.Ask<AttachResult>(network, Timeout)).Refusal;
 

@@ -113,8 +113,9 @@ internal sealed class IdempotentCommands(
         );
 
     /// <summary>
-    /// Builds the text that is hashed to recognize a retry. Never change either overload's format: existing endpoint
-    /// and network IDs contain the hash. The first line reproduces the record's ToString() in the first version.
+    /// Builds the text that is hashed to recognize a retried command. Never change the format of either Serialize
+    /// overload: existing endpoint and network IDs contain the hash. The text begins with what the command's ToString()
+    /// originally returned.
     /// </summary>
     private static string Serialize(JoinEndpointCommand c) =>
         string.Join(

@@ -35,7 +35,8 @@ internal sealed class RecoverNetworkHandler(NodeContext node, CommandBackend bac
     }
 
     /// <summary>
-    /// Refuses if any host is down, because a recovery suspends the registry until every host has sent its state.
+    /// Returns an error if any host is down. Restoring a network suspends the registry until every host has sent its
+    /// state.
     /// </summary>
     private Refusal? CheckHostsReachable()
     {

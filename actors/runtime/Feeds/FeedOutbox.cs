@@ -3,8 +3,8 @@ using Akka.Actor;
 namespace IpvlanActors.Runtime.Feeds;
 
 /// <summary>
-/// Sends messages in order to the owning actor's counterparts on other hosts. Bursts are limited so that they do not
-/// delay heartbeats on the same connection. Runs inside the owning actor.
+/// An actor's ordered send queue for messages to the same-named actor on other hosts. Bursts are limited so that they
+/// do not delay heartbeats on the same connection.
 /// </summary>
 internal sealed class FeedOutbox(IActorContext context, string name)
 {

@@ -1,6 +1,6 @@
 namespace IpvlanActors.Runtime.Health;
 
-/// <summary>The list of health conditions that status, doctor, metrics, /readyz and the page all report.</summary>
+/// <summary>The health conditions reported by status, doctor, metrics, /readyz and the web UI.</summary>
 public static class NodeHealth
 {
     /// <summary>Returns the current conditions, errors first.</summary>
@@ -13,7 +13,7 @@ public static class NodeHealth
             .Concat(RouteConditions.Evaluate(models))
             .OrderByDescending(c => c.Severity);
 
-    /// <summary>Returns <c>fenced</c>, <c>degraded</c> or <c>ready</c>.</summary>
+    /// <summary>Returns <c>fenced</c> (address allocation is suspended), <c>degraded</c> or <c>ready</c>.</summary>
     public static string GetState(IReadOnlyCollection<HealthCondition> conditions) =>
         conditions.Any(c => c.Code == HealthCodes.Fenced) ? "fenced"
         : conditions.Any(c => c.IsError) ? "degraded"

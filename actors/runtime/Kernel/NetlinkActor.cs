@@ -15,7 +15,9 @@ public sealed record ApplyOps(ImmutableArray<KernelOp> Ops) : INoSerializationVe
 public sealed record OpsApplied(ImmutableArray<KernelOp> Ops, ImmutableArray<KernelFault?> Faults)
     : INoSerializationVerificationNeeded;
 
-/// <summary>Reads the host's namespace and these sandboxes. The reply is <see cref="ObservedKernel"/>.</summary>
+/// <summary>
+/// Reads the host namespace and the given container namespaces. The reply is <see cref="ObservedKernel"/>.
+/// </summary>
 public sealed record ObserveKernel(ImmutableArray<Sandbox> Sandboxes) : INoSerializationVerificationNeeded;
 
 /// <summary>Reads the host's links and addresses. The reply is <see cref="ObservedKernel"/>.</summary>
@@ -30,7 +32,7 @@ public sealed record FindLink(LinkName Name) : INoSerializationVerificationNeede
 /// <param name="Link">The link, or null if it does not exist.</param>
 public sealed record LinkFound(ObservedLink? Link) : INoSerializationVerificationNeeded;
 
-/// <summary>Reads this sandbox alone. The reply is <see cref="ObservedSandbox"/>.</summary>
+/// <summary>Reads a single container namespace. The reply is <see cref="ObservedSandbox"/>.</summary>
 public sealed record ObserveOneSandbox(Sandbox Sandbox) : INoSerializationVerificationNeeded;
 
 /// <summary>Reads these sandboxes. The reply is <see cref="SandboxesObserved"/>.</summary>
@@ -57,7 +59,9 @@ public sealed record AddressProbeRequest(LinkName Link, IpvlanMode Mode, Immutab
 public sealed record AddressProbeResult(ImmutableDictionary<Ip, string> Responders)
     : INoSerializationVerificationNeeded;
 
-/// <summary>Finds which of these routes are shadowed. The reply is <see cref="ShadowedRoutesFound"/>.</summary>
+/// <summary>
+/// Finds the given routes that another program's routes override. The reply is <see cref="ShadowedRoutesFound"/>.
+/// </summary>
 public sealed record ShadowedRoutesRequest(ImmutableArray<Route> Routes) : INoSerializationVerificationNeeded;
 
 public sealed record ShadowedRoutesFound(ImmutableArray<ShadowedRoute> Routes) : INoSerializationVerificationNeeded;

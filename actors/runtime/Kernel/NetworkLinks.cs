@@ -5,8 +5,9 @@ using IpvlanActors.Domain.Reconciling;
 namespace IpvlanActors.Runtime.Kernel;
 
 /// <summary>
-/// The fast path for attaching or detaching one network in the host namespace. It reads only the parent link, so its
-/// cost does not depend on the number of networks. Other cases fall back to a full run, which reports any problem.
+/// The fast path for setting up or removing one network in the host namespace. It reads only the parent link, so its
+/// cost does not depend on the number of networks. On failure, the caller falls back to a full reconciliation, which
+/// reports the problem.
 /// </summary>
 internal static class NetworkLinks
 {
@@ -16,7 +17,8 @@ internal static class NetworkLinks
         && AllSucceeded(await netlink.Apply(node.Announcements.Apply(ops)));
 
     /// <summary>
-    /// Deletes a detached network's routes. Not used if we own its parent, which other networks may share.
+    /// Deletes the routes of a network removed from this host. Not used if ipvland created the parent link, because
+    /// other networks may share that link.
     /// </summary>
     public static async Task<bool> TryDelete(NetlinkWorkerPool netlink, HostNetworkState network, NodeContext node) =>
         AllSucceeded(

@@ -36,7 +36,7 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
     private bool _isRunning;
 
     /// <summary>
-    /// Gives stashed requests priority over the next run, so that frequent external link changes cannot starve them.
+    /// Whether queued requests go before the next reconciliation, so that frequent link changes cannot starve them.
     /// </summary>
     private bool _requestsFirst;
 
@@ -70,13 +70,13 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
         if (_node.ReadModels.Kernel.Current == KernelReport.Empty)
             return;
 
-        // A previous instance failed, possibly in the middle of an operation.
+        // This actor was restarted, possibly in the middle of a kernel change, so resynchronize everything.
         Context.System.EventStream.Publish(ResendPeerRoutes.Instance);
         ScheduleRun(withSandboxes: true);
     }
 
     /// <summary>
-    /// Fails pending requests. Started kernel operations continue, and the next instance's first run sees the result.
+    /// Fails pending requests. Kernel operations in progress continue, and the restarted actor sees their results.
     /// </summary>
     protected override void PostStop()
     {

@@ -23,15 +23,15 @@ internal sealed class BlockClaims(IHostNetwork network, NodeContext node, Networ
     public bool HasPending => _pending.Count > 0;
 
     /// <summary>
-    /// Why this host cannot release all its blocks now, or null. A pending block request could be granted after the
-    /// host has reported that it owns none.
+    /// The error that prevents releasing all address blocks while a block request is pending, or null if none is. The
+    /// registry could otherwise grant a block after this host has reported that it owns none.
     /// </summary>
     public Refusal? SurrenderRefusal =>
         !HasPending
             ? null
             : new(
                 RefusalCodes.NetworkInUse,
-                $"host {node.Host} is claiming an address block in this network for an endpoint. Retry in a few "
+                $"host {node.Host} is requesting an address block in this network for an endpoint. Retry in a few "
                     + "seconds."
             );
 
@@ -51,8 +51,8 @@ internal sealed class BlockClaims(IHostNetwork network, NodeContext node, Networ
     }
 
     /// <summary>
-    /// Releases blocks without waiting for a reply. If the message is lost, the next catalogue still lists the blocks
-    /// and they are released again.
+    /// Returns address blocks to the registry without waiting for a reply. If the message is lost, the registry's next
+    /// broadcast still lists them, which triggers a retry.
     /// </summary>
     public void Release(ImmutableArray<Claim> claims)
     {
@@ -102,7 +102,7 @@ internal sealed class BlockClaims(IHostNetwork network, NodeContext node, Networ
         if (reply.Refusal is { } failure)
             return failure;
 
-        // After a late reply, the block may already have been reassigned.
+        // Discard a late reply, because the registry may since have assigned the block to another host.
         return node.Clock.GetElapsedTime(sentAt) < BlockCooldown.ReplyLifetime
             ? reply.Value
             : Unreachable("the reply arrived too late");

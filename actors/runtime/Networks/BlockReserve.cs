@@ -10,7 +10,7 @@ using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.Networks;
 
-/// <summary>Keeps spare addresses by claiming the next block early, and releases idle blocks.</summary>
+/// <summary>Keeps spare addresses by requesting the next address block early, and releases idle blocks.</summary>
 internal sealed class BlockReserve(IHostNetwork network, NodeContext node, NetworkServices services, BlockClaims claims)
 {
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(5);
@@ -20,8 +20,8 @@ internal sealed class BlockReserve(IHostNetwork network, NodeContext node, Netwo
     private readonly Dictionary<Prefix, long> _refusedAt = [];
 
     /// <summary>
-    /// Claims a block in the background so that allocations do not wait. The last free blocks of a subnet are left for
-    /// hosts that need them immediately.
+    /// Requests the next address block in the background so that allocations do not wait. A subnet's last free blocks
+    /// are left for hosts that need them immediately.
     /// </summary>
     public void ClaimAhead()
     {
@@ -90,7 +90,7 @@ internal sealed class BlockReserve(IHostNetwork network, NodeContext node, Netwo
         );
     }
 
-    /// <summary>Returns the subnets without a free block, or none if no other host could need one.</summary>
+    /// <summary>Returns the subnets that have no free block left. Always empty in a single-host cluster.</summary>
     private ImmutableArray<Prefix> GetExhaustedSubnets() =>
         network.Entry is { } entry && HostCount > 1
             ?

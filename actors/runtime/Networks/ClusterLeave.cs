@@ -15,8 +15,8 @@ internal sealed class LeaveAll : INoSerializationVerificationNeeded, IRequest<Do
 }
 
 /// <summary>
-/// Detaches all networks when this host leaves the cluster, and blocks further attachments and joins. Once all are
-/// detached, only a restart reverses this, because it is unknown which requests the registry has received.
+/// Removes all networks from this host when it leaves the cluster, and rejects new networks and container connections.
+/// Once that is done, only a restart undoes it, because the host cannot tell which requests the registry has received.
 /// </summary>
 internal sealed class ClusterLeave(NodeContext node, RecentNetworkChanges changes, ILoggingAdapter log)
 {
@@ -46,7 +46,7 @@ internal sealed class ClusterLeave(NodeContext node, RecentNetworkChanges change
 
     public void DeferCatalogue(Catalogue catalogue) => _newest = catalogue.IsOlderThan(_newest) ? _newest : catalogue;
 
-    /// <returns>The catalogue to apply if the host stays, or null if it has left.</returns>
+    /// <returns>The cluster's network list to reattach from if leaving failed, or null on success.</returns>
     public Catalogue? End(Ended ended)
     {
         changes.IsLeaving = ended.Refusal is null;

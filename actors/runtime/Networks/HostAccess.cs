@@ -13,8 +13,8 @@ using IpvlanActors.Runtime.Kernel;
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>
-/// Option <c>host_access</c>: while the network has containers on this host, the host itself has an endpoint in it too,
-/// and a route to each container.
+/// Implements the <c>host_access</c> option, which lets the host reach its containers. While the network has local
+/// containers, the host gets its own endpoint and a route to each of them.
 /// </summary>
 internal sealed class HostAccess(IHostNetwork network, NodeContext node, NetworkServices services)
 {
@@ -115,7 +115,9 @@ internal sealed class HostAccess(IHostNetwork network, NodeContext node, Network
         _lastRefusal = refusal.Text;
     }
 
-    /// <summary>Makes the network actor call <see cref="Sync"/> after it has handled the current event.</summary>
+    /// <summary>
+    /// Schedules a call to <see cref="Sync"/>, which adds or removes the host's own endpoint, after the current event.
+    /// </summary>
     internal sealed class HoldersChanged : INoSerializationVerificationNeeded
     {
         public static readonly HoldersChanged Instance = new();

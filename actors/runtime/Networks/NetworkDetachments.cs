@@ -4,8 +4,8 @@ using IpvlanActors.Domain.Addressing;
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>
-/// Tracks network detachments inside <see cref="NetworksActor"/>. Both the removal command and the registry's next
-/// broadcast request the same detachment, so it runs once and every caller receives the reply.
+/// Tracks the networks being removed from this host. Runs inside <see cref="NetworksActor"/>. The user's command and
+/// the registry's next broadcast both request the removal, so it runs once and every caller gets the reply.
 /// </summary>
 internal sealed class NetworkDetachments(NodeContext node, HostNetworkActors networks)
 {

@@ -22,7 +22,10 @@ internal sealed class RegistryProxyActor(TimeProvider clock, TimeSpan requestTim
     private readonly Cluster _cluster = Cluster.Get(Context.System);
     private readonly Queue<PendingRequest> _pending = [];
 
-    /// <summary>Recent repeatable requests. Replies bypass the proxy, so most of these are already complete.</summary>
+    /// <summary>
+    /// Recently sent idempotent requests, whose callers are notified if the registry stops. Most are already complete,
+    /// but the proxy does not see replies.
+    /// </summary>
     private readonly Queue<PendingRequest> _sent = [];
     private IActorRef? _registry;
 

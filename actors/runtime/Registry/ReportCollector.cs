@@ -12,7 +12,10 @@ internal sealed class ReportCollector(IRegistry registry, IHostDirectory hosts)
 {
     private readonly Dictionary<HostId, FeedReassembler> _inProgress = [];
 
-    /// <summary>Requests the next missing part. Each registration repeats this, which covers lost messages.</summary>
+    /// <summary>
+    /// Asks a host for the next missing part of its state report. Called whenever the host re-registers, which retries
+    /// lost messages.
+    /// </summary>
     public void Request(HostId host)
     {
         _inProgress.TryAdd(host, FeedReassembler.Empty);

@@ -5,18 +5,17 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Runtime.Registry;
 
 /// <summary>
-/// The registry's view of its networks' journals. It is updated incrementally, so that a change to one network costs
-/// the same however many others there are.
+/// The registry's cache of each network's persisted state. Updating one network does not scan the others.
 /// </summary>
 internal sealed class ReportedNetworks
 {
     public SortedMap<NetworkId, NetworkJournal> Journals { get; private set; } =
         SortedMap<NetworkId, NetworkJournal>.Empty;
 
-    /// <summary>The total length of the journals.</summary>
+    /// <summary>The total number of events in all networks' journals.</summary>
     public long EventCount { get; private set; }
 
-    /// <summary>The networks published to hosts. A removed one stays until the registry journals its removal.</summary>
+    /// <summary>The networks published to hosts. A network is listed until the registry persists its removal.</summary>
     public SortedMap<NetworkId, CatalogueEntry> Entries { get; private set; } =
         SortedMap<NetworkId, CatalogueEntry>.Empty;
 
@@ -31,7 +30,7 @@ internal sealed class ReportedNetworks
         Journals = Journals.SetItem(changed.Network, new(changed.State, changed.EventCount));
     }
 
-    /// <summary>Updates the catalogue entry of a network whose name is reserved.</summary>
+    /// <summary>Refreshes a registered network's entry in the list that is published to hosts.</summary>
     public void UpdateEntry(NetworkId network)
     {
         if (Journals.GetValueOrDefault(network)?.State is { Exists: true } state)

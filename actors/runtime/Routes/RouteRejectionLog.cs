@@ -13,8 +13,9 @@ public sealed record RouteRejected(string Origin, string Subject, string Code, s
     : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Counts, publishes and logs route rejections, with rate-limited logging. Block ownership data may lag behind routes,
-/// such as after a host restart, so a rejection that newer data could resolve counts only if it lasts several checks.
+/// Counts, publishes and logs rejected routes, with rate-limited logging. A route can arrive before the data on who
+/// owns its address block, for example after a restart. Rejections that this could explain are reported only if they
+/// persist for several checks.
 /// </summary>
 internal sealed class RouteRejectionLog(EventStream events, ILoggingAdapter log)
 {

@@ -116,7 +116,7 @@ internal sealed class PendingWatch
         && (_network is null || item.RelatedNetwork == _network)
         && (_endpoint is null || item.RelatedEndpoint == _endpoint);
 
-    /// <summary>Collects matching events after the current cursor and skips those already examined.</summary>
+    /// <summary>Collects the events after the watcher's cursor that match its filters.</summary>
     public void Collect(ImmutableArray<RecordedEvent> events, bool more, IHistory history)
     {
         _hasMore = more;

@@ -129,7 +129,10 @@ public static class StateItems
             : ("ready", "");
     }
 
-    /// <returns>The link, its kind (given, vlan, dummy or container), and whether we made it.</returns>
+    /// <returns>
+    /// The parent link's name, its kind (given, vlan, dummy or container), and whether ipvland created it. The kind
+    /// "given" means an existing link named by the user.
+    /// </returns>
     public static (string Link, string Kind, bool Made) GetParent(NetworkId id, NetworkSpec spec, ReadModels models) =>
         models.View.Current.Networks.GetValueOrDefault(id) is { Parent: { } parent } local
             ? (parent.Name.Value, FormatEnum(parent.Made), local.OwnsParent)

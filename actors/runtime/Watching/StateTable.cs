@@ -3,9 +3,11 @@ using System.Globalization;
 
 namespace IpvlanActors.Runtime.Watching;
 
-/// <summary>A watcher's position in a node's state changes.</summary>
+/// <summary>A client's position in the stream of this node's state changes.</summary>
 /// <param name="InstanceId">Identifies the node instance. Versions restart with each instance.</param>
-/// <param name="Base">The version of the initial full listing. Items removed earlier were never sent.</param>
+/// <param name="Base">
+/// The version at which the client got its initial snapshot. It never saw items removed before then.
+/// </param>
 /// <param name="Version">The version up to which all changes have been sent.</param>
 public readonly record struct StateMark(uint InstanceId, long Base, long Version)
 {
@@ -39,12 +41,12 @@ public readonly record struct StateMark(uint InstanceId, long Base, long Version
 internal readonly record struct StateDelta(ImmutableArray<StateChange> Changes, StateMark Mark, bool Reset, bool More);
 
 /// <summary>
-/// Stores each item with the version of its last change, so that watchers can resume from a mark without per-watcher
-/// state on the node. Removals leave a bounded number of tombstones; a watcher that is further behind gets the full
+/// Stores each item with the version of its last change, so that clients can resume watching from a version and the
+/// node needs no per-client state. Only recent removals are remembered; a client that missed older ones gets the full
 /// state.
 /// </summary>
 /// <param name="instance">Identifies this instance of the node.</param>
-/// <param name="maxTombstones">The maximum number of tombstones.</param>
+/// <param name="maxTombstones">The maximum number of removals to remember.</param>
 internal sealed class StateTable(uint instance, int maxTombstones = 10_000)
 {
     private readonly Dictionary<(StateItemKind, string), Entry> _entries = [];
@@ -97,13 +99,13 @@ internal sealed class StateTable(uint instance, int maxTombstones = 10_000)
     }
 
     /// <summary>
-    /// Excludes removals from before the full listing, because the watcher never received those items.
+    /// Sends a removal only if it follows the watcher's initial snapshot. The watcher never saw items removed earlier.
     /// </summary>
     private static bool ShouldSend(Entry entry, bool canResume, long baseVersion) =>
         entry.Value is not null || (canResume && entry.Version > baseVersion);
 
     /// <summary>
-    /// Returns the entries after a version. Most requests need only a few, which are looked up from the newest back.
+    /// Returns the entries changed after a version. Searches from the newest if there are only a few.
     /// </summary>
     private IEnumerable<Entry> GetEntriesAfter(long version) =>
         _version - version > _order.Count

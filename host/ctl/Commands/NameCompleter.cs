@@ -8,8 +8,8 @@ using IpvlanActors.Daemon.Http.Contract;
 namespace IpvlanActors.Ctl.Commands;
 
 /// <summary>
-/// Completes network, endpoint and host names. The kind of name is known only after parsing, and querying the node is
-/// slow. Each argument therefore offers a placeholder, and only the placeholders that remain are expanded.
+/// Provides shell completion for network, endpoint and host names. Querying the daemon is slow, so each argument first
+/// completes to a placeholder. After parsing, names are fetched only for the argument being completed.
 /// </summary>
 internal static class NameCompleter
 {
@@ -50,7 +50,7 @@ internal static class NameCompleter
             RegisterPlaceholders(subcommand);
     }
 
-    /// <summary>Replaces the placeholders among the completions with names.</summary>
+    /// <summary>Expands each placeholder in the shell completions into network, endpoint or host names.</summary>
     public static async Task<IReadOnlyList<string>> ExpandPlaceholders(
         IEnumerable<string> completions,
         ParseResult parsed,

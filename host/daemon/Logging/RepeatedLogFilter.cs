@@ -3,8 +3,9 @@ using Akka.Event;
 namespace IpvlanActors.Daemon.Logging;
 
 /// <summary>
-/// Suppresses Akka.Remote messages repeated within ten minutes. While a host is down, it retries every two seconds and
-/// logs three lines each time. Also suppresses the disassociation error and its stack trace, which duplicate a warning.
+/// Suppresses Akka.Remote messages repeated within ten minutes. Akka.Remote retries an unreachable host every two
+/// seconds and logs three lines each time. Its lost-connection (disassociation) error and stack trace are also
+/// suppressed, because they duplicate a warning.
 /// </summary>
 internal sealed class RepeatedLogFilter(TimeProvider clock)
 {

@@ -56,7 +56,7 @@ internal static class PathProbe
         }
     }
 
-    /// <summary>Resends unanswered sizes in each round to tolerate ordinary packet loss.</summary>
+    /// <summary>Pings with each packet size. Retries unanswered pings to tolerate ordinary packet loss.</summary>
     private static async Task<int> ProbeSizes(Socket socket, int[] sizes, bool isV6)
     {
         var id = BinaryPrimitives.ReadUInt16LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ushort)));

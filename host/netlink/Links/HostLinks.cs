@@ -35,9 +35,8 @@ internal sealed class HostLinks(NetlinkConnection connection)
     }
 
     /// <summary>
-    /// Creates the link and sets its alias in one system call. The alias request can address the link by name, because
-    /// the name itself identifies it as ipvland's. An explicit interface index is avoided because it would be visible
-    /// in the container.
+    /// Creates a link for a container runtime and sets its alias in one system call. Addressing the link by name is
+    /// safe, because only ipvland uses such names. The kernel chooses the interface index, which the container sees.
     /// </summary>
     public KernelFault? Create(CreateRuntimeLink op)
     {
@@ -55,9 +54,9 @@ internal sealed class HostLinks(NetlinkConnection connection)
     }
 
     /// <summary>
-    /// Creates a link and sets its alias, which the kernel does not accept at creation. Both requests share one system
-    /// call, so SIGKILL cannot separate them. The second uses an index that we chose: if the name were already taken,
-    /// using the name would set our alias on another program's link and bring it up.
+    /// Creates a link, then sets its alias, which the kernel does not accept at creation. Both requests share one
+    /// system call, so SIGKILL cannot separate them. The alias request addresses the link by a preassigned index. By
+    /// name, it could tag and bring up another program's link with the same name.
     /// </summary>
     /// <param name="index">The <see cref="NewIndex"/> that <paramref name="create"/> requests.</param>
     public KernelFault? Create(

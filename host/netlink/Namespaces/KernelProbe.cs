@@ -56,8 +56,8 @@ internal static class KernelProbe
     {
         var problems = ImmutableArray.CreateBuilder<string>();
         var dummy = socket.Execute((ref writer, sequence) => LinkRequests.CreateDummy(ref writer, sequence, 0, Dummy));
-        // Without a dummy there is no parent for the other links. The errno for parent index 0 still shows whether the
-        // kernel supports the link type.
+        // The dummy link is the parent of the VLAN and ipvlan test links. If it could not be created, use parent index
+        // 0: the resulting errno still shows whether the kernel supports each link type.
         var parent = dummy is null ? KernelTables.FindLink(socket, Dummy)?.Link.Index ?? 0 : 0;
         _ = VlanId.TryCreate(1, out var id);
         var vlan = socket.Execute(

@@ -49,8 +49,8 @@ internal sealed class OccupancyProbe(NetlinkConnection connection)
             if (family == IpFamily.V6)
                 throw new IOException($"{link} has no usable global or link-local IPv6 address");
 
-            // The parent has no IP address (a VLAN created for the network, say), so use a temporary source address.
-            // The probed host has no route to it, assumes that it is on-link, and holds replies until ARP resolves it.
+            // The parent has no IP address (e.g. a new VLAN), so use a temporary source address. The probed host treats
+            // that address as on-link and cannot reply until it knows our MAC address, so announce it by ARP.
             source = TemporarySources.Offset((ulong)RandomNumberGenerator.GetInt32(1, byte.MaxValue));
             announcement = ProbeFrames.Announce(mac, source.Value);
         }

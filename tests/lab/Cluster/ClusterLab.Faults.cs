@@ -213,8 +213,8 @@ internal sealed partial class ClusterLab
     }
 
     /// <summary>
-    /// Skews the clock by one to three whole days. A run takes minutes, so the true time of each event can be
-    /// recovered.
+    /// Shifts the daemon's clock by one to three whole days. A test takes only minutes, so removing whole days from an
+    /// event's timestamp gives its true time.
     /// </summary>
     private static Task<string> ClockJump(ClusterMachine site, int number)
     {

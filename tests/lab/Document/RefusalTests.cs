@@ -22,7 +22,7 @@ public class RefusalTests(RefusalTests.ExistingNetworkFixture fixture)
             { "--subnet=192.168.113.0/24 -o parent=eth0 -o bogus=1 bad", "bogus", "unknown network option" },
             { "--subnet=192.168.113.0/24 -o parent=eth0 -o mtu=12 bad", "12", "68 to 65535" },
             { "--subnet=192.168.113.0/24 -o parent=eth0 -o mtu=abc bad", "abc", "68 to 65535" },
-            // parents, which are validated before any change is made
+            // Invalid parent links, which are rejected before any change is made.
             { "--subnet=192.168.113.0/24 -o parent=lo bad", "parent=lo", "loopback" },
             { "--subnet=192.168.113.0/24 -o parent=lo.10 bad", "lo.10", "loopback" },
             { "--subnet=192.168.113.0/24 -o parent=nope bad", "nope", "not found" },
@@ -82,7 +82,7 @@ public class RefusalTests(RefusalTests.ExistingNetworkFixture fixture)
             },
             { "--ipv4=false -o parent=eth0 bad", "ipv4", "requires an IPv6 subnet" },
             { "--ipv4=false --subnet=192.168.113.0/24 -o parent=eth0 bad", "192.168.113.0/24", "cannot be combined" },
-            // conflicts with the existing network "there"
+            // Conflicts with the fixture's existing network, which is named "there".
             { "--subnet=192.168.113.0/24 -o parent=eth0 there", "there", "exists|taken|in use" },
             { "--subnet=192.168.60.128/25 -o parent=eth0 bad", "192.168.60.128/25", "overlap" },
             { "--subnet=192.168.113.0/24 -o parent=eth0.60 -o ipvlan_mode=l3 bad", "eth0.60", "requires l3/bridge" },

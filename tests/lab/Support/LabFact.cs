@@ -40,7 +40,7 @@ internal static class Machine
 
     private static readonly Lazy<string?> Reason = new(Probe);
 
-    /// <summary>The reason to skip lab tests, or null if they can run.</summary>
+    /// <summary>The reason to skip tests that need root and kernel ipvlan support, or null if they can run.</summary>
     public static string? SkipReason => Reason.Value;
 
     /// <summary>The reason to skip Docker tests, or null if they can run.</summary>

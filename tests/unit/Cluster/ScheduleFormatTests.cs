@@ -29,7 +29,7 @@ public class ScheduleFormatTests
         );
 
     [Fact]
-    public void Fixed_schedule_covers_every_action() =>
+    public void Predefined_cluster_test_steps_include_every_kind_of_action() =>
         Assert.Empty(Enum.GetValues<Act>().Except(Schedule.AllActions.Steps.Select(s => s.Act)));
 
     [Theory]

@@ -13,7 +13,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
 
-/// <summary>Tests from which hosts replicated route data (feeds) is accepted.</summary>
+/// <summary>Tests which hosts' route updates are accepted.</summary>
 public sealed class FeedsActorTests : TestKit
 {
     private static readonly Config OutsideAnyCluster = ConfigurationFactory
@@ -64,8 +64,8 @@ public sealed class FeedsActorTests : TestKit
         );
 
     /// <summary>
-    /// Sends a route update with an invalid digest for each host and returns the ID of the first feed to reject it.
-    /// This shows whose routes are replicated, because updates for all other hosts are silently ignored.
+    /// Returns the route data set (feed) of the first given host whose routes the actor replicates. To find it, sends
+    /// an invalid update for each host: the actor rejects those for replicated hosts and silently ignores the rest.
     /// </summary>
     private FeedId GetFirstFollowedFeed(params HostId[] hosts)
     {

@@ -51,7 +51,7 @@ public sealed class NodeDownTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task DEL_succeeds_while_the_node_is_down_and_completes_at_startup_for_a_live_container()
+    public async Task DEL_succeeds_while_the_node_is_down_and_the_endpoint_is_removed_at_the_next_startup()
     {
         _cni.Host.Container("c1");
         _cni.Host.Container("c2");

@@ -10,7 +10,7 @@ namespace IpvlanActors.Tests.Unit.Daemon;
 public class UninstallTests
 {
     /// <summary>
-    /// For Docker containers, the journal records only the namespace path, with no inode to distinguish them.
+    /// The journal stores no namespace inode for Docker containers, so they must be told apart by path.
     /// </summary>
     [Fact]
     public void Uninstall_finds_links_in_every_running_Docker_container()

@@ -15,7 +15,7 @@ public sealed class ApiDocumentTests : IAsyncLifetime
 
     public Task DisposeAsync() => _node.DisposeAsync().AsTask();
 
-    /// <summary>Changes to the document must be additive.</summary>
+    /// <summary>For compatibility with existing clients, openapi.json may gain entries but never lose any.</summary>
     [Fact]
     public async Task OpenAPI_document_matches_the_routes()
     {

@@ -20,7 +20,7 @@ public partial class KernelDeltaTests
     }
 
     [Fact]
-    public void Endpoints_that_joined_one_sandbox_by_different_paths_do_not_interfere()
+    public void Endpoints_that_use_different_paths_to_one_namespace_do_not_delete_each_others_links()
     {
         _scene.Attach('1', "parent=eth0").Attach('2', "parent=eth1 default_route=no").Join('1', '5');
         _scene.Kernel.AddPath("/run/netns/c5", "/run/netns/again");

@@ -60,7 +60,7 @@ public class NetworkComparisonTests
         );
 
     [Fact]
-    public void Addresses_are_not_exhausted_while_one_can_be_allocated_claimed_or_borrowed()
+    public void Addresses_are_exhausted_only_when_none_is_available_locally_or_from_the_cluster()
     {
         var scene = new HostNetworkScene(Spec("10.1.0.0/29", "parent=eth0 block_size=30"));
         Assert.Null(FreeAddresses.FindExhausted(RequestedAddresses.OnePerFamily(null, null), scene.State, []));

@@ -22,9 +22,9 @@ internal sealed class SimCluster(SimContext sim, SimHost founder)
     public List<SimHost> Hosts { get; } = [founder];
 
     /// <summary>
-    /// Whether a host may hold addresses unknown to the others: it is joining from another cluster, or was unreachable
-    /// while every record of it was lost. Until all hosts synchronise, duplicate addresses can be reported but not
-    /// prevented.
+    /// Whether some host may hold addresses that the others do not know about. This happens when it comes from another
+    /// cluster, or when the cluster loses all records of it while it is unreachable. Until all hosts synchronise,
+    /// duplicate addresses can be reported but not prevented.
     /// </summary>
     public bool IsSplit { get; set; }
 
@@ -74,7 +74,7 @@ internal sealed class SimCluster(SimContext sim, SimHost founder)
     /// Registers a host: it sends its state to the registry if needed, receives the cluster state, and records running
     /// containers that are missing from its journal.
     /// </summary>
-    /// <param name="crashes">Whether the registry crashes after writing per-network events but before its own.</param>
+    /// <param name="crashes">Whether the registry crashes between writing the networks' journals and its own.</param>
     public void Register(SimHost host, bool crashes = false)
     {
         if (!Reaches(host))
@@ -229,7 +229,7 @@ internal sealed class SimCluster(SimContext sim, SimHost founder)
 
     private bool IsInConflict(HostId host) => State.Conflicts.Any(c => c.Hosts.Contains(host));
 
-    /// <summary>Alters the state sent by a host so that merging it reproduces the selected version 0.9 bug.</summary>
+    /// <summary>Alters a host's state report to reproduce the version 0.9 bug named by <c>sim.Bug</c>.</summary>
     private HostReport WithBug(HostReport report)
     {
         var seen = report.Catalogue;

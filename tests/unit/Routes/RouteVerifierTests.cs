@@ -90,7 +90,7 @@ public class RouteVerifierTests
     [Theory]
     [InlineData("parent=eth0")]
     [InlineData("ipvlan_mode=l3")]
-    public void A_network_that_is_not_routed_has_no_routes(string options) =>
+    public void Peer_advertisement_yields_no_routes_for_a_non_routed_network(string options) =>
         Assert.Empty(new RouteScene(options).GetVerdicts(RouteScene.Ad));
 
     [Fact]
@@ -113,7 +113,7 @@ public class RouteVerifierTests
     }
 
     [Fact]
-    public void Address_borrowed_from_a_peer_does_not_prevent_the_route_to_its_block()
+    public void Route_to_a_peer_block_is_accepted_even_if_this_host_borrows_one_of_its_addresses()
     {
         _scene.ApplyEvents(new BlockReceived(At(), P("10.1.0.77/32"), 5));
         Assert.True(_scene.GetVerdicts(RouteScene.Ad)[RouteScene.PeerBlock].IsAccepted);
@@ -129,7 +129,7 @@ public class RouteVerifierTests
     }
 
     [Fact]
-    public void Single_host_address_is_not_treated_as_a_connected_prefix()
+    public void Local_slash_32_address_inside_a_peer_block_does_not_prevent_the_route_to_it()
     {
         _scene.Kernel.AddLink("dummy0", "10.1.0.65/32");
         Assert.True(_scene.GetVerdicts(RouteScene.Ad)[RouteScene.PeerBlock].IsAccepted);

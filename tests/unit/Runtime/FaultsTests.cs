@@ -29,7 +29,9 @@ public class FaultsTests()
         }
     }
 
-    /// <summary>A caller that assumed failure would create the resource twice or leak it.</summary>
+    /// <summary>
+    /// If a timeout were reported as a failure, the caller might create the resource twice or leak it.
+    /// </summary>
     [Fact]
     public void Command_timeout_is_reported_as_an_unknown_outcome()
     {
@@ -61,7 +63,7 @@ public class FaultsTests()
     }
 
     [Fact]
-    public void Not_started_error_is_recognized_in_both_its_current_and_its_older_wording()
+    public void Error_for_a_request_that_never_started_is_recognized_in_current_and_older_wording()
     {
         Assert.True(FailureReplies.IsNotStarted(FailureReplies.NotStarted));
         Assert.True(FailureReplies.IsNotStarted(new(RefusalCodes.JournalFailed, "the node stopped, or failed")));

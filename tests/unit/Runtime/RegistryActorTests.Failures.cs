@@ -50,7 +50,7 @@ public sealed partial class RegistryActorTests
     }
 
     [Fact]
-    public async Task Forced_host_removal_fails_if_freeing_its_blocks_fails_and_completes_after_a_restart()
+    public async Task Forced_host_removal_interrupted_by_a_journal_failure_frees_the_blocks_after_a_restart()
     {
         await Create(Id('a'), "web");
         await Claim(Two, Id('a'));
@@ -72,7 +72,7 @@ public sealed partial class RegistryActorTests
     }
 
     [Fact]
-    public async Task Recovering_registry_waits_again_for_hosts_whose_reported_state_was_not_persisted()
+    public async Task Recovering_registry_waits_for_host_state_again_after_failing_to_persist_it()
     {
         var two = CreateTestProbe();
         _hosts.Known[Two] = two;

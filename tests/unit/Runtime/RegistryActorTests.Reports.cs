@@ -63,7 +63,7 @@ public sealed partial class RegistryActorTests
 
     /// <summary>After a database restore, a block request can arrive before any host has registered again.</summary>
     [Fact]
-    public async Task Registry_that_starts_with_older_state_than_its_host_has_cached_refuses_block_requests()
+    public async Task Registry_refuses_block_requests_when_its_journal_is_older_than_the_cached_cluster_state()
     {
         await Create(Id('a'), "web");
         await Stop();
@@ -74,7 +74,7 @@ public sealed partial class RegistryActorTests
     }
 
     [Fact]
-    public async Task Recovering_registry_waits_for_its_own_host_even_if_it_is_unregistered()
+    public async Task Recovering_registry_waits_for_the_local_host_state_even_after_that_host_was_removed()
     {
         await Ask(new ForgetHostRequest(At(Two), One));
         await Stop();

@@ -30,7 +30,7 @@ public sealed class RegistryRestartTests
     }
 
     [Fact]
-    public async Task Join_on_a_new_host_fails_as_registry_unreachable_until_the_network_list_arrives()
+    public async Task Connecting_a_container_reports_registry_unreachable_until_a_new_host_has_the_network_list()
     {
         await using var one = new ClusterHost("h1", "10.0.0.1", _ports[0], _ports);
         await using var two = new ClusterHost("h2", "10.0.0.2", _ports[1], _ports);

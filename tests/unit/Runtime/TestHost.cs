@@ -34,7 +34,7 @@ internal sealed class TestHost : IAsyncDisposable
     public IReadOnlyList<Sandbox> Sandboxes => _sandboxes;
 
     /// <param name="inode">The namespace's inode number, to simulate reuse.</param>
-    /// <returns>The <c>ip netns</c> name to use in a join.</returns>
+    /// <returns>The <c>ip netns</c> name of the new container's namespace.</returns>
     public string Container(string name, ulong? inode = null)
     {
         _sandboxes.Add(Kernel.AddSandbox("/run/netns/" + name, inode));
@@ -76,7 +76,7 @@ internal sealed class TestHost : IAsyncDisposable
         return file;
     }
 
-    /// <summary>Stops the node and replaces its journal with the backup, as the manual describes.</summary>
+    /// <summary>Stops the node and replaces its journal with a backup file, as an operator would.</summary>
     public async Task Restore(string backup)
     {
         await LoseJournal();

@@ -3,10 +3,10 @@ using Google.Protobuf;
 
 namespace IpvlanActors.Runtime.Protocol.Mapping;
 
-/// <summary>The encoding and manifest of one message type.</summary>
+/// <summary>Serializes one type of cluster message.</summary>
 /// <param name="Manifest">
-/// Never changes. An incompatible encoding needs a new manifest. Reserved by protocols 1 and 2: RQ1, RU1, VM1, VK1,
-/// WI1.
+/// The type's permanent ID on the wire. An incompatible encoding needs a new ID. Do not reuse RQ1, RU1, VM1, VK1 or
+/// WI1, which protocol versions 1 and 2 used.
 /// </param>
 internal sealed record ClusterMessageCodec(
     string Manifest,

@@ -7,7 +7,7 @@ using static IpvlanActors.Runtime.Protocol.Mapping.ValuesMapping;
 
 namespace IpvlanActors.Runtime.Protocol.Mapping;
 
-/// <summary>Maps feed messages to and from protobuf.</summary>
+/// <summary>Maps the messages that replicate data between hosts to and from protobuf.</summary>
 internal static class FeedMapping
 {
     private const int HashBytes = 32;

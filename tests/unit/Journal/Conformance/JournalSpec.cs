@@ -334,9 +334,8 @@ public abstract class JournalSpec(Plugin plugin) : PluginSpec(plugin)
     }
 
     /// <summary>
-    /// The highest sequence number reported for ten events when replay starts at 11, as it does for an actor with an
-    /// up-to-date snapshot. Plugins may differ: Akka lets them ignore events before the start, because an actor never
-    /// goes below its snapshot's sequence number.
+    /// The highest sequence number that the journal reports when it holds events 1 to 10 and replay starts at 11, as
+    /// after a snapshot. Plugins may report less, because Akka then uses the snapshot's sequence number.
     /// </summary>
     protected virtual long ExpectedHighestWhenReplayingPastEnd => 10;
 }

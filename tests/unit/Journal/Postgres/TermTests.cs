@@ -68,7 +68,7 @@ public sealed class TermTests : IAsyncLifetime
     [InlineData("lost", 3)]
     [InlineData("other", 2)]
     [InlineData("new", 1)]
-    public async Task Writes_fail_after_the_database_loses_commits_until_a_new_leadership_term(string id, int nr)
+    public async Task Writes_fail_after_lost_commits_until_leadership_is_acquired_again(string id, int nr)
     {
         var host1 = await Start("h1");
         await host1.BeginTerm();
@@ -145,7 +145,7 @@ public sealed class TermTests : IAsyncLifetime
     }
 
     [PostgresFact]
-    public async Task User_who_cannot_create_the_leadership_table_can_still_write_and_is_shown_the_SQL()
+    public async Task User_without_CREATE_permission_can_write_and_is_shown_the_SQL_for_the_missing_table()
     {
         var owner = await Start(null);
         await owner.Write("a", 1);
