@@ -55,7 +55,7 @@ public sealed record JoinEndpointCommand(
     /// </summary>
     public ExpectedNetwork? Expected { get; init; }
 
-    /// <summary>Whether to refuse the join if an endpoint with this name already exists.</summary>
+    /// <summary>Whether the command fails if an endpoint with this name already exists.</summary>
     public bool MustBeNew { get; init; }
 
     /// <summary>
@@ -70,7 +70,7 @@ public sealed record JoinEndpointCommand(
     /// </summary>
     public ImmutableArray<string>? Routes { get; init; }
 
-    /// <summary>The options of the join. <see cref="Routes"/> is parsed into it.</summary>
+    /// <summary>The endpoint's options. The parsed <see cref="Routes"/> are added to them.</summary>
     public EndpointSpec Spec { get; init; } = EndpointSpec.Default;
 
     /// <summary>The idempotency key, valid while the endpoint exists. See <see cref="CreateNetworkCommand"/>.</summary>
@@ -99,8 +99,8 @@ public sealed record CheckEndpointCommand(string Endpoint, string Network) : INo
 }
 
 /// <summary>
-/// Checks that an endpoint could join now: the network is attached and healthy or could be created, and has free
-/// addresses.
+/// Checks that a container could connect to the network now. The network must be healthy on this host and have free
+/// addresses. A missing network passes if it could be created.
 /// </summary>
 public sealed record CheckNetworkCommand(string Network, ExpectedNetwork? Expected) : INodeCommand<NetworkReply>
 {
@@ -121,11 +121,11 @@ public sealed record ForgetHostCommand(string Host) : INodeCommand<HostReply>;
 /// </summary>
 public sealed record LeaveClusterCommand : INodeCommand<HostReply>;
 
-/// <summary>Makes a node that is searching for its cluster re-form it without waiting for other hosts.</summary>
+/// <summary>Re-forms the cluster on this node without waiting for the other hosts to be found.</summary>
 public sealed record FormClusterCommand : INodeCommand<HostReply>;
 
 /// <summary>Merges this host's cluster into another one.</summary>
-/// <param name="Address">A host of the cluster to join, or null for the other cluster that this host sees.</param>
+/// <param name="Address">A host of the cluster to join, or null to join the cluster already discovered.</param>
 public sealed record MergeClusterCommand(string? Address = null, bool IsDryRun = false) : INodeCommand<MergedReply>;
 
 /// <param name="Hosts">Names of the joining hosts. Empty if the clusters were already merged.</param>

@@ -19,10 +19,12 @@ public sealed record ReadModels(HostViewStore View)
     /// <summary>The report of the last reconciliation.</summary>
     public Latest<KernelReport> Kernel { get; } = new(KernelReport.Empty);
 
-    /// <summary>The newest catalogue that the registry sent, or that was kept from before this start.</summary>
+    /// <summary>
+    /// The cluster's networks, hosts and address block owners, as last received from the registry or loaded from disk.
+    /// </summary>
     public Latest<Catalogue> Catalogue { get; } = new(Domain.Registry.Catalogue.Empty);
 
-    /// <summary>Finds networks by name in <see cref="View"/> and <see cref="Catalogue"/>.</summary>
+    /// <summary>Finds networks by name in this host's state and in the cluster's network list.</summary>
     public ImmutableArray<NetworkId> FindNetworksByName(string network) =>
         _nameIndex.FindByName(network, View.Current, Catalogue.Current);
 
@@ -66,8 +68,8 @@ public sealed record ReadModels(HostViewStore View)
     public Latest<RouteReadModel> Routes { get; } = new(RouteReadModel.Empty);
 
     /// <summary>
-    /// The routes to this host's own blocks, which other programs may export. There are none while address allocation
-    /// is suspended (fenced), since the blocks may be another host's.
+    /// The routes to this host's address blocks, which other programs may export. Empty while address allocation is
+    /// suspended, because the blocks may have been reassigned to another host.
     /// </summary>
     public IEnumerable<(Prefix Block, HopAdvertisement Ad)> OwnRoutes =>
         from ad in IsFenced ? [] : Routes.Current.Own
@@ -102,8 +104,8 @@ public sealed record ReadModels(HostViewStore View)
     public Latest<DatabaseReadModel> Database { get; } = new(DatabaseReadModel.Healthy);
 
     /// <summary>
-    /// Describes commits missing from the registry database. Empty if there are none, or once the registry has
-    /// journaled that its state is unverified.
+    /// Describes committed writes that the registry database has lost, or is empty. Cleared once the registry has
+    /// recorded that it needs recovery.
     /// </summary>
     public Latest<string> LostCommits { get; } = new("");
 
@@ -114,8 +116,8 @@ public sealed record ReadModels(HostViewStore View)
     public Latest<Task<Done>> Confirmation { get; } = new(Task.FromResult(Done.Instance));
 
     /// <summary>
-    /// Set when the host actor system stops. The registry runs in the cluster actor system, and may open or write the
-    /// journal until this task completes.
+    /// Completes when the registry has stopped using the journal. Set when the host's actor system stops, because the
+    /// registry runs in a separate actor system that can outlive it.
     /// </summary>
     public Latest<Task> RegistryShutdown { get; } = new(Task.CompletedTask);
 
@@ -158,13 +160,15 @@ public sealed record ReadModels(HostViewStore View)
     /// <summary>Conflicts with another cluster that this host has met but not merged with.</summary>
     public Latest<ImmutableList<Conflict>> ClusterConflicts { get; } = new([]);
 
-    /// <summary>All open conflicts. No address is allocated within their prefixes.</summary>
+    /// <summary>
+    /// All unresolved conflicts, such as overlapping subnets. No address is allocated in the affected prefixes.
+    /// </summary>
     public ImmutableArray<Conflict> Conflicts =>
         ClusterConflicts.Current is { IsEmpty: false } local
             ? Catalogue.Current.Conflicts.AddRange(local)
             : Catalogue.Current.Conflicts;
 
-    /// <summary>Networks of the catalogue that this host cannot attach, and why.</summary>
+    /// <summary>The cluster's networks that could not be set up on this host, with the reasons.</summary>
     public Latest<ImmutableSortedDictionary<NetworkId, Refusal>> AttachFailures { get; } =
         new(ImmutableSortedDictionary<NetworkId, Refusal>.Empty);
 }
@@ -205,7 +209,9 @@ public sealed record PeerReadModel(
 {
     public static PeerReadModel Empty { get; } = new([], [], "");
 
-    /// <summary>Returns a peer's state. A peer that has not been a member since this node started is stale.</summary>
+    /// <summary>
+    /// Returns a peer's health, or <c>Stale</c> if this node has not seen it in the cluster since startup.
+    /// </summary>
     public PeerState GetState(HostId host) => Peers.TryGetValue(host, out var health) ? health.State : PeerState.Stale;
 }
 
@@ -259,7 +265,7 @@ public sealed record RegistrationReadModel(Refusal? Refusal, long NewerIncarnati
     public bool IsPending => ReferenceEquals(this, Initial);
 
     /// <summary>
-    /// Whether the registry was operational at the last registration, which repeats every few seconds.
+    /// Whether the registry was working when this host last registered with it. Hosts register every few seconds.
     /// </summary>
     public bool IsRegistryAvailable =>
         Refusal
@@ -267,7 +273,9 @@ public sealed record RegistrationReadModel(Refusal? Refusal, long NewerIncarnati
                 Code: RefusalCodes.RegistryUnreachable or RefusalCodes.JournalFailed or RefusalCodes.OutcomeUnknown
             };
 
-    /// <summary>Whether the host has rebooted and still expects the cluster to confirm its blocks.</summary>
+    /// <summary>
+    /// Whether this host has rebooted and is waiting for the cluster to confirm that it still owns its address blocks.
+    /// </summary>
     public bool IsAwaitingConfirmation { get; init; }
 }
 

@@ -1,14 +1,16 @@
 namespace IpvlanActors.Runtime;
 
 /// <summary>
-/// Tracks whether this host has its cluster's revocation list, which is part of the catalogue. Without the list, a
-/// revoked credential looks valid, so the host must reject all remote API callers.
+/// Tracks whether this host has received its cluster's credential revocation list from the registry. Without the list,
+/// a revoked credential looks valid, so the host must reject all remote API callers.
 /// </summary>
 public sealed class RevocationListState(ReadModels models)
 {
     private volatile bool _isKnown;
 
-    /// <summary>Once true, stays true until the node stops, even if the registry becomes unreachable.</summary>
+    /// <summary>
+    /// Whether this host has the revocation list. Stays true until shutdown, even if the registry becomes unreachable.
+    /// </summary>
     public bool IsKnown
     {
         get
@@ -34,11 +36,11 @@ public sealed class RevocationListState(ReadModels models)
 
     private bool HasClusterCatalogue()
     {
-        // A restored journal lacks the revocations since its backup.
+        // A journal restored from a backup lacks the revocations made after that backup.
         if (models.View.Current.Host.MustConfirm)
             return false;
 
-        // The host is joining another cluster and still has the catalogue of its old one.
+        // The host is joining another cluster and still has the revocation list of its old one.
         var cluster = models.Catalogue.Current.Cluster;
         if (
             cluster != default
@@ -53,8 +55,8 @@ public sealed class RevocationListState(ReadModels models)
         if (models.Catalogue.Current.Hosts.Count > 1)
             return true;
 
-        // A single-host catalogue may be left over from standalone use, or come from a registry that lost its data.
-        // Accept it only from a running registry, and only if no other host could know more.
+        // Registry state that lists only one host may be left over from standalone use or follow data loss. Trust it
+        // only if a running registry sent it and the cluster has no other host.
         return models.Compared.Current.Version > 0
             && models.Cluster.Current.Members.All(m => m.IsSelf || m.Host is null);
     }

@@ -11,10 +11,10 @@ internal static class Attachment
     public static string GetEndpointName(Configuration configuration, string container, string ifName) =>
         $"{GetPrefix(configuration)}{EscapeDots(ifName)}.{container}";
 
-    /// <summary>Whether an endpoint of the configuration's network is an attachment of this configuration.</summary>
+    /// <summary>Returns whether the endpoint's name shows that it was created through this CNI configuration.</summary>
     /// <remarks>
-    /// A dot after the prefix is the second half of an escaped dot: <c>cni-a..b.eth0.c1</c> belongs to configuration
-    /// a.b, not to a. An interface name that starts with a dot is indistinguishable, so it does not match either.
+    /// Dots in names are escaped by doubling, so <c>cni-a..b.eth0.c1</c> belongs to configuration "a.b", not "a". An
+    /// interface name that starts with a dot looks like such an escape, so it never matches.
     /// </remarks>
     public static bool BelongsTo(Configuration configuration, string endpoint)
     {

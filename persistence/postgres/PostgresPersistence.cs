@@ -16,8 +16,8 @@ public static class PostgresPersistence
     /// An Npgsql connection string, such as <c>Host=db1;Database=ipvland;Username=ipvland</c>.
     /// </param>
     /// <param name="termPersistenceId">
-    /// The persistence ID whose recovery starts a new leadership term, which locks out earlier writers. Empty disables
-    /// the lockout.
+    /// Replaying this persistence ID makes this process the only writer and locks out earlier ones. Empty disables the
+    /// lockout.
     /// </param>
     /// <param name="host">The name that identifies this writer to other hosts.</param>
     // Akka.Persistence loads these types by name from reference.conf, which the trimmer cannot see.

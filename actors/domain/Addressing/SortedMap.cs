@@ -65,8 +65,8 @@ public sealed class SortedMap<TKey, T> : IReadOnlyDictionary<TKey, T>
     }
 
     /// <summary>
-    /// Returns the added, removed and modified keys in order. If one map derives from the other, the cost is
-    /// proportional to the number of changes, including reverted ones.
+    /// Returns the added, removed and modified keys in order. If one map was made by editing the other, the cost is
+    /// proportional to the number of edits, even those later undone.
     /// </summary>
     public ImmutableArray<TKey> ChangedSince(SortedMap<TKey, T> old)
     {
@@ -167,8 +167,8 @@ public sealed class SortedMap<TKey, T> : IReadOnlyDictionary<TKey, T>
     }
 
     /// <summary>
-    /// Compares two trees by splitting both at the higher-priority root. That key is the root of any tree that contains
-    /// it.
+    /// Compares two treaps by splitting both at one key and recursing into the halves. It picks the root key with the
+    /// higher priority, which is either the other treap's root too or absent from it.
     /// </summary>
     private static void Diff(Node? old, Node? current, ImmutableArray<TKey>.Builder changed)
     {

@@ -14,7 +14,7 @@ public static class InputLimits
     public const int MaxEndpointNameLength = 128;
 
     /// <summary>
-    /// The maximum number each of a network's subnets, gateways, ranges, auxiliary addresses, options and labels.
+    /// The maximum length of each list in a network: subnets, gateways, ranges, auxiliary addresses, options, labels.
     /// </summary>
     public const int MaxNetworkListItems = 1000;
 

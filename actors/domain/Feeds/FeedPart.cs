@@ -22,10 +22,10 @@ public readonly record struct FeedId(string Name)
 }
 
 /// <summary>
-/// One fragment of a delta. Deltas are split because large messages would delay heartbeats on the same connection and
-/// make members appear down.
+/// One fragment of an update (delta) to a replicated data set (feed). Updates are split because large messages would
+/// delay heartbeats on the same connection and make members appear down.
 /// </summary>
-/// <param name="Digest">The feed's digest after the whole delta is applied.</param>
+/// <param name="Digest">The data set's version and hash after the whole update is applied.</param>
 /// <param name="From">
 /// The base version (see <see cref="FeedDelta"/>). In a part that only announces the current version, it equals the
 /// digest's version and there are no changes.
@@ -83,10 +83,10 @@ public sealed record FeedReassembler(ImmutableList<FeedPart> Parts)
     public static FeedReassembler Empty { get; } = new([]);
 
     /// <summary>
-    /// Adds a part. Part 0 starts a new delta. Any other out-of-sequence part discards the partial delta, which is
-    /// requested again when digests are compared.
+    /// Adds a fragment of an update. Fragment 0 starts a new update. Any other out-of-order fragment discards the
+    /// incomplete update, which is requested again when the hosts next compare versions.
     /// </summary>
-    /// <param name="limit">The feed's item limit. A delta with more than twice as many changes is discarded.</param>
+    /// <param name="limit">The data set's item limit. An update with over twice as many changes is discarded.</param>
     public (FeedReassembler Next, FeedDelta? Whole) Add(FeedPart part, int limit)
     {
         if (part.Number != 0 && !IsNextPart(part))

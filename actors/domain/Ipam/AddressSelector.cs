@@ -47,7 +47,8 @@ public static class AddressSelector
         chosen is { } ip && c.HasMultiplePerFamily ? c with { ExcludedAddresses = c.ExcludedAddresses.Add(ip) } : c;
 
     /// <returns>
-    /// An address or a refusal. Both are null if the request was for any address of a family that the network lacks.
+    /// An address or a refusal. Both are null if the request names only an address family and the network has no subnet
+    /// of that family.
     /// </returns>
     public static (Ip? Address, Refusal? Refusal) Choose(Prefix requested, AllocateAddresses c, HostNetworkState state)
     {
@@ -139,8 +140,8 @@ public static class AddressSelector
     }
 
     /// <summary>
-    /// Returns whether open conflicts allow requesting a block in the subnet. The registry skips conflicting ranges by
-    /// itself, except those shared with another cluster, which it does not know about.
+    /// Returns whether this host may request an address block in the subnet despite unresolved address conflicts. The
+    /// registry avoids the conflicting ranges it knows, but it does not know about overlaps with another cluster.
     /// </summary>
     private static bool MayClaim(Prefix subnet, AllocateAddresses c) =>
         !c.Conflicts.Any(x => x.Kind == ConflictKind.Cluster ? x.Prefixes.Any(subnet.Overlaps) : x.Covers(subnet));

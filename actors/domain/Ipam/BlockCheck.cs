@@ -17,8 +17,8 @@ public delegate ImmutableArray<HostNetworkCommand> BlockEvaluator(
 );
 
 /// <summary>
-/// The local and registered blocks as of the last comparison. Blocks that were consistent and have not changed are
-/// skipped next time.
+/// The address blocks that this host and the registry each listed when last compared. The next comparison skips blocks
+/// that matched and have not changed.
 /// </summary>
 public sealed record ComparedBlocks(
     PrefixMap<OwnBlock> Local,
@@ -50,8 +50,8 @@ public sealed record ComparedBlocks(
 }
 
 /// <summary>
-/// Updates this host's address blocks and its lent and borrowed addresses from the registry's published state. That
-/// state can lag, so an unlisted block counts as revoked only if the state already reflects its assignment
+/// Updates this host's address blocks and its lent and borrowed addresses from the registry's published state. A block
+/// missing from that state counts as revoked, unless the state is older than the block's assignment
 /// (<see cref="CatalogueEntry.CoversEpoch"/>).
 /// </summary>
 public static class BlockCheck
@@ -118,8 +118,8 @@ public static class BlockCheck
     ) => entry.Blocks.GetContained(block).Where(l => l.Value.Host != self && !l.Value.IsOffered);
 
     /// <summary>
-    /// Returns blocks that the registry lists for this host but the host does not hold, because a release or a grant
-    /// was not delivered. Release them only when no block request is in flight, since one could be its result.
+    /// Returns address blocks that the registry assigns to this host but the host does not hold, because a message was
+    /// lost. Do not release them while a block request is pending: its reply may deliver one of them.
     /// </summary>
     public static ImmutableArray<Claim> FindOrphanedClaims(
         HostId self,

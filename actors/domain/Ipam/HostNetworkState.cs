@@ -34,11 +34,15 @@ public sealed record HostNetworkState(
     public RuntimeBinding? Binding { get; init; }
 
     /// <summary>
-    /// The highest block assignment number (epoch) this host has ever held. A grant at or below it is stale.
+    /// The highest sequence number of any address block assignment that this host has received. An incoming assignment
+    /// with the same or a lower number is stale.
     /// </summary>
     public long LastEpoch { get; init; }
 
-    /// <summary>Revoked blocks in which endpoints still hold addresses, with their last assignment numbers.</summary>
+    /// <summary>
+    /// Address blocks taken from this host while its endpoints still use them. The value is the sequence number of the
+    /// block's last assignment to this host.
+    /// </summary>
     public ImmutableSortedDictionary<Prefix, long> Lost { get; init; } = ImmutableSortedDictionary<Prefix, long>.Empty;
 
     /// <summary>
@@ -177,8 +181,8 @@ public sealed record OwnBlock(
         ImmutableSortedDictionary<Ip, LentAddress>.Empty;
 
     /// <summary>
-    /// The earliest release time of a free address in UTC ticks, or 0 if one has never been used. Lets allocation skip
-    /// blocks that are entirely in cooldown, since a host with high churn has thousands of such addresses.
+    /// When the longest-free address in the block was released, in UTC ticks, or 0 if some address was never used. Lets
+    /// allocation skip blocks whose free addresses are all in cooldown; a busy host has thousands of such addresses.
     /// </summary>
     public long FreeSince { get; init; }
 
@@ -190,8 +194,8 @@ public sealed record OwnBlock(
         );
 
     /// <summary>
-    /// Counts the addresses available for automatic allocation. Includes those in cooldown, because they are reused
-    /// before another block is claimed. Capped at 2^64, and a double so that sums cannot overflow.
+    /// Counts the addresses available for automatic allocation, up to 2^64. Recently released ones count, because they
+    /// are reused before another block is requested. Returns a double so that sums cannot overflow.
     /// </summary>
     public double CountFree(Prefix prefix, SubnetSpec subnet)
     {
@@ -230,8 +234,8 @@ public sealed record OwnBlock(
 public sealed record LentAddress(HostId To, long Epoch)
 {
     /// <summary>
-    /// A sentinel that blocks an address because it responds to probes, probably from a container on the block's
-    /// previous owner. It is cleared when the address stops responding, never by a registry update.
+    /// A sentinel that excludes an address from allocation because it responds to probes. A container on the host that
+    /// last owned its block probably still uses it. Cleared when the responses stop, never by a registry update.
     /// </summary>
     public const long InUseEpoch = long.MaxValue;
 
@@ -246,6 +250,7 @@ public sealed record AddressHolder(string Name, ImmutableArray<Ip> Addresses)
 }
 
 /// <param name="IsMaker">
-/// Whether the runtime created the network. If so, removing it there removes it cluster-wide.
+/// Whether the network was created through the container runtime, such as Docker. If so, removing it from the runtime
+/// removes it cluster-wide.
 /// </param>
 public sealed record RuntimeBinding(string Key, bool IsMaker);

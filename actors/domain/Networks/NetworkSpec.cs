@@ -31,14 +31,17 @@ public sealed record NetworkSpec(
     public bool IsIsolated => Internal || Parents.IsNone;
 
     /// <summary>
-    /// Whether blocks are advertised to peers. False for a parent inside a container, whose connectivity is unknown.
+    /// Whether hosts advertise routes to their address blocks. False if the parent link is inside a container, because
+    /// that link's connectivity is unknown.
     /// </summary>
     public bool IsRouted => Mode != IpvlanMode.L2 && !IsIsolated && !Parents.InContainer;
 
     /// <summary>Whether the network provides a container's default route if no other network does.</summary>
     public bool WantsDefaultRoute => NetworkOptions.DefaultRoute.IsEnabled(Options);
 
-    /// <summary>Whether each host gets its own endpoint while it has containers on the network.</summary>
+    /// <summary>
+    /// Whether each host with containers on the network gets an ipvlan link of its own, so that it can reach them.
+    /// </summary>
     public bool HasHostAccess => NetworkOptions.HostAccess.IsEnabled(Options);
 
     /// <summary>How traffic reaches hosts behind a router, or null to use each host's setting.</summary>

@@ -4,9 +4,9 @@ using IpvlanActors.Domain.Kernel;
 namespace IpvlanActors.Domain.Reconciling;
 
 /// <summary>
-/// Places the unreachable routes for local blocks where a BGP daemon can announce them. They go in the main table, the
-/// only one that FRR redistributes for both families, and in a separate table that BIRD can read alongside an existing
-/// main-table configuration.
+/// Exposes this host's address blocks to a BGP daemon as routes of type <c>unreachable</c>. FRR needs them in the main
+/// table, the only one it redistributes for both IPv4 and IPv6. A copy in a separate table lets BIRD read them
+/// alongside an existing main-table configuration.
 /// </summary>
 /// <param name="Table">The additional table, or 0 for none.</param>
 /// <param name="MayAnnounce">
@@ -29,7 +29,9 @@ public sealed record BlockAnnouncements(uint Table, bool MayAnnounce)
             ),
         ];
 
-    /// <summary>Expands each addition or deletion of a local block's route to the main and additional tables.</summary>
+    /// <summary>
+    /// Rewrites route operations for this host's address blocks to cover both the main table and the table for BIRD.
+    /// </summary>
     public ImmutableArray<KernelOp> Apply(IEnumerable<KernelOp> ops) =>
         [
             .. ops.SelectMany(op =>

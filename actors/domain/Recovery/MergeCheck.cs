@@ -33,8 +33,9 @@ public sealed record MergeCheck(
     public bool IsSameCluster => Own.Cluster != default && Own.Cluster == Other.Cluster;
 
     /// <summary>
-    /// The other cluster has already merged in this cluster's data, so this host must join it. If each has merged in
-    /// the other, the lower cluster ID survives. A host without a cluster ID joins the cluster that lists it.
+    /// Whether this host must join the other cluster, because that cluster has already imported this cluster's data. If
+    /// both imported each other's, the lower cluster ID wins. A host without a cluster ID joins the cluster that lists
+    /// it as a member.
     /// </summary>
     public bool MustFollow =>
         Own.Cluster == default
@@ -42,8 +43,9 @@ public sealed record MergeCheck(
             : HasAbsorbed(Target, Own.Cluster) && (!HasAbsorbed(Joining, Other.Cluster) || Other.Cluster < Own.Cluster);
 
     /// <summary>
-    /// This host may merge without an operator's command. The first seed host joins only a multi-host cluster that
-    /// contains one of its seeds or lists its address, so two single hosts never both join each other.
+    /// Whether this host may join the other cluster without an operator's command. Two lone hosts must not join each
+    /// other at once, so the first host in the seed list joins only a multi-host cluster. That cluster must also
+    /// contain one of its seeds or list its address.
     /// </summary>
     public bool IsAutomatic =>
         Own.IsAlone
@@ -55,7 +57,7 @@ public sealed record MergeCheck(
         );
 
     /// <summary>
-    /// The contacted host has not yet received its registry's state, so a merge preview would be wrong.
+    /// Whether a merge preview would be wrong, because the contacted host has not yet received its own cluster's state.
     /// </summary>
     public bool IsUnsettled =>
         Target[0] is { IsLegacy: false, Catalogue: var catalogue }
@@ -80,7 +82,8 @@ public sealed record MergeCheck(
         if (IsUnsettled || (hasRegistry && Target.All(r => r.Host != Other.Registry)))
             return Refuse(RefusalCodes.NotReady, "its registry is not ready. Run 'ipvlanctl status' there.");
 
-        // A host without seed addresses searches for peers only after it has handed its registry to another host.
+        // A host without seeds can merge only by handing its registry role to the other cluster. It would otherwise
+        // never search for peers.
         if (Seeds.IsEmpty && !(OwnsRegistry && hasRegistry))
         {
             return Refuse(

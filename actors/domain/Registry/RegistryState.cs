@@ -10,12 +10,14 @@ namespace IpvlanActors.Domain.Registry;
 /// <param name="RetiredEvents">
 /// The number of events in removed networks' journals plus the number of lost events.
 /// </param>
-/// <param name="Adopted">The catalogue version recovered so far, or null if the registry is not recovering.</param>
+/// <param name="Adopted">
+/// During registry recovery, the version of the cluster state recovered from the hosts so far. Otherwise null.
+/// </param>
 public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long RetiredEvents, long? Adopted = null)
 {
     /// <summary>
-    /// Limits the removed networks listed in the published state. An older removal is published again if a host needs
-    /// it.
+    /// The maximum number of network removals that the registry publishes to hosts. An older removal is published again
+    /// if a host needs it.
     /// </summary>
     public const int MaxPublishedRemovals = 1_024;
 
@@ -27,9 +29,7 @@ public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long Reti
     /// <inheritdoc cref="Catalogue.Revoked"/>
     public ImmutableDictionary<string, Stamp> Revoked { get; init; } = [];
 
-    /// <summary>
-    /// An index of <see cref="Networks"/> by name. Names are unique, as are the subnets indexed below.
-    /// </summary>
+    /// <summary>An index of <see cref="Networks"/> by their unique names.</summary>
     private ImmutableDictionary<string, NetworkId> Names { get; init; } = [];
 
     private PrefixMap<NetworkId> Subnets { get; init; } = PrefixMap<NetworkId>.Empty;
@@ -50,7 +50,7 @@ public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long Reti
     [JsonIgnore]
     public Tombstones Tombstones { get; private init; } = Tombstones.Empty;
 
-    /// <summary>Every network ever removed, including those whose tombstones have aged out.</summary>
+    /// <summary>Every network ever removed, including removals too old to still be published to hosts.</summary>
     [JsonIgnore]
     public ImmutableHashSet<NetworkId> RemovedNetworks { get; private init; } = [];
 
@@ -68,7 +68,10 @@ public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long Reti
             Conflicts = Conflicts,
         };
 
-    /// <summary>Whether this state is at least as recent as a host's stored cluster ID and leadership term.</summary>
+    /// <summary>
+    /// Whether this registry state is up to date for a host. The host must know either no cluster, or this cluster and
+    /// no later registry takeover (term).
+    /// </summary>
     public bool IsCurrentFor(Guid cluster, long term) =>
         Cluster != default && (cluster == default || (cluster == Cluster && term <= Term));
 
@@ -106,7 +109,7 @@ public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long Reti
     }
 
     /// <summary>
-    /// Returns a network on the same host link with a different mode or flag, or null if there is none.
+    /// Finds another network that uses the same parent link with a different ipvlan mode or flag, or returns null.
     /// </summary>
     public NetworkSpec? FindParentConflict(NetworkId network, NetworkSpec spec) =>
         IsOnHostLink(spec) ? Parents.FindConflict(spec.Parents.Name, network, spec) : null;

@@ -3,7 +3,7 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Routes;
 
-/// <summary>An incrementally updated index that finds the catalogue network containing a prefix.</summary>
+/// <summary>An incrementally updated index that finds which of the cluster's networks contains a prefix.</summary>
 internal sealed class NetworksByPrefix
 {
     private SortedMap<NetworkId, CatalogueEntry> _networks = SortedMap<NetworkId, CatalogueEntry>.Empty;

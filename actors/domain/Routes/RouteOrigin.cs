@@ -78,8 +78,8 @@ public static class RouteOrigin
     }
 
     /// <summary>
-    /// Whether an address is likely to be stable. A /32 or /128 is usually shared, and temporary or deprecated
-    /// addresses expire.
+    /// Whether an address is likely to stay on this host. A /32 or /128 is usually a virtual IP shared between hosts,
+    /// and temporary or deprecated addresses expire.
     /// </summary>
     private static bool IsStable(ObservedAddress address) =>
         !address.Secondary && address.Address.PrefixLength < address.Address.Address.BitWidth;

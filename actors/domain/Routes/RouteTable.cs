@@ -33,26 +33,26 @@ public sealed class RouteTable(RouteBasis basis)
     /// <summary>The advertisements received from each host.</summary>
     private readonly Dictionary<HostId, Dictionary<HopKey, HopAdvertisement>> _hops = [];
 
-    /// <summary>Cached validation results for advertised next hops, valid for the current inputs.</summary>
+    /// <summary>Next-hop validation results, cached for the current registry, host and kernel state.</summary>
     private readonly Dictionary<(HostId, HopKey), HopVerdict> _hopVerdicts = [];
     private readonly Dictionary<Prefix, Route> _retained = [];
     private readonly Dictionary<Prefix, Route> _desired = [];
     private readonly NetworksByPrefix _byPrefix = new();
 
     /// <summary>
-    /// Hosts assumed to be on another segment because their link-local next hop does not respond. The address alone
-    /// does not reveal the segment.
+    /// Peers assumed to be on another L2 segment because their link-local next hop does not respond. A link-local
+    /// address does not reveal which segment it is on.
     /// </summary>
     private readonly HashSet<(LinkName Link, Ip Tunnel)> _offSegment = [];
     private IReadOnlyList<Route>? _retainedSnapshot;
 
     /// <summary>
-    /// Whether existing kernel routes have been imported. Tracked separately, because the basis may already be known at
-    /// construction.
+    /// Whether the routes found in the kernel at startup have been imported. Known kernel state does not imply this,
+    /// because the constructor may receive that state without importing them.
     /// </summary>
     private bool _hasImportedRoutes;
 
-    /// <summary>The inputs used for the latest validation.</summary>
+    /// <summary>The registry, host and kernel state against which routes were last validated.</summary>
     public RouteBasis Basis { get; private set; } = basis;
 
     /// <summary>The routes that should be installed in the kernel.</summary>
@@ -130,8 +130,8 @@ public sealed class RouteTable(RouteBasis basis)
     }
 
     /// <summary>
-    /// Handles dead next hops. Switches to a tunnel if the host accepts one and nothing else indicates that it is on
-    /// this segment.
+    /// Switches peers whose link-local next hop is dead to a tunnel. Skips peers that accept no tunnels or are known to
+    /// be on this L2 segment.
     /// </summary>
     public RouteChanges OnHopsDown(IReadOnlySet<Hop> dead)
     {
@@ -173,7 +173,7 @@ public sealed class RouteTable(RouteBasis basis)
     }
 
     /// <param name="block">
-    /// The block to revalidate, including addresses lent from it, or null for the whole network.
+    /// The address block to revalidate, along with its addresses that other hosts have borrowed. Null for all blocks.
     /// </param>
     private void Revalidate(NetworkId network, Prefix? block, Catalogue old, TableUpdate update)
     {
@@ -206,7 +206,8 @@ public sealed class RouteTable(RouteBasis basis)
     }
 
     /// <summary>
-    /// Whether a peer owns the routed block. An address that a host has only asked to borrow is not yet that host's.
+    /// Whether the network is routed and another host owns the address block. A pending request to borrow an address
+    /// does not count as ownership.
     /// </summary>
     private bool IsOwnedByPeer(CatalogueEntry entry, BlockOwner owner) =>
         entry.Spec.IsRouted && !owner.IsOffered && owner.Host != Basis.View.Host.Id;
@@ -236,7 +237,9 @@ public sealed class RouteTable(RouteBasis basis)
         return RouteVerifier.Validate(block, ad, hopVerdict, Basis);
     }
 
-    /// <summary>Finds a peer's next hop. A merged network has several IDs, and the peer may use any of them.</summary>
+    /// <summary>
+    /// Finds a peer's next hop for a network. After clusters merge, a network can have several IDs, so all are tried.
+    /// </summary>
     private HopAdvertisement? FindHop(HostId owner, HopKey key)
     {
         if (!_hops.TryGetValue(owner, out var hops))
@@ -271,8 +274,9 @@ public sealed class RouteTable(RouteBasis basis)
     }
 
     /// <summary>
-    /// Chooses between the computed route and one retained from startup, based on the current owner and whether it has
-    /// sent an update. A cached catalogue never overrides a retained route, which may be newer.
+    /// Chooses between the computed route and one found in the kernel at startup. The kernel's route is kept until its
+    /// peer sends an update or the prefix has no remote owner. Registry state cached on disk never overrides the
+    /// kernel's route, which may be newer.
     /// </summary>
     private Route? SelectRoute(Prefix prefix, Route? computed)
     {
@@ -331,8 +335,8 @@ public sealed class RouteTable(RouteBasis basis)
             ImmutableArray.CreateBuilder<(HostId Owner, Prefix Block, RouteRejection Why)>();
 
         /// <summary>
-        /// Records a result. A route wins over null in either order, because a network may have replaced another with
-        /// the same prefixes.
+        /// Records the route computed for a prefix. Null never overwrites a route, because one update may remove a
+        /// network and add another with the same prefixes.
         /// </summary>
         public void SetRoute(Prefix prefix, Route? route)
         {

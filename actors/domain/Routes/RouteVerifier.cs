@@ -50,10 +50,10 @@ public static class RejectCodes
     public static bool HasGracePeriod(string code) => code is NotAttached;
 }
 
-/// <summary>The result of validating an advertised next hop, independent of any block.</summary>
+/// <summary>The result of validating a peer's next hop, shared by all routes through it.</summary>
 /// <param name="Device">The hop's link, or null if the hop was rejected.</param>
 /// <param name="Connected">
-/// Locally connected prefixes that overlap the network. Blocks that overlap them are rejected.
+/// This host's directly connected subnets that overlap the network. Routes that overlap them are rejected.
 /// </param>
 public sealed record HopVerdict(LinkName? Device, ImmutableArray<Prefix> Connected, RouteRejection? Rejection)
 {
@@ -162,14 +162,14 @@ public static class RouteVerifier
             .ToList();
         if (ad.NextHop is not { IsV6: true, IsLinkLocal: true })
         {
-            // A parent without an address may have just lost it and still be on the peer's segment.
+            // Do not tunnel if the parent link has no address: it may have just lost one on the peer's segment.
             return linkAddresses.Exists(a => a.Address.Family == ad.NextHop.Family && !a.Address.IsLinkLocal)
                 && !linkAddresses.Exists(a => a.Prefix.Contains(ad.NextHop))
                 && !basis.Kernel.Addresses.Any(a => a.Address.Address == ad.NextHop);
         }
 
-        // A link-local address does not identify a segment. Assume another segment if it does not respond or duplicates
-        // a local address, unless the peer's tunnel endpoint is in a connected subnet.
+        // A link-local next hop does not identify a segment. The peer is local if its tunnel endpoint is in a connected
+        // subnet. Otherwise, tunnel if the next hop does not respond or is also one of our own addresses.
         return !basis.Kernel.Addresses.Any(a => a.Address.Prefix.Contains(host))
             && (offSegment.Contains((link.Name, host)) || linkAddresses.Exists(a => a.Address == ad.NextHop));
     }

@@ -18,7 +18,7 @@ namespace IpvlanActors.Runtime.Clients;
 /// <param name="commands">The command dispatcher in the host actor system.</param>
 internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : UntypedActor
 {
-    /// <summary>Longer than the dispatcher's timeout, which produces a more specific error.</summary>
+    /// <summary>Long enough for the command dispatcher to time out first, because its error is more specific.</summary>
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(110);
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
@@ -153,9 +153,8 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
         };
 
     /// <summary>
-    /// Identifies a client without a certificate by its address, and trusts it like a host. The address is parsed from
-    /// the sender's name, because Akka names the proxy actor for a client after that client's path. Clients with a
-    /// certificate were already identified by the transport.
+    /// Identifies a client that has no certificate, and trusts it like a host. Its identity is its network address,
+    /// which Akka embeds in the name of the sending proxy actor. The transport identifies clients with certificates.
     /// </summary>
     private Wire.Asker IdentifyAnonymousClient()
     {

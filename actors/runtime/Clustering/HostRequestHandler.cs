@@ -53,8 +53,8 @@ internal sealed class HostRequestHandler(NodeContext node, IActorRef networks)
     private NetworkId ToLocalId(NetworkId network) => node.ReadModels.Catalogue.Current.GetKey(network);
 
     /// <summary>
-    /// Returns why this host cannot release the network's blocks, or null. During recovery, the journal alone does not
-    /// prove that the network is unused.
+    /// Returns why this host cannot release the network's address blocks, or null if it can. During recovery,
+    /// containers that are missing from the journal may still be using them.
     /// </summary>
     private Refusal? CheckCanSurrender(NetworkId network)
     {

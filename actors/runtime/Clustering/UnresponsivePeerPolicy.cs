@@ -10,7 +10,7 @@ namespace IpvlanActors.Runtime.Clustering;
 /// </summary>
 internal sealed class UnresponsivePeerPolicy(ClusterConnection connection)
 {
-    /// <summary>A reconnect may need repeating, but a frozen member must not cause endless reconnects.</summary>
+    /// <summary>Limits the reconnects caused by one unresponsive member, which may be frozen permanently.</summary>
     private const int MaxAttemptsPerMember = 3;
 
     private readonly Dictionary<UniqueAddress, int> _attempts = [];

@@ -17,8 +17,8 @@ internal sealed class JoinEndpointHandler(
 )
 {
     /// <summary>
-    /// Serializes joins per namespace inode, because the routes for a container's second network depend on those of its
-    /// first.
+    /// Connects each container (keyed by namespace inode) to one network at a time, because the routes for its second
+    /// network depend on those of its first.
     /// </summary>
     private readonly KeyedLock<ulong> _joins = new();
 

@@ -49,7 +49,7 @@ internal sealed class FeedPublisher(HostId self, FeedMembers members, FeedOutbox
         }
     }
 
-    /// <returns>Whether the catalogue is newer than the last one published.</returns>
+    /// <returns>Whether this version of the cluster's network list is newer than the last one published.</returns>
     public bool Publish(Catalogue previous, Catalogue catalogue)
     {
         if (Find(FeedId.Catalogue) is not { } current)
@@ -65,14 +65,14 @@ internal sealed class FeedPublisher(HostId self, FeedMembers members, FeedOutbox
         return true;
     }
 
-    /// <summary>Sends the current digests to a new member without waiting for gossip.</summary>
+    /// <summary>Sends a new member the version and hash of each published data set, ahead of gossip.</summary>
     public void AnnounceTo(Address member)
     {
         foreach (var (id, feed) in _feeds)
             Send(member, new FeedUpdate(FeedPart.Announcement(id, feed.Digest)));
     }
 
-    /// <param name="replica">The local copy, used if another host writes the feed.</param>
+    /// <param name="replica">This host's copy of the requested data set, used if another host publishes it.</param>
     public void OnRequest(FeedRequest request, Address requester, Feed replica)
     {
         var isOwn = _feeds.TryGetValue(request.Feed, out var own);

@@ -3,7 +3,7 @@ using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Runtime.Kernel;
 
-/// <summary>Sent by the reconciler to itself to request a run.</summary>
+/// <summary>A message that the reconciler sends itself to start a reconciliation.</summary>
 internal sealed record RunRequested(bool WithSandboxes) : INoSerializationVerificationNeeded;
 
 /// <summary>
@@ -24,8 +24,8 @@ internal sealed class KernelEchoFilter(ITimerScheduler timers)
     private const string Run = "run";
 
     /// <summary>
-    /// The delay before the next reconciliation. Each parent link that we create triggers one, so when many are created
-    /// in a row, reconciliations are limited to one per second.
+    /// The delay before the next reconciliation. It rises to one second while we create parent links in quick
+    /// succession, because each new link triggers a reconciliation.
     /// </summary>
     public TimeSpan RunDelay =>
         timers.IsTimerActive(Parent) && timers.IsTimerActive(Run) ? SuppressionWindow : DebounceDelay;
@@ -44,8 +44,8 @@ internal sealed class KernelEchoFilter(ITimerScheduler timers)
         timers.StartSingleTimer(Routes, new RunRequested(WithSandboxes: false), SuppressionWindow);
 
     /// <summary>
-    /// Returns the changes that may be external. A join's link and its block's route are often reported together. After
-    /// a buffer overrun, nothing is filtered out.
+    /// Filters out kernel notifications caused by our own link and route changes, which often arrive together. After a
+    /// netlink buffer overrun, nothing is filtered out.
     /// </summary>
     /// <param name="hasPendingLinks">Whether links are currently being created or deleted.</param>
     public KernelChanges GetExternalChanges(KernelChanges changes, bool hasPendingLinks)

@@ -6,8 +6,9 @@ using IpvlanActors.Domain.Reconciling;
 namespace IpvlanActors.Runtime.Kernel;
 
 /// <summary>
-/// Finds orphaned container links, which the journal does not record. They arise only if the journal was lost or
-/// restored while the node was stopped, so the first run scans all namespaces and later runs only those with orphans.
+/// Finds orphans: container links that are missing from the journal. They arise only if the journal was lost or
+/// restored while the node was stopped. The first scan therefore covers all namespaces, and later scans cover only
+/// those with orphans.
 /// </summary>
 internal static class OrphanScanner
 {
@@ -38,7 +39,7 @@ internal static class OrphanScanner
         return found.ToImmutable();
     }
 
-    /// <summary>Filters out the links of existing endpoints, which are reconciled in their recorded sandbox.</summary>
+    /// <summary>Filters out the links of known endpoints, because normal reconciliation already handles them.</summary>
     public static IEnumerable<ObservedSandbox> ExcludeKnownLinks(
         ImmutableArray<ObservedSandbox> found,
         HostView view
@@ -50,7 +51,10 @@ internal static class OrphanScanner
             }
         );
 
-    /// <summary>Selects the orphans. Links that a crash left behind after a recorded removal are excluded.</summary>
+    /// <summary>
+    /// Finds container links whose endpoints the journal has never recorded. This excludes links that a crash left
+    /// behind after their endpoints were removed.
+    /// </summary>
     /// <param name="isFullScan">Whether all containers were scanned. If not, previous orphans are carried over.</param>
     public static async Task<OrphanedLinks> FindOrphans(
         ImmutableArray<ObservedSandbox> sandboxes,

@@ -11,7 +11,9 @@ namespace IpvlanActors.Runtime.Kernel;
 
 /// <summary>One reconciliation run: compares desired and observed state and applies the difference.</summary>
 /// <param name="peerRoutes">The routes to peers. Installed routes are kept until these are known.</param>
-/// <param name="leaving">Endpoints whose slaves are being deleted, but whose leave is not yet persisted.</param>
+/// <param name="leaving">
+/// Endpoints whose links are being deleted, but that the journal still shows as connected.
+/// </param>
 internal sealed class ReconcileRun(
     NetlinkWorkerPool netlink,
     NodeContext node,
@@ -47,7 +49,7 @@ internal sealed class ReconcileRun(
             stale ??= previous.Host.MustConfirm ? StaleEndpoints.Find(previous, observed.Sandboxes) : [];
         var found = await OrphanScanner.Scan(netlink, node, observed.Sandboxes, withSandboxes);
 
-        // Read the journal view after the kernel, so that a newly created link is never mistaken for an orphan.
+        // Read the journaled state after the kernel state, so that every newly created link has a known endpoint.
         var view = node.View.Current;
         observed = observed with
         {
@@ -92,7 +94,10 @@ internal sealed class ReconcileRun(
         };
     }
 
-    /// <summary>Finds shadowed routes to peers and to local blocks, which another host may also advertise.</summary>
+    /// <summary>
+    /// Finds our routes that another kernel route overrides. Checks routes to peers, and routes to this host's address
+    /// blocks, which another host may also advertise.
+    /// </summary>
     private async Task<ImmutableDictionary<Prefix, ShadowedRoute>> FindShadowedRoutes(IEnumerable<Route> desired) =>
         (
             await netlink.FindShadowedRoutes(
@@ -102,16 +107,15 @@ internal sealed class ReconcileRun(
             .DistinctBy(o => o.OwnRoute.Destination) // a block changing owner may briefly have both routes
             .ToImmutableDictionary(o => o.OwnRoute.Destination);
 
-    /// <summary>Returns the problems from the last sandbox scan for endpoints that are still joined.</summary>
+    /// <summary>Returns the problems that the last scan of containers found, for endpoints still connected.</summary>
     private IEnumerable<KernelProblem> GetRetainedProblems(HostView view) =>
         node.ReadModels.Kernel.Current.Problems.Where(p =>
             p.Endpoint is { } endpoint && view.Endpoints.GetValueOrDefault(endpoint) is { IsJoined: true }
         );
 
     /// <summary>
-    /// Returns the sandboxes that may contain our links. One that an endpoint has left is included only until it is
-    /// known to be destroyed: searching for a destroyed namespace scans all of /proc, and the endpoint may exist for
-    /// years.
+    /// Returns the container namespaces that may hold our links. Skips a disconnected endpoint's namespace once it is
+    /// known to be destroyed: each search for it scans all of /proc, and the endpoint may exist for years.
     /// </summary>
     private static IEnumerable<Sandbox> GetSandboxesToScan(HostView view, ImmutableHashSet<Sandbox> destroyed) =>
         view
@@ -122,8 +126,8 @@ internal sealed class ReconcileRun(
             .Distinct();
 
     /// <summary>
-    /// Returns the destroyed sandboxes: those already known and skipped, and those that this run did not find and that
-    /// needed no cleanup.
+    /// Returns the container namespaces known to be destroyed. A namespace is added once a scan fails to find it and no
+    /// link in it awaits deletion.
     /// </summary>
     private static ImmutableHashSet<Sandbox> GetDestroyedSandboxes(
         HostView view,

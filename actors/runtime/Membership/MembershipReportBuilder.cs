@@ -20,7 +20,7 @@ internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster,
     private bool IsNew =>
         !node.View.Current.Host.HasHadPeers && KnownMembers.GetAll(node.ReadModels).All(m => m.Host == node.Host);
 
-    /// <summary>Returns whether this host or the peer has the other as a seed or a known member.</summary>
+    /// <summary>Returns whether either host lists the other among its seeds or known cluster members.</summary>
     public bool IsListed(Address peer, MembershipReport report) =>
         report.RecipientIsKnown || GetPeerAddresses().Contains(peer.ToString());
 
@@ -34,7 +34,7 @@ internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster,
             .Distinct()
             .Where(a => a != cluster.SelfAddress.ToString());
 
-    /// <param name="promise">See <see cref="MembershipReport.Promise"/>.</param>
+    /// <param name="promise">This host's vote for the host that should re-form the cluster, or default if none.</param>
     public SearchFacts BuildSearchFacts(HostId promise)
     {
         var own = Build(promise, null);
@@ -50,8 +50,8 @@ internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster,
         };
     }
 
-    /// <param name="promise">See <see cref="MembershipReport.Promise"/>.</param>
-    /// <param name="recipient">The recipient.</param>
+    /// <param name="promise">This host's vote for the host that should re-form the cluster, or default if none.</param>
+    /// <param name="recipient">The address of the peer that will receive the report, if any.</param>
     /// <param name="instance">The recipient's instance ID, or null if unknown.</param>
     public MembershipReport Build(HostId promise, Address? recipient, int? instance = null)
     {
@@ -61,7 +61,8 @@ internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster,
         var remembered = KnownMembers.GetAll(models);
         var isFounder = settings.IsFounder(cluster.SelfAddress);
         var mayForm = remembered.IsEmpty ? memory is null && isFounder : !IsNew || isFounder;
-        // A previously standalone host reports zeros, so that it is not elected over hosts re-forming their cluster.
+        // A formerly standalone host reports the oldest possible state, so that it loses the election to hosts that are
+        // re-forming their existing cluster.
         var (term, version) = IsNew && !IsMember ? (0, 0) : (memory?.Term ?? 0, catalogue.Version);
         if (catalogue.Cluster != default && catalogue.Cluster != memory?.Id)
             version = 0; // a merge is in progress, and the catalogue is still the previous cluster's

@@ -59,7 +59,7 @@ internal sealed class AddressAllocator(
     }
 
     /// <param name="requested">One prefix per address to allocate. See <see cref="RequestedAddresses"/>.</param>
-    /// <param name="caller">See <see cref="Stamp.Asker"/>.</param>
+    /// <param name="caller">The user, token, certificate or container runtime to record as the requester.</param>
     public AllocateAddresses CreateCommand(
         EndpointId endpoint,
         string name,
@@ -69,7 +69,7 @@ internal sealed class AddressAllocator(
 
     private AllocateAddresses Prepare(Func<AllocateAddresses> createCommand, AllocationRetryState retry)
     {
-        // Read conflicts before checking block ownership: the update that resolves one may also reassign a block.
+        // Read address conflicts first: a registry update that resolves a conflict may also reassign an address block.
         var conflicts = node.ReadModels.Conflicts;
         ownership.CompareIfChanged();
         var command = createCommand();

@@ -64,7 +64,7 @@ internal sealed class AddressProbe(IHostNetwork network, NodeContext node, Netli
             OtherHosts = node.ReadModels.OtherHosts.Current,
         };
 
-        // Gateway and host addresses may respond too. They are never allocated, so the refusal is harmless.
+        // Reserving a gateway or host address is refused. That is harmless, because they are never allocated.
         if (await network.Execute(command) is not null)
             return;
         network.Log.Warning(
@@ -78,7 +78,9 @@ internal sealed class AddressProbe(IHostNetwork network, NodeContext node, Netli
         RecordResponder(address, mac);
     }
 
-    /// <summary>Frees reserved addresses that no longer respond, and retries probes that could not run.</summary>
+    /// <summary>
+    /// Probes addresses found in use earlier and frees those that no longer respond. Retries probes that could not run.
+    /// </summary>
     public void Reprobe()
     {
         if (_running > 0 || network.PendingState is not { Spec: { } spec, Parent: { } parent })

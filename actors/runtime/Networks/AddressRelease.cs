@@ -22,9 +22,8 @@ internal sealed class AddressRelease(IHostNetwork network, NodeContext node, End
     }
 
     /// <summary>
-    /// Releases addresses that have no endpoint, which happens after a crash or failure between the writes to the
-    /// network's and the endpoint's journals. Allocations in progress are skipped: once their addresses are persisted,
-    /// a new endpoint has an actor and a reservation has a timer.
+    /// Releases addresses that have no endpoint, left by a failure between journaling the allocation and journaling the
+    /// endpoint. Skips allocations in progress, recognized by their endpoint actor or reservation timer.
     /// </summary>
     public void ReleaseOrphans()
     {

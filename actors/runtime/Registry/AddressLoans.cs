@@ -7,8 +7,8 @@ using IpvlanActors.Runtime.Protocol;
 namespace IpvlanActors.Runtime.Registry;
 
 /// <summary>
-/// Lends single addresses from one host's blocks to another host. It reserves the address for the borrower, asks the
-/// owner, and replies only once both steps are journaled. Runs inside <see cref="NetworkActor"/>.
+/// Lets a host borrow a single address from another host's block. Reserves the address, asks the block's owner, and
+/// replies once the reservation and the owner's consent are journaled. Runs inside <see cref="NetworkActor"/>.
 /// </summary>
 internal sealed class AddressLoans(IClusterNetwork network, NodeContext node, IHostDirectory hosts)
 {

@@ -73,8 +73,8 @@ internal sealed class HostRemoval(IRegistry registry, NodeContext node, IHostDir
     }
 
     /// <summary>
-    /// Removes an unreachable host. If it only lost its data directory, its containers still run under a new host ID,
-    /// whose state is merged first.
+    /// Removes an unreachable host. The machine may have lost its data directory and rejoined under a new host ID, with
+    /// its containers still running. In that case, the registry first imports the state that the new host reports.
     /// </summary>
     private void ForgetLost(Stamp stamp, HostId host, IActorRef replyTo)
     {

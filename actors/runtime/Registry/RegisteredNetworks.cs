@@ -20,13 +20,13 @@ internal sealed class RegisteredNetworks(
     Action onRecovered
 )
 {
-    /// <summary>Hosts retry this code automatically.</summary>
+    /// <summary>Uses the registry-unreachable error code, so that the host retries automatically.</summary>
     private static readonly RegistryRefused MergeInProgress = new(
         new Refusal(RefusalCodes.RegistryUnreachable, "the registry is synchronizing with this host. Retry shortly.")
     );
 
     /// <summary>
-    /// Networks still being recovered. The default ID is a placeholder until all have been discovered.
+    /// Networks whose journals are still being replayed. A default ID keeps the set non-empty until all are discovered.
     /// </summary>
     private readonly HashSet<NetworkId> _recovering = [default];
 
@@ -38,7 +38,9 @@ internal sealed class RegisteredNetworks(
             actors.Get(network);
     }
 
-    /// <summary>Recovers the networks that have no reserved name, which completes discovery.</summary>
+    /// <summary>
+    /// Replays the networks that have a journal but are not listed in the registry, and marks discovery as complete.
+    /// </summary>
     public void RecoverUnnamed(IReadOnlyCollection<NetworkId> found)
     {
         _recovering.UnionWith(found);
@@ -53,7 +55,7 @@ internal sealed class RegisteredNetworks(
             onRecovered();
     }
 
-    /// <summary>Handles a network's state report.</summary>
+    /// <summary>Updates and publishes the registry's state when a network's actor reports a change.</summary>
     public void OnNetworkChanged(NetworkChanged changed)
     {
         var (network, state) = (changed.Network, changed.State);
@@ -63,7 +65,7 @@ internal sealed class RegisteredNetworks(
         if (isNamed)
             registry.Networks.UpdateEntry(network);
 
-        // A crash left a reserved name without a network. No caller has had a reply, so free the name.
+        // A crash left the name reserved without a network. No caller was told that it exists, so free the name.
         if (isNamed && _recovering.Contains(network) && !state.Exists && !IsBeingRecovered(changed))
             ReleaseName(new(network, changed.EventCount, ActorRefs.Nobody));
         MarkRecovered(network);
@@ -128,7 +130,7 @@ internal sealed class RegisteredNetworks(
     }
 
     /// <summary>
-    /// Returns whether <see cref="RecoverNetwork"/> reserved the name but has not restored the network yet.
+    /// Returns whether the restore of a removed network is half done: its name is reserved, but its journal is empty.
     /// </summary>
     private bool IsBeingRecovered(NetworkChanged changed) =>
         changed.EventCount == 0 && registry.State.Tombstones.Aliases.ContainsValue(changed.Network);

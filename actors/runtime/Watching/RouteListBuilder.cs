@@ -79,7 +79,7 @@ public sealed class RouteListBuilder
         : route.Tunnel is not null ? "tunnel"
         : "native";
 
-    /// <summary>Lists routes installed before this node restarted whose owners have not advertised since.</summary>
+    /// <summary>Lists routes kept from before this node restarted, for peers that have sent no update since.</summary>
     private IEnumerable<RouteStateItem> ListRetained()
     {
         var catalogue = _models.Catalogue.Current;

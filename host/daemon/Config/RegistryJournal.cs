@@ -89,7 +89,7 @@ public sealed record RegistryJournal(string Kind, string Connection)
     public Task<string?> GetUnavailableReason(TimeSpan timeout) =>
         PostgresPersistence.GetConnectionError(Connection, timeout);
 
-    /// <summary>Finds networks that have an event stream in the journal, except those the caller knows.</summary>
+    /// <summary>Finds the networks that have events in the journal, skipping those that match <c>isKnown</c>.</summary>
     /// <param name="file">The host's own journal.</param>
     public async Task<ImmutableArray<NetworkId>> FindNetworks(string file, Func<NetworkId, bool> isKnown) =>
         IsShared

@@ -26,7 +26,7 @@ internal sealed class DockerNetworkMirror(ReadModels models, DockerApi api, stri
     private bool _isWaiting;
 
     /// <summary>
-    /// Whether networks have changed since the last synchronization, or some may still need creating.
+    /// Whether this host's networks changed since the last sync with Docker, or a Docker network may still be missing.
     /// </summary>
     public bool NeedsSync => _lastFingerprint != GetFingerprint(models.View.Current) || _isWaiting;
 
@@ -80,7 +80,7 @@ internal sealed class DockerNetworkMirror(ReadModels models, DockerApi api, stri
             ["CheckDuplicate"] = true,
             ["Driver"] = driver,
             ["Internal"] = spec.Internal,
-            // Defaults to true. Versions before Docker 28 ignore it.
+            // Docker enables IPv4 by default. Versions before 28 ignore this field.
             ["EnableIPv4"] = spec.GetSubnets(IpFamily.V4).Any(),
             ["EnableIPv6"] = spec.GetSubnets(IpFamily.V6).Any(),
             ["IPAM"] = new JsonObject

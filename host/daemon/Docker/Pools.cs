@@ -32,8 +32,8 @@ internal sealed record PoolId(Prefix Subnet, Prefix? Range, string Network)
 }
 
 /// <summary>
-/// Pools that Docker has requested for networks that do not exist yet. Only these earlier IPAM calls reveal a network's
-/// range and whether its gateway was specified.
+/// Address pools that Docker has requested for networks it is about to create. Kept because the later create call does
+/// not reveal the --ip-range or whether the user specified the gateway.
 /// </summary>
 internal sealed class PendingPools
 {

@@ -4,7 +4,7 @@ using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Daemon.Probe;
 
-/// <summary>The addresses of hosts inside the tunnels, used for tunnel tests.</summary>
+/// <summary>The address that each host has inside the VXLAN overlay, used to probe whether a tunnel works.</summary>
 internal static class TunnelInnerAddress
 {
     /// <returns>The host's IP address and port inside the tunnels, or null if there are no tunnels.</returns>

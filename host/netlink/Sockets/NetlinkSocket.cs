@@ -31,7 +31,7 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
     private const int MaxRequestLength = 2048;
 
     /// <summary>
-    /// The time after which a reply is considered lost. Except for dumps, replies are queued before sendmsg returns.
+    /// The time after which a reply is considered lost. The kernel queues non-dump replies before sendmsg returns.
     /// </summary>
     private const int TimeoutSeconds = 5;
 
@@ -76,8 +76,8 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
     }
 
     /// <summary>
-    /// Sends up to 512 requests per system call. Only the last requests an ACK; the others get a reply, matched by
-    /// sequence number, only on failure. A failed request does not stop later ones.
+    /// Sends up to 512 requests per system call. The kernel acknowledges only the last one, and reports each failure by
+    /// sequence number. A failed request does not stop later ones.
     /// </summary>
     /// <param name="results">One slot per request, initially null. Receives the error of each failed request.</param>
     public void Batch<T>(ReadOnlySpan<T> requests, Encode<T> encode, Span<NetlinkFailure?> results)

@@ -108,7 +108,8 @@ internal static class EventRules
             yield return $"block {e.Block} is outside the network's subnets";
         if (ValidateEpoch(state, e.Epoch) is { } error)
             yield return error;
-        // A block released and reassigned in one write may overlap addresses that were lent from it to other hosts.
+        // When a block passes directly to a new owner, addresses that other hosts borrowed from it may still overlap
+        // it.
         var isInherited = state.CoolingDown.TryGetValue(e.Block, out var cooldown) && cooldown.Since == e.Stamp.At;
         var others = state.Owners.Where(b => b.Key != e.Block ? !isInherited : b.Value.Host != e.Owner);
         foreach (var (block, owner) in others.Where(b => b.Key.Overlaps(e.Block)))

@@ -154,7 +154,7 @@ internal sealed class Recorder(IReadOnlyList<ClusterMachine> sites) : IAsyncDisp
     }
 }
 
-/// <summary>A machine in the cluster under test, including the history of its disk.</summary>
+/// <summary>A machine in the cluster under test. Keeps its journal events even when its disk is replaced.</summary>
 internal sealed class ClusterMachine(string name, LabHost host)
 {
     private readonly HashSet<Ip> _addresses = [];
@@ -170,7 +170,7 @@ internal sealed class ClusterMachine(string name, LabHost host)
     /// <summary>The faults currently active on this machine.</summary>
     public HashSet<Act> ActiveFaults { get; } = [];
 
-    /// <summary>Selects the machine's underlay addresses. Zero until the machine is renumbered.</summary>
+    /// <summary>Which set of host IP addresses the machine uses. Zero until a test changes its addresses.</summary>
     public int AddressSet { get; set; }
 
     /// <summary>The path of the data directory's backup.</summary>
@@ -193,7 +193,7 @@ internal sealed class ClusterMachine(string name, LabHost host)
     /// <summary>Saves the journal's events before the disk is replaced.</summary>
     public void SaveJournal() => _savedEvents = GetAllEvents();
 
-    /// <summary>Marks all events currently on disk as written by another machine.</summary>
+    /// <summary>Records that the journal's current events were copied from another machine's disk.</summary>
     public void MarkInherited() => _inherited.UnionWith(Read().Select(e => (e.PersistenceId, e.SequenceNr, e.Event)));
 
     public RecordedHost GetHistory() =>
@@ -223,7 +223,7 @@ internal sealed class ClusterMachine(string name, LabHost host)
             ];
 
     /// <summary>
-    /// Infers the skew of any host's timestamp. Skews are whole days, and a run is much shorter than a day.
+    /// Infers the simulated clock skew in a timestamp. Tests skew clocks by whole days and last far less than a day.
     /// </summary>
     private TimeSpan InferClockSkew(DateTimeOffset stamp) =>
         TimeSpan.FromDays(Math.Round((stamp - _startedAt).TotalDays));

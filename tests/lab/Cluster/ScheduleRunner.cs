@@ -3,7 +3,10 @@ using IpvlanActors.Tests.Lab.Support;
 
 namespace IpvlanActors.Tests.Lab.Cluster;
 
-/// <summary>Runs a schedule on a new cluster, checks the result and saves a report next to the daemon logs.</summary>
+/// <summary>
+/// Runs a sequence of operations and faults on a new cluster, checks the result and saves a report next to the daemon
+/// logs.
+/// </summary>
 internal static class ScheduleRunner
 {
     private const double DefaultTimeoutSeconds = 30;

@@ -32,7 +32,7 @@ public sealed class TwoHostKillTests(TwoHostKillTests.ShortCooldownFixture pair)
 
     private LabHost H2 => pair.H2;
 
-    /// <summary>Joins a container on each host, so that both own a block.</summary>
+    /// <summary>Connects a container on each host, so that both hosts own an address block.</summary>
     public async Task InitializeAsync()
     {
         if (Machine.SkipReason is not null)
@@ -232,8 +232,7 @@ public sealed class TwoHostKillTests(TwoHostKillTests.ShortCooldownFixture pair)
     }
 
     /// <summary>
-    /// Returns an address in one of the host's blocks, waiting for its return if the previous test lent it to the other
-    /// host.
+    /// Returns an address that the host owns. If the other host borrowed it in an earlier test, waits until it is back.
     /// </summary>
     private async Task<string> FindFreeAddress(LabHost host, uint number)
     {

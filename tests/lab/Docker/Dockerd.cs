@@ -261,7 +261,7 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
             RedirectStandardError = true,
             RedirectStandardOutput = true,
         };
-        // Use the iptables shim, because the lab kernel has no NAT.
+        // Put a replacement iptables script on the PATH, because the kernel that runs these tests has no NAT.
         start.Environment["PATH"] = $"{_folder}/bin:{Environment.GetEnvironmentVariable("PATH")}";
         var process = new Process { StartInfo = start };
         process.ErrorDataReceived += (_, line) => Log(line.Data);

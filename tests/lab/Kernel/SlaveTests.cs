@@ -263,7 +263,7 @@ public sealed class SlaveTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void Existing_host_link_is_unchanged_when_the_temporary_name_of_a_new_slave_collides_with_it()
+    public void Creating_a_slave_does_not_modify_a_host_link_with_the_same_temporary_name()
     {
         var web = _host.AddSandbox("web");
         var slave = KernelHost.Slave('b', web, V4);
@@ -298,7 +298,7 @@ public sealed class SlaveTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
-    public void An_address_is_free_again_once_its_slave_is_unplugged()
+    public void Address_can_be_reused_after_its_slave_is_deleted()
     {
         var (web, other) = (_host.AddSandbox("web"), _host.AddSandbox("two"));
         var slave = KernelHost.Slave('b', web, V4, V6);

@@ -4,7 +4,7 @@ using IpvlanActors.Tests.Lab.Support;
 namespace IpvlanActors.Tests.Lab.Rounds;
 
 /// <summary>
-/// Injects the faults of a round. Each action also undoes its fault, except that retired machines stay off.
+/// The faults that each test round can inject. Each action undoes its fault, unless it removes a machine for good.
 /// </summary>
 internal sealed partial class RoundsLab
 {

@@ -82,8 +82,8 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
     public string? InjectedBugs { get; set; }
 
     /// <summary>
-    /// A simulated boot ID, or null to use the kernel's. All lab hosts share one kernel and /run/netns, so without
-    /// distinct boot IDs a daemon on a cloned data directory would treat the original's containers as its own.
+    /// A simulated boot ID, or null to use the kernel's. All test hosts share one kernel and /run/netns. With the same
+    /// boot ID, a daemon on a cloned data directory would treat the original's containers as its own.
     /// </summary>
     public Guid? BootId { get; set; }
 
@@ -295,8 +295,8 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
     }
 
     /// <summary>
-    /// Returns a command prefix that overrides boot_id in a private mount namespace. Slave propagation keeps changes to
-    /// the container namespaces visible.
+    /// Returns a command prefix that overrides boot_id in a new mount namespace. It uses MS_SLAVE mount propagation, so
+    /// that the daemon still sees later changes to /run/netns.
     /// </summary>
     private string[] BuildBootIdPrefix()
     {

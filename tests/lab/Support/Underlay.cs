@@ -156,7 +156,7 @@ public sealed class Underlay : IAsyncDisposable
     }
 
     /// <summary>
-    /// Builds an "addr add" command. Skips IPv6 DAD, which takes a second and is unnecessary in the lab.
+    /// Builds an "addr add" command. Skips IPv6 DAD, which takes a second and is unnecessary in tests.
     /// </summary>
     private static string AddAddressCommand(string address, string device) =>
         $"addr add {address} dev {device}{(address.Contains(':', StringComparison.Ordinal) ? " nodad" : "")}";

@@ -33,7 +33,7 @@ public class EndpointDeciderTests
     }
 
     [Fact]
-    public void Joined_endpoint_cannot_join_with_another_sandbox_or_interface()
+    public void Connecting_a_connected_endpoint_with_another_namespace_or_interface_is_refused()
     {
         Execute(Join());
         Refused(
@@ -47,7 +47,7 @@ public class EndpointDeciderTests
     }
 
     [Fact]
-    public void Explicit_routes_are_stored_and_must_match_on_a_repeated_join()
+    public void Explicit_routes_are_stored_and_connecting_again_with_different_routes_is_refused()
     {
         var routes = new GivenRoutes([new(P("10.9.0.0/16"), null)]);
         Assert.Equal(
@@ -63,7 +63,7 @@ public class EndpointDeciderTests
     }
 
     [Fact]
-    public void Bandwidth_limits_are_stored_and_must_match_on_a_repeated_join()
+    public void Bandwidth_limits_are_stored_and_connecting_again_with_different_limits_is_refused()
     {
         var limits = new Bandwidth(new(100_000_000, 10_000_000), null);
         Assert.Equal(

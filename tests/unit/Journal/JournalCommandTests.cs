@@ -47,7 +47,7 @@ public sealed class JournalCommandTests : IDisposable
     [Theory]
     [InlineData("network-c0")]
     [InlineData("host-")]
-    public void Replay_JSON_still_lists_cooldowns_in_a_field_named_resting(string id)
+    public void Replay_JSON_keeps_the_field_name_resting_for_backward_compatibility(string id)
     {
         var (code, output, _) = Run("replay", id);
         Assert.Equal(0, code);

@@ -56,7 +56,7 @@ public sealed class JournalRestoreTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Host_starts_with_allocation_blocked_after_restoring_a_copy_of_its_current_journal()
+    public async Task Address_allocation_is_suspended_after_a_restore_even_if_the_backup_is_up_to_date()
     {
         _host.IsRegistryUnreachable = true;
         Assert.False((await Start()).Context.ReadModels.IsFenced);

@@ -72,7 +72,7 @@ public class BlockLifecycleTests
     }
 
     [Fact]
-    public void Block_request_is_refused_if_the_host_has_seen_a_newer_assignment_than_the_registry() =>
+    public void Address_block_request_is_refused_when_the_registry_state_is_older_than_the_host_state() =>
         Refused(
             RefusalCodes.Fenced,
             Decide(Claim(HostA) with { LastSeenEpoch = 4 }),
@@ -82,7 +82,7 @@ public class BlockLifecycleTests
         );
 
     [Fact]
-    public void Address_in_a_block_of_another_host_is_reserved_for_the_requester_then_lent_then_returned()
+    public void Host_can_borrow_an_address_from_another_host_and_return_it()
     {
         Execute(Claim(HostA));
         var claim = Claim(HostB, requested: "10.1.0.9");
@@ -144,7 +144,7 @@ public class BlockLifecycleTests
     }
 
     [Fact]
-    public void Repeated_request_does_not_get_the_same_block_once_an_address_in_it_is_lent_to_another_host()
+    public void Retried_block_request_gets_a_new_block_if_another_host_borrowed_an_address_from_the_first()
     {
         Execute(Claim(HostA));
         Lend(Claim(HostB, requested: "10.1.0.9"));

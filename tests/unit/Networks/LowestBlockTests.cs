@@ -9,8 +9,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 namespace IpvlanActors.Tests.Unit.Networks;
 
 /// <summary>
-/// Users rely on address blocks being allocated lowest first. Verifies that this holds although the search skips over
-/// consecutive owned blocks.
+/// Verifies that the optimized search for a free address block always finds the lowest one, which users rely on.
 /// </summary>
 public class LowestBlockTests
 {

@@ -90,8 +90,8 @@ public class OpenBlocksTests
         new(at, endpoint, $"e{endpoint.Short}", [requested], [], [], Cooldown);
 
     /// <summary>
-    /// Returns the lowest free address that is past its cooldown or, failing that, the earliest release time. Returns
-    /// null if no address is free.
+    /// Returns the lowest free address that is past its reuse cooldown. If all are in cooldown, returns only the
+    /// earliest release time. Returns null if no address is free.
     /// </summary>
     private static (Ip? Address, DateTimeOffset Since)? FindBestCandidate(
         SubnetSpec subnet,
@@ -115,7 +115,7 @@ public class OpenBlocksTests
     }
 
     /// <returns>
-    /// The address, or only its release time if it is in cooldown, so that addresses released together compare equal.
+    /// The address if its reuse cooldown is over. Otherwise only its release time, so that ties compare equal.
     /// </returns>
     private static (Ip? Address, DateTimeOffset Since) ToCandidate(
         Ip address,

@@ -23,7 +23,7 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Request_received_just_before_the_idle_actor_is_stopped_is_completed(bool isRemoved)
+    public async Task Endpoint_actor_finishes_a_pending_request_before_it_stops(bool isRemoved)
     {
         var (kernel, replyTo) = (CreateTestProbe(), CreateTestProbe());
         var endpoint = Start(kernel);
@@ -50,7 +50,9 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
         await ExpectTerminatedAsync(endpoint, WaitTimeout);
     }
 
-    /// <summary>If freed, the address could be reallocated while the endpoint's journal still records it.</summary>
+    /// <summary>
+    /// Freeing the address after a failed removal would let a second endpoint get it while the first still records it.
+    /// </summary>
     [Fact]
     public async Task A_removal_that_cannot_be_journaled_is_refused_and_frees_no_address()
     {
@@ -70,7 +72,8 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
     }
 
     /// <summary>
-    /// The link is deleted before the journal write, and the reconciler restores it only if the deletion is cancelled.
+    /// Disconnecting deletes the container's link before writing the journal. If the write fails, the actor must cancel
+    /// the deletion so that the reconciler restores the link.
     /// </summary>
     [Theory]
     [InlineData(false)]
@@ -94,7 +97,9 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
         await kernel.ExpectMsgAsync<CancelUnplug>(WaitTimeout);
     }
 
-    /// <summary>If the join were journaled as failed, the reconciler would delete a running container's link.</summary>
+    /// <summary>
+    /// If a repeated connect request were journaled as failed, the reconciler would delete a running container's link.
+    /// </summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -127,7 +132,7 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
     }
 
     [Fact]
-    public async Task Requests_queued_behind_a_refused_join_report_that_the_endpoint_does_not_exist()
+    public async Task Queued_requests_report_a_missing_endpoint_when_its_creation_is_refused()
     {
         var replyTo = CreateTestProbe();
         var endpoint = Start(CreateTestProbe());
@@ -145,7 +150,7 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
     }
 
     /// <summary>
-    /// If the stored join were ignored, the reconciler would treat a running container's link as orphaned.
+    /// If the stored EndpointJoined event were ignored, a running container's link would be treated as orphaned.
     /// </summary>
     [Fact]
     public async Task Event_persisted_despite_a_write_error_is_recovered_on_retry()

@@ -75,10 +75,11 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
     }
 
     /// <summary>
-    /// The release is repeated because the request may be lost, and the registry's next update may be a long time away.
+    /// Every check releases the unused address block again, because the request may be lost and the registry may not
+    /// send another update for a long time.
     /// </summary>
     [Fact]
-    public async Task Each_periodic_check_releases_a_block_that_was_assigned_to_this_host_but_never_received()
+    public async Task Periodic_check_releases_an_address_block_whose_assignment_never_reached_this_host()
     {
         var node = Node();
         // Until all namespaces have been scanned, an unknown container could be using the block.
@@ -163,7 +164,7 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
         Assert.Contains("not permitted", Assert.IsType<Refusal>(await reserved).Text, StringComparison.Ordinal);
         Assert.True(IsReported());
 
-        // The block's addresses must be probed even though the registry lists this host as its owner.
+        // The registry lists this host as the block's owner, but the host must not use it without a successful probe.
         var blocks = PrefixMap<BlockOwner>.Empty.Add(P("10.1.0.0/28"), new(HostA, 1));
         node.ReadModels.Catalogue.Current = Catalogue.Empty with
         {

@@ -85,7 +85,7 @@ public sealed class LostRegistryTests : IAsyncLifetime
         var taken = await _two.Join("web", "c2");
         Assert.False(block.Overlaps(taken));
 
-        // The lost host returns with its old data and still has ipvland.cluster.registry = true.
+        // The former registry host restarts with its old data, still configured to run the registry.
         await _one.Start();
         await Eventually.True(
             () => _one.ReadModels.Cluster.Current.Members.Count(m => m is { Status: "Up", Reachable: true }) == 3,

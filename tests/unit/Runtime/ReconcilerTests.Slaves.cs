@@ -35,8 +35,8 @@ public sealed partial class ReconcilerTests
     }
 
     /// <summary>
-    /// The join times out while the link request is queued. Its address may have been reallocated, and reconciliation
-    /// would never clean up the link of a removed endpoint.
+    /// The endpoint times out and is removed while the request to create its link is queued. A link created afterwards
+    /// could duplicate a reallocated address, and reconciliation would never delete it.
     /// </summary>
     [Fact]
     public async Task No_link_is_created_for_an_endpoint_that_is_no_longer_joined()
@@ -193,8 +193,7 @@ public sealed partial class ReconcilerTests
     }
 
     /// <summary>
-    /// Passes wait for running operations and new operations wait for passes, so an operation that never completed
-    /// would block the reconciler.
+    /// A failed link operation must still complete. Otherwise it would block reconciliation and all later operations.
     /// </summary>
     [Fact]
     public async Task Failed_link_deletion_returns_a_transient_error_and_changes_nothing()

@@ -8,7 +8,7 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 public sealed class RefusedMergeTests : MergeScenario
 {
     [Fact]
-    public async Task Duplicate_address_prevents_the_merge_and_allocation_on_the_joining_host_until_removed()
+    public async Task Host_can_neither_merge_nor_allocate_until_its_duplicate_address_is_removed()
     {
         await Task.WhenAll(FormCluster(H1), FormCluster(H2));
         await H1.Join("web", "a", "10.1.0.10");
@@ -28,7 +28,7 @@ public sealed class RefusedMergeTests : MergeScenario
 
     [Fact]
     [Trait("run", "full")]
-    public async Task Host_waiting_to_merge_can_remove_an_unused_network_without_a_registry()
+    public async Task Unused_network_can_be_removed_while_the_host_waits_to_merge_into_another_cluster()
     {
         await Task.WhenAll(FormCluster(H1), FormCluster(H2));
         await Create(H1, "db", "10.2.0.0/16");

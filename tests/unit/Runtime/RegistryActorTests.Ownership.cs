@@ -42,7 +42,7 @@ public sealed partial class RegistryActorTests
     }
 
     [Fact]
-    public async Task Grant_names_the_previous_block_owner()
+    public async Task Block_assignment_reply_names_the_host_that_owned_the_block_before()
     {
         await Create(Id('a'), "web");
         var first = Assert.IsType<BlockGranted>(await Claim(Two, Id('a')));
@@ -69,7 +69,9 @@ public sealed partial class RegistryActorTests
         await AwaitAssertAsync(async () => Assert.Empty((await Catalogue()).Networks[Id('a')].Blocks), WaitTimeout);
     }
 
-    /// <summary>The machine's containers keep running, so their blocks must never become free.</summary>
+    /// <summary>
+    /// Containers keep running when their machine gets a new host ID, so their address blocks must never become free.
+    /// </summary>
     [Fact]
     public async Task New_host_identity_on_the_same_machine_inherits_the_blocks()
     {
@@ -159,7 +161,7 @@ public sealed partial class RegistryActorTests
     }
 
     [Fact]
-    public async Task An_address_is_lent_when_its_owner_has_agreed()
+    public async Task Host_can_borrow_an_address_only_if_the_owning_host_agrees()
     {
         await Create(Id('a'), "web");
         var two = CreateTestProbe();
@@ -236,7 +238,7 @@ public sealed partial class RegistryActorTests
     }
 
     [Fact]
-    public async Task A_host_that_has_not_registered_is_granted_nothing()
+    public async Task Unregistered_host_cannot_request_address_blocks_or_create_networks()
     {
         await Create(Id('a'), "web");
         var stranger = HostId.Parse(new string('9', 32));

@@ -107,7 +107,7 @@ public sealed class RouteTableTests : TestKit
     }
 
     [Fact]
-    public async Task Restored_host_advertises_routes_only_after_the_registry_confirms_its_new_start_count()
+    public async Task Host_restored_from_a_backup_advertises_routes_only_after_the_registry_confirms_it()
     {
         _table.Tell(OwnRoutesChanged.Instance);
         await ExpectOwnRoutes();
@@ -134,7 +134,7 @@ public sealed class RouteTableTests : TestKit
     }
 
     [Fact]
-    public async Task Route_is_accepted_only_after_the_catalogue_lists_its_block()
+    public async Task Peer_route_is_accepted_only_after_the_registry_assigns_the_block_to_that_peer()
     {
         SendPeerHops(Hop("10.0.0.2"));
         await WaitUntilProcessed();
@@ -224,7 +224,7 @@ public sealed class RouteTableTests : TestKit
     }
 
     [Fact]
-    public async Task Routes_to_a_silent_peer_are_kept_and_routes_to_unowned_blocks_are_removed()
+    public async Task Startup_keeps_routes_to_peer_blocks_and_removes_routes_to_unowned_blocks()
     {
         var kept = Route.ToPeer(Theirs, Ip.Parse("10.0.0.2"), LinkName.Parse("eth0"));
         _kernel.AddRoute(kept);
@@ -296,7 +296,7 @@ public sealed class RouteTableTests : TestKit
     private void ObserveKernelState() =>
         _node.ReadModels.Kernel.Current = KernelReport.Empty with { Observed = _kernel.Observe([]) };
 
-    /// <summary>Publishes a catalogue in which the other host owns the given blocks.</summary>
+    /// <summary>Publishes registry state in which the peer host owns the given address blocks.</summary>
     private void Catalogue(params Prefix[] theirs)
     {
         var blocks = theirs.ToPrefixMap(b => b, _ => new BlockOwner(Other, 2)).Add(Own, new(Self, 1));
