@@ -9,7 +9,7 @@ internal static class CompletionCommands
     /// <summary>The Bash script. Bash splits parent_in=host into three words at the equals sign.</summary>
     private const string Bash = """
         _ipvlanctl() {
-            local word line="${COMP_LINE:0:COMP_POINT}" last="${COMP_WORDS[COMP_CWORD]}" before=""
+            local word line="${COMP_LINE:0:$COMP_POINT}" last="${COMP_WORDS[COMP_CWORD]}" before=""
             COMPREPLY=()
             [[ $last == "=" ]] && last=""
             [[ $line == *="$last" ]] && before="${line##* }" && before="${before%"$last"}"
@@ -23,7 +23,11 @@ internal static class CompletionCommands
 
         """;
 
-    private const string Zsh = "autoload -U +X bashcompinit && bashcompinit\n" + Bash;
+    /// <summary>The first and last lines take effect when zsh loads the script from its completion directory.</summary>
+    private const string Zsh =
+        "#compdef ipvlanctl\nautoload -U +X bashcompinit && bashcompinit\n"
+        + Bash
+        + "[[ $funcstack[1] != _ipvlanctl ]] || _bash_complete -o default -F _ipvlanctl\n";
 
     public static Verb Script(GlobalOptions globals)
     {
