@@ -53,7 +53,9 @@ internal sealed class GuardedConnection : AssociationHandle
     {
         if (_client is not { } client || !(HasClientExpired || _peers.IsRevoked(client)))
             return _wrapped.Write(payload);
-        Disassociate($"the certificate of {client.Name} was revoked or has expired", _log);
+        var reason = $"uses the {(HasClientExpired ? "expired" : "revoked")} certificate of {client.Name}";
+        _log.Warning("{Peer} {Why}. Closing the connection", RemoteAddress, reason);
+        Disassociate(reason, _log);
         return true; // Akka.Remote would retry the write if this returned false.
     }
 
