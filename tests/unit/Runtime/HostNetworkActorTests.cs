@@ -71,7 +71,8 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
         var reserved = network.Ask<object>(new Reserve(Network('1'), IpFamily.V4, null), WaitTimeout);
         await services.FishForMessageAsync(m => m is ClaimBlockRequest, WaitTimeout);
         Sys.Stop(network);
-        Assert.Equal(RefusalCodes.OutcomeUnknown, Assert.IsType<Refusal>(await reserved).Code);
+        var aborted = await Assert.ThrowsAsync<RequestAbortedException>(() => reserved);
+        Assert.Equal(RefusalCodes.OutcomeUnknown, aborted.Reason.Code);
     }
 
     /// <summary>
