@@ -141,6 +141,7 @@ public sealed class BigPageTests(Browser browser, SyntheticCluster cluster) : IC
     }
 
     [BrowserFact]
+    [Trait("run", "full")]
     public async Task Rapid_status_changes_cause_at_most_two_screen_reader_announcements()
     {
         var page = await browser.Open(cluster.Address);
@@ -163,6 +164,7 @@ public sealed class BigPageTests(Browser browser, SyntheticCluster cluster) : IC
     [BrowserTheory]
     [InlineData(ColorScheme.Light)]
     [InlineData(ColorScheme.Dark)]
+    [Trait("run", "full")]
     public async Task Axe_reports_no_accessibility_violations_in_either_colour_scheme(ColorScheme scheme)
     {
         var page = await browser.Open(cluster.Address, scheme, bypassCsp: true);

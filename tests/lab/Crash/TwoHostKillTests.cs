@@ -65,6 +65,7 @@ public sealed class TwoHostKillTests(TwoHostKillTests.ShortCooldownFixture pair)
         Cluster_recovers_from_a_crash_while_lending_an_address("loan.lent-out");
 
     [LabFact]
+    [Trait("run", "full")]
     public Task Leaving_host_recovers_from_a_crash_after_releasing_its_blocks() =>
         Host_recovers_from_a_crash_while_leaving_the_cluster("cluster-leave.surrendered");
 

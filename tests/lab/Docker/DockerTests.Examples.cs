@@ -63,6 +63,7 @@ public partial class DockerTests(DockerHostFixture fixture) : DockerHostTestBase
     }
 
     [DockerFact]
+    [Trait("run", "full")]
     public async Task L3_routes_between_subnets_and_keeps_addresses_across_a_container_restart()
     {
         await Docker.RunChecked(

@@ -8,6 +8,7 @@ namespace IpvlanActors.Tests.Lab.Docker;
 public sealed class TwoDockersTests() : TwoDockerHostsTestBase(autoCreate: false)
 {
     [DockerFact]
+    [Trait("run", "full")]
     public async Task Cluster_network_connects_Docker_containers_on_both_hosts()
     {
         await WaitForCluster();

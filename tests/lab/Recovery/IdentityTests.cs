@@ -65,6 +65,7 @@ public sealed class IdentityTests : IAsyncLifetime
     }
 
     [LabFact]
+    [Trait("run", "full")]
     public async Task Host_restored_from_a_backup_rejects_new_containers_until_the_registry_is_back()
     {
         await H2.RunContainer("wide");
@@ -112,6 +113,7 @@ public sealed class IdentityTests : IAsyncLifetime
     }
 
     [LabFact]
+    [Trait("run", "full")]
     public async Task Restored_registry_recovers_newer_networks_and_blocks_from_its_hosts()
     {
         var backup = H1.Daemon.Data + ".backup";

@@ -100,6 +100,7 @@ public sealed partial class ManualTests : IAsyncLifetime
     }
 
     [ManualFact]
+    [Trait("run", "full")]
     public async Task Manual_procedures_work_verbatim_without_packet_loss()
     {
         var all = _machines[..3];

@@ -33,6 +33,7 @@ public sealed class RestoredBackupTests : IAsyncLifetime
     }
 
     [LabFact]
+    [Trait("run", "full")]
     public async Task Containers_newer_than_the_backup_are_adopted_and_keep_their_addresses()
     {
         var host = _host!;

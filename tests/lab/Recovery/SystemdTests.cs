@@ -81,6 +81,7 @@ public sealed class SystemdTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [SystemdFact]
+    [Trait("run", "full")]
     public async Task Daemon_works_under_its_hardened_systemd_unit()
     {
         var script = Path.Combine(_folder, "trial");

@@ -68,6 +68,7 @@ public class RouterTests(TwoHostFixture pair) : IClassFixture<TwoHostFixture>, I
     }
 
     [RouterFact]
+    [Trait("run", "full")]
     public async Task BIRD_router_learns_routes_from_FRR()
     {
         var (router, client) = await CreateRouterAndClient();
@@ -86,6 +87,7 @@ public class RouterTests(TwoHostFixture pair) : IClassFixture<TwoHostFixture>, I
     /// Container traffic must arrive on the parent link, regardless of which link carries the BGP session.
     /// </summary>
     [RouterFact]
+    [Trait("run", "full")]
     public async Task Advertised_next_hop_is_the_address_of_the_parent_link()
     {
         var (router, client) = await CreateRouterAndClient();

@@ -51,6 +51,7 @@ public class PeerTests(TwoHostFixture pair) : IClassFixture<TwoHostFixture>, IAs
     }
 
     [LabFact]
+    [Trait("run", "full")]
     public async Task Routes_stay_installed_while_only_the_peer_daemon_is_down()
     {
         var (c1, remoteAddresses) = await JoinContainers();
@@ -68,6 +69,7 @@ public class PeerTests(TwoHostFixture pair) : IClassFixture<TwoHostFixture>, IAs
     }
 
     [LabFact]
+    [Trait("run", "full")]
     public async Task Host_removed_while_unreachable_rejoins_automatically_and_disconnects_its_containers()
     {
         await JoinContainers();

@@ -129,6 +129,7 @@ public sealed class TunnelTests(TwoRackFixture racks) : IClassFixture<TwoRackFix
     }
 
     [LabFact]
+    [Trait("run", "full")]
     public async Task Doctor_detects_a_tunnel_that_is_blocked_or_drops_large_packets()
     {
         const string TunnelFilter =
