@@ -164,7 +164,6 @@ public sealed class BigPageTests(Browser browser, SyntheticCluster cluster) : IC
     [BrowserTheory]
     [InlineData(ColorScheme.Light)]
     [InlineData(ColorScheme.Dark)]
-    [Trait("run", "full")]
     public async Task Axe_reports_no_accessibility_violations_in_either_colour_scheme(ColorScheme scheme)
     {
         var page = await browser.Open(cluster.Address, scheme, bypassCsp: true);

@@ -106,10 +106,12 @@ internal sealed class EndpointAdmission(
             .. link.Addresses.Where(a => spec.FindSubnet(a) is not null).Select(Prefix.Single),
         ];
         if (requested.IsEmpty)
+        {
             return new Refusal(
                 RefusalCodes.AddressInvalid,
                 $"container link {link.Slave.Link.Name} has no address in a subnet of network {spec.Name}"
             );
+        }
 
         var name = link.ChooseName(n => network.PendingState.FindHolderByName(n) is { } id && id != link.Endpoint);
         var holder = await addresses.Allocate(() => addresses.CreateCommand(link.Endpoint, name, requested));
