@@ -17,8 +17,7 @@ build_managed() {
 }
 
 build_native() {
-  # The AOT compiler's default GC takes 15% of its CPU time. Collect less often (every 256 MiB), on one thread.
-  DOTNET_gcServer=0 DOTNET_gcConcurrent=0 DOTNET_GCgen0size=10000000 host/build --faults
+  host/build --faults
   if [ "$MODE" = full ] || [ "$MODE" = native ]; then
     quietly "Failed to build tests/native" dotnet publish tests/native -c Release -r linux-x64 -o out/native -v quiet
   fi
