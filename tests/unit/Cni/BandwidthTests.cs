@@ -32,8 +32,10 @@ public sealed class BandwidthTests : IAsyncLifetime
         Assert.Equal(0, (await _cni.Check(conf, result, "c1")).Exit);
         if (limits is null)
             return;
+        _cni.Node.KernelGate.IsReadOnly = true;
         _cni.Host.Kernel.SetBandwidth("/run/netns/c1", "eth0", new Bandwidth(null, null));
         Assert.Equal(101, (await _cni.Check(conf, result, "c1")).Error().Code);
+        _cni.Node.KernelGate.IsReadOnly = false;
     }
 
     [Theory]

@@ -155,6 +155,7 @@ public sealed class LinkInContainerTests : IAsyncLifetime
         var result = await _cni.AddOrThrow(conf, "c1", ifName: "net1");
         var before = _cni.Host.Kernel.ToString();
 
+        _cni.Node.KernelGate.IsReadOnly = true;
         _cni.Host.Kernel.RemoveSandboxLink("/run/netns/c1", "net1");
         Assert.Contains(
             $"link net1 of endpoint {_cni.Node.View.Endpoints.Keys.Single().Short} not found",

@@ -24,6 +24,9 @@ internal sealed class KernelGate(FakeKernel kernel)
 
     public Action BeforeObserve { get; set; } = static () => { };
 
+    /// <summary>Makes every change fail, so that the reconciler cannot repair damage before a test observes it.</summary>
+    public bool IsReadOnly { get; set; }
+
     public IKernel Open() => new GatedKernel(this, kernel);
 
     public void Shut() => _isShut = true;
@@ -42,7 +45,9 @@ internal sealed class KernelGate(FakeKernel kernel)
             gate._batches.Enqueue([.. ops]);
             gate.BeforeApply(ops);
             gate.Enter();
-            return kernel.Apply(ops);
+            return gate.IsReadOnly
+                ? [.. ops.Select(_ => new KernelFault(FaultClass.Transient, 0, "the kernel is read-only"))]
+                : kernel.Apply(ops);
         }
 
         public ObservedKernel Observe(IReadOnlyCollection<Sandbox> sandboxes)
