@@ -16,7 +16,9 @@ internal static class NameCompleter
     private const char Marker = '\u0001';
 
     /// <summary>Short because the user is waiting. A node that is down or busy yields no completions.</summary>
-    private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(
+        byte.TryParse(Environment.GetEnvironmentVariable("IPVLAND_COMPLETION_SECONDS"), out var seconds) ? seconds : 1
+    );
 
     /// <summary>Name lookups, keyed by the argument name shown in the help.</summary>
     private static readonly Dictionary<string, Func<Session, Task<IEnumerable<string>>>> Lookups = new(

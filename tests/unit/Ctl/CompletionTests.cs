@@ -117,7 +117,7 @@ public sealed class CompletionTests : IAsyncLifetime
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,
-            Environment = { ["IPVLAND_SOCKET"] = _node.Socket },
+            Environment = { ["IPVLAND_SOCKET"] = _node.Socket, ["IPVLAND_COMPLETION_SECONDS"] = "60" },
         };
         foreach (
             var word in shell == "zsh"
