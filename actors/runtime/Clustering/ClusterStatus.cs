@@ -16,7 +16,11 @@ internal sealed class ClusterStatus(NodeContext node, ILoggingAdapter log)
     private const string OtherClusterMessage =
         "this host has detected another cluster. Run 'ipvlanctl status' for details.";
 
+    /// <summary>The search status advises forgetting silent hosts, so give them time to respond before logging it.</summary>
+    private static readonly TimeSpan AdviceDelay = TimeSpan.FromSeconds(10);
+
     private string? _searchStatus;
+    private long? _unloggedSince;
 
     public bool IsSearching => _searchStatus is not null;
 
@@ -30,7 +34,16 @@ internal sealed class ClusterStatus(NodeContext node, ILoggingAdapter log)
     public void SetSearchStatus(string problem)
     {
         if (_searchStatus is null)
+        {
+            log.Info("searching for the cluster");
+            _unloggedSince = node.Clock.GetTimestamp();
+        }
+        else if (_unloggedSince is { } since && node.Clock.GetElapsedTime(since) >= AdviceDelay)
+        {
             log.Info("{Search}", problem);
+            _unloggedSince = null;
+        }
+
         _searchStatus = problem;
     }
 

@@ -28,7 +28,7 @@ internal sealed class ReconcileRun(
         var report = await Reconcile(withSandboxes);
         Instruments.RecordReconcile(report.Writes, Stopwatch.GetElapsedTime(startedAt));
         if (report.Writes > 0)
-            log.Info("reconciled: {Writes} kernel operations, {Failed} failed", report.Writes, report.Failed.Length);
+            log.Info("reconciled: {Writes} applied, {Failed} failed", report.Writes, report.Failed.Length);
         foreach (var (op, fault) in report.Failed.Except(node.ReadModels.Kernel.Current.Failed))
             log.Warning("kernel operation {Op} failed: {Fault}", op.GetType().Name, fault.Text);
         return report;

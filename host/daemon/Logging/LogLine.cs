@@ -70,6 +70,15 @@ public static class LogLine
         || e.LogSource.StartsWith(Remoting + " (", StringComparison.Ordinal)
         || e.LogSource.Contains("/system/endpointManager/", StringComparison.Ordinal);
 
+    /// <summary>
+    /// Identifies Akka's progress messages and its port binding error. They are logged only at the DEBUG level, because
+    /// ipvland reports the same facts without the misleading details.
+    /// </summary>
+    internal static bool IsAkkaDetail(LogEvent e) =>
+        e.LogLevel() == LogLevel.InfoLevel
+            ? GetSource(e) is Remoting or "Cluster" or "CoordinatedShutdown"
+            : GetSource(e) == "TcpTransport" && GetMessage(e).StartsWith("Failed to bind", StringComparison.Ordinal);
+
     private static void WriteValues(Utf8JsonWriter json, LogMessage message)
     {
         json.WriteString("template", message.Format);
@@ -110,7 +119,11 @@ public static class LogLine
     /// <summary>Returns the message without the stack trace that Akka.Remote embeds in its warnings.</summary>
     private static string GetMessage(LogEvent e)
     {
-        var text = e.Message?.ToString() ?? "";
+        var text = (e.Message?.ToString() ?? "").Replace(
+            "Akka.Remote.EndpointDisassociatedException: ",
+            "",
+            StringComparison.Ordinal
+        );
         return IsRemotingEvent(e) && text.IndexOf("\n   at ", StringComparison.Ordinal) is var stack and > 0
             ? text[..stack].TrimEnd()
             : text;

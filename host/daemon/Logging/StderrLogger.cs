@@ -29,7 +29,7 @@ public sealed class StderrLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
 
     private static void Write(LogEvent e)
     {
-        if (e.LogLevel() < MinLevel)
+        if (e.LogLevel() < MinLevel || (MinLevel > LogLevel.DebugLevel && LogLine.IsAkkaDetail(e)))
             return;
         lock (FilterLock)
         {

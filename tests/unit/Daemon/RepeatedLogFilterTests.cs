@@ -46,6 +46,16 @@ public class RepeatedLogFilterTests
         Assert.EndsWith(" warn  remoting: failed. Reason is: [Disassociated", line, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Akka_progress_messages_are_debug_details_but_its_warnings_and_our_messages_are_not()
+    {
+        const string Cluster = "Cluster (akka://ipvland)";
+        Assert.True(LogLine.IsAkkaDetail(new Info(Cluster, typeof(object), "No seed-nodes configured")));
+        Assert.True(LogLine.IsAkkaDetail(CreateWarning("TcpTransport (akka://ipvland)", "Failed to bind to 10.0.0.9")));
+        Assert.False(LogLine.IsAkkaDetail(CreateWarning(Cluster, "Marking node as UNREACHABLE")));
+        Assert.False(LogLine.IsAkkaDetail(new Info("akka://host/user/node", typeof(object), "started")));
+    }
+
     private bool IsSuppressed(string source, string text, int minute)
     {
         _clock.SetUtcNow(_clock.Start.AddMinutes(minute));
