@@ -77,14 +77,22 @@ internal static class ClusterConditions
         {
             yield return Error(HealthCodes.Cluster, problem);
         }
+        else if (cluster is { Registry: null, Members.IsEmpty: true })
+        {
+            yield return Error(
+                HealthCodes.RegistryMissing,
+                "this host has not connected to its cluster yet, so networks cannot be created",
+                "If this persists, run 'ipvlanctl doctor'."
+            );
+        }
         else if (cluster.Registry is null)
         {
             yield return Error(
                 HealthCodes.RegistryMissing,
                 "no cluster member is running the registry, so networks cannot be created",
                 "Start the registry's host: the most recently promoted host or, if there is none, the host with "
-                    + "ipvland.cluster.registry = true. If it is permanently gone, run 'ipvlanctl cluster promote' on "
-                    + "one other host."
+                    + "ipvland.cluster.registry = true, or the first seed. If it is permanently gone, run "
+                    + "'ipvlanctl cluster promote' on one other host."
             );
         }
 

@@ -3,7 +3,7 @@ namespace IpvlanActors.Runtime.Health;
 /// <summary>The health conditions reported by status, doctor, metrics, /readyz and the web UI.</summary>
 public static class NodeHealth
 {
-    /// <summary>Returns the current conditions, errors first.</summary>
+    /// <summary>Returns the current conditions, errors first and likely root causes before their effects.</summary>
     public static IEnumerable<HealthCondition> Evaluate(ReadModels models) =>
         CheckFence(models)
             .Concat(models.Reported.All)
@@ -11,7 +11,8 @@ public static class NodeHealth
             .Concat(ClusterConditions.Evaluate(models))
             .Concat(NetworkConditions.Evaluate(models))
             .Concat(RouteConditions.Evaluate(models))
-            .OrderByDescending(c => c.Severity);
+            .OrderByDescending(c => c.Severity)
+            .ThenByDescending(c => c.Code is HealthCodes.Fenced or HealthCodes.Cluster);
 
     /// <summary>Returns <c>fenced</c> (address allocation is suspended), <c>degraded</c> or <c>ready</c>.</summary>
     public static string GetState(IReadOnlyCollection<HealthCondition> conditions) =>

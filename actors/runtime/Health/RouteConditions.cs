@@ -23,7 +23,7 @@ internal static class RouteConditions
                 HealthCodes.NextHopDead,
                 $"next hop {hop.Address} of host {models.Catalogue.Current.HostName(owner)} "
                     + $"{(hop.IsTunnelled ? "via the tunnel" : $"on {hop.Link}")} is dead (neither its daemon nor its "
-                    + $"kernel responds), so {count} routes are withdrawn",
+                    + $"kernel responds), so its routes ({count}) are withdrawn",
                 $"Check that host, its link, and {(hop.IsTunnelled ? "the routers" : "the switch")} in between."
             );
         }
