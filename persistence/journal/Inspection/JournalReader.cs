@@ -1,4 +1,6 @@
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Domain.Registry;
 using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Journal.Inspection;
@@ -77,7 +79,14 @@ public static class JournalReader
     {
         var ids = JournalListing.Load(path).Where(l => l.Name == name).Select(l => l.PersistenceId).ToList();
         var networks = ids.FindAll(i => PersistenceIds.IsNetwork(i, out _));
-        return networks.Count > 0 ? networks : ids;
+        var matches = networks.Count > 0 ? networks : ids;
+
+        // Removals and failed joins leave event streams with the same name behind.
+        return matches.Count > 1 && matches.FindAll(Exists) is [_, ..] existing ? existing : matches;
+
+        bool Exists(string id) =>
+            JournalReplay.Run(path, id).State
+                is not (EndpointState { Exists: false } or NetworkState { Exists: false });
     }
 
     private static string FormatIds(List<string> ids)

@@ -61,9 +61,8 @@ public static class JournalText
             AccessAllowed e => $"access restored for {e.Holder}",
             RegistryDoubted e => $"registry paused allocation at version {e.Version} for recovery: {e.Why}",
             TestimonyAdopted e => $"registry state up to version {e.Version} recovered from host {Short(e.From)}",
-            RegistryTrusted e => $"registry recovery complete: all hosts reported; {e.Lost} events were lost",
-            NetworkNameReserved e =>
-                $"network {e.Network.Short}, requested on host {Short(e.Stamp.Host)}: {Format(e.Spec)}",
+            RegistryTrusted e => $"registry recovery complete: all hosts reported; version advanced by {e.Lost}",
+            NetworkNameReserved e => $"network {e.Network.Short}, {FormatOrigin(e.Stamp)}: {Format(e.Spec)}",
             TombstoneRecorded e => DescribeTombstone(e.Tombstone),
             VersionsSkipped e => $"catalogue version advanced by {e.Count}",
             ConflictsChanged { Conflicts.IsEmpty: true } => "all conflicts are resolved",
@@ -75,7 +74,7 @@ public static class JournalText
     private static string Describe(NetworkEvent @event) =>
         @event switch
         {
-            NetworkCreated e => $"network {e.Network.Short}, requested on host {Short(e.Stamp.Host)}: {Format(e.Spec)}",
+            NetworkCreated e => $"network {e.Network.Short}, {FormatOrigin(e.Stamp)}: {Format(e.Spec)}",
             BlockClaimed e => $"{e.Block} assigned to host {Short(e.Owner)}, epoch {e.Epoch}",
             BlockReleased e => $"{e.Block} released by host {Short(e.Stamp.Host)}, epoch {e.Epoch}",
             EpochsSkipped e => $"epochs up to {e.To} skipped because lost events had used them",
@@ -215,4 +214,8 @@ public static class JournalText
         where T : struct, Enum => value.ToString().ToLowerInvariant();
 
     private static string Short(HostId host) => host.ToString()[..ShortIdLength];
+
+    /// <summary>A registry that rebuilds its journal writes the event itself, and does not know who first requested it.</summary>
+    private static string FormatOrigin(Stamp stamp) =>
+        $"{(stamp.Asker == Stamp.Node ? "recorded" : "requested")} on host {Short(stamp.Host)}";
 }

@@ -272,6 +272,9 @@ public class JournalInspectionTests
             JournalReader.Find(file.Path, "web-0").Why,
             StringComparison.Ordinal
         );
+
+        file.Add((EndpointStreamId(7), new EndpointRemoved(At)));
+        Assert.Equal((EndpointStreamId(0), null), JournalReader.Find(file.Path, "web-0"));
     }
 
     [Fact]
