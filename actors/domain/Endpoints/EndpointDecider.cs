@@ -89,8 +89,8 @@ public sealed class EndpointDecider : IDecider<EndpointCommand, EndpointEvent, E
                 Refuse(
                     RefusalCodes.EndpointExists,
                     $"endpoint {state.Name} (id {state.Endpoint.Short}) is already joined with different "
-                        + $"options (current: {state.Spec}; requested: {c.Spec}). Remove the endpoint first, or use a "
-                        + "different name."
+                        + $"options (current: {state.Spec}; requested: {c.Spec}). Run 'ipvlanctl endpoint leave' "
+                        + "first, then join with all options."
                 ),
             (JoinEndpoint, EndpointStage.Joined) => Refuse(
                 RefusalCodes.EndpointExists,

@@ -41,7 +41,10 @@ public static class Errno
             string.IsNullOrEmpty(detail)
                 ? $"{operation}: {Describe(errno)}"
                 : $"{operation}: {Describe(errno)}: {detail}"
-        );
+        )
+        {
+            Detail = string.IsNullOrEmpty(detail) ? null : detail.TrimEnd('.'),
+        };
 
     public static FaultClass Classify(int errno) =>
         errno switch

@@ -8,6 +8,9 @@ public sealed record KernelFault(FaultClass Class, int Errno, string Text)
 {
     /// <summary>A suggested fix that is more specific than the category's, or null.</summary>
     public string? SuggestedFix { get; init; }
+
+    /// <summary>The cause alone, without the operation and errno, or null if it is unknown.</summary>
+    public string? Detail { get; init; }
 }
 
 public enum FaultClass : byte

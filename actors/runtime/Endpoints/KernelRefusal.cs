@@ -13,6 +13,10 @@ internal static class KernelRefusal
                 RefusalCodes.AddressInUse,
                 $"Address already in use: {fault.Text}"
             ),
+            FaultClass.Exists when fault is { SuggestedFix: null, Detail: { } detail } => new(
+                RefusalCodes.InterfaceExists,
+                $"{detail}. Remove the conflicting link or route, or use another --ifname."
+            ),
             FaultClass.Exists => new(
                 RefusalCodes.InterfaceExists,
                 $"{fault.Text}: "

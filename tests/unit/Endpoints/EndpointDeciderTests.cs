@@ -78,7 +78,7 @@ public class EndpointDeciderTests
             RefusalCodes.EndpointExists,
             Decide(Join()),
             "current: limited to ingress 100mbit",
-            "Remove the endpoint first"
+            "ipvlanctl endpoint leave"
         );
         Execute(new LeaveEndpoint(At(), LeaveReason.Asked));
         Execute(Join());

@@ -231,7 +231,9 @@ public sealed class NodeTests : IAsyncLifetime
         await _node.Create("web", Subnet, L3);
         var c1 = _host.Container("c1");
         _host.Kernel.AddSandboxLink("/run/netns/c1", "eth0");
-        Assert.Equal(RefusalCodes.InterfaceExists, (await _node.AssertRefused(TestNode.BuildJoin("web", c1))).Code);
+        var taken = await _node.AssertRefused(TestNode.BuildJoin("web", c1));
+        Assert.Equal(RefusalCodes.InterfaceExists, taken.Code);
+        Assert.StartsWith("link eth0 already exists in", taken.Text, StringComparison.Ordinal);
         InjectKernelFault<PlugSlave>(Errno.EOPNOTSUPP);
         Assert.Equal(
             RefusalCodes.KernelLacks,
