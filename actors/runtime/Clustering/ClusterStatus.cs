@@ -16,7 +16,9 @@ internal sealed class ClusterStatus(NodeContext node, ILoggingAdapter log)
     private const string OtherClusterMessage =
         "this host has detected another cluster. Run 'ipvlanctl status' for details.";
 
-    /// <summary>The search status advises forgetting silent hosts, so give them time to respond before logging it.</summary>
+    /// <summary>
+    /// The search status advises forgetting silent hosts, so give them time to respond before logging it.
+    /// </summary>
     private static readonly TimeSpan AdviceDelay = TimeSpan.FromSeconds(10);
 
     private string? _searchStatus;

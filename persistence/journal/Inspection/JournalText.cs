@@ -215,7 +215,9 @@ public static class JournalText
 
     private static string Short(HostId host) => host.ToString()[..ShortIdLength];
 
-    /// <summary>A registry that rebuilds its journal writes the event itself, and does not know who first requested it.</summary>
+    /// <summary>
+    /// A registry that rebuilds its journal writes the event itself, and does not know who first requested it.
+    /// </summary>
     private static string FormatOrigin(Stamp stamp) =>
         $"{(stamp.Asker == Stamp.Node ? "recorded" : "requested")} on host {Short(stamp.Host)}";
 }

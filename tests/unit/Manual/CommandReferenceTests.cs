@@ -76,7 +76,10 @@ public class CommandReferenceTests
     private static (string Key, string Text) DescribeOption(Option option) =>
         (
             $"{string.Join(", ", option.Aliases.Append(option.Name))} {option.HelpName}".TrimEnd(),
-            option.Description + (option.Required ? " (required)" : "") + (option.Recursive ? " (all subcommands)" : "")
+            option.Description
+                + (option.HasDefaultValue && option.GetDefaultValue() is string value ? $" (default: {value})" : "")
+                + (option.Required ? " (required)" : "")
+                + (option.Recursive ? " (all subcommands)" : "")
         );
 
     private static string FormatTable(string heading, IReadOnlyList<(string Key, string Text)> rows) =>

@@ -24,7 +24,9 @@ internal sealed class KernelGate(FakeKernel kernel)
 
     public Action BeforeObserve { get; set; } = static () => { };
 
-    /// <summary>Makes every change fail, so that the reconciler cannot repair damage before a test observes it.</summary>
+    /// <summary>
+    /// Makes every change fail, so that the reconciler cannot repair damage before a test observes it.
+    /// </summary>
     public bool IsReadOnly { get; set; }
 
     public IKernel Open() => new GatedKernel(this, kernel);
