@@ -23,6 +23,6 @@ internal static class ReloadCommand
     {
         if (reload.Taken.Count + reload.Waiting.Count == 0)
             page.Out.WriteLine("configuration unchanged");
-        new Fields().Add("Applied", reload.Taken).Add("Needs a restart", reload.Waiting).Write(page);
+        new Fields().Add("Taken", reload.Taken).Add("Needs a restart", reload.Waiting).Write(page);
     }
 }

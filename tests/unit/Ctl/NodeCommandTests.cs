@@ -62,7 +62,7 @@ public class NodeCommandTests
         );
         Assert.Equal(
             """
-            Applied:           ipvland.log.level = ERROR
+            Taken:             ipvland.log.level = ERROR
             Needs a restart:   ipvland.cluster.port
                                ipvland.web.port
 
