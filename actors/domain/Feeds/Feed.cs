@@ -42,7 +42,7 @@ public sealed record FeedDelta(long Incarnation, long From, long To, ImmutableAr
 /// <summary>
 /// Tracks the replicated data sent to one reader, to avoid resending data that is still in flight. The writer sends
 /// just its version number instead. Delivery is ordered, so a reader that lacks that version knows that data was lost
-/// and asks again.
+/// and retries.
 /// </summary>
 /// <param name="LastSent">The latest version sent to the reader.</param>
 /// <param name="LastRequested">

@@ -25,7 +25,7 @@ public sealed record RegisterHost(Stamp Stamp, string Name, long Incarnation = 0
 /// <param name="Version">The latest cluster state version recorded in the registry's journal.</param>
 public sealed record BeginRegistryRecovery(Stamp Stamp, string Reason, long Version) : RegistryCommand(Stamp);
 
-/// <summary>Persists the events computed by recovery, unless the registry's state has changed meanwhile.</summary>
+/// <summary>Persists the events computed by recovery, unless the registry's state has changed since.</summary>
 /// <param name="Basis">The state that the events were computed from.</param>
 public sealed record ApplyRegistryMerge(Stamp Stamp, RegistryState Basis, ImmutableArray<RegistryEvent> Events)
     : RegistryCommand(Stamp);

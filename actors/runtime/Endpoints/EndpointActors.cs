@@ -49,7 +49,7 @@ internal sealed class EndpointActors(
             return false;
         foreach (var (message, sender) in buffered)
         {
-            // Reject a buffered request if its endpoint was removed meanwhile: its addresses are no longer held.
+            // Reject a buffered request if its endpoint has been removed: its addresses are no longer held.
             if (message is AdmittedEndpoint && !network.PendingState.Holders.ContainsKey(endpoint))
                 sender.Tell(EndpointActor.JustRemoved);
             else

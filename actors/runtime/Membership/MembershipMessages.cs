@@ -15,7 +15,7 @@ public sealed class EndMembership : INoSerializationVerificationNeeded
 }
 
 /// <summary>
-/// An operator's request to form the cluster without waiting for missing hosts. The reply says whether it was accepted.
+/// An operator's request to form the cluster without waiting for missing hosts. The reply is whether it was accepted.
 /// A host that is already a cluster member declines.
 /// </summary>
 public sealed class FormMembership : INoSerializationVerificationNeeded
@@ -35,7 +35,7 @@ internal sealed class RemovedFromCluster : INoSerializationVerificationNeeded
     public static readonly RemovedFromCluster Instance = new();
 }
 
-/// <summary>Tells the supervisor that a member rejects this actor system for good (Akka quarantine).</summary>
+/// <summary>Tells the supervisor that a member permanently rejects this actor system (Akka quarantine).</summary>
 internal sealed record QuarantinedByPeer(Address By) : INoSerializationVerificationNeeded;
 
 /// <summary>Tells the cluster supervisor to leave this side of a split cluster and join the given peer.</summary>

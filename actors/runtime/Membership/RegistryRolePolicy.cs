@@ -25,7 +25,7 @@ internal sealed class RegistryRolePolicy(
     private TimeSpan? _waitingSince;
     private Promotion? _reclaimed;
 
-    /// <summary>The host that peers say runs the registry, or null if no confirmation from it is pending.</summary>
+    /// <summary>The registry host according to peers, or null if no confirmation from it is pending.</summary>
     public HostId? UnconfirmedHost { get; private set; }
 
     /// <summary>Returns an identity that survives the loss of the data directory, or an empty string.</summary>

@@ -6,7 +6,7 @@ namespace IpvlanActors.Runtime.Registry;
 
 /// <summary>
 /// Creates callbacks that run the next step once a command is persisted. Use them for commands that can fail only in
-/// the journal. On failure, the caller gets an error that says whether the command may have been persisted.
+/// the journal. On failure, the caller gets an error that states whether the command may have been persisted.
 /// </summary>
 internal static class PersistCallback
 {

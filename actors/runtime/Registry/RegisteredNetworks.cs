@@ -65,7 +65,7 @@ internal sealed class RegisteredNetworks(
         if (isNamed)
             registry.Networks.UpdateEntry(network);
 
-        // A crash left the name reserved without a network. No caller was told that it exists, so free the name.
+        // A crash left the name reserved without a network. Its creation was not acknowledged, so free the name.
         if (isNamed && _recovering.Contains(network) && !state.Exists && !IsBeingRecovered(changed))
             ReleaseName(new(network, changed.EventCount, ActorRefs.Nobody));
         MarkRecovered(network);

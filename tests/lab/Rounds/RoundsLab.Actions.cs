@@ -4,7 +4,7 @@ using IpvlanActors.Tests.Lab.Support;
 namespace IpvlanActors.Tests.Lab.Rounds;
 
 /// <summary>
-/// The faults that each test round can inject. Each action undoes its fault, unless it removes a machine for good.
+/// The faults that each test round can inject. Each action undoes its fault, unless it retires a machine.
 /// </summary>
 internal sealed partial class RoundsLab
 {

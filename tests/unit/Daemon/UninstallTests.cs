@@ -10,7 +10,7 @@ namespace IpvlanActors.Tests.Unit.Daemon;
 public class UninstallTests
 {
     /// <summary>
-    /// The journal stores no namespace inode for Docker containers, so they must be told apart by path.
+    /// The journal stores no namespace inode for Docker containers, so they must be distinguished by path.
     /// </summary>
     [Fact]
     public void Uninstall_finds_links_in_every_running_Docker_container()

@@ -57,7 +57,7 @@ internal sealed class SimHost
     /// </summary>
     public bool IsForgotten { get; set; }
 
-    /// <summary>A snapshot of this host's state in transit to the registry. The host keeps working meanwhile.</summary>
+    /// <summary>A snapshot of this host's state in transit to the registry. The host keeps working.</summary>
     public HostReport? InFlight { get; set; }
 
     public SortedMap<NetworkId, HostNetworkState> Networks => Disk.View.Networks;
