@@ -242,6 +242,9 @@ public sealed record ClusterMember(
     /// <summary>Whether the member's certificate was issued before roles were introduced.</summary>
     public bool HasNoRole { get; init; }
 
+    /// <summary>Whether the host is attached to the cluster without being an Akka.Cluster member.</summary>
+    public bool IsAgent { get; init; }
+
     /// <summary>The member's IP address, or null if it is addressed by host name.</summary>
     public Ip? Ip =>
         Domain.Addressing.Ip.TryParse(
