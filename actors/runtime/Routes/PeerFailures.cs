@@ -1,4 +1,5 @@
 using Akka.Actor;
+using IpvlanActors.Domain.Addressing;
 
 namespace IpvlanActors.Runtime.Routes;
 
