@@ -10,41 +10,46 @@ namespace IpvlanActors.Domain.Routes;
 /// </summary>
 public sealed class HostAddresses
 {
-    /// <summary>The latest next-hop addresses of each host. The entry with a null Hop is its cluster address.</summary>
-    private readonly Dictionary<(HostId Host, HopKey? Hop), Ip> _addresses = [];
+    /// <summary>Each host's next hops and tunnel endpoints. The entry with a null Hop is its cluster address.</summary>
+    private readonly Dictionary<(HostId Host, HopKey? Hop, bool IsTunnel), Ip> _addresses = [];
+
+    /// <summary>The cached value of <see cref="All"/>, or null after an address was replaced or removed.</summary>
+    private ImmutableDictionary<Ip, HostId>? _index;
 
     /// <summary>The owner of each address.</summary>
-    public ImmutableDictionary<Ip, HostId> All { get; private set; } = [];
+    public ImmutableDictionary<Ip, HostId> All =>
+        _index ??= _addresses.DistinctBy(t => t.Value).ToImmutableDictionary(t => t.Value, t => t.Key.Host);
 
-    public void Update(HostId host, IEnumerable<HopAdvertisement> advertised) =>
-        Update(advertised.Select(ad => ((host, (HopKey?)ad.Key), ad.NextHop)));
+    public void Update(HostId host, IEnumerable<HopAdvertisement> advertised)
+    {
+        foreach (var ad in advertised)
+        {
+            Set((host, ad.Key, false), ad.NextHop);
+            if (ad.Tunnel is { } tunnel)
+                Set((host, ad.Key, true), tunnel);
+        }
+    }
 
-    public void UpdateMembers(IEnumerable<(HostId Host, Ip Address)> members) =>
-        Update(members.Select(m => ((m.Host, (HopKey?)null), m.Address)));
+    public void UpdateMembers(IEnumerable<(HostId Host, Ip Address)> members)
+    {
+        foreach (var (host, address) in members)
+            Set((host, null, false), address);
+    }
 
     public void Retain(Func<HostId, bool> isRegistered)
     {
         var removed = _addresses.Keys.Where(k => !isRegistered(k.Host)).ToList();
         removed.ForEach(k => _addresses.Remove(k));
         if (removed.Count > 0)
-            RebuildIndex();
+            _index = null;
     }
 
-    private void Update(IEnumerable<((HostId Host, HopKey? Hop) Key, Ip Address)> advertised)
+    private void Set((HostId Host, HopKey? Hop, bool IsTunnel) key, Ip address)
     {
-        var changed = false;
-        foreach (var (key, address) in advertised)
-        {
-            changed |= !_addresses.TryGetValue(key, out var old) || old != address;
-            _addresses[key] = address;
-        }
-
-        if (changed)
-            RebuildIndex();
+        if (_addresses.TryGetValue(key, out var old) && old != address)
+            _index = null;
+        else if (_index?.ContainsKey(address) == false)
+            _index = _index.Add(address, key.Host);
+        _addresses[key] = address;
     }
-
-    private void RebuildIndex() =>
-        All = ImmutableDictionary.CreateRange(
-            _addresses.DistinctBy(t => t.Value).Select(t => KeyValuePair.Create(t.Value, t.Key.Host))
-        );
 }

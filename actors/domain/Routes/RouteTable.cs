@@ -45,6 +45,7 @@ public sealed class RouteTable(RouteBasis basis)
     /// </summary>
     private readonly HashSet<(LinkName Link, Ip Tunnel)> _offSegment = [];
     private IReadOnlyList<Route>? _retainedSnapshot;
+    private ILookup<HostId?, Prefix>? _retainedByOwner;
 
     /// <summary>
     /// Whether the routes found in the kernel at startup have been imported. Known kernel state does not imply this,
@@ -68,7 +69,7 @@ public sealed class RouteTable(RouteBasis basis)
     public RouteChanges Rebase(RouteBasis next)
     {
         var old = Basis;
-        Basis = next;
+        (Basis, _retainedByOwner) = (next, null);
         if (!next.IsReady)
             return new([], [], []);
         var invalidations =
@@ -124,8 +125,12 @@ public sealed class RouteTable(RouteBasis basis)
                 UpdateBlock(host, before.Network, block, update);
         }
 
-        if (isFirst && Basis.IsReady)
-            Invalidate(_retained.Keys.Where(k => FindOwner(k) == host), update);
+        if (isFirst && Basis.IsReady && _retained.Count > 0)
+        {
+            _retainedByOwner ??= _retained.Keys.ToLookup(FindOwner);
+            Invalidate(_retainedByOwner[host].Where(_retained.ContainsKey), update);
+        }
+
         return Commit(update);
     }
 

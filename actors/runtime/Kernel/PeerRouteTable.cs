@@ -22,13 +22,15 @@ internal sealed class PeerRouteTable(NodeContext node)
     /// <summary>The routes to install, or null until they are known. Until then, installed routes are kept.</summary>
     public IEnumerable<Route>? ActiveRoutes => _routes?.Values.Where(IsActive);
 
-    /// <returns>Whether any hop has died or come back.</returns>
-    public bool UpdateDeadHops(ImmutableHashSet<Hop> dead)
+    /// <returns>The deletions of routes whose next hop has just died, and whether any hop has recovered.</returns>
+    public (ImmutableArray<KernelOp> Withdrawals, bool HasRecovered) UpdateDeadHops(ImmutableHashSet<Hop> dead)
     {
-        if (_dead.SetEquals(dead))
-            return false;
+        var (died, hasRecovered) = (dead.Except(_dead), !_dead.IsSubsetOf(dead));
         _dead = dead;
-        return true;
+        if (died.IsEmpty || _routes is null)
+            return ([], hasRecovered);
+        var withdrawn = _routes.Values.Where(r => Hop.FromRoute(r) is { } hop && died.Contains(hop));
+        return ([.. withdrawn.Select(r => new DeleteRoute(r))], hasRecovered);
     }
 
     /// <summary>
@@ -62,13 +64,24 @@ internal sealed class PeerRouteTable(NodeContext node)
             AdjustCount(route, 1);
         }
 
-        if (!node.ReadModels.Hops.Current.SetEquals(_hops.Keys))
-            node.ReadModels.Hops.Current = [.. _hops.Keys];
+        PublishHops(change);
         return
         [
             .. change.Removes.Select(r => new DeleteRoute(r)),
             .. change.Adds.Where(IsActive).Select(r => new AddRoute(r)),
         ];
+    }
+
+    private void PublishHops(PeerRoutes change)
+    {
+        var hops = change.IsFullTable ? [] : node.ReadModels.Hops.Current;
+        foreach (var route in change.Removes.Concat(change.Adds))
+        {
+            if (Hop.FromRoute(route) is { } hop)
+                hops = _hops.ContainsKey(hop) ? hops.Add(hop) : hops.Remove(hop);
+        }
+
+        node.ReadModels.Hops.Current = hops;
     }
 
     private bool IsActive(Route route) => Hop.FromRoute(route) is not { } hop || !_dead.Contains(hop);

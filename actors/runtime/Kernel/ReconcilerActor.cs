@@ -128,7 +128,7 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
                 completed.ReplyTo.Tell(new NetworkSynced(completed.IsDone));
                 RunIfRequested();
                 break;
-            case Applied applied:
+            case RoutesApplied applied:
                 _activeRequests--;
                 if (applied.HasFailed)
                     ScheduleRun(withSandboxes: false); // the run retries and reports persistent errors
@@ -136,8 +136,11 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
                 break;
 
             case PeersChanged changed:
-                if (_peerRoutes.UpdateDeadHops(changed.Peers.Dead))
+                var (withdrawals, hasRecovered) = _peerRoutes.UpdateDeadHops(changed.Peers.Dead);
+                if (hasRecovered || (_isRunning && !withdrawals.IsEmpty))
                     ScheduleRun(withSandboxes: false);
+                else if (!withdrawals.IsEmpty)
+                    Apply(withdrawals);
                 break;
             case FenceChanged:
                 ScheduleRun(withSandboxes: false);
@@ -211,8 +214,8 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
             .Apply(ops)
             .PipeTo(
                 Self,
-                success: a => new Applied(HasFailed: a.Faults.Any(f => f is { Class: not FaultClass.NotFound })),
-                failure: _ => new Applied(HasFailed: true)
+                success: a => new RoutesApplied(HasFailed: a.Faults.Any(f => f is { Class: not FaultClass.NotFound })),
+                failure: _ => new RoutesApplied(HasFailed: true)
             );
     }
 
@@ -256,10 +259,6 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
         Stash.UnstashAll(); // prepends to the mailbox, so these precede StashDrained
         Self.Tell(new StashDrained());
     }
-
-    private sealed record SyncCompleted(IActorRef ReplyTo, bool IsDone) : INoSerializationVerificationNeeded;
-
-    private sealed record Applied(bool HasFailed) : INoSerializationVerificationNeeded;
 
     private sealed record StashDrained;
 }

@@ -91,3 +91,7 @@ public sealed record KernelChanged(KernelChanges Changes) : INoSerializationVeri
 
 /// <summary>Published when the health of peers or next hops changes, after the read model is updated.</summary>
 public sealed record PeersChanged(PeerReadModel Peers) : INoSerializationVerificationNeeded;
+
+internal sealed record SyncCompleted(IActorRef ReplyTo, bool IsDone) : INoSerializationVerificationNeeded;
+
+internal sealed record RoutesApplied(bool HasFailed) : INoSerializationVerificationNeeded;

@@ -46,6 +46,8 @@ public sealed class RouteTableActor : UntypedActor, IWithTimers
     private OwnRoutes? _advertisement;
     private readonly LocalHopTracker _ownHops;
     private readonly HostAddresses _hosts = new();
+    private readonly MembershipChanges _membership = new();
+    private bool _hasUnregisteredHost;
     private bool _hasSentRoutes;
 
     public RouteTableActor(NodeContext node, IActorRef reconciler, IActorRef cluster)
@@ -82,6 +84,7 @@ public sealed class RouteTableActor : UntypedActor, IWithTimers
                 _rejections.AddParseErrors(hops.Host, hops.ParseErrors);
                 ApplyChanges(_table.ApplyPeerUpdate(hops.Host, hops.IsFull, hops.Advertised, hops.Withdrawn));
                 _hosts.Update(hops.Host, hops.Advertised);
+                _hasUnregisteredHost |= !_basis.Catalogue.Hosts.ContainsKey(hops.Host);
                 _node.ReadModels.OtherHosts.Current = _hosts.All;
                 break;
             case MembersUpdated:
@@ -153,9 +156,14 @@ public sealed class RouteTableActor : UntypedActor, IWithTimers
 
     private void RefreshHostAddresses()
     {
+        var cluster = _node.ReadModels.Cluster.Current;
+        if (!_membership.Update(cluster, _basis.Catalogue) && !_hasUnregisteredHost)
+            return;
+        _hasUnregisteredHost = false;
+
         // A host that changed its address briefly appears as two members.
-        var members = _node
-            .ReadModels.Cluster.Current.Members.Where(m => m is { IsSelf: false, Host: not null, OlderDuplicate: null })
+        var members = cluster
+            .Members.Where(m => m is { IsSelf: false, Host: not null, OlderDuplicate: null })
             .OrderByDescending(m => m.Reachable)
             .DistinctBy(m => m.Host)
             .ToDictionary(m => m.Host!.Value, m => m.Ip);

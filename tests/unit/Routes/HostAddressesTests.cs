@@ -37,6 +37,14 @@ public class HostAddressesTests
         Assert.Empty(_hosts.All);
     }
 
+    [Fact]
+    public void Host_is_found_by_its_tunnel_endpoint()
+    {
+        Assert.Empty(_hosts.All);
+        _hosts.Update(HostB, [Hop('1', IpFamily.V4, "10.0.0.2") with { Tunnel = I("10.9.0.2") }]);
+        Assert.Equal(HostB, _hosts.All[I("10.9.0.2")]);
+    }
+
     private static HopAdvertisement Hop(char network, IpFamily family, string address) =>
         new(Network(network), family, I(address));
 }
