@@ -15,7 +15,7 @@ namespace IpvlanActors.Domain.Routes;
 public sealed record HopHealth(int LostProbes, int NeighbourFailures, bool IsProbePending, bool IsDead)
 {
     /// <summary>One check triggers neighbour resolution, and the second observes that it failed.</summary>
-    private const int NeighbourFailureThreshold = 2;
+    internal const int NeighbourFailureThreshold = 2;
 
     /// <summary>Counters saturate at this value so that the state stops changing during a long outage.</summary>
     private const int MaxCount = 1000;
@@ -28,6 +28,10 @@ public sealed record HopHealth(int LostProbes, int NeighbourFailures, bool IsPro
     /// </summary>
     public bool IsDue(bool isScheduled, int lossThreshold) =>
         isScheduled || (IsProbePending && LostProbes < lossThreshold + NeighbourFailureThreshold);
+
+    /// <summary>Returns whether more probes are needed to decide if an unresponsive hop is dead.</summary>
+    public bool IsUndecided(int lossThreshold) =>
+        !IsDead && LostProbes > 0 && (NeighbourFailures > 0 || IsDue(isScheduled: false, lossThreshold));
 
     /// <summary>Records a new probe, counting the previous one as lost if it is still outstanding.</summary>
     public HopHealth OnProbeSent() =>

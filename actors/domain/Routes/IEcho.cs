@@ -8,8 +8,9 @@ namespace IpvlanActors.Domain.Routes;
 /// </summary>
 public interface IEcho : IDisposable
 {
-    /// <summary>Sends one probe without waiting. A send failure is treated as a lost probe.</summary>
+    /// <summary>Sends one probe without waiting.</summary>
     /// <param name="link">The index of the link that the address is on.</param>
     /// <param name="nonce">An unpredictable nonce that the reply echoes.</param>
-    void SendProbe(Ip address, int link, ulong nonce);
+    /// <returns>False if this host failed to send the probe.</returns>
+    bool SendProbe(Ip address, int link, ulong nonce);
 }

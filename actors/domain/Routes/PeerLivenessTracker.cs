@@ -25,12 +25,13 @@ public sealed record PeerLivenessTracker(
 
     public static PeerLivenessTracker Create(int lossThreshold) => new([], [], lossThreshold);
 
-    public ImmutableHashSet<Hop> DeadHops => [.. Hops.Where(h => h.Value.IsDead).Select(h => h.Key)];
+    public ImmutableHashSet<Hop> DeadHops { get; private init; } = [];
 
     /// <summary>Replaces the set of monitored hops, keeping the state of those that remain.</summary>
     public PeerLivenessTracker WithHops(IReadOnlySet<Hop> hops) =>
         this with
         {
+            DeadHops = DeadHops.Except(DeadHops.Where(h => !hops.Contains(h))),
             Hops = Hops.RemoveRange(Hops.Keys.Where(h => !hops.Contains(h)))
                 .AddRange(hops.Where(h => !Hops.ContainsKey(h)).Select(h => KeyValuePair.Create(h, HopHealth.Healthy))),
         };
@@ -59,36 +60,46 @@ public sealed record PeerLivenessTracker(
         };
     }
 
-    /// <summary>Advances the probe schedule by one tick.</summary>
-    /// <returns>
-    /// The new state, the hops to probe (Ask), and those whose neighbour state to check as well (Look).
-    /// </returns>
-    public (PeerLivenessTracker Next, ImmutableArray<Hop> Ask, ImmutableArray<Hop> Look) Tick(long tick)
+    /// <summary>Runs one tick of the schedule that monitors every next hop.</summary>
+    public ProbeRound Tick(long tick)
     {
-        var hops = Hops.ToBuilder();
-        var (toProbe, toCheck) = (ImmutableArray.CreateBuilder<Hop>(), ImmutableArray.CreateBuilder<Hop>());
         var healthyInterval = Math.Clamp(1 + (Hops.Count / HopsPerTick), 1, MaxProbeIntervalTicks);
-        foreach (var (hop, health) in Hops)
+        return Probe(Hops.Where(h => IsDue(h.Key, h.Value)).Select(h => h.Key));
+
+        bool IsDue(Hop hop, HopHealth health)
         {
             // Stagger probes by address to avoid bursts.
             var interval = (ulong)(health.LostProbes == 0 ? healthyInterval : MaxProbeIntervalTicks);
-            var isScheduled = (ulong)tick % interval == hop.Address.Low % interval;
-            if (!health.IsDue(isScheduled, LossThreshold))
-                continue;
-            hops[hop] = health.OnProbeSent();
-            toProbe.Add(hop);
-            if (hops[hop].LostProbes > 0)
-                toCheck.Add(hop);
+            return health.IsDue((ulong)tick % interval == hop.Address.Low % interval, LossThreshold);
         }
-
-        return (this with { Hops = hops.ToImmutable() }, toProbe.ToImmutable(), toCheck.ToImmutable());
     }
+
+    /// <summary>Records a probe to each hop, and requests the neighbour state of those that lost one.</summary>
+    public ProbeRound Probe(IEnumerable<Hop> hops)
+    {
+        ImmutableArray<Hop> toProbe = [.. hops];
+        var next = Hops.SetItems(toProbe.Select(hop => KeyValuePair.Create(hop, Hops[hop].OnProbeSent())));
+        return new(this with { Hops = next }, toProbe, [.. toProbe.Where(hop => next[hop].LostProbes > 0)]);
+    }
+
+    /// <summary>Discards the counts of earlier checks. Another host's report counts as one lost probe.</summary>
+    public PeerLivenessTracker OnCheckStarted(Hop hop, bool isReported) =>
+        UpdateHop(hop, h => new(0, 0, IsProbePending: isReported, h.IsDead));
 
     public PeerLivenessTracker OnProbeReply(Hop hop) => UpdateHop(hop, _ => HopHealth.Healthy);
 
     public PeerLivenessTracker OnNeighbourState(Hop hop, NeighbourState neighbour) =>
         UpdateHop(hop, h => h.OnNeighbourState(neighbour, LossThreshold));
 
-    private PeerLivenessTracker UpdateHop(Hop hop, Func<HopHealth, HopHealth> change) =>
-        Hops.TryGetValue(hop, out var health) ? this with { Hops = Hops.SetItem(hop, change(health)) } : this;
+    private PeerLivenessTracker UpdateHop(Hop hop, Func<HopHealth, HopHealth> change)
+    {
+        if (!Hops.TryGetValue(hop, out var health))
+            return this;
+        var next = change(health);
+        return this with
+        {
+            Hops = Hops.SetItem(hop, next),
+            DeadHops = next.IsDead ? DeadHops.Add(hop) : DeadHops.Remove(hop),
+        };
+    }
 }

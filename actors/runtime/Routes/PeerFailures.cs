@@ -3,7 +3,10 @@ using IpvlanActors.Domain.Addressing;
 
 namespace IpvlanActors.Runtime.Routes;
 
-/// <summary>Published on the event stream when this host finds a peer's next hop dead.</summary>
+/// <summary>
+/// Published on the event stream when a ring neighbour's next hop fails, and again when that failure ends, so that all
+/// other hosts check the peer.
+/// </summary>
 public sealed record PeerFailureDetected(HostId Host) : INoSerializationVerificationNeeded;
 
 /// <summary>

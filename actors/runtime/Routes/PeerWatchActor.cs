@@ -1,6 +1,4 @@
-using System.Buffers.Binary;
 using System.Collections.Immutable;
-using System.Security.Cryptography;
 using Akka.Actor;
 using Akka.Event;
 using IpvlanActors.Domain.Kernel;
@@ -27,47 +25,47 @@ internal sealed class PeerWatchActor(NodeContext node, NetlinkWorkerPool workers
     : UntypedActor,
         IWithTimers
 {
-    /// <summary>The probe timeout, in ticks. Later replies are ignored.</summary>
-    private const int ProbeTimeoutTicks = 8;
-
-    private const int OpenRetryTicks = 40;
-
-    /// <summary>
-    /// Timer ticks between pings to hosts behind routers. Healthy hosts are pinged too, because a lost ping indicates
-    /// failure only if the host has responded to one before.
-    /// </summary>
-    private const int RoutedPingIntervalTicks = 150;
-
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private readonly Dictionary<ulong, (Hop Hop, long Tick)> _pendingProbes = [];
-    private PeerLivenessTracker _watch = PeerLivenessTracker.Create(settings.Count);
-    private IEcho? _echo;
-    private ImmutableHashSet<Hop>? _hops;
-    private string _problem = "";
-    private long _tick;
+    private readonly IActorRef _self = Context.Self;
+    private readonly EchoProber _echo = new(node.ReadModels, settings, Context.GetLogger());
+    private readonly ProbeSchedule _schedule = new(node.Host);
+    private readonly MembershipChanges _membership = new();
+    private PeerLivenessTracker _tracker = PeerLivenessTracker.Create(settings.Count);
+    private ImmutableHashSet<Hop> _hops = [];
+    private DateTimeOffset? _nextSuspectTimeout;
+    private bool _hasAgents;
     private bool _isQueryingNeighbours;
+
+    /// <summary>Whether a reply may restore routes. Other replies wait for the next tick, to save a wakeup.</summary>
+    private volatile bool _isProbingDeadHop;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    protected override void PreStart() => Timers.StartPeriodicTimer("tick", Tick.Instance, settings.Interval);
+    protected override void PreStart()
+    {
+        Context.System.EventStream.Subscribe(Self, typeof(PeerFailureReported));
+        ScheduleTick();
+    }
 
-    protected override void PostStop() => _echo?.Dispose();
+    protected override void PostStop() => _echo.Dispose();
 
     protected override void OnReceive(object message)
     {
+        _tracker = _echo.CollectReplies(_tracker, _schedule.Now);
         switch (message)
         {
             case Tick:
                 OnTick();
                 break;
-            case EchoReplyReceived reply when _pendingProbes.Remove(reply.ProbeId, out var probe):
-                UpdateState(_watch.OnProbeReply(probe.Hop));
+            case PeerFailureReported report:
+                if (_schedule.OnReport(report.Host))
+                    OnTick();
                 break;
-            case EchoReplyReceived:
+            case ReplyQueued:
                 break;
             case NeighboursObserved seen:
                 _isQueryingNeighbours = false;
-                UpdateState(seen.Neighbours.Aggregate(_watch, (watch, n) => watch.OnNeighbourState(n.Hop, n.State)));
+                _tracker = seen.Neighbours.Aggregate(_tracker, (next, n) => next.OnNeighbourState(n.Hop, n.State));
                 break;
             case Status.Failure failure:
                 _isQueryingNeighbours = false;
@@ -77,90 +75,87 @@ internal sealed class PeerWatchActor(NodeContext node, NetlinkWorkerPool workers
                 Unhandled(message);
                 break;
         }
+
+        PublishChanges();
     }
+
+    /// <summary>Uses a single timer, because periodic ticks queue up under load and leave no time to reply.</summary>
+    private void ScheduleTick() => Timers.StartSingleTimer("tick", Tick.Instance, settings.Interval * _schedule.Delay);
 
     private void OnTick()
     {
-        var members = node
-            .ReadModels.Cluster.Current.Members.Where(m => m is { IsSelf: false, Host: not null, OlderDuplicate: null })
-            .GroupBy(m => m.Host!.Value)
-            .ToDictionary(g => g.Key, g => g.Any(m => m.Reachable));
-        var watch = _watch.WithMembers(
-            members,
-            node.ReadModels.Catalogue.Current.Hosts.ContainsKey,
-            node.Clock.GetUtcNow()
-        );
-        if (TryOpenSocket(_tick++))
-            watch = Probe(watch);
-        UpdateState(watch);
+        UpdateMembers();
+        // A check lasts only a few ticks, so it must not run out while the netlink worker is busy.
+        if (_echo.TryOpen(OnReplyQueued) && !(_schedule.IsBounded && _isQueryingNeighbours))
+            Probe();
+        ScheduleTick();
     }
 
-    private PeerLivenessTracker Probe(PeerLivenessTracker watch)
+    private void OnReplyQueued()
     {
-        var hopsChanged =
-            _tick % PeerLivenessTracker.MaxProbeIntervalTicks == 0
-            && !ReferenceEquals(_hops, node.ReadModels.Hops.Current);
-        if (hopsChanged)
+        if (_isProbingDeadHop)
+            _self.Tell(new ReplyQueued());
+    }
+
+    private void UpdateMembers()
+    {
+        var (cluster, catalogue) = (node.ReadModels.Cluster.Current, node.ReadModels.Catalogue.Current);
+        var hasTimedOut = _nextSuspectTimeout is { } timeout && node.Clock.GetUtcNow() >= timeout;
+        if (!_membership.Update(cluster, catalogue) && !hasTimedOut)
+            return;
+        var members = cluster
+            .Members.Where(m => m is { IsSelf: false, Host: not null, OlderDuplicate: null })
+            .GroupBy(m => m.Host!.Value)
+            .ToDictionary(g => g.Key, g => g.Any(m => m.Reachable));
+        _tracker = _tracker.WithMembers(members, catalogue.Hosts.ContainsKey, node.Clock.GetUtcNow());
+        _hasAgents = cluster.Members.Any(m => m.IsAgent);
+        _nextSuspectTimeout = _tracker
+            .Peers.Values.Where(peer => peer.State == PeerState.Suspect)
+            .Min(peer => (DateTimeOffset?)peer.Since + PeerHealth.SuspectTimeout);
+    }
+
+    private void Probe()
+    {
+        if (_hops != node.ReadModels.Hops.Current)
         {
             _hops = node.ReadModels.Hops.Current;
-            watch = watch.WithHops(_hops);
+            _tracker = _tracker.WithHops(_hops);
         }
 
-        foreach (var (probeId, _) in _pendingProbes.Where(a => _tick - a.Value.Tick > ProbeTimeoutTicks).ToArray())
-            _pendingProbes.Remove(probeId);
-        var (next, toProbe, toQuery) = watch.Tick(_tick);
+        UpdateSchedule();
+        (_tracker, var toProbe, var toQuery) = _schedule.Advance(_tracker);
+        _isProbingDeadHop = toProbe.Any(_tracker.DeadHops.Contains);
         foreach (var hop in toProbe)
-            SendProbe(hop);
-        if (hopsChanged || _tick % RoutedPingIntervalTicks == 0)
-            toQuery = [.. toQuery.Concat(next.Hops.Keys.Where(h => h.IsTunnelled)).Distinct()];
+        {
+            // An unsent probe triggers no address resolution, so a failed neighbour entry may be outdated.
+            if (!_echo.Send(hop, _schedule.Now) && _schedule.IsBounded && !_tracker.DeadHops.Contains(hop))
+                toQuery = toQuery.Remove(hop);
+        }
+
         if (!toQuery.IsEmpty && !_isQueryingNeighbours)
         {
             _isQueryingNeighbours = true;
             workers.GetNeighbours(toQuery).PipeTo(Self);
         }
-
-        return next;
     }
 
-    private void SendProbe(Hop hop)
+    private void UpdateSchedule()
     {
-        if (node.ReadModels.Kernel.Current.Observed.Link(hop.Link) is not { } link)
+        _schedule.Update(new(_hops, _tracker.DeadHops, node.ReadModels.OtherHosts.Current, _tracker.Peers, _hasAgents));
+        foreach (var host in _schedule.TakeReports())
+            Context.System.EventStream.Publish(new PeerFailureDetected(host));
+    }
+
+    private void PublishChanges()
+    {
+        var previous = node.ReadModels.Peers.Current;
+        var current = new PeerReadModel(_tracker.Peers, _tracker.DeadHops, _echo.Problem);
+        if (current == previous)
             return;
-        var probeId = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
-        _pendingProbes[probeId] = (hop, _tick);
-        _echo!.SendProbe(hop.Address, link.Index, probeId);
-    }
-
-    private bool TryOpenSocket(long tick)
-    {
-        if (_echo is not null || settings.Open is null || tick % OpenRetryTicks != 0)
-            return _echo is not null;
-        try
-        {
-            var self = Self;
-            _echo = settings.Open(probeId => self.Tell(new EchoReplyReceived(probeId)));
-            _problem = "";
-        }
-        catch (IOException e)
-        {
-            if (_problem.Length == 0)
-                _log.Error(e, "failed to open the socket for probing next hops");
-            _problem = e.Message;
-        }
-
-        return _echo is not null;
-    }
-
-    private void UpdateState(PeerLivenessTracker watch)
-    {
-        var (previous, dead) = (node.ReadModels.Peers.Current, watch.DeadHops);
-        _watch = watch;
-        if (previous.Peers.Equals(watch.Peers) && previous.Dead.SetEquals(dead) && previous.Problem == _problem)
-            return;
-        var current = new PeerReadModel(watch.Peers, dead, _problem);
         node.ReadModels.Peers.Current = current;
-        LogChanges(previous, current);
         Context.System.EventStream.Publish(new PeersChanged(current));
+        UpdateSchedule();
+        LogChanges(previous, current);
     }
 
     private void LogChanges(PeerReadModel previous, PeerReadModel current)
@@ -182,7 +177,7 @@ internal sealed class PeerWatchActor(NodeContext node, NetlinkWorkerPool workers
         }
     }
 
-    private sealed record EchoReplyReceived(ulong ProbeId) : INoSerializationVerificationNeeded;
+    private sealed record ReplyQueued : INoSerializationVerificationNeeded;
 
     private sealed class Tick : INoSerializationVerificationNeeded
     {

@@ -87,7 +87,8 @@ internal static class ClusterKeys
             defaultText: "200ms",
             """
             Interval between probes to each host. With 16 or more hosts, healthy hosts are probed less often, at up
-            to four times this interval.
+            to four times this interval. In a cluster with agents, each host probes only a few others, at twice this
+            interval, and checks the rest when a failure is reported.
             """
         );
 

@@ -59,19 +59,20 @@ public sealed class UdpEcho : IEcho
         }
     }
 
-    public void SendProbe(Ip address, int link, ulong nonce)
+    public bool SendProbe(Ip address, int link, ulong nonce)
     {
         if ((address.IsV4 ? _v4 : _v6) is not { } socket)
-            return;
+            return false;
         Span<byte> packet = stackalloc byte[EchoPacket.Length];
         EchoPacket.Write(packet, EchoKind.Request, nonce);
         try
         {
             socket.SendTo(packet, SocketFlags.None, new IPEndPoint(ToIPAddress(address, link), _port));
+            return true;
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
-            // A missing route, a link that is down or a full neighbour table counts as a lost probe.
+            return false; // for example, there is no route or the link is down
         }
     }
 

@@ -48,9 +48,9 @@ public sealed class UdpEchoTests : IDisposable
     public void Unanswered_and_unsendable_probes_are_dropped_silently()
     {
         _local.SendProbe(Ip.Parse("127.0.0.3"), 0, 1);
-        _local.SendProbe(Ip.Parse("::1"), 0, 2); // there is no IPv6 socket
-        _local.SendProbe(Ip.Parse("127.255.255.255"), 0, 3); // the loopback broadcast address fails with EACCES
-        _local.SendProbe(Ip.Parse("127.0.0.2"), 0, 4);
+        Assert.False(_local.SendProbe(Ip.Parse("::1"), 0, 2)); // there is no IPv6 socket
+        Assert.False(_local.SendProbe(Ip.Parse("127.255.255.255"), 0, 3)); // a broadcast fails with EACCES
+        Assert.True(_local.SendProbe(Ip.Parse("127.0.0.2"), 0, 4));
         Assert.Equal(4UL, ReceiveReply());
     }
 

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.TestKit.Xunit2;
 using IpvlanActors.Domain.Addressing;
@@ -133,13 +134,57 @@ public sealed class PeerWatchActorTests : TestKit
         Assert.Empty(_node.ReadModels.Peers.Current.Dead);
     }
 
-    private void Start(Func<Action<ulong>, IEcho>? open)
+    [Fact]
+    public async Task Failed_ring_neighbour_is_reported_only_if_probes_can_be_sent()
+    {
+        Sys.EventStream.Subscribe(TestActor, typeof(PeerFailureDetected));
+        (_echo.IsResponding, _echo.CanSend) = (false, false);
+        _kernel.SetNeighbour(Hop, NeighbourState.Failed);
+        StartWithAgents();
+        await WaitForPeers(_ => _echo.Probes.Count > 20, "the ring neighbours are probed repeatedly");
+        Assert.Empty(_node.ReadModels.Peers.Current.Dead);
+
+        _echo.CanSend = true;
+        await WaitForPeers(b => b.Dead.SetEquals([Hop]), "the hop is marked dead");
+        await ExpectMsgAsync(new PeerFailureDetected(Peer));
+    }
+
+    [Fact]
+    public async Task Reported_host_is_checked_although_it_is_not_a_ring_neighbour()
+    {
+        var (host, hop) = GetAgent(5);
+        _echo.IsResponding = false;
+        _kernel.SetNeighbour(hop, NeighbourState.Failed);
+        StartWithAgents();
+        await WaitForPeers(_ => !_echo.Probes.IsEmpty, "probing starts");
+
+        Sys.EventStream.Publish(new PeerFailureReported(host));
+        await WaitForPeers(b => b.Dead.SetEquals([hop]), "the hop is marked dead");
+        // The first sweep would find the failure only after 150 probes to the ring neighbours.
+        Assert.InRange(_echo.Probes.TakeWhile(p => p.Address != hop.Address).Count(), 1, 149);
+    }
+
+    private static (HostId Host, Hop Hop) GetAgent(int n) =>
+        (HostId.Parse(new string((char)('0' + n), 32)), Hop with { Address = Ip.Parse($"10.0.0.{n}") });
+
+    private void StartWithAgents()
+    {
+        var agents = Enumerable.Range(2, 8).Select(GetAgent).ToList();
+        _node.ReadModels.OtherHosts.Current = agents.ToImmutableDictionary(a => a.Hop.Address, a => a.Host);
+        _node.ReadModels.Cluster.Current = new(
+            [.. agents.Select(a => new ClusterMember(a.Host, "", "Up", true, false, false) { IsAgent = true })],
+            null
+        );
+        Start(_echo.Open, [.. agents.Select(a => a.Hop)]);
+    }
+
+    private void Start(Func<Action<ulong>, IEcho>? open, ImmutableHashSet<Hop>? hops = null)
     {
         var workers = new NetlinkWorkerPool(
             Sys.ActorOf(Props.Create<NetlinkActor>((Func<IKernel>)_kernelGate.Open)),
             []
         );
-        _node.ReadModels.Hops.Current = [Hop];
+        _node.ReadModels.Hops.Current = hops ?? [Hop];
         Sys.ActorOf(
             Props.Create<PeerWatchActor>(_node, workers, new ProbeSettings(TimeSpan.FromMilliseconds(10), 3, open))
         );
@@ -155,6 +200,8 @@ public sealed class PeerWatchActorTests : TestKit
 
         public ConcurrentQueue<(Ip Address, int Link)> Probes { get; } = [];
 
+        public bool CanSend { get; set; } = true;
+
         public bool IsResponding
         {
             get => _isResponding;
@@ -169,11 +216,12 @@ public sealed class PeerWatchActorTests : TestKit
 
         public void SendReply(ulong number) => _onReply(number);
 
-        public void SendProbe(Ip address, int link, ulong nonce)
+        public bool SendProbe(Ip address, int link, ulong nonce)
         {
             Probes.Enqueue((address, link));
             if (IsResponding)
                 _onReply(nonce);
+            return CanSend;
         }
 
         public void Dispose() { }
