@@ -1,0 +1,110 @@
+"""One benchmark host: its daemon, API and resource counters."""
+import http.client
+import json
+import os
+import re
+import socket
+import subprocess
+import time
+from contextlib import closing
+from pathlib import Path
+from typing import Any
+
+from namespaces import address_of, inside, ip
+
+REQUEST_TIMEOUT_S = 30
+CPUCLOCK_SCHED = 2
+
+
+class RequestFailed(Exception):
+    pass
+
+
+class Host:
+    def __init__(self, number: int, program: Path, directory: Path, logs: Path) -> None:
+        self.number = number
+        self.name = f"h{number}"
+        self.address = address_of(number)
+        self._program = program
+        self._data = directory / self.name
+        self._config = self._data.with_suffix(".conf")
+        self._socket = self._data.with_suffix(".sock")
+        self._log = logs / f"{self.name}.log"
+        self._process: subprocess.Popen[bytes] | None = None
+
+    def configure(self, seeds: list["Host"], certificates: Path) -> None:
+        settings = {
+            "host.name": self.name,
+            "docker.enabled": "off",
+            "cluster.bind": self.address,
+            "cluster.seeds": [f"{seed.address}:4053" for seed in seeds],
+            "cluster.registry": self is seeds[0],
+            "security.tls.ca": f"{certificates}/ca.pem",
+            "security.tls.certificate": f"{certificates}/{self.name}.pem",
+            "security.tls.key": f"{certificates}/{self.name}.key",
+        }
+        self._config.write_text("".join(f"ipvland.{key} = {json.dumps(value)}\n" for key, value in settings.items()))
+        self._log.write_text("")
+
+    def start(self) -> None:
+        with inside(self.name), self._log.open("ab") as log:
+            self._process = subprocess.Popen(
+                [self._program, "--config", self._config, "--data", self._data, "--socket", self._socket],
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=dict(os.environ, IPVLAND_BREAK="macvlan"))
+
+    def kill(self) -> None:
+        if self._process:
+            self._process.kill()
+
+    def wait_for_exit(self) -> None:
+        if self._process:
+            self._process.wait()
+
+    def set_link(self, state: str) -> None:
+        ip([f"link set p{self.number} {state}"])
+
+    @property
+    def pid(self) -> int:
+        self.check_running()
+        assert self._process
+        return self._process.pid
+
+    def check_running(self) -> None:
+        if not self._process or self._process.poll() is not None:
+            raise RuntimeError(f"the daemon of {self.name} has exited: {self._log.read_text()[-500:]}")
+
+    def request(self, path: str, body: dict[str, Any] | None = None) -> Any:
+        """Sends a GET request, or a POST request that is safe to repeat if there is a body."""
+        self.check_running()
+        try:
+            with closing(http.client.HTTPConnection(self.name)) as api:
+                api.sock = socket.socket(socket.AF_UNIX)
+                api.sock.settimeout(REQUEST_TIMEOUT_S)
+                api.sock.connect(str(self._socket))
+                if body is None:
+                    api.request("GET", path)
+                else:
+                    headers = {"Content-Type": "application/json", "Idempotency-Key": body["name"]}
+                    api.request("POST", path, json.dumps(body), headers)
+                response = api.getresponse()
+                text = response.read().decode()
+        except (OSError, http.client.HTTPException) as error:
+            raise RequestFailed(f"{self.name} {path}: {error}") from error
+        if response.status >= 300:
+            raise RequestFailed(f"{self.name} {path}: {text}")
+        return json.loads(text)
+
+    def read_counters(self) -> tuple[float, float, int]:
+        """Returns the current time, the daemon's CPU seconds and the bytes that the host has sent."""
+        cpu_clock = (~self.pid << 3) | CPUCLOCK_SCHED  # as clock_getcpuclockid(3), which Python lacks
+        return time.monotonic(), time.clock_gettime(cpu_clock), self._read("net/dev", r"eth0:\s*(?:\d+\s+){8}(\d+)")
+
+    def read_gauges(self) -> dict[str, float]:
+        return {
+            "rss_mib": self._read("status", r"VmRSS:\s+(\d+)") / 1024,
+            "pss_mib": self._read("smaps_rollup", r"\nPss:\s+(\d+)") / 1024,
+            "connections": self._read("net/snmp", r"Tcp: (?:-?\d+ ){8}(\d+)"),  # CurrEstab
+        }
+
+    def _read(self, file: str, pattern: str) -> int:
+        return int(re.findall(pattern, Path(f"/proc/{self.pid}/{file}").read_text())[0])

@@ -1,0 +1,54 @@
+"""Network namespaces on one bridge. They are private to this process and end with it and its children."""
+import ctypes
+import os
+import subprocess
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from ipaddress import IPv4Network
+
+CLONE_NEWNS = 0x00020000
+CLONE_NEWNET = 0x40000000
+UNDERLAY = IPv4Network("198.18.0.0/16")
+_libc = ctypes.CDLL(None, use_errno=True)
+
+
+def address_of(number: int) -> str:
+    return str(UNDERLAY[number])
+
+
+def ip(commands: Iterable[str], *options: str) -> None:
+    subprocess.run(["ip", *options, "-batch", "-"], input="\n".join(commands) + "\n", text=True, check=True)
+
+
+@contextmanager
+def switched_network(count: int) -> Iterator[None]:
+    """Creates hosts h1 to hN, whose eth0 is connected to bridge port pN, and empty container namespaces c1 to cN."""
+    _check("unshare", _libc.unshare(CLONE_NEWNS | CLONE_NEWNET))
+    subprocess.run(["mount", "--make-rprivate", "/"], check=True)
+    subprocess.run(["mount", "-t", "tmpfs", "fleet", "/run"], check=True)
+    try:
+        ip(["link add switch up type bridge"])
+        for n in range(1, count + 1):
+            ip([f"netns add h{n}", f"netns add c{n}", f"link add p{n} type veth peer name eth0 netns h{n}",
+                f"link set p{n} addrgenmode none", f"link set p{n} master switch up"])
+            ip([f"address add {address_of(n)}/{UNDERLAY.prefixlen} dev eth0", "link set eth0 up", "link set lo up"],
+               "-n", f"h{n}")
+        yield
+    finally:
+        subprocess.run(["umount", "--lazy", "/run"], check=True)
+
+
+@contextmanager
+def inside(namespace: str) -> Iterator[None]:
+    """Moves the calling thread into a network namespace. Sockets and processes that it creates stay there."""
+    with open("/proc/thread-self/ns/net") as original, open(f"/run/netns/{namespace}") as target:
+        _check("setns", _libc.setns(target.fileno(), CLONE_NEWNET))
+        try:
+            yield
+        finally:
+            _check("setns", _libc.setns(original.fileno(), CLONE_NEWNET))
+
+
+def _check(operation: str, result: int) -> None:
+    if result != 0:
+        raise OSError(ctypes.get_errno(), f"{operation}: {os.strerror(ctypes.get_errno())}")

@@ -1,0 +1,154 @@
+"""The phases of the benchmark. Each yields its results as they become known, and leaves the cluster complete."""
+import random
+import statistics
+import time
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+from hosts import Host, RequestFailed
+from route_monitor import RouteMonitor
+
+Results = Iterator[tuple[str, Any]]
+POLL_INTERVAL_S = 0.25
+CONCURRENT_JOINS = 8
+
+# Routes are watched for this long after a recovery, which exceeds the duration of a next-hop check.
+OBSERVATION_S = 5
+
+
+def kill_all(hosts: list[Host]) -> None:
+    for host in hosts:
+        host.kill()
+    for host in hosts:
+        host.wait_for_exit()
+
+
+class Fleet:
+    def __init__(self, hosts: list[Host], routes: RouteMonitor, timeout: float, seed: int) -> None:
+        self._hosts = hosts
+        self._routes = routes
+        self._timeout = timeout
+        self._random = random.Random(seed)
+
+    def form(self) -> Results:
+        started = time.monotonic()
+        for host in self._hosts:
+            host.start()
+        self._wait_for(self._check_members, self._hosts)
+        yield "formed_s", time.monotonic() - started
+
+        self._wait_for(_create_network, self._hosts[:1])
+        shares = [self._hosts[n::CONCURRENT_JOINS] for n in range(CONCURRENT_JOINS)]
+        pool = ThreadPoolExecutor(CONCURRENT_JOINS)
+        try:
+            list(pool.map(lambda share: self._wait_for(_join_container, share), shares))
+        finally:
+            pool.shutdown(wait=False)
+        self._wait_for(self._check_routes, self._hosts)
+        yield "all_routes_s", self._routes.last_addition - started
+        yield "routes_lost", len(self._routes.deletions)
+
+    def idle(self, settle: float, duration: float) -> Results:
+        first_deletion = len(self._routes.deletions)
+        time.sleep(settle)
+        before = [host.read_counters() for host in self._hosts]
+        time.sleep(duration)
+        after = [host.read_counters() for host in self._hosts]
+        costs = {}
+        for host, start, end in zip(self._hosts, before, after):
+            seconds, cpu, sent = (b - a for a, b in zip(start, end))
+            rates = {"cpu_percent": 100 * cpu / seconds, "sent_kb_per_s": sent / seconds / 1000}
+            costs[host.name] = rates | host.read_gauges()
+        for metric in costs[self._hosts[0].name]:
+            values = {name: round(cost[metric], 2) for name, cost in costs.items()}
+            busiest = max(values, key=values.__getitem__)
+            median = round(statistics.median(values.values()), 2)
+            yield metric, {"median": median, "max": values[busiest], "max_host": busiest}
+        yield "routes_lost", len(self._routes.deletions) - first_deletion
+
+    def restart(self, count: int) -> Results:
+        """Kills the daemons of random hosts, which may include the registry's, and starts them again immediately."""
+        restarted = self._random.sample(self._hosts, count)
+        others = [host for host in self._hosts if host not in restarted]
+        if others:
+            yield "hosts", sorted(host.number for host in restarted)
+        first_deletion, started = len(self._routes.deletions), time.monotonic()
+        kill_all(restarted)
+        for host in restarted:
+            host.start()
+        timeout = None
+        try:
+            self._wait_for_recovery(restarted)
+            yield "recovered_s", time.monotonic() - started
+            time.sleep(OBSERVATION_S)
+            self._wait_for(self._check_routes, self._hosts)
+        except TimeoutError as error:
+            timeout = error
+        lost = self._routes.deletions[first_deletion:]
+        yield "routes_lost", len(lost)
+        if others:
+            yield "routes_lost_between_others", sum(d.host in others and d.peer in others for d in lost)
+        if timeout:
+            raise timeout
+
+    def power_off(self) -> Results:
+        """Disconnects a host other than the registry's and kills its daemon, then brings it back."""
+        failed = self._random.choice(self._hosts[1:])
+        others = [host for host in self._hosts if host is not failed]
+        yield "host", failed.number
+        self._wait_for(self._check_routes, self._hosts)
+        first_deletion, started = len(self._routes.deletions), time.monotonic()
+        failed.set_link("down")  # first, so that no peer sees its connections close
+        kill_all([failed])
+        self._wait_for(lambda h: f"has a route to {failed.name}" if failed in self._routes.get_peers(h) else "", others)
+        deletions = self._routes.deletions[first_deletion:]
+        delays = [deletion.time - started for deletion in deletions if deletion.peer is failed]
+        yield "first_withdrawn_s", min(delays)
+        yield "all_withdrawn_s", max(delays)
+        yield "routes_lost_between_others", sum(failed not in (d.host, d.peer) for d in deletions)
+
+        started = time.monotonic()
+        failed.set_link("up")
+        failed.start()
+        self._wait_for(self._check_routes, self._hosts)
+        yield "all_restored_s", self._routes.last_addition - started
+        self._wait_for_recovery([failed])
+
+    def _wait_for_recovery(self, restarted: list[Host]) -> None:
+        # The restarted hosts come first, because the others may not have noticed the restart yet.
+        self._wait_for(self._check_members, restarted + [host for host in self._hosts if host not in restarted])
+        self._wait_for(self._check_routes, self._hosts)
+
+    def _check_members(self, host: Host) -> str:
+        members = host.request("/v1/cluster")["members"]
+        count = len([member for member in members if member["reachable"] and member["status"] == "Up"])
+        return "" if count == len(self._hosts) else f"sees {count} reachable members"
+
+    def _check_routes(self, host: Host) -> str:
+        count = len(self._routes.get_peers(host))
+        return "" if count == len(self._hosts) - 1 else f"has routes to {count} hosts"
+
+    def _wait_for(self, find_problem: Callable[[Host], str | None], hosts: list[Host]) -> None:
+        """Polls one host at a time until it has no problem, which keeps the load independent of the host count."""
+        deadline = time.monotonic() + self._timeout
+        for host in hosts:
+            while True:
+                try:
+                    problem = find_problem(host)
+                except RequestFailed as error:
+                    problem = f"fails the request ({error})"
+                if not problem:
+                    break
+                if time.monotonic() > deadline:
+                    raise TimeoutError(f"after {self._timeout:g} s, {host.name} {problem}")
+                time.sleep(POLL_INTERVAL_S)
+
+
+def _create_network(host: Host) -> None:
+    options = {"ipvlan_mode": "l3", "parent": "eth0"}
+    host.request("/v1/networks", {"name": "bench", "subnets": ["10.64.0.0/14"], "options": options})
+
+
+def _join_container(host: Host) -> None:
+    host.request("/v1/endpoints", {"name": f"c{host.number}", "netns": f"c{host.number}", "network": "bench"})
