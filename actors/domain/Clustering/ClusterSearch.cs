@@ -40,11 +40,7 @@ public sealed record SearchStep(string? Join, bool ShouldForm)
     public static readonly SearchStep KeepSearching = new(null, ShouldForm: false);
     public static readonly SearchStep Form = new(null, ShouldForm: true);
 
-    /// <summary>
-    /// The address of a running host that does not respond. The local connection may be at fault and should be
-    /// reopened.
-    /// </summary>
-    public string? UnresponsivePeer { get; init; }
+    
 }
 
 /// <param name="RequestedAt">When the query was sent, or null if the report was unsolicited.</param>
@@ -58,11 +54,11 @@ public sealed record ReceivedReport(MembershipReport Report, TimeSpan ReceivedAt
 /// <param name="StartedAt">When the search started.</param>
 public sealed record ClusterSearch(TimeSpan StartedAt)
 {
-    /// <summary>
-    /// A host that neither replies nor accepts a connection within this time is considered down. Must exceed Akka's
-    /// retry-gate-closed-for.
-    /// </summary>
-    public static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(5);
+    /// <summary>A host that neither replies nor accepts a connection within this time is considered down.</summary>
+public static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(5);
+
+/// <summary>A host that accepts connections but does not reply within this time is considered hung.</summary>
+public static readonly TimeSpan HungTimeout = TimeSpan.FromSeconds(15);
 
     /// <summary>
     /// How long a new host waits for unresponsive seed hosts before it creates a cluster. A switch port that runs
@@ -146,7 +142,8 @@ public sealed record ClusterSearch(TimeSpan StartedAt)
     public ImmutableArray<MembershipReport> GetReports(Guid cluster, TimeSpan now) =>
         [.. Reports.Values.Where(a => IsFresh(a, now) && a.Report.Cluster == cluster).Select(a => a.Report)];
 
-    public bool HasAnyReply(TimeSpan now) => Reports.Values.Any(a => IsFresh(a, now));
+    /// <summary>Returns whether a peer that does not reply is known to be stopped, unreachable or hung.</summary>
+public bool IsDown(string address, SearchFacts facts, TimeSpan now) => facts.AcceptingSince.TryGetValue(address, out var since) && (since is null || (now - since >= HungTimeout && now - GetLastReportTime(address) >= HungTimeout));
 
     /// <summary>Returns a member that has reported recently, or null.</summary>
     public (string Address, MembershipReport Report)? FindMember(TimeSpan now)
@@ -175,15 +172,8 @@ public sealed record ClusterSearch(TimeSpan StartedAt)
                 ? new(member, ShouldForm: false)
                 : SearchStep.KeepSearching;
         }
-        var unresponsive = silent.Find(s =>
-            now - GetLastReportTime(s) >= ResponseTimeout
-            && now - facts.AcceptingSince.GetValueOrDefault(s) >= ResponseTimeout
-        );
-        if (unresponsive is not null)
-            return new(Join: null, ShouldForm: false) { UnresponsivePeer = unresponsive };
-        var areDown =
-            now - StartedAt >= ResponseTimeout
-            && silent.TrueForAll(s => facts.AcceptingSince.TryGetValue(s, out var since) && since is null);
+        
+var areDown = now - StartedAt >= ResponseTimeout && silent.TrueForAll(s => IsDown(s, facts, now));
         if (facts is { IgnoresQuorum: true, IsNew: false } && areDown)
             return SearchStep.Form;
         if (!facts.MayForm || VotedFor != facts.Own.Host || now >= VoteExpiresAt)

@@ -1,4 +1,4 @@
-using System.Diagnostics;
+
 using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Cluster;
@@ -36,17 +36,12 @@ internal sealed class ClusterConnection(
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>
-    /// Minimum time between aborts. Under overload all peers seem silent, and reconnecting adds load.
-    /// </summary>
-    private static readonly TimeSpan MinAbortInterval = TimeSpan.FromSeconds(20);
 
     private Task<ClusterSystem>? _opening;
 
     /// <summary>The reason for the close in progress, or null.</summary>
     private string? _closeReason;
     private TimeSpan _backoff = MinBackoff;
-    private long? _lastAbortAt;
 
     /// <summary>The current actor system, or null while disconnected.</summary>
     public ClusterSystem? Cluster { get; private set; }
@@ -55,8 +50,6 @@ internal sealed class ClusterConnection(
 
     public bool IsOpen => Cluster is not null && _closeReason is null && !HasLeft;
 
-    /// <summary>The connection has not been aborted recently.</summary>
-    public bool CanAbort => _lastAbortAt is not { } at || Stopwatch.GetElapsedTime(at) >= MinAbortInterval;
 
     /// <summary>This host has left the cluster and does not rejoin until it is restarted.</summary>
     public bool HasLeft { get; private set; }
@@ -122,7 +115,6 @@ internal sealed class ClusterConnection(
     public void Abort(string reason)
     {
         _backoff = BackoffAfterAbort;
-        _lastAbortAt = Stopwatch.GetTimestamp();
         status.Problem = _closeReason = reason;
         ((ExtendedActorSystem)Cluster!.System).Abort();
     }
@@ -181,7 +173,7 @@ internal sealed class ClusterConnection(
     {
         log.Warning("{Trouble} Reconnecting in {BackOff}", problem, _backoff);
         status.Problem = problem;
-        timers.StartSingleTimer(Reconnect.Instance, Reconnect.Instance, _backoff);
+        timers.StartSingleTimer(Reconnect.Instance, Reconnect.Instance, Backoff.AddJitter(_backoff));
         _backoff = _backoff * 2 < MaxBackoff ? _backoff * 2 : MaxBackoff;
     }
 

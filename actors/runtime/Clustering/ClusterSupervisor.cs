@@ -11,7 +11,7 @@ namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>
 /// Keeps this host in its cluster. The connection is a second actor system (<see cref="ClusterSystem"/>) that can
-/// terminate at any time, for example after a failed TLS handshake or removal by peers, while the host keeps running.
+/// terminate at any time, for example after removal by peers, while the host keeps running.
 /// This actor opens it, closes it if the host must not be a member, and forwards registry requests.
 /// </summary>
 /// <param name="setup">Called at each start. An exception aborts that start.</param>
@@ -27,15 +27,10 @@ public sealed class ClusterSupervisor(
 {
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly ClusterStatus _status = new(node, Context.GetLogger());
-    private readonly JoinTimeoutMonitor _joinMonitor = new(
-        config.GetTimeSpan("ipvland.membership.join-patience"),
-        Context.Self
-    );
     private ClusterConnection _connection = null!;
     private DatabaseIdResolver? _database;
     private ClusterListeners _listeners = null!;
     private ClusterConnectionStarter _starter = null!;
-    private UnresponsivePeerPolicy _reconnectPolicy = null!;
     private RegistryRequestQueue _requests = null!;
     private RegistryPlacement _placement = null!;
     private PromotionCoordinator _promotions = null!;
@@ -50,7 +45,6 @@ public sealed class ClusterSupervisor(
     protected override void PreStart()
     {
         _connection = new(Self, Timers, _status, _log);
-        _reconnectPolicy = new(_connection);
         _requests = new(_connection, _status);
         node.ReadModels.HasSeeds = !MembershipSettings.From(config).IsSingle;
         Context.System.EventStream.Subscribe(Self, typeof(CredentialsRenewed));
@@ -98,17 +92,9 @@ public sealed class ClusterSupervisor(
             or RegistryReclaimed
             or OtherCluster
             or RemovedFromCluster
-            or MemberUnresponsive
-            or HostUnresponsive:
+            :
                 if (_connection.IsOpen && Sender.Equals(_connection.Cluster!.Membership)) // ignore old connections
                     OnMembershipNotification(message);
-                break;
-            case SeedsProbed { Seed: { } seed } probed when _connection.IsOpen && IsStillJoining(probed):
-                _connection.Abort(
-                    $"joining the cluster timed out after {_joinMonitor.JoinTimeout.TotalSeconds:0} s, although seed "
-                        + $"{seed.HostPort()} accepts TCP connections. Run 'ipvlanctl doctor' to check the "
-                        + "certificates and seeds."
-                );
                 break;
             case QuarantinedByPeer quarantined when _connection.IsOpen && Sender.Equals(_connection.Cluster!.Node):
                 _connection.Close(
@@ -116,7 +102,7 @@ public sealed class ClusterSupervisor(
                         + "cluster. Rejoining."
                 );
                 break;
-            case SeedsProbed or QuarantinedByPeer or ClusterTerminated:
+            case  QuarantinedByPeer or ClusterTerminated:
                 break;
             case ClusterEvent.IClusterDomainEvent or Tick:
                 _requests.Flush();
@@ -188,7 +174,6 @@ public sealed class ClusterSupervisor(
     private void OnOpened(ClusterOpened opened)
     {
         _connection.OnOpened(opened);
-        _joinMonitor.Reset();
         if (_localRoutes is not null)
             opened.Cluster?.Feeds.Tell(_localRoutes);
         Stash.UnstashAll();
@@ -201,8 +186,6 @@ public sealed class ClusterSupervisor(
         {
             case SearchStatusChanged search:
                 _status.SetSearchStatus(search.Problem);
-                if (search.IsWaiting)
-                    _joinMonitor.Reset();
                 break;
             case OtherCluster other:
                 _otherClusters!.OnClusterDetected(other);
@@ -215,12 +198,6 @@ public sealed class ClusterSupervisor(
                 break;
             case RegistryReclaimed:
                 _placement.Reclaim();
-                break;
-            case MemberUnresponsive silent:
-                _reconnectPolicy.Handle(silent);
-                break;
-            case HostUnresponsive silent:
-                _reconnectPolicy.Handle(silent, Sender);
                 break;
             case RemovedFromCluster:
                 _connection.Abort(
@@ -239,19 +216,12 @@ public sealed class ClusterSupervisor(
             _placement.Update(cluster, self);
         if (!_connection.IsOpen)
             return;
-        if (self is null)
-        {
-            _joinMonitor.ProbeIfTimedOut(system);
-        }
-        else if (MemberCompatibility.FindMismatch(self, members) is { } reason)
+        if (self is not null && MemberCompatibility.FindMismatch(self, members) is { } reason)
         {
             _connection.Close(reason);
             return;
         }
-        else
-        {
-            _joinMonitor.Reset();
-            _reconnectPolicy.EndSearch();
+if (self is not null) {
             _status.EndSearch();
             system.Admit();
         }
@@ -262,7 +232,6 @@ public sealed class ClusterSupervisor(
         _listeners.Routes.Tell(MembersUpdated.Instance);
     }
 
-    private bool IsStillJoining(SeedsProbed probed) => probed.System == _connection.Cluster && !probed.System.IsMember;
 
     private sealed class Tick : INoSerializationVerificationNeeded
     {

@@ -21,9 +21,7 @@ internal sealed record ClusterSystem(ActorSystem System, IActorRef Node, IActorR
     /// <summary>The same on every host: nodes of clusters with other names refuse each other.</summary>
     private const string Name = "ipvland";
 
-    public bool IsMember =>
-        Cluster.Get(System) is var cluster
-        && cluster.State.Members.Any(m => m.UniqueAddress == cluster.SelfUniqueAddress);
+    
 
     /// <param name="supervisor">The local actor that receives membership changes.</param>
     /// <param name="host">The local actors that receive all other messages from the cluster.</param>

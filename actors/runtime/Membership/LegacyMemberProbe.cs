@@ -24,7 +24,7 @@ internal sealed class LegacyMemberProbe(Cluster cluster, IActorContext context)
     public void Probe(string address) =>
         context.ActorSelection(address + AkkaClusterPath).Tell(new Identify(MemberProbePrefix + address), context.Self);
 
-    public bool IsLegacy(string address) => _legacySince.ContainsKey(address);
+    
 
     public void MarkUpgraded(string address) => _legacySince.Remove(address);
 

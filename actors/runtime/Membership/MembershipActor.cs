@@ -33,12 +33,12 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly long _start = node.Clock.GetTimestamp();
 
-    private readonly UnresponsiveHostProbe _hostProbe = new(Context.Self);
+    private readonly PortProbe _ports = new(Context.Self);
     private MembershipReportBuilder _reports = null!;
     private PartitionResolver _partitions = null!;
     private LegacyMemberProbe _legacy = null!;
     private UnreachableMemberEvictor _evictor = null!;
-    private UnresponsiveMemberProbe _memberProbe = null!;
+    private PeerQueries _queries = null!;
     private RegistryRolePolicy _registry = null!;
     private ClusterSearch _search = new(TimeSpan.Zero);
     private (string Address, TimeSpan At)? _joining;
@@ -56,7 +56,7 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
         _partitions = new(_cluster, supervisor);
         _legacy = new(_cluster, Context);
         _evictor = new(_cluster, _settings.HasResolver, _log);
-        _memberProbe = new(_cluster, Context, supervisor);
+        _queries = new(Context, to => new(BuildReport(to), Now));
         _registry = new(node, _settings, supervisor, host);
         Self.Tell(Tick.Instance);
         Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, TickInterval);
@@ -88,14 +88,7 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
             case Announce announce:
                 QueryHosts(announce.ToAkkaAddresses(_cluster.SelfAddress));
                 break;
-            case HostProbed probed:
-                _hostProbe.OnProbeResult(probed, Now);
-                break;
-            case HostUnresponsive silent:
-                _hostProbe.AssumeDown(silent.Host.ToString());
-                break;
-            case ActorIdentity identity when _memberProbe.TryHandleReply(identity, Now):
-                break;
+            case PortProbed probed: _ports.OnResult(probed, Now); break;
             case ActorIdentity identity when _legacy.OnReply(identity, IsMember, Now) is { IsOurs: true } legacy:
                 OnLegacyHost(legacy.Join, legacy.JoinInstead);
                 break;
@@ -125,7 +118,9 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
     private void OnReport(MembershipReport report, TimeSpan? sentAt)
     {
         var (address, own) = (Sender.Path.Address, BuildReport(null));
-        var canJoin = ClusterSearch.CanJoin(own, report) || (IsMember && ClusterSearch.CanJoin(report, own));
+        _queries.OnReport(address.ToString(), sentAt, Now);
+_ports.Reset(address.ToString());
+var canJoin = ClusterSearch.CanJoin(own, report) || (IsMember && ClusterSearch.CanJoin(report, own));
         if (report.IsMember && !canJoin)
             ReportOtherCluster(address.ToString(), report.Cluster, _reports.IsListed(address, report));
         if (IsMember)
@@ -154,8 +149,8 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
     private SearchFacts GetSearchFacts() =>
         _reports.BuildSearchFacts(_search.GetVote(Now)) with
         {
-            AcceptingSince = _hostProbe.AcceptingSince,
-            RefusingPeers = _hostProbe.Refusing,
+            AcceptingSince = _ports.AcceptingSince,
+            RefusingPeers = _ports.Refusing,
         };
 
     private void Search()
@@ -175,22 +170,18 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
         {
             Join(address, _search.Reports[address].Report);
         }
-        else if (step.UnresponsivePeer is { } silent)
+         silent)
         {
             supervisor.Tell(new HostUnresponsive(Address.Parse(silent)));
         }
 
-        foreach (var legacy in facts.Peers.Where(_legacy.IsLegacy))
-            _hostProbe.AssumeDown(legacy);
-        _hostProbe.Probe(facts.Peers.Where(o => !_search.HasReplied(o, now)), now);
+        _ports.Probe(facts.Peers.Where(o => !_search.HasReplied(o, now)), now);
         QueryHosts(facts.Peers);
         var unconfirmed = step.Join is null ? null : _registry.UnconfirmedHost;
-        var isFounding = facts is { IsNew: true, MayForm: true }; // reconnecting would restart the founding delay
-        var isWaiting = unconfirmed is not null || (step.Join is null && (isFounding || _search.HasAnyReply(now)));
         var text = unconfirmed is { } registry
             ? SearchStatusFormatter.FormatRegistryWait(registry, node)
             : SearchStatusFormatter.Format(facts, _search, now, node, GetRejectionReason);
-        supervisor.Tell(new SearchStatusChanged(text, isWaiting));
+        supervisor.Tell(new SearchStatusChanged(text));
     }
 
     private static string? GetRejectionReason(string host) =>
@@ -249,14 +240,10 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
         _partitions.RemoveRejoined(reachable, Now);
         QueryHosts(_reports.GetPeerAddresses().Where(o => !reachable.Contains(o)));
         _evictor.DownBlockingMembers(Now);
-        _memberProbe.Probe(Now);
+        
     }
 
-    private static void QueryHosts(IEnumerable<string> addresses)
-    {
-        foreach (var address in addresses)
-            Context.ActorSelection($"{address}/user/{Name}").Tell(new Identify(address));
-    }
+    private void QueryHosts(IEnumerable<string> addresses) => _queries.Send(addresses, Now);
 
     private sealed class Tick : INoSerializationVerificationNeeded
     {

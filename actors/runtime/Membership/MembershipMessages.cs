@@ -26,8 +26,7 @@ public sealed class FormMembership : INoSerializationVerificationNeeded
 }
 
 /// <summary>Tells the cluster supervisor why this host has not joined the cluster yet.</summary>
-/// <param name="IsWaiting">True if the connection works, but the peers cannot admit this host yet.</param>
-internal sealed record SearchStatusChanged(string Problem, bool IsWaiting) : INoSerializationVerificationNeeded;
+internal sealed record SearchStatusChanged(string Problem) : INoSerializationVerificationNeeded;
 
 /// <summary>Tells the supervisor that peers have removed this member. Rejoining needs a new actor system.</summary>
 internal sealed class RemovedFromCluster : INoSerializationVerificationNeeded

@@ -123,13 +123,7 @@ internal sealed class BareCluster : IAsyncDisposable
         await system.WhenTerminated.WaitAsync(WaitTimeout);
     }
 
-    /// <summary>
-    /// Drops all traffic between the two hosts while keeping their connections open, until this host restarts its
-    /// cluster connection.
-    /// </summary>
-    /// <remarks>Requires the <c>trttl</c> transport adapter in the configuration.</remarks>
-    public Task<bool> DropTrafficWith(BareCluster other) =>
-        KillSwitch.DropTraffic(KillSwitch.Systems[Port], other.Port);
+    
 
     public async ValueTask DisposeAsync() => await _system.Terminate().WaitAsync(WaitTimeout);
 
@@ -143,7 +137,7 @@ internal sealed class BareCluster : IAsyncDisposable
     {
         var scheme =
             overrides.GetBoolean("akka.remote.dot-netty.tcp.enable-ssl") ? "akka.ssl.tcp"
-            : overrides.HasPath("akka.remote.dot-netty.tcp.applied-adapters") ? "akka.trttl.tcp"
+            
             : "akka.tcp";
         return ConfigurationFactory
             .ParseString(
@@ -191,16 +185,16 @@ public sealed class KillSwitch : ExtensionIdProvider<KillSwitch.None>
             typeof(LogEvent)
         );
         foreach (var other in BlackholedPorts.TryRemove(port, out var silent) ? silent : [])
-            _ = DropTraffic(system, other); // takes effect before anything is sent
+            _ = Throttle(system, other, Blackhole.Instance); // takes effect before anything is sent
         return new();
     }
 
-    internal static Task<bool> DropTraffic(ExtendedActorSystem system, int other) =>
+    internal static Task<bool> Throttle(ExtendedActorSystem system, int other, ThrottleMode mode) =>
         ((IRemoteActorRefProvider)system.Provider).Transport.ManagementCommand(
             new SetThrottle(
                 system.Provider.DefaultAddress.WithPort(other),
                 ThrottleTransportAdapter.Direction.Both,
-                Blackhole.Instance
+                mode
             )
         );
 

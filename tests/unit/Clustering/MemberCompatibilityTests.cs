@@ -97,35 +97,27 @@ public sealed class MemberCompatibilityTests
         Assert.Equal(1, older.Starts);
     }
 
-    /// <summary>
-    /// Joining can time out after a restart, when other cluster members still send to the host's old process.
-    /// </summary>
-    [Fact]
-    public async Task Host_restarts_its_cluster_connection_when_joining_a_reachable_seed_times_out()
+    [Fact] public async Task Host_reports_a_seed_that_does_not_reply_and_keeps_its_cluster_connection()
     {
         using var seed = new TcpListener(IPAddress.Loopback, 0);
         seed.Start();
         var ports = FreePort.Take(1);
-        var shortJoinTimeout = Akka.Configuration.ConfigurationFactory.ParseString(
-            "ipvland.membership.join-patience = 1s"
-        );
+        
         await using var host = new BareCluster(
             ports[0],
             ((IPEndPoint)seed.LocalEndpoint).Port,
-            shortJoinTimeout,
+            Akka.Configuration.Config.Empty,
             [Sqlite]
         );
         await Eventually.True(
             () =>
-                host.Starts >= 2
-                && host.Cluster.Problem?.Contains("joining the cluster timed out", StringComparison.Ordinal) == true,
-            "the host reports the join timeout and retries",
+                host.Cluster.Problem?.Contains("accepts TCP connections", StringComparison.Ordinal) == true,
+            "the host reports the silent seed",
             seconds: 60
         );
-        seed.Stop();
-        var starts = host.Starts;
+        
         await SearchRounds.AssertKeepsSearching(host.ReadModels);
-        Assert.InRange(host.Starts, starts, starts + 1); // without a reachable seed, the host waits
+        Assert.Equal(1, host.Starts);
     }
 
     [Fact]

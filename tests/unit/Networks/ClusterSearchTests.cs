@@ -194,13 +194,12 @@ public sealed class ClusterSearchTests
     }
 
     /// <summary>
-    /// A missing reply does not prove that a host is down: Akka may still be connected to its previous instance.
+    /// A missing reply does not prove that a host is down: it may be overloaded.
     /// </summary>
     [Fact]
     public void Cluster_is_not_formed_while_a_peer_accepts_TCP_connections_but_does_not_reply()
     {
-        var now = 2 * ClusterSearch.ResponseTimeout;
-        var alone = new SearchFacts(CreateReport(One, One, Two, Three), ["two", "three"], MayForm: true);
+        var now = 2 * ClusterSearch.HungTimeout; var alone = new SearchFacts(CreateReport(One, One, Two, Three), ["two", "three"], MayForm: true);
         var search = new ClusterSearch(default)
             .CastVote(alone, now)
             .RecordReport("two", CreateReport(Two, One, Two, Three) with { Promise = One }, now, now);
@@ -212,7 +211,9 @@ public sealed class ClusterSearchTests
         var late = alone with { AcceptingSince = CreateProbeResult("three", now - TimeSpan.FromSeconds(1)) };
         Assert.Equal(SearchStep.KeepSearching, search.Next(late, now)); // the host may still reply
         var silent = alone with { AcceptingSince = CreateProbeResult("three", now - ClusterSearch.ResponseTimeout) };
-        Assert.Equal("three", search.Next(silent, now).UnresponsivePeer);
+        Assert.Equal(SearchStep.KeepSearching, search.Next(silent, now));
+var hung = alone with { AcceptingSince = CreateProbeResult("three", now - ClusterSearch.HungTimeout) };
+Assert.Equal(SearchStep.Form, search.Next(hung, now));
 
         static ImmutableDictionary<string, TimeSpan?> CreateProbeResult(string address, TimeSpan? since) =>
             ImmutableDictionary<string, TimeSpan?>.Empty.Add(address, since);

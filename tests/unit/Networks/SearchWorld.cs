@@ -82,8 +82,7 @@ internal sealed class SearchWorld
                 Form(host);
             else if (step.Join is { } address)
                 Send(int.Parse(address, CultureInfo.InvariantCulture), member => Admit(member, host));
-            else if (step.UnresponsivePeer is { } silent && host.PresumedDown.Add(silent))
-                host.Search = new(Now); // reconnect
+            
         }
 
         foreach (var other in _hosts.Where(o => o != host && (host.Membership == 0 || o.Membership != host.Membership)))
@@ -133,7 +132,7 @@ internal sealed class SearchWorld
         }
 
         host.Membership = ++_memberships;
-        host.PresumedDown.Clear();
+        
     }
 
     private static void Admit(Host member, Host host)
@@ -141,7 +140,7 @@ internal sealed class SearchWorld
         if (member.Membership > 0 && host is { IsUp: true, Membership: 0 })
         {
             host.Membership = member.Membership;
-            host.PresumedDown.Clear();
+            
         }
     }
 
@@ -159,7 +158,7 @@ internal sealed class SearchWorld
                 .Where(h => h != host)
                 .ToImmutableDictionary(
                     h => $"{h.Number}",
-                    h => h.IsUp && !host.PresumedDown.Contains($"{h.Number}") ? h.UpSince : default(TimeSpan?)
+                    h => h.IsUp  ? h.UpSince : default(TimeSpan?)
                 ),
         };
 
@@ -191,9 +190,6 @@ internal sealed class SearchWorld
 
         public ClusterSearch Search { get; set; } = new(TimeSpan.Zero);
 
-        /// <summary>
-        /// Peers treated as down because this host already restarted its connection once to reach them.
-        /// </summary>
-        public HashSet<string> PresumedDown { get; } = [];
+        
     }
 }

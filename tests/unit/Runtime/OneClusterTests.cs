@@ -1,3 +1,4 @@
+using Akka.Remote.Transport;
 using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime;
@@ -101,7 +102,7 @@ public sealed class OneClusterTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// Two hosts restart while the third is still connected to their previous instances. They are a majority, but must
+    /// Two hosts restart while the third accepts connections but does not reply. They are a majority, but must
     /// not conclude that the third host is down.
     /// </summary>
     [Fact]
@@ -112,7 +113,9 @@ public sealed class OneClusterTests : IAsyncLifetime
         foreach (var host in others)
             host.BlackholedPorts = [_hosts[0].Port];
         await Task.WhenAll(others.Select(h => h.Start()));
-        var withoutTheFirst = 0;
+        await Eventually.True(() => others.All(h => h.ReadModels.Cluster.Current.Problem?.Contains("accepts TCP connections", StringComparison.Ordinal) == true), "both hosts wait for the silent host", seconds: 30);
+foreach (var host in others) await KillSwitch.Throttle(KillSwitch.Systems[host.Port], _hosts[0].Port, Unthrottled.Instance);
+var withoutTheFirst = 0;
         await Eventually.NoProblems(
             () =>
             {

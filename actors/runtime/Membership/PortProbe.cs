@@ -1,0 +1,71 @@
+using System.Collections.Immutable;
+using System.Net.Sockets;
+using Akka.Actor;
+
+namespace IpvlanActors.Runtime.Membership;
+
+internal sealed record PortProbed(string Address, SocketError Result) : INoSerializationVerificationNeeded;
+
+/// <summary>
+/// Probes the cluster port of peers that do not reply, to distinguish a host that is down from one that is slow. Runs
+/// inside <see cref="MembershipActor"/>.
+/// </summary>
+internal sealed class PortProbe(IActorRef membership)
+{
+    private static readonly TimeSpan MinInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxInterval = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly Dictionary<string, (int Count, TimeSpan DueAt)> _schedule = [];
+
+    /// <inheritdoc cref="Domain.Clustering.SearchFacts.AcceptingSince"/>
+    public ImmutableDictionary<string, TimeSpan?> AcceptingSince { get; private set; } = [];
+
+    /// <inheritdoc cref="Domain.Clustering.SearchFacts.RefusingPeers"/>
+    public ImmutableHashSet<string> Refusing { get; private set; } = [];
+
+    /// <summary>Probes the peers that are due. The first probe is delayed, so that a peer can reply before it.</summary>
+    public void Probe(IEnumerable<string> silent, TimeSpan now)
+    {
+        foreach (var address in silent)
+        {
+            if (_schedule.TryAdd(address, (0, now + MinInterval)) || now < _schedule[address].DueAt)
+                continue;
+            var count = _schedule[address].Count;
+            _schedule[address] = (count + 1, now + Backoff.GetDelay(count, MinInterval, MaxInterval));
+            Connect(Address.Parse(address)).PipeTo(membership, success: result => new PortProbed(address, result));
+        }
+    }
+
+    public void OnResult(PortProbed probed, TimeSpan now)
+    {
+        var (address, result) = probed;
+        Refusing = result == SocketError.ConnectionRefused ? Refusing.Add(address) : Refusing.Remove(address);
+        AcceptingSince = AcceptingSince.SetItem(
+            address,
+            result == SocketError.Success ? AcceptingSince.GetValueOrDefault(address) ?? now : null
+        );
+    }
+
+    /// <summary>Discards the results for a peer that has replied.</summary>
+    public void Reset(string address)
+    {
+        _schedule.Remove(address);
+        (AcceptingSince, Refusing) = (AcceptingSince.Remove(address), Refusing.Remove(address));
+    }
+
+    private static async Task<SocketError> Connect(Address peer)
+    {
+        using var timeout = new CancellationTokenSource(ConnectTimeout);
+        using var client = new TcpClient();
+        try
+        {
+            await client.ConnectAsync(peer.Host!, peer.Port ?? 0, timeout.Token);
+            return SocketError.Success;
+        }
+        catch (Exception e) when (e is SocketException or OperationCanceledException)
+        {
+            return (e as SocketException)?.SocketErrorCode ?? SocketError.TimedOut;
+        }
+    }
+}
