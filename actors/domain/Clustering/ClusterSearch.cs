@@ -39,8 +39,6 @@ public sealed record SearchStep(string? Join, bool ShouldForm)
 {
     public static readonly SearchStep KeepSearching = new(null, ShouldForm: false);
     public static readonly SearchStep Form = new(null, ShouldForm: true);
-
-    
 }
 
 /// <param name="RequestedAt">When the query was sent, or null if the report was unsolicited.</param>
@@ -55,10 +53,10 @@ public sealed record ReceivedReport(MembershipReport Report, TimeSpan ReceivedAt
 public sealed record ClusterSearch(TimeSpan StartedAt)
 {
     /// <summary>A host that neither replies nor accepts a connection within this time is considered down.</summary>
-public static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(5);
 
-/// <summary>A host that accepts connections but does not reply within this time is considered hung.</summary>
-public static readonly TimeSpan HungTimeout = TimeSpan.FromSeconds(15);
+    /// <summary>A host that accepts connections but does not reply within this time is considered hung.</summary>
+    public static readonly TimeSpan HungTimeout = TimeSpan.FromSeconds(15);
 
     /// <summary>
     /// How long a new host waits for unresponsive seed hosts before it creates a cluster. A switch port that runs
@@ -109,19 +107,7 @@ public static readonly TimeSpan HungTimeout = TimeSpan.FromSeconds(15);
         var hasActiveVote = VotedFor != default && now < VoteExpiresAt;
         if (now - StartedAt < VoteWindow)
             return this;
-        var best = facts.MayForm ? facts.Own : null;
-        foreach (var (_, received) in Reports.Where(a => IsFresh(a.Value, now)))
-        {
-            if (
-                received.Report is { IsMember: false, KnownHosts.IsEmpty: false } candidate
-                && (best is null || candidate.Outranks(best))
-            )
-            {
-                best = candidate;
-            }
-        }
-
-        var choice = best?.Host ?? default;
+        var choice = FindCandidate(facts.MayForm ? facts.Own : null, now).Report?.Host ?? default;
         return hasActiveVote && VotedFor != choice
             ? this
             : this with
@@ -129,6 +115,25 @@ public static readonly TimeSpan HungTimeout = TimeSpan.FromSeconds(15);
                 VotedFor = choice,
                 VoteExpiresAt = now + PromiseLifetime,
             };
+    }
+
+    /// <summary>Returns the most up-to-date searching host. Its address is null if it is this host.</summary>
+    /// <param name="own">This host's report, or null if it may not form the cluster.</param>
+    public (string? Address, MembershipReport? Report) FindCandidate(MembershipReport? own, TimeSpan now)
+    {
+        (string? Address, MembershipReport? Report) best = (null, own);
+        foreach (var (address, received) in Reports.Where(a => IsFresh(a.Value, now)))
+        {
+            if (
+                received.Report is { IsMember: false, KnownHosts.IsEmpty: false } candidate
+                && (best.Report is null || candidate.Outranks(best.Report))
+            )
+            {
+                best = (address, candidate);
+            }
+        }
+
+        return best;
     }
 
     public bool HasReplied(string address, TimeSpan now) =>
@@ -143,7 +148,9 @@ public static readonly TimeSpan HungTimeout = TimeSpan.FromSeconds(15);
         [.. Reports.Values.Where(a => IsFresh(a, now) && a.Report.Cluster == cluster).Select(a => a.Report)];
 
     /// <summary>Returns whether a peer that does not reply is known to be stopped, unreachable or hung.</summary>
-public bool IsDown(string address, SearchFacts facts, TimeSpan now) => facts.AcceptingSince.TryGetValue(address, out var since) && (since is null || (now - since >= HungTimeout && now - GetLastReportTime(address) >= HungTimeout));
+    public bool IsDown(string address, SearchFacts facts, TimeSpan now) =>
+        facts.AcceptingSince.TryGetValue(address, out var since)
+        && (since is null || (now - since >= HungTimeout && now - GetLastReportTime(address) >= HungTimeout));
 
     /// <summary>Returns a member that has reported recently, or null.</summary>
     public (string Address, MembershipReport Report)? FindMember(TimeSpan now)
@@ -172,8 +179,8 @@ public bool IsDown(string address, SearchFacts facts, TimeSpan now) => facts.Acc
                 ? new(member, ShouldForm: false)
                 : SearchStep.KeepSearching;
         }
-        
-var areDown = now - StartedAt >= ResponseTimeout && silent.TrueForAll(s => IsDown(s, facts, now));
+
+        var areDown = now - StartedAt >= ResponseTimeout && silent.TrueForAll(s => IsDown(s, facts, now));
         if (facts is { IgnoresQuorum: true, IsNew: false } && areDown)
             return SearchStep.Form;
         if (!facts.MayForm || VotedFor != facts.Own.Host || now >= VoteExpiresAt)
@@ -203,7 +210,7 @@ var areDown = now - StartedAt >= ResponseTimeout && silent.TrueForAll(s => IsDow
         {
             var report = entry.Value.Report;
             if (
-                report.IsMember
+                report is { IsMember: true, IsAgent: false }
                 && CanJoin(own, report)
                 && (best is not { } other || report.Outranks(other.Value.Report))
             )

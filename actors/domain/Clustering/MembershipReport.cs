@@ -41,7 +41,19 @@ public sealed record MembershipReport(HostId Host, Guid Cluster, long Term, long
     /// </summary>
     public HostId Promise { get; init; }
 
+    /// <summary>Whether the sender is in a cluster, as an Akka.Cluster member or as an agent.</summary>
     public bool IsMember => ReachableCount > 0;
+
+    /// <summary>The sender is an agent, so it cannot admit other hosts.</summary>
+    public bool IsAgent { get; init; }
+
+    /// <summary>The cluster has enough members, so the recipient should attach as an agent.</summary>
+    public bool IsFull { get; init; }
+
+    /// <summary>
+    /// Other addresses to query: an agent's members, or the best candidate that a searching host knows.
+    /// </summary>
+    public ImmutableArray<string> Referrals { get; init; } = [];
 
     /// <summary>The sender has seen no networks or peers, so it can join another cluster without loss.</summary>
     public bool IsPristine { get; init; }
@@ -76,7 +88,8 @@ public sealed record MembershipReport(HostId Host, Guid Cluster, long Term, long
     public bool Equals(MembershipReport? other) =>
         other is not null
         && KnownHosts.SequenceEqual(other.KnownHosts)
-        && RegistryMachine == other.RegistryMachine
+        && Referrals.SequenceEqual(other.Referrals)
+        && (RegistryMachine, IsAgent, IsFull) == (other.RegistryMachine, other.IsAgent, other.IsFull)
         && EqualityKey == other.EqualityKey;
 
     public override int GetHashCode() => EqualityKey.GetHashCode();

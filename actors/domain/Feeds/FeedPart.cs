@@ -2,12 +2,18 @@ using System.Collections.Immutable;
 
 namespace IpvlanActors.Domain.Feeds;
 
-/// <summary>Identifies a replicated data set (feed): <c>catalogue</c> or <c>routes/HOSTID</c>.</summary>
-public readonly record struct FeedId(string Name)
+/// <summary>Identifies a replicated data set (feed), such as <c>catalogue</c> or <c>routes/HOSTID</c>.</summary>
+public readonly record struct FeedId(string Name) : IComparable<FeedId>
 {
     private const string RoutesPrefix = "routes/";
 
     public static FeedId Catalogue { get; } = new("catalogue");
+
+    /// <summary>All members and agents, as a member relays them to its agents.</summary>
+    public static FeedId Roster { get; } = new("roster");
+
+    /// <summary>A member's own agents, as it relays them to the other members.</summary>
+    public static FeedId Agents { get; } = new("agents");
 
     /// <summary>The host whose routes the feed carries, or null if it is not a route feed.</summary>
     public Addressing.HostId? Host =>
@@ -17,6 +23,8 @@ public readonly record struct FeedId(string Name)
             : null;
 
     public static FeedId Routes(Addressing.HostId host) => new(RoutesPrefix + host);
+
+    public int CompareTo(FeedId other) => string.CompareOrdinal(Name, other.Name);
 
     public override string ToString() => Name;
 }

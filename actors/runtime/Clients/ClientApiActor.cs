@@ -75,7 +75,7 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
     /// <summary>Forwards the request to another host, which replies directly to the caller.</summary>
     private void ForwardToHost(Wire.Request request, HostId host)
     {
-        if (MemberRoles.GetPrimaryMembers(Cluster.Get(Context.System).State).TryGetValue(host, out var member))
+        if (ClusterRoster.Get(Context.System).Current.Primaries.TryGetValue(host, out var member))
         {
             request.Host = host.ToString();
             Context.ActorSelection(member.Address + ClientProtocol.Path).Tell(request, Sender);

@@ -1,4 +1,3 @@
-
 using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Cluster;
@@ -36,7 +35,6 @@ internal sealed class ClusterConnection(
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(10);
 
-
     private Task<ClusterSystem>? _opening;
 
     /// <summary>The reason for the close in progress, or null.</summary>
@@ -49,7 +47,6 @@ internal sealed class ClusterConnection(
     public bool IsOpening => _opening is not null;
 
     public bool IsOpen => Cluster is not null && _closeReason is null && !HasLeft;
-
 
     /// <summary>This host has left the cluster and does not rejoin until it is restarted.</summary>
     public bool HasLeft { get; private set; }

@@ -5,17 +5,20 @@ using IpvlanActors.Client.Security;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Runtime.Registry;
+using IpvlanActors.Runtime.Relays;
 
 namespace IpvlanActors.Runtime.Clustering;
 
-/// <summary>Finds hosts among the reachable members.</summary>
+/// <summary>Finds hosts among the reachable members and agents.</summary>
 internal sealed class ClusterDirectory(ActorSystem system) : IHostDirectory
 {
-    public IEnumerable<HostId> Members => MemberRoles.GetPrimaryMembers(Cluster.Get(system).State).Keys;
+    public IEnumerable<HostId> Members => Roster.Primaries.Keys;
+
+    private Roster Roster => ClusterRoster.Get(system).Current;
 
     public ICanTell? Find(HostId host)
     {
-        var member = MemberRoles.GetPrimaryMembers(Cluster.Get(system).State).GetValueOrDefault(host);
+        var member = Roster.Primaries.GetValueOrDefault(host);
         return member is null ? null : system.ActorSelection(member.Address + "/user/" + ClusterNodeActor.Name);
     }
 
@@ -26,12 +29,12 @@ internal sealed class ClusterDirectory(ActorSystem system) : IHostDirectory
     /// </summary>
     public Address? FindDuplicate(HostId host, Address claimant, bool mustConfirm)
     {
-        var (state, address) = (Cluster.Get(system).State, ToGlobal(claimant));
-        var self = state.Members.FirstOrDefault(m => m.Address == address);
-        return mustConfirm
-                ? state.Members.FirstOrDefault(m => MemberRoles.GetHostId(m) == host && m.Address != address)?.Address
-            : self is null ? null
-            : MemberRoles.FindOlderDuplicate(self, MemberRoles.GetPrimaryMembers(state))?.Address;
+        var (roster, address) = (Roster, ToGlobal(claimant));
+        if (mustConfirm)
+            return roster.Peers.FirstOrDefault(p => p.Host == host && p.Address != address)?.Address;
+        return roster.Peers.FirstOrDefault(p => p.Address == address) is { } peer
+            ? roster.FindOlderDuplicate(peer)?.Address
+            : null;
     }
 
     public PeerCertificate? GetCertificate(Address address) =>
@@ -39,14 +42,20 @@ internal sealed class ClusterDirectory(ActorSystem system) : IHostDirectory
 
     public bool DownUnreachable(HostId host, Address? except = null)
     {
-        var cluster = Cluster.Get(system);
         var excluded = except is null ? null : ToGlobal(except);
-        var lost = cluster
-            .State.Unreachable.Where(m =>
-                MemberRoles.GetHostId(m) == host && m.Address != excluded && m.Status != MemberStatus.Down
+        var lost = Roster
+            .Peers.Where(m =>
+                !m.IsReachable && m.Host == host && m.Address != excluded && m.Status != MemberStatus.Down
             )
             .ToList();
-        lost.ForEach(m => cluster.Down(m.Address));
+        foreach (var peer in lost)
+        {
+            if (peer.IsAgent)
+                system.ActorSelection($"/user/{RelayActor.Name}").Tell(new DropAgent(peer.Address));
+            else
+                Cluster.Get(system).Down(peer.Address);
+        }
+
         return lost.Count > 0;
     }
 

@@ -208,7 +208,7 @@ internal sealed class ClusterNodeActor(
     private void DownWithoutRegistry(HostId lost)
     {
         if (
-            MemberRoles.FindRegistry(_cluster.State) is null
+            ClusterRoster.Get(Context.System).Current is { Registry: null, IsSelfMember: true }
             && new ClusterDirectory(Context.System).DownUnreachable(lost)
         )
         {

@@ -3,6 +3,8 @@ using Akka.Cluster;
 using Akka.Event;
 using IpvlanActors.Client.Remoting;
 using IpvlanActors.Client.Security;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering;
@@ -23,6 +25,8 @@ internal sealed class ClusterStatus(NodeContext node, ILoggingAdapter log)
 
     private string? _searchStatus;
     private long? _unloggedSince;
+    private Roster? _roster;
+    private SortedMap<HostId, KnownHost>? _hosts;
 
     public bool IsSearching => _searchStatus is not null;
 
@@ -51,34 +55,42 @@ internal sealed class ClusterStatus(NodeContext node, ILoggingAdapter log)
 
     public void EndSearch() => _searchStatus = null;
 
+    /// <summary>
+    /// Returns whether a periodic refresh can be skipped, which matters for the long lists of large clusters.
+    /// </summary>
+    public bool IsCurrent(Roster roster) =>
+        roster.HasAgents
+        && roster == _roster
+        && _hosts == node.ReadModels.Catalogue.Current.Hosts
+        && Problem is null
+        && !IsSearching
+        && node.ReadModels.ClusterConflicts.Current.IsEmpty;
+
     /// <returns>Whether this host is a full member.</returns>
-    public bool PublishMembers(Cluster cluster)
+    public bool PublishMembers(Cluster cluster, Roster roster)
     {
-        var state = cluster.State;
-        var primaryMembers = MemberRoles.GetPrimaryMembers(state);
         var certificates = PeerCertificates.Find(cluster.System);
-        var members = state
-            .Members.Select(m => new ClusterMember(
-                MemberRoles.GetHostId(m),
+        var members = roster
+            .Peers.Select(m => new ClusterMember(
+                m.Host,
                 m.Address.HostPort(),
                 m.Status.ToString(),
-                !state.Unreachable.Contains(m),
+                m.IsReachable,
                 m.HasRole(MemberRoles.Registry),
-                m.UniqueAddress == cluster.SelfUniqueAddress,
-                MemberRoles.FindOlderDuplicate(m, primaryMembers)?.Address.HostPort()
+                m.Id == cluster.SelfUniqueAddress,
+                roster.FindOlderDuplicate(m)?.Address.HostPort()
             )
             {
+                IsAgent = m.IsAgent,
                 HasNoRole =
-                    (
-                        m.UniqueAddress == cluster.SelfUniqueAddress
-                            ? certificates?.Local
-                            : certificates?.FindHost(m.Address)
-                    )?.Role == CertificateRole.None,
+                    (m.Id == cluster.SelfUniqueAddress ? certificates?.Local : certificates?.FindHost(m.Address))?.Role
+                    == CertificateRole.None,
             })
             .ToImmutableArray();
+        (_roster, _hosts) = (roster, node.ReadModels.Catalogue.Current.Hosts);
         node.ReadModels.Cluster.Current = new(
             members,
-            MemberRoles.FindRegistry(state)?.Address.HostPort(),
+            roster.Registry?.Address.HostPort(),
             _searchStatus ?? (node.ReadModels.ClusterConflicts.Current.IsEmpty ? null : OtherClusterMessage)
         );
         return members.Any(m => m is { IsSelf: true, Status: "Up" });

@@ -68,7 +68,7 @@ public sealed class ClusterSupervisor(
                 break;
 
             case ClusterListeners listeners:
-                Start(listeners);
+                Start(listeners with { Events = Context.System.EventStream });
                 break;
             case Reconnect:
                 _starter.Start();
@@ -91,8 +91,7 @@ public sealed class ClusterSupervisor(
             or RegistryReplaced
             or RegistryReclaimed
             or OtherCluster
-            or RemovedFromCluster
-            :
+            or RemovedFromCluster:
                 if (_connection.IsOpen && Sender.Equals(_connection.Cluster!.Membership)) // ignore old connections
                     OnMembershipNotification(message);
                 break;
@@ -102,9 +101,9 @@ public sealed class ClusterSupervisor(
                         + "cluster. Rejoining."
                 );
                 break;
-            case  QuarantinedByPeer or ClusterTerminated:
+            case QuarantinedByPeer or ClusterTerminated:
                 break;
-            case ClusterEvent.IClusterDomainEvent or Tick:
+            case ClusterEvent.IClusterDomainEvent or RosterChanged or Tick:
                 _requests.Flush();
                 if (_connection.IsOpen)
                     RefreshMembers(_connection.Cluster!);
@@ -210,28 +209,30 @@ public sealed class ClusterSupervisor(
     private void RefreshMembers(ClusterSystem system)
     {
         var cluster = Cluster.Get(system.System);
-        var members = cluster.State.Members;
-        var self = members.FirstOrDefault(m => m.UniqueAddress == cluster.SelfUniqueAddress);
+        var roster = ClusterRoster.Get(system.System).Current;
+        if (_status.IsCurrent(roster))
+            return;
+        var self = roster.Self;
         if (self is not null)
-            _placement.Update(cluster, self);
+            _placement.Update(cluster, roster, self);
         if (!_connection.IsOpen)
             return;
-        if (self is not null && MemberCompatibility.FindMismatch(self, members) is { } reason)
+        if (self is not null && MemberCompatibility.FindMismatch(self, roster.Members) is { } reason)
         {
             _connection.Close(reason);
             return;
         }
-if (self is not null) {
+        if (self is not null)
+        {
             _status.EndSearch();
             system.Admit();
         }
 
-        if (_status.PublishMembers(cluster))
+        if (_status.PublishMembers(cluster, roster))
             _connection.ResetBackoff();
         _listeners.Host.Tell(MembersUpdated.Instance);
         _listeners.Routes.Tell(MembersUpdated.Instance);
     }
-
 
     private sealed class Tick : INoSerializationVerificationNeeded
     {

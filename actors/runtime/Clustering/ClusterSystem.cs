@@ -6,22 +6,29 @@ using Akka.Cluster.Tools.Singleton;
 using Akka.Configuration;
 using IpvlanActors.Client.Messages;
 using IpvlanActors.Client.Remoting;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Clients;
 using IpvlanActors.Runtime.Feeds;
 using IpvlanActors.Runtime.Membership;
 using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Runtime.Registry;
+using IpvlanActors.Runtime.Relays;
 
 namespace IpvlanActors.Runtime.Clustering;
 
 /// <summary>This host's cluster connection: the member actor system and its entry-point actors.</summary>
-internal sealed record ClusterSystem(ActorSystem System, IActorRef Node, IActorRef Feeds, IActorRef Membership)
+internal sealed record ClusterSystem(
+    ActorSystem System,
+    IActorRef Node,
+    IActorRef Feeds,
+    IActorRef Relay,
+    IActorRef Membership
+)
 {
     /// <summary>The same on every host: nodes of clusters with other names refuse each other.</summary>
     private const string Name = "ipvland";
-
-    
 
     /// <param name="supervisor">The local actor that receives membership changes.</param>
     /// <param name="host">The local actors that receive all other messages from the cluster.</param>
@@ -55,7 +62,11 @@ internal sealed record ClusterSystem(ActorSystem System, IActorRef Node, IActorR
             if (gate.Offer(catalogue))
                 clusterNode.Tell(ClusterNodeActor.Register.Instance);
         };
-        var feeds = system.ActorOf(Props.Create<FeedsActor>(node.Host, host, onCatalogue), FeedsActor.Name);
+        var store = new Latest<SortedMap<FeedId, Feed>>(SortedMap<FeedId, Feed>.Empty);
+        var feeds = system.ActorOf(Props.Create<FeedsActor>(node.Host, host, store, onCatalogue), FeedsActor.Name);
+        var uplink = system.ActorOf(Props.Create<UplinkActor>(node, host, store, feeds), UplinkActor.Name);
+        var relay = system.ActorOf(Props.Create<RelayActor>(node, store, feeds, uplink), RelayActor.Name);
+        system.EventStream.Subscribe(supervisor, typeof(RosterChanged));
         if (Cluster.Get(system).SelfRoles.Contains(MemberRoles.Registry))
             StartRegistry(system, node, feeds);
         if (host.Commands is { } commands)
@@ -68,10 +79,10 @@ internal sealed record ClusterSystem(ActorSystem System, IActorRef Node, IActorR
         }
 
         var membership = system.ActorOf(
-            Props.Create<MembershipActor>(node, supervisor, host.Host),
+            Props.Create<MembershipActor>(node, supervisor, host.Host, uplink),
             MembershipActor.Name
         );
-        return new(system, clusterNode, feeds, membership);
+        return new(system, clusterNode, feeds, relay, membership);
     }
 
     /// <summary>
@@ -81,6 +92,7 @@ internal sealed record ClusterSystem(ActorSystem System, IActorRef Node, IActorR
     {
         Node.Tell(Admitted.Instance);
         Feeds.Tell(Admitted.Instance);
+        Relay.Tell(Admitted.Instance);
     }
 
     private static void StartRegistry(ActorSystem system, NodeContext node, IActorRef feeds)

@@ -38,13 +38,14 @@ internal sealed class PromotionCoordinator(
         }
 
         var cluster = Cluster.Get(connection.Cluster!.System);
-        if (MemberRoles.FindRegistry(cluster.State)?.UniqueAddress == cluster.SelfUniqueAddress)
+        var roster = ClusterRoster.Get(cluster.System).Current;
+        if (roster.Registry?.Id == cluster.SelfUniqueAddress)
         {
             replyTo.Tell(Done.Instance); // the registry arrived after the caller checked
             return;
         }
 
-        var check = BuildCheck(cluster);
+        var check = BuildCheck(cluster, roster);
         if (check.Evaluate() is { } refusal)
         {
             replyTo.Tell(refusal);
@@ -52,7 +53,7 @@ internal sealed class PromotionCoordinator(
         }
 
         var state = node.View.Current.Host;
-        var newest = cluster.State.Members.Select(MemberRoles.GetPromotion).Append(state.Promotion).Max(p => p?.Term);
+        var newest = roster.Members.Select(MemberRoles.GetPromotion).Append(state.Promotion).Max(p => p?.Term);
         var promotion = new Promotion(node.Host, Math.Max(newest ?? 0, state.Cluster?.Term ?? 0) + 1);
         if (check.IsShared)
         {
@@ -76,18 +77,19 @@ internal sealed class PromotionCoordinator(
         replyTo.Reply(persisted.Refusal);
     }
 
-    private PromotionCheck BuildCheck(Cluster cluster) =>
+    private PromotionCheck BuildCheck(Cluster cluster, Roster roster) =>
         new()
         {
             KnowsCluster = !KnownMembers.GetAll(node.ReadModels).IsEmpty,
             IsShared = MembershipSettings.HasSharedRegistry(cluster.System.Settings.Config),
-            HasDatabase = MemberCapabilities.From(cluster.SelfMember).DatabaseId is not null,
-            IsPlanned = MemberRoles.FindRegistry(cluster.State) is { Status: MemberStatus.Up },
+            HasDatabase = new MemberCapabilities("", cluster.SelfRoles).DatabaseId is not null,
+            IsPlanned = roster.Registry is { Status: MemberStatus.Up },
             Outdated =
             [
-                .. MemberRoles
-                    .GetPrimaryMembers(cluster.State)
-                    .Where(s => s.Value.HasRole(MemberRoles.Registry) && !s.Value.HasRole(MemberRoles.SupportsHandover))
+                .. roster
+                    .Primaries.Where(s =>
+                        s.Value.HasRole(MemberRoles.Registry) && !s.Value.HasRole(MemberRoles.SupportsHandover)
+                    )
                     .Select(s => KnownMembers.GetName(s.Key, node.ReadModels)),
             ],
             Missing = KnownMembers.GetMissingNames(node.ReadModels),

@@ -74,16 +74,17 @@ internal sealed class RegistryPlacement(NodeContext node, ClusterConnection conn
     }
 
     /// <summary>Moves the registry to the most recently promoted member. May close the connection.</summary>
-    public void Update(Cluster cluster, Member self)
+    public void Update(Cluster cluster, Roster roster, Peer self)
     {
         _pending = null;
-        var (state, own) = (cluster.State, MemberRoles.GetPromotion(self));
-        var candidates = state
-            .Members.Except(state.Unreachable)
-            .Where(m => m.HasRole(MemberRoles.Registry) && m.Status is MemberStatus.Up or MemberStatus.WeaklyUp)
+        var own = MemberRoles.GetPromotion(self);
+        var candidates = roster
+            .Members.Where(m =>
+                m.IsReachable && m.HasRole(MemberRoles.Registry) && m.Status is MemberStatus.Up or MemberStatus.WeaklyUp
+            )
             .ToList();
-        var (successor, newest) = (default(Member), own);
-        foreach (var member in candidates.Where(m => MemberRoles.GetHostId(m) != node.Host))
+        var (successor, newest) = (default(Peer), own);
+        foreach (var member in candidates.Where(m => m.Host != node.Host))
         {
             if (MemberRoles.GetPromotion(member) is { } promotion && promotion.Supersedes(newest))
                 (successor, newest) = (member, promotion);
@@ -94,13 +95,13 @@ internal sealed class RegistryPlacement(NodeContext node, ClusterConnection conn
         else if (successor is not null)
             StepDown(self, newest!);
         else if (own is not null && !isShared)
-            DownPredecessors(cluster, own);
+            DownPredecessors(cluster, roster, own);
     }
 
     /// <summary>Marks unreachable former registry hosts as down. Until then, the registry cannot start here.</summary>
-    private static void DownPredecessors(Cluster cluster, Promotion own)
+    private static void DownPredecessors(Cluster cluster, Roster roster, Promotion own)
     {
-        foreach (var lost in cluster.State.Unreachable.Where(m => m.HasRole(MemberRoles.Registry)))
+        foreach (var lost in roster.Members.Where(m => !m.IsReachable && m.HasRole(MemberRoles.Registry)))
         {
             if (lost.Status != MemberStatus.Down && own.Supersedes(MemberRoles.GetPromotion(lost)))
                 cluster.Down(lost.Address);
@@ -108,7 +109,7 @@ internal sealed class RegistryPlacement(NodeContext node, ClusterConnection conn
     }
 
     /// <summary>Records another host's promotion, and hands over the registry role if this host still has it.</summary>
-    private void StepDown(Member self, Promotion promotion)
+    private void StepDown(Peer self, Promotion promotion)
     {
         var hasRegistry = self.HasRole(MemberRoles.Registry);
         if (hasRegistry || node.View.Current.Host is { IsReplaced: true, Promotion: null })
@@ -123,7 +124,7 @@ internal sealed class RegistryPlacement(NodeContext node, ClusterConnection conn
     /// Rejoins so that the promoted host becomes the oldest eligible member, which is where Akka runs the registry.
     /// Older members rejoin youngest first, so that the registry moves only once.
     /// </summary>
-    private void YieldToSuccessor(Member self, Member successor, List<Member> candidates)
+    private void YieldToSuccessor(Peer self, Peer successor, List<Peer> candidates)
     {
         if (
             self.HasRole(MemberRoles.Registry)

@@ -10,6 +10,10 @@ namespace IpvlanActors.Runtime.Feeds;
 /// <summary>Finds the member that publishes a feed (data replicated to all hosts), and members with a copy.</summary>
 internal sealed class FeedMembers(Cluster cluster)
 {
+    private readonly ClusterRoster _roster = ClusterRoster.Get(cluster.System);
+
+    public Roster Roster => _roster.Current;
+
     public void Subscribe(IActorRef subscriber) =>
         cluster.Subscribe(
             subscriber,
@@ -22,11 +26,11 @@ internal sealed class FeedMembers(Cluster cluster)
 
     public bool IsSelf(Member member) => member.UniqueAddress == cluster.SelfUniqueAddress;
 
-    public bool Contains(HostId host) => cluster.State.Members.Any(m => MemberRoles.GetHostId(m) == host);
+    public bool Contains(HostId host) => Roster.Peers.Any(p => p.Host == host);
 
     /// <summary>
     /// Checks whether the member at this address publishes the given replicated data (feed). Among members that share a
-    /// host ID, the publisher is the oldest reachable one (<see cref="MemberRoles.GetPrimaryMembers"/>).
+    /// host ID, the publisher is the oldest reachable one (<see cref="Roster.Primaries"/>).
     /// </summary>
     public bool IsWriter(FeedId feed, Address address) => FindWriter(feed)?.Address == address;
 
@@ -34,45 +38,46 @@ internal sealed class FeedMembers(Cluster cluster)
     /// Picks the member to request missing data from: the feed's publisher, if reachable, for two of every three
     /// attempts, and otherwise each peer in turn.
     /// </summary>
-    public Member? SelectSource(FeedId feed, int attempt)
+    public Address? SelectSource(FeedId feed, int attempt)
     {
-        var peers = GetReachablePeers().ToList();
-        if (peers.Count == 0)
-            return null;
-        var writer = FindWriter(feed) is { } w ? peers.Find(m => m.UniqueAddress == w.UniqueAddress) : null;
-        return writer is not null && attempt % 3 != 2 ? writer : peers[attempt % peers.Count];
-    }
-
-    public IEnumerable<Member> GetReachablePeers()
-    {
-        var state = cluster.State;
-        return state.Members.Where(m =>
-            !IsSelf(m)
-            && !m.HasRole(MemberRoles.Service)
-            && m.Status is not (MemberStatus.Down or MemberStatus.Removed)
-            && !state.Unreachable.Contains(m)
-        );
-    }
-
-    private Member? FindWriter(FeedId feed)
-    {
-        var state = cluster.State;
-        Member? writer = null;
-        foreach (var member in state.Members)
+        var peers = GetRecipients().ToList();
+        var isWriterTurn = attempt % 3 != 2 || peers.Count == 0;
+        if (
+            isWriterTurn
+            && FindWriter(feed) is { IsReachable: true } writer
+            && (peers.Contains(writer.Address) || (writer.IsAgent && Roster.IsSelfMember))
+        )
         {
-            var isWriter = feed.Host is { } host
-                ? MemberRoles.GetHostId(member) == host
-                : member.HasRole(MemberRoles.Registry)
-                    && member.Status is MemberStatus.Up or MemberStatus.Leaving or MemberStatus.Exiting;
-            if (isWriter && (writer is null || Precedes(member, writer, state.Unreachable)))
-                writer = member;
+            return writer.Address;
         }
 
-        return writer;
+        return peers.Count == 0 ? null : peers[attempt % peers.Count];
     }
 
-    private static bool Precedes(Member candidate, Member other, ImmutableHashSet<Member> unreachable) =>
-        unreachable.Contains(candidate) == unreachable.Contains(other)
-            ? candidate.IsOlderThan(other)
-            : unreachable.Contains(other);
+    /// <summary>
+    /// Returns where this host sends its changes: to all reachable members, or to an agent's uplinks.
+    /// </summary>
+    public IEnumerable<Address> GetRecipients() =>
+        Roster is { IsSelfMember: true } roster
+            ? roster
+                .Members.Where(m =>
+                    m.Id != cluster.SelfUniqueAddress
+                    && !m.HasRole(MemberRoles.Service)
+                    && m is { IsReachable: true, Status: not (MemberStatus.Down or MemberStatus.Removed) }
+                )
+                .Select(m => m.Address)
+            : _roster.Uplinks;
+
+    private Peer? FindWriter(FeedId feed)
+    {
+        var roster = Roster;
+        return feed.Host is { } host
+            ? roster.Primaries.GetValueOrDefault(host) ?? roster.Peers.FirstOrDefault(p => p.Host == host)
+            : roster
+                .Members.Where(m =>
+                    m.HasRole(MemberRoles.Registry)
+                    && m.Status is MemberStatus.Up or MemberStatus.Leaving or MemberStatus.Exiting
+                )
+                .MaxBy(m => m.IsReachable);
+    }
 }

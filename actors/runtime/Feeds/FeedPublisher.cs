@@ -15,13 +15,20 @@ namespace IpvlanActors.Runtime.Feeds;
 /// cluster's network list. Changes go directly to every host, while each feed's version and hash spread by gossip. Runs
 /// inside <see cref="FeedsActor"/>.
 /// </summary>
-internal sealed class FeedPublisher(HostId self, FeedMembers members, FeedOutbox outbox, IActorRef replicator)
+internal sealed class FeedPublisher(
+    HostId self,
+    FeedMembers members,
+    FeedOutbox outbox,
+    IActorRef replicator,
+    Latest<SortedMap<FeedId, Feed>> store
+)
 {
     private readonly Dictionary<FeedId, Feed> _feeds = [];
 
     /// <summary>The last update sent to each member, per feed.</summary>
     private readonly Dictionary<(FeedId Feed, Address To), FeedSendState> _sent = [];
     private readonly HashSet<FeedId> _changed = [];
+    private SortedMap<FeedId, Feed> _gossiped = SortedMap<FeedId, Feed>.Empty;
 
     /// <summary>Whether a changed digest is waiting to be gossiped.</summary>
     public bool HasPendingDigests => _changed.Count > 0;
@@ -88,14 +95,18 @@ internal sealed class FeedPublisher(HostId self, FeedMembers members, FeedOutbox
     public void GossipDigests()
     {
         foreach (var feed in _changed.Where(_feeds.ContainsKey))
-        {
-            var digest = new GossipedDigest(_feeds[feed].Digest);
-            replicator.Tell(
-                Dsl.Update(GossipedDigestKey.Of(feed), GossipedDigest.None, Dsl.WriteLocal, old => old.Merge(digest))
-            );
-        }
-
+            Gossip(feed, _feeds[feed]);
         _changed.Clear();
+    }
+
+    /// <summary>Gossips the digests of agents' feeds for members of older releases, which cannot use a relay.</summary>
+    public void GossipForAgents()
+    {
+        if (members.Roster is not { IsSelfMember: true, HasAgents: true, HasLegacyMembers: true })
+            return;
+        foreach (var id in store.Current.ChangedSince(_gossiped).Where(store.Current.ContainsKey))
+            Gossip(id, store.Current[id]);
+        _gossiped = store.Current;
     }
 
     public void OnMemberRemoved(Address member)
@@ -110,21 +121,35 @@ internal sealed class FeedPublisher(HostId self, FeedMembers members, FeedOutbox
         _feeds[id] = next;
         foreach (var part in FeedPart.Split(id, next.Digest, delta))
             SendToAll(part);
-        _changed.Add(id);
+        OnChanged(id);
     }
 
     private void Start(FeedId id, Feed feed)
     {
         _feeds[id] = feed;
         SendToAll(FeedPart.Announcement(id, feed.Digest));
+        OnChanged(id);
+    }
+
+    private void OnChanged(FeedId id)
+    {
         _changed.Add(id);
+        store.Current = store.Current.SetItem(id, _feeds[id]);
+    }
+
+    private void Gossip(FeedId id, Feed feed)
+    {
+        var digest = new GossipedDigest(feed.Digest);
+        replicator.Tell(
+            Dsl.Update(GossipedDigestKey.Of(id), GossipedDigest.None, Dsl.WriteLocal, old => old.Merge(digest))
+        );
     }
 
     private void SendToAll(FeedPart part)
     {
         var update = new FeedUpdate(part);
-        foreach (var member in members.GetReachablePeers())
-            Send(member.Address, update);
+        foreach (var member in members.GetRecipients())
+            Send(member, update);
     }
 
     private void Send(Address to, FeedUpdate update)

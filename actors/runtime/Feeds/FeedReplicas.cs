@@ -20,6 +20,7 @@ internal sealed class FeedReplicas(
     FeedMembers members,
     FeedOutbox outbox,
     IActorRef replicator,
+    Latest<SortedMap<FeedId, Feed>> store,
     Func<FeedId, bool> isOwn
 )
 {
@@ -34,10 +35,31 @@ internal sealed class FeedReplicas(
     public Feed GetReplica(FeedId feed) => _readers.GetValueOrDefault(feed)?.Replica ?? Feed.Empty;
 
     /// <param name="limit">The maximum item count. A larger feed is rejected.</param>
-    public void Subscribe(FeedId feed, int limit)
+    /// <returns>Whether the subscription is new.</returns>
+    public bool Subscribe(FeedId feed, int limit)
     {
-        if (_readers.TryAdd(feed, FeedReader.Create(limit)))
-            replicator.Tell(Dsl.Subscribe(GossipedDigestKey.Of(feed), self));
+        if (!_readers.TryAdd(feed, FeedReader.Create(limit)))
+            return false;
+        replicator.Tell(Dsl.Subscribe(GossipedDigestKey.Of(feed), self));
+        return true;
+    }
+
+    /// <summary>Adopts a copy from a member's relay. Returns null unless it is newer than the local copy.</summary>
+    public AppliedFeedUpdate? Adopt(FeedId id, Feed copy)
+    {
+        if (
+            isOwn(id)
+            || !_readers.TryGetValue(id, out var reader)
+            || copy.Content.Count > reader.MaxItems
+            || copy.Digest.CompareTo(reader.Replica.Digest) <= 0
+        )
+        {
+            return null;
+        }
+
+        _readers[id] = reader.WithDigest(copy.Digest) with { Replica = copy, NeedsSnapshot = false };
+        store.Current = store.Current.SetItem(id, copy);
+        return new(copy, reader.Replica == Feed.Empty, reader.Replica.Content.DiffTo(copy.Content));
     }
 
     /// <summary>Drops the feeds of hosts that do not match, so that departed hosts do not accumulate.</summary>
@@ -47,6 +69,7 @@ internal sealed class FeedReplicas(
         {
             replicator.Tell(Dsl.Unsubscribe(GossipedDigestKey.Of(feed), self));
             _readers.Remove(feed);
+            store.Current = store.Current.Remove(feed);
             _requests.Remove(feed);
             _lastReceivedPoll.Remove(feed);
             DiscardParts(key => key.Feed == feed);
@@ -85,6 +108,8 @@ internal sealed class FeedReplicas(
             return null;
         var (updated, outcome, changes) = reader.Apply(delta, part.Digest, members.IsWriter(part.Feed, from));
         _readers[part.Feed] = updated;
+        if (outcome == FeedOutcome.Taken)
+            store.Current = store.Current.SetItem(part.Feed, updated.Replica);
         return (outcome, new(updated.Replica, reader.Replica == Feed.Empty, changes));
     }
 
@@ -131,7 +156,7 @@ internal sealed class FeedReplicas(
             PollsToSkip = Math.Min(1 << Math.Min(retries, 5), 30),
         };
         if (members.SelectSource(feed, retries) is { } member)
-            outbox.Send(member.Address, new FeedRequest(feed, currentMark, reader.LastWriterMark));
+            outbox.Send(member, new FeedRequest(feed, currentMark, reader.LastWriterMark));
     }
 
     /// <summary>Returns whether a multi-part delta is being received.</summary>

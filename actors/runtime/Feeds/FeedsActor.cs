@@ -12,9 +12,6 @@ using IpvlanActors.Runtime.Routes;
 
 namespace IpvlanActors.Runtime.Feeds;
 
-/// <summary>Sent by the local registry to publish a catalogue to all hosts.</summary>
-internal sealed record PublishCatalogue(Catalogue Catalogue) : INoSerializationVerificationNeeded;
-
 /// <summary>
 /// Replicates each host's next hops and the registry's network list (catalogue) to all hosts, using
 /// <see cref="FeedPublisher"/> and <see cref="FeedReplicas"/>. Changes go directly to all peers. Checksums are
@@ -22,16 +19,19 @@ internal sealed record PublishCatalogue(Catalogue Catalogue) : INoSerializationV
 /// </summary>
 /// <param name="host">The local actors that receive peer updates.</param>
 /// <param name="onCatalogue">Receives each new catalogue.</param>
-internal sealed class FeedsActor(HostId self, ClusterListeners host, Action<Catalogue> onCatalogue)
-    : UntypedActor,
-        IWithTimers,
-        IWithStash
+/// <param name="store">Receives the current copy of each feed, for relaying.</param>
+internal sealed class FeedsActor(
+    HostId self,
+    ClusterListeners host,
+    Latest<SortedMap<FeedId, Feed>> store,
+    Action<Catalogue> onCatalogue
+) : UntypedActor, IWithTimers, IWithStash
 {
     public const string Name = "feeds";
+    public const int MaxCatalogueItems = 1_000_000;
 
     /// <summary>Limits the memory used for one host's next hops. At two per network, no real host reaches it.</summary>
     private const int MaxHops = 20_000;
-    private const int MaxCatalogueItems = 1_000_000;
 
     /// <summary>Delays gossiping checksums, so that one message covers a burst of changes (sent immediately).</summary>
     private static readonly TimeSpan DigestDelay = TimeSpan.FromMilliseconds(50);
@@ -40,6 +40,7 @@ internal sealed class FeedsActor(HostId self, ClusterListeners host, Action<Cata
     private readonly FeedMembers _members = new(Cluster.Get(Context.System));
     private readonly FeedOutbox _outbox = new(Context, Name);
     private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly Dictionary<Address, SortedMap<FeedId, Feed>> _relayed = [];
     private FeedPublisher _publisher = null!;
     private FeedReplicas _replicas = null!;
     private Catalogue _catalogue = Catalogue.Empty;
@@ -55,11 +56,11 @@ internal sealed class FeedsActor(HostId self, ClusterListeners host, Action<Cata
     protected override void PreStart()
     {
         var replicator = DistributedData.Get(Context.System).Replicator;
-        _publisher = new(self, _members, _outbox, replicator);
-        _replicas = new(Self, _members, _outbox, replicator, feed => _publisher.Find(feed) is not null);
+        _publisher = new(self, _members, _outbox, replicator, store);
+        _replicas = new(Self, _members, _outbox, replicator, store, feed => _publisher.Find(feed) is not null);
         _members.Subscribe(Self);
         _replicas.Subscribe(FeedId.Catalogue, MaxCatalogueItems);
-        Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, PollInterval);
+        Timers.StartPeriodicTimer(Signal.Poll, Signal.Poll, PollInterval);
     }
 
     protected override void PostStop() => _members.Unsubscribe(Self);
@@ -91,13 +92,20 @@ internal sealed class FeedsActor(HostId self, ClusterListeners host, Action<Cata
             case Changed { Key: GossipedDigestKey key } changed:
                 _replicas.OnDigest(key.Feed, changed.Get(key).Digest);
                 break;
-            case GossipDigests:
+            case AgentDigest agent:
+                _replicas.OnDigest(agent.Feed, agent.Digest);
+                break;
+            case FeedsRelayed relayed:
+                OnRelayed(relayed);
+                break;
+            case Signal.GossipDigests:
                 _publisher.GossipDigests();
                 break;
-            case Tick:
+            case Signal.Poll when _members.Roster.IsSelfMember:
                 _replicas.Poll();
+                _publisher.GossipForAgents();
                 break;
-            case SendMore:
+            case Signal.SendMore:
                 _outbox.SendNextBurst();
                 break;
             case ClusterEvent.MemberRemoved removed:
@@ -111,7 +119,7 @@ internal sealed class FeedsActor(HostId self, ClusterListeners host, Action<Cata
             case ClusterEvent.ReachableMember reachable:
                 OnMemberSeen(reachable.Member);
                 break;
-            case IUpdateResponse or ClusterEvent.IClusterDomainEvent or Changed:
+            case Signal.Poll or IUpdateResponse or ClusterEvent.IClusterDomainEvent or Changed:
                 break;
             default:
                 Unhandled(message);
@@ -119,9 +127,9 @@ internal sealed class FeedsActor(HostId self, ClusterListeners host, Action<Cata
         }
 
         if (_outbox.NeedsTick)
-            EnsureTimer(SendMore.Instance, FeedOutbox.BurstInterval);
+            EnsureTimer(Signal.SendMore, FeedOutbox.BurstInterval);
         if (_publisher.HasPendingDigests)
-            EnsureTimer(GossipDigests.Instance, DigestDelay);
+            EnsureTimer(Signal.GossipDigests, DigestDelay);
     }
 
     private void EnsureTimer(object message, TimeSpan delay)
@@ -132,7 +140,7 @@ internal sealed class FeedsActor(HostId self, ClusterListeners host, Action<Cata
 
     private void OnMemberSeen(Member member)
     {
-        if (MemberRoles.GetHostId(member) is { } peer)
+        if (MemberRoles.GetHostId(member.Roles) is { } peer)
             SubscribeToPeer(peer);
         if (!_members.IsSelf(member))
             _publisher.AnnounceTo(member.Address);
@@ -140,8 +148,25 @@ internal sealed class FeedsActor(HostId self, ClusterListeners host, Action<Cata
 
     private void SubscribeToPeer(HostId peer)
     {
-        if (peer != self)
-            _replicas.Subscribe(FeedId.Routes(peer), MaxHops);
+        if (peer == self || !_replicas.Subscribe(FeedId.Routes(peer), MaxHops))
+            return;
+        foreach (var feeds in _relayed.Values)
+            Adopt(FeedId.Routes(peer), feeds);
+    }
+
+    private void OnRelayed(FeedsRelayed relayed)
+    {
+        _relayed.Remove(relayed.Member, out var previous);
+        if (!relayed.Feeds.IsEmpty)
+            _relayed[relayed.Member] = relayed.Feeds;
+        foreach (var feed in relayed.Feeds.ChangedSince(previous ?? SortedMap<FeedId, Feed>.Empty))
+            Adopt(feed, relayed.Feeds);
+    }
+
+    private void Adopt(FeedId feed, SortedMap<FeedId, Feed> relayed)
+    {
+        if (relayed.TryGetValue(feed, out var copy) && _replicas.Adopt(feed, copy) is { } update)
+            DeliverUpdate(feed, update);
     }
 
     private void OnFeedPart(FeedPart part, Address from)
@@ -210,18 +235,10 @@ internal sealed class FeedsActor(HostId self, ClusterListeners host, Action<Cata
         _replicas.RetainHosts(h => hosts.ContainsKey(h) || _members.Contains(h));
     }
 
-    private sealed class GossipDigests : INoSerializationVerificationNeeded
+    private enum Signal
     {
-        public static readonly GossipDigests Instance = new();
-    }
-
-    private sealed class SendMore : INoSerializationVerificationNeeded
-    {
-        public static readonly SendMore Instance = new();
-    }
-
-    private sealed class Tick : INoSerializationVerificationNeeded
-    {
-        public static readonly Tick Instance = new();
+        GossipDigests,
+        SendMore,
+        Poll,
     }
 }

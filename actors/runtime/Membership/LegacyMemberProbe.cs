@@ -24,8 +24,6 @@ internal sealed class LegacyMemberProbe(Cluster cluster, IActorContext context)
     public void Probe(string address) =>
         context.ActorSelection(address + AkkaClusterPath).Tell(new Identify(MemberProbePrefix + address), context.Self);
 
-    
-
     public void MarkUpgraded(string address) => _legacySince.Remove(address);
 
     /// <returns>Whether the reply belongs to one of this class's probes, and the address to join, if any.</returns>
@@ -53,7 +51,7 @@ internal sealed class LegacyMemberProbe(Cluster cluster, IActorContext context)
             return null;
         if (!isMember)
             return address;
-        if (MemberRoles.FindRegistry(cluster.State) is null)
+        if (ClusterRoster.Get(cluster.System).Current.Registry is null)
         {
             context
                 .ActorSelection(address + ClusterPaths.Registry)

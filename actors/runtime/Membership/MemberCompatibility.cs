@@ -8,8 +8,8 @@ namespace IpvlanActors.Runtime.Membership;
 /// <summary>The properties of a member that determine compatibility.</summary>
 internal sealed record MemberCapabilities(string Address, ImmutableHashSet<string> Roles)
 {
-    public static MemberCapabilities From(Member member) =>
-        new(member.Address.HostPort(), member.Roles) { Promotion = MemberRoles.GetPromotion(member) };
+    public static MemberCapabilities From(Peer member) =>
+        new(member.Address.HostPort(), [.. member.Roles.Split(' ')]) { Promotion = MemberRoles.GetPromotion(member) };
 
     public Promotion? Promotion { get; init; }
 
@@ -29,7 +29,7 @@ internal sealed record MemberCapabilities(string Address, ImmutableHashSet<strin
 /// </summary>
 internal static class MemberCompatibility
 {
-    public static string? FindMismatch(Member self, IEnumerable<Member> members) =>
+    public static string? FindMismatch(Peer self, IEnumerable<Peer> members) =>
         FindMismatch(
             MemberCapabilities.From(self),
             members.Where(m => m.IsOlderThan(self)).Select(MemberCapabilities.From)

@@ -14,7 +14,7 @@ namespace IpvlanActors.Runtime.Membership;
 /// </summary>
 /// <param name="supervisor">Receives the search status and requests to join elsewhere.</param>
 /// <param name="host">Persists the cluster's identity.</param>
-internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IActorRef host)
+internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IActorRef host, IActorRef uplink)
     : UntypedActor,
         IWithTimers
 {
@@ -25,12 +25,9 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
     /// <summary>How long to try joining a host whose version is too old to answer membership queries.</summary>
     private static readonly TimeSpan LegacyJoinTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>Akka retries a join only for a limited time.</summary>
-    private static readonly TimeSpan JoinRetryInterval = TimeSpan.FromSeconds(5);
-
     private readonly Cluster _cluster = Cluster.Get(Context.System);
     private readonly MembershipSettings _settings = MembershipSettings.From(Context.System.Settings.Config);
-    private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly ClusterRoster _roster = ClusterRoster.Get(Context.System);
     private readonly long _start = node.Clock.GetTimestamp();
 
     private readonly PortProbe _ports = new(Context.Self);
@@ -40,26 +37,30 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
     private UnreachableMemberEvictor _evictor = null!;
     private PeerQueries _queries = null!;
     private RegistryRolePolicy _registry = null!;
-    private ClusterSearch _search = new(TimeSpan.Zero);
-    private (string Address, TimeSpan At)? _joining;
+    private ClusterFinder _finder = null!;
+    private ClusterJoiner _joiner = null!;
+    private MemberSeats _seats = null!;
     private bool _wasMember;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
     private TimeSpan Now => node.Clock.GetElapsedTime(_start);
 
-    private bool IsMember => _reports.IsMember;
+    private bool IsMember => _cluster.State.Members.Any(m => m.UniqueAddress == _cluster.SelfUniqueAddress);
 
     protected override void PreStart()
     {
         _reports = new(node, _cluster, _settings);
         _partitions = new(_cluster, supervisor);
         _legacy = new(_cluster, Context);
-        _evictor = new(_cluster, _settings.HasResolver, _log);
+        _evictor = new(_cluster, _settings.HasResolver, Context.GetLogger());
         _queries = new(Context, to => new(BuildReport(to), Now));
         _registry = new(node, _settings, supervisor, host);
-        Self.Tell(Tick.Instance);
-        Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, TickInterval);
+        _finder = new(_settings, _reports, _queries, _ports, _cluster.SelfAddress.ToString());
+        _joiner = new(_cluster, _settings, uplink, Context.GetLogger());
+        _seats = new(_settings.MaxMembers, _settings.VacancyDelay);
+        Self.Tell(new Tick());
+        Timers.StartPeriodicTimer(nameof(Tick), new Tick(), TickInterval);
     }
 
     protected override void OnReceive(object message)
@@ -72,23 +73,30 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
             case Tick when IsMember:
                 MonitorMembers();
                 break;
+            case Tick when _roster.Current is { Self: not null } roster:
+                _finder.Reset(Now);
+                if (_seats.ShouldTakeSeat(roster, Now) && _roster.Uplinks is [var member, ..])
+                    _joiner.Join(member.ToString(), Now);
+                break;
             case Tick when _settings.PreferredSeed is { } first && Now < LegacyJoinTimeout:
-                Join(first);
+                _joiner.Join(first, Now);
                 break;
             case Tick:
                 Search();
                 break;
-            case FormMembership when IsMember:
+            case FormMembership when _roster.Current.Self is not null:
                 Sender.Tell(false);
                 break;
             case FormMembership:
-                FormCluster("requested by an operator");
+                _joiner.Form("requested by an operator", Now);
                 Sender.Tell(true);
                 break;
             case Announce announce:
                 QueryHosts(announce.ToAkkaAddresses(_cluster.SelfAddress));
                 break;
-            case PortProbed probed: _ports.OnResult(probed, Now); break;
+            case PortProbed probed:
+                _ports.OnResult(probed, Now);
+                break;
             case ActorIdentity identity when _legacy.OnReply(identity, IsMember, Now) is { IsOurs: true } legacy:
                 OnLegacyHost(legacy.Join, legacy.JoinInstead);
                 break;
@@ -113,17 +121,29 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
     }
 
     private MembershipReport BuildReport(Address? to, int? instance = null) =>
-        _reports.Build(_search.GetVote(Now), to, instance);
+        _finder.BuildReport(to, instance, Now) with
+        {
+            IsFull = to is not null && IsMember && _seats.IsFull(_roster.Current, to),
+        };
 
     private void OnReport(MembershipReport report, TimeSpan? sentAt)
     {
         var (address, own) = (Sender.Path.Address, BuildReport(null));
         _queries.OnReport(address.ToString(), sentAt, Now);
-_ports.Reset(address.ToString());
-var canJoin = ClusterSearch.CanJoin(own, report) || (IsMember && ClusterSearch.CanJoin(report, own));
+        if (!report.IsMember)
+            _seats.AddApplicant(address, Now);
+        var canJoin = ClusterSearch.CanJoin(own, report) || (own.IsMember && ClusterSearch.CanJoin(report, own));
         if (report.IsMember && !canJoin)
             ReportOtherCluster(address.ToString(), report.Cluster, _reports.IsListed(address, report));
-        if (IsMember)
+        if (!own.IsMember)
+        {
+            _finder.OnReport(address.ToString(), report, sentAt, Now);
+        }
+        else if (IsMember && report.IsAgent)
+        {
+            QueryHosts(report.Referrals.Except(GetReachable())); // its members may have formed a separate cluster
+        }
+        else if (IsMember)
         {
             // A reinstalled host may know no peers. If a cluster member contacts it, query that member to rejoin.
             if (
@@ -136,89 +156,44 @@ var canJoin = ClusterSearch.CanJoin(own, report) || (IsMember && ClusterSearch.C
                 QueryHosts([address.ToString()]);
             }
             _partitions.Compare(address, own, report, isReply: sentAt is not null, Now);
-            return;
         }
-
-        _search = _search.RecordReport(address.ToString(), report, sentAt, Now);
-        _search = _search.CastVote(GetSearchFacts(), Now);
     }
 
     private void ReportOtherCluster(string address, Guid cluster, bool isListed) =>
         supervisor.Tell(new OtherCluster(KnownMembers.HostPort(address), cluster, isListed));
 
-    private SearchFacts GetSearchFacts() =>
-        _reports.BuildSearchFacts(_search.GetVote(Now)) with
-        {
-            AcceptingSince = _ports.AcceptingSince,
-            RefusingPeers = _ports.Refusing,
-        };
-
     private void Search()
     {
-        var (facts, now) = (GetSearchFacts(), Now);
-        _search = _search.CastVote(facts, now);
-        var step = _search.Next(facts, now);
+        var now = Now;
+        var (step, facts) = _finder.RunRound(now);
         if (step.ShouldForm)
-        {
-            FormCluster(
-                facts.Peers.IsEmpty
-                    ? "this is the only host"
-                    : $"elected by the reachable hosts ({facts.Own.KnownHosts.Length} hosts known)"
-            );
-        }
+            _joiner.Form(facts.Peers.IsEmpty ? "this is the only host" : "elected by the reachable hosts", now);
         else if (step.Join is { } address)
-        {
-            Join(address, _search.Reports[address].Report);
-        }
-         silent)
-        {
-            supervisor.Tell(new HostUnresponsive(Address.Parse(silent)));
-        }
+            Join(address, _finder.Search.Reports[address].Report);
 
-        _ports.Probe(facts.Peers.Where(o => !_search.HasReplied(o, now)), now);
-        QueryHosts(facts.Peers);
         var unconfirmed = step.Join is null ? null : _registry.UnconfirmedHost;
         var text = unconfirmed is { } registry
             ? SearchStatusFormatter.FormatRegistryWait(registry, node)
-            : SearchStatusFormatter.Format(facts, _search, now, node, GetRejectionReason);
+            : SearchStatusFormatter.Format(facts, _finder.Search, now, node, GetRejectionReason);
         supervisor.Tell(new SearchStatusChanged(text));
     }
 
     private static string? GetRejectionReason(string host) =>
         PeerCertificates.Find(Context.System)?.GetRejectionReason(host);
 
-    private void FormCluster(string reason)
-    {
-        if (IsJoining(_cluster.SelfAddress.ToString()))
-            return;
-        _log.Info("forming the cluster on this host: {Why}", reason);
-        _cluster.JoinSeedNodes([_cluster.SelfAddress]);
-    }
-
     private void Join(string address, MembershipReport member)
     {
-        var mayJoin = _registry.MayJoin(member, _search, Now);
+        var mayJoin = _registry.MayJoin(member, _finder.Search, Now);
         if (mayJoin == false)
             supervisor.Tell(new RegistryReplaced(address, _registry.GetSuccessor(member)));
-        else if (mayJoin == true && Join(address) && member.Cluster != default)
+        else if (
+            _joiner.AttachedCluster != default
+            && member.Cluster != default
+            && member.Cluster != _joiner.AttachedCluster
+        )
+            supervisor.Tell(new JoinInstead(Address.Parse(address))); // discards the previous cluster's feeds
+        else if (mayJoin == true && _joiner.Enter(address, member, Now) && member.Cluster != default)
             host.Tell(new ClusterDiscovered(member.Cluster, member.Term, member.RegistryMachine));
-    }
-
-    /// <returns>False if this join was already in progress.</returns>
-    private bool Join(string address)
-    {
-        if (IsJoining(address))
-            return false;
-        _cluster.JoinSeedNodes([Address.Parse(address)]);
-        return true;
-    }
-
-    private bool IsJoining(string address)
-    {
-        if (_joining is { } attempt && attempt.Address == address && Now - attempt.At < JoinRetryInterval)
-            return true;
-        _joining = (address, Now);
-        return false;
     }
 
     /// <summary>Handles the discovery of a host that runs an older version.</summary>
@@ -227,7 +202,7 @@ var canJoin = ClusterSearch.CanJoin(own, report) || (IsMember && ClusterSearch.C
         if ((join ?? joinInstead) is { } legacy && BuildReport(null) is { IsAlone: true, IsPristine: false })
             ReportOtherCluster(legacy, default, isListed: true);
         else if (join is not null)
-            Join(join);
+            _joiner.Join(join, Now);
         else if (joinInstead is not null && IsMember)
             _partitions.JoinLegacyWhenSettled(joinInstead, Now);
     }
@@ -235,18 +210,16 @@ var canJoin = ClusterSearch.CanJoin(own, report) || (IsMember && ClusterSearch.C
     private void MonitorMembers()
     {
         _wasMember = true;
-        var state = _cluster.State;
-        var reachable = state.Members.Except(state.Unreachable).Select(m => m.Address.ToString()).ToHashSet();
+        var reachable = GetReachable();
         _partitions.RemoveRejoined(reachable, Now);
-        QueryHosts(_reports.GetPeerAddresses().Where(o => !reachable.Contains(o)));
+        _queries.SendToSome([.. _reports.GetPeerAddresses().Where(o => !reachable.Contains(o))], _settings, Now);
         _evictor.DownBlockingMembers(Now);
-        
     }
+
+    private HashSet<string> GetReachable() =>
+        [.. _roster.Current.Peers.Where(p => p.IsReachable).Select(p => p.Address.ToString())];
 
     private void QueryHosts(IEnumerable<string> addresses) => _queries.Send(addresses, Now);
 
-    private sealed class Tick : INoSerializationVerificationNeeded
-    {
-        public static readonly Tick Instance = new();
-    }
+    private sealed record Tick : INoSerializationVerificationNeeded;
 }

@@ -12,7 +12,11 @@ namespace IpvlanActors.Runtime.Membership;
 /// </summary>
 internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster, MembershipSettings settings)
 {
-    public bool IsMember => cluster.State.Members.Any(m => m.UniqueAddress == cluster.SelfUniqueAddress);
+    private readonly ClusterRoster _roster = ClusterRoster.Get(cluster.System);
+    private (ImmutableArray<KnownMember> Source, ImmutableArray<string> Result) _addresses;
+
+    /// <summary>Whether this host is in a cluster, as a member or an agent.</summary>
+    private bool IsMember => _roster.Current.Self is not null;
 
     /// <summary>No seeds are configured, and the registry has never moved to or from this host.</summary>
     private bool IsStandalone => settings.IsSingle && node.View.Current.Host is { IsReplaced: false, Promotion: null };
@@ -25,9 +29,16 @@ internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster,
         report.RecipientIsKnown || GetPeerAddresses().Contains(peer.ToString());
 
     /// <summary>Addresses where hosts of this cluster may be.</summary>
-    public IEnumerable<string> GetPeerAddresses() =>
-        KnownMembers
-            .GetAll(node.ReadModels)
+    public ImmutableArray<string> GetPeerAddresses()
+    {
+        var known = KnownMembers.GetAll(node.ReadModels);
+        if (known != _addresses.Source)
+            _addresses = (known, [.. ToAddresses(known)]);
+        return _addresses.Result;
+    }
+
+    private IEnumerable<string> ToAddresses(ImmutableArray<KnownMember> known) =>
+        known
             .Where(m => m.Address.Length > 0 && !(m.Host == node.Host && IsNew))
             .Select(m => MembershipSettings.ToAkkaAddress(m.Address, cluster.SelfAddress))
             .Concat(settings.Seeds)
@@ -39,7 +50,7 @@ internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster,
     {
         var own = Build(promise, null);
         var isRegistryShared = settings.HasResolver; // the registry's journal is in a database
-        return new(own, IsStandalone ? [] : [.. GetPeerAddresses()], MayForm: own.KnownHosts.Length > 0)
+        return new(own, IsStandalone ? [] : GetPeerAddresses(), MayForm: own.KnownHosts.Length > 0)
         {
             IsNew = IsNew,
             IgnoresQuorum = settings.IgnoresQuorum,
@@ -55,9 +66,10 @@ internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster,
     /// <param name="instance">The recipient's instance ID, or null if unknown.</param>
     public MembershipReport Build(HostId promise, Address? recipient, int? instance = null)
     {
-        var (state, models) = (cluster.State, node.ReadModels);
+        var (roster, models) = (_roster.Current, node.ReadModels);
         var (memory, catalogue) = (models.View.Current.Host.Cluster, models.Catalogue.Current);
-        var members = IsMember ? state.Members.Where(m => MemberRoles.GetHostId(m) is not null).ToList() : [];
+        var members = roster.Self is null ? [] : roster.Members.RemoveAll(m => m.Host is null);
+        var isAgent = roster.Self is { IsAgent: true };
         var remembered = KnownMembers.GetAll(models);
         var isFounder = settings.IsFounder(cluster.SelfAddress);
         var mayForm = remembered.IsEmpty ? memory is null && isFounder : !IsNew || isFounder;
@@ -70,16 +82,16 @@ internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster,
         return new(node.Host, memory?.Id ?? default, term, version)
         {
             KnownHosts = mayForm ? known : [],
-            ReachableCount = members.Count(m => !state.Unreachable.Contains(m)),
-            Registry =
-                members.Count > 0 && MemberRoles.FindRegistry(state) is { } registryMember
-                    ? MemberRoles.GetHostId(registryMember) ?? default
-                    : default,
-            OldestMember =
-                members.Count > 0 ? members.Aggregate((a, b) => b.IsOlderThan(a) ? b : a).Address.ToString() : "",
+
+            // Released hosts join through the peer with the highest count, which must not be an agent.
+            ReachableCount = isAgent ? 1 : members.Count(m => m.IsReachable),
+            IsAgent = isAgent,
+            Referrals = isAgent ? [.. _roster.Uplinks.Select(a => a.ToString())] : [],
+            Registry = members.IsEmpty ? default : roster.Registry?.Host ?? default,
+            OldestMember = members.FirstOrDefault()?.Address.ToString() ?? "",
             RegistryMachine = memory?.Term == term ? memory.RegistryMachine : "",
             Promise = promise,
-            IsAlone = known.Length == 1 && members.Count <= 1,
+            IsAlone = known.Length == 1 && members.Length <= 1 && !roster.HasAgents,
             Roles = string.Join(' ', cluster.SelfRoles.Where(MemberRoles.MustMatch).Order(StringComparer.Ordinal)),
             IsPristine =
                 known.Length == 1
@@ -88,11 +100,9 @@ internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster,
                 && models.View.Current.Networks.IsEmpty,
             InstanceId = cluster.SelfUniqueAddress.Uid,
             RecipientIsKnown =
-                members.Count > 0 && recipient is not null && GetPeerAddresses().Contains(recipient.ToString()),
+                !members.IsEmpty && recipient is not null && GetPeerAddresses().Contains(recipient.ToString()),
             RecipientIsMember = members.Any(m =>
-                m.Address == recipient
-                && m.Status != MemberStatus.Down
-                && (instance is null || m.UniqueAddress.Uid == instance)
+                m.Address == recipient && m.Status != MemberStatus.Down && (instance is null || m.Id.Uid == instance)
             ),
         };
     }

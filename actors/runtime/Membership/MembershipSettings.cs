@@ -35,6 +35,12 @@ internal sealed record MembershipSettings(
     /// <summary>The registry is in PostgreSQL.</summary>
     public bool IsShared { get; private init; }
 
+    /// <summary>The number of Akka.Cluster members beyond which hosts become agents.</summary>
+    public int MaxMembers { get; private init; }
+
+    /// <summary>How long a missing member's seat stays vacant before an agent takes it.</summary>
+    public TimeSpan VacancyDelay { get; private init; }
+
     public static MembershipSettings From(Config config)
     {
         var roles = config.GetStringList(RolesKey);
@@ -47,6 +53,8 @@ internal sealed record MembershipSettings(
         )
         {
             IsShared = HasSharedRegistry(config),
+            MaxMembers = config.GetInt("ipvland.membership.max-members"),
+            VacancyDelay = config.GetTimeSpan("ipvland.membership.vacancy-delay"),
             IgnoresQuorum = config.GetBoolean(IgnoresQuorumKey),
             PreferredSeed = config.GetString(PreferredSeedKey) is { Length: > 0 } first ? first : null,
         };
@@ -76,10 +84,14 @@ internal sealed record MembershipSettings(
     public static bool HasSharedRegistry(Config config) =>
         config.GetStringList(RolesKey).Contains(MemberRoles.ProtocolRole(MemberRoles.PostgresRegistry));
 
-    /// <summary>Replaces the Akka role that lets this host run the registry with the given roles.</summary>
+    /// <summary>Sets the roles for a connection. The given ones replace the configured registry role.</summary>
     public static Config WithRegistryRoles(Config config, params string[] roles)
     {
-        var all = config.GetStringList(RolesKey).Where(r => r != MemberRoles.Registry).Concat(roles);
+        var all = config
+            .GetStringList(RolesKey)
+            .Where(r => r != MemberRoles.Registry)
+            .Concat(roles)
+            .Append(MemberRoles.Relays);
         return ConfigurationFactory.ParseString($"{RolesKey} = [{QuoteList(all)}]").WithFallback(config);
     }
 

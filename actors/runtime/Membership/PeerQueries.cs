@@ -1,4 +1,5 @@
 using Akka.Actor;
+using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Membership;
@@ -28,9 +29,24 @@ internal sealed class PeerQueries(IActorContext context, Func<Address, Membershi
             // The first release logs an error for each query, so check that the peer has a membership actor.
             context
                 .ActorSelection($"{address}/user/{MembershipActor.Name}")
-                .Tell(isKnown && peer.Unanswered == 0 ? createQuery(Address.Parse(address)) : new Identify(address), context.Self);
+                .Tell(
+                    isKnown && peer.Unanswered == 0 ? createQuery(Address.Parse(address)) : new Identify(address),
+                    context.Self
+                );
         }
     }
+
+    /// <summary>Queries all missing hosts if there are few, and otherwise the seeds and one random host.</summary>
+    public void SendToSome(List<string> missing, MembershipSettings settings, TimeSpan now) =>
+        Send(
+            missing.Count < settings.MaxMembers
+                ? missing
+                : settings
+                    .Seeds.Intersect(missing)
+                    .Take(SearchContacts.MaxSeeds)
+                    .Append(missing[Random.Shared.Next(missing.Count)]),
+            now
+        );
 
     /// <summary>Records that a peer is up, and delays the next query by the time that its reply took.</summary>
     /// <param name="sentAt">When the query was sent, or null if the peer contacted this host.</param>

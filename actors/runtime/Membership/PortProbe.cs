@@ -24,7 +24,9 @@ internal sealed class PortProbe(IActorRef membership)
     /// <inheritdoc cref="Domain.Clustering.SearchFacts.RefusingPeers"/>
     public ImmutableHashSet<string> Refusing { get; private set; } = [];
 
-    /// <summary>Probes the peers that are due. The first probe is delayed, so that a peer can reply before it.</summary>
+    /// <summary>
+    /// Probes the peers that are due. The first probe is delayed, so that a peer can reply before it.
+    /// </summary>
     public void Probe(IEnumerable<string> silent, TimeSpan now)
     {
         foreach (var address in silent)

@@ -34,10 +34,17 @@ internal static class SearchStatusFormatter
         );
         if (unresponsive.Count > 0)
             peerSummary += $" No response from {FormatHosts(unresponsive, node)}.";
-        var hung = unresponsive.FindAll(o => now - facts.AcceptingSince.GetValueOrDefault(o) >= ClusterSearch.ResponseTimeout);
-if (hung.Count > 0) { peerSummary += $" The cluster port of {FormatHosts(hung, node)} accepts TCP connections. Run 'ipvlanctl doctor' to " + "check the certificates and seeds."; }
+        var hung = unresponsive.FindAll(o =>
+            now - facts.AcceptingSince.GetValueOrDefault(o) >= ClusterSearch.ResponseTimeout
+        );
+        if (hung.Count > 0)
+        {
+            peerSummary +=
+                $" The cluster port of {FormatHosts(hung, node)} accepts TCP connections. Run 'ipvlanctl doctor' to "
+                + "check the certificates and seeds.";
+        }
 
-if (searching.Count > 0)
+        if (searching.Count > 0)
             peerSummary += $" Also waiting to join: {FormatHosts(searching, node)}.";
         if (!facts.MayForm)
         {

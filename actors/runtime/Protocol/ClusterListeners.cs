@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Event;
 
 namespace IpvlanActors.Runtime.Protocol;
 
@@ -10,6 +11,9 @@ public sealed record ClusterListeners(IActorRef Networks, IActorRef Routes, IAct
 
     /// <summary>The actor that caches the registry's state on disk for the next start.</summary>
     public IActorRef Catalogue { get; init; } = ActorRefs.Nobody;
+
+    /// <summary>The host system's event stream, which carries reports of failed peers in both directions.</summary>
+    public EventStream? Events { get; init; }
 }
 
 /// <summary>Tells the host actor that the membership read model was updated.</summary>

@@ -21,6 +21,9 @@ public static class MemberRoles
     /// <summary>The role of a registry host whose ipvland is new enough to hand the registry to another host.</summary>
     internal const string SupportsHandover = "hands-over";
 
+    /// <summary>The role of a host whose ipvland is new enough to serve agents.</summary>
+    internal const string Relays = "relays";
+
     private const string PromotedPrefix = "promoted-";
 
     /// <summary>
@@ -41,9 +44,9 @@ public static class MemberRoles
     /// <summary>Builds the role that must match on all members: protocol version and registry storage type.</summary>
     public static string ProtocolRole(string registry) => ProtocolPrefix + FormatProtocol(registry);
 
-    public static HostId? GetHostId(Member member)
+    public static HostId? GetHostId(IEnumerable<string> roles)
     {
-        foreach (var role in member.Roles)
+        foreach (var role in roles)
         {
             if (
                 role.StartsWith(HostPrefix, StringComparison.Ordinal)
@@ -55,59 +58,6 @@ public static class MemberRoles
         }
 
         return null;
-    }
-
-    /// <summary>
-    /// Returns the member that represents each host. If several share an ID (a copied data directory, or a stale member
-    /// at a previous address), all hosts pick the oldest reachable one.
-    /// </summary>
-    public static IReadOnlyDictionary<HostId, Member> GetPrimaryMembers(ClusterEvent.CurrentClusterState state)
-    {
-        var primaryMembers = new Dictionary<HostId, Member>();
-        foreach (var member in state.Members)
-        {
-            if (
-                GetHostId(member) is { } host
-                && !state.Unreachable.Contains(member)
-                && (!primaryMembers.TryGetValue(host, out var other) || member.IsOlderThan(other))
-            )
-            {
-                primaryMembers[host] = member;
-            }
-        }
-
-        return primaryMembers;
-    }
-
-    /// <summary>Returns the older member that represents the same host, or null.</summary>
-    public static Member? FindOlderDuplicate(Member member, IReadOnlyDictionary<HostId, Member> primaryMembers) =>
-        GetHostId(member) is { } host
-        && primaryMembers.TryGetValue(host, out var primary)
-        && primary.UniqueAddress != member.UniqueAddress
-        && primary.IsOlderThan(member)
-            ? primary
-            : null;
-
-    /// <summary>
-    /// Returns the member that runs the registry, or null if it is absent or unreachable. That is the oldest eligible
-    /// member still in the cluster. Akka's "role leader" differs: it is the one with the lowest address.
-    /// </summary>
-    public static Member? FindRegistry(ClusterEvent.CurrentClusterState state)
-    {
-        Member? oldest = null;
-        foreach (var member in state.Members)
-        {
-            if (
-                member.HasRole(Registry)
-                && member.Status is MemberStatus.Up or MemberStatus.Leaving
-                && (oldest is null || member.IsOlderThan(oldest))
-            )
-            {
-                oldest = member;
-            }
-        }
-
-        return oldest is null || state.Unreachable.Contains(oldest) ? null : oldest;
     }
 
     /// <summary>Adds the role that identifies a registry candidate's database, if it is known.</summary>
@@ -129,10 +79,10 @@ public static class MemberRoles
         PromotedPrefix + promotion.Term.ToString(CultureInfo.InvariantCulture);
 
     /// <summary>Returns the registry takeover that a member advertises in its roles, or null.</summary>
-    internal static Promotion? GetPromotion(Member member) =>
-        member.Roles.FirstOrDefault(r => r.StartsWith(PromotedPrefix, StringComparison.Ordinal)) is { } role
+    internal static Promotion? GetPromotion(Peer member) =>
+        member.Roles.Split(' ').FirstOrDefault(r => r.StartsWith(PromotedPrefix, StringComparison.Ordinal)) is { } role
         && long.TryParse(role.AsSpan(PromotedPrefix.Length), CultureInfo.InvariantCulture, out var term)
-        && GetHostId(member) is { } host
+        && member.Host is { } host
             ? new(host, term)
             : null;
 

@@ -19,7 +19,7 @@ internal sealed class RegistryProxyActor(TimeProvider clock, TimeSpan requestTim
 {
     private static readonly TimeSpan DiscoveryInterval = TimeSpan.FromMilliseconds(250);
 
-    private readonly Cluster _cluster = Cluster.Get(Context.System);
+    private readonly ClusterRoster _roster = ClusterRoster.Get(Context.System);
     private readonly Queue<PendingRequest> _pending = [];
 
     /// <summary>
@@ -29,12 +29,25 @@ internal sealed class RegistryProxyActor(TimeProvider clock, TimeSpan requestTim
     private readonly Queue<PendingRequest> _sent = [];
     private IActorRef? _registry;
 
+    /// <summary>
+    /// The registry's member if an agent found it, or null. Agents follow the roster instead of watching the registry,
+    /// because Akka quarantines a watched non-member's peer when its heartbeats are late.
+    /// </summary>
+    private UniqueAddress? _unwatched;
+
     public ITimerScheduler Timers { get; set; } = null!;
 
-    protected override void PreStart() => StartDiscovery();
+    protected override void PreStart()
+    {
+        Context.System.EventStream.Subscribe(Self, typeof(RosterChanged));
+        StartDiscovery();
+    }
 
     protected override void OnReceive(object message)
     {
+        if (_unwatched is not null && _unwatched != _roster.Current.Registry?.Id)
+            StartDiscovery();
+
         switch (message)
         {
             case IRegistryRequest request when _registry is null:
@@ -45,7 +58,7 @@ internal sealed class RegistryProxyActor(TimeProvider clock, TimeSpan requestTim
                 break;
             case Tick:
                 DropExpired(_pending);
-                if (MemberRoles.FindRegistry(_cluster.State) is { } member)
+                if (_roster.Current.Registry is { } member)
                 {
                     Context
                         .ActorSelection(member.Address + ClusterPaths.Registry)
@@ -57,6 +70,10 @@ internal sealed class RegistryProxyActor(TimeProvider clock, TimeSpan requestTim
                 OnRegistryFound(registry);
                 break;
             case ActorIdentity:
+                break;
+            case RosterChanged:
+                if (_registry is null)
+                    Self.Tell(Tick.Instance);
                 break;
             case Terminated terminated when terminated.ActorRef.Equals(_registry):
                 StartDiscovery();
@@ -72,7 +89,7 @@ internal sealed class RegistryProxyActor(TimeProvider clock, TimeSpan requestTim
     /// <summary>Starts looking for the registry after it has moved or its host has gone.</summary>
     private void StartDiscovery()
     {
-        _registry = null;
+        (_registry, _unwatched) = (null, null);
         while (_sent.TryDequeue(out var sent))
             sent.ReplyTo.Tell(RegistryStopped.Instance);
         Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, TimeSpan.Zero, DiscoveryInterval);
@@ -80,8 +97,16 @@ internal sealed class RegistryProxyActor(TimeProvider clock, TimeSpan requestTim
 
     private void OnRegistryFound(IActorRef registry)
     {
+        var roster = _roster.Current;
+        if (roster.IsSelfMember)
+            Context.Watch(registry);
+        else if (roster.Registry?.Address == registry.Path.Address)
+            _unwatched = roster.Registry.Id;
+        else
+            return;
+
         Timers.Cancel(Tick.Instance);
-        _registry = Context.Watch(registry);
+        _registry = registry;
         DropExpired(_pending);
         while (_pending.TryDequeue(out var pending))
             Send(pending);

@@ -86,6 +86,7 @@ public class WallTests
             "Networks",
             "Clients",
             "Feeds",
+            "Relays",
             "Membership",
             "Registry",
             "Clustering",

@@ -123,8 +123,6 @@ internal sealed class BareCluster : IAsyncDisposable
         await system.WhenTerminated.WaitAsync(WaitTimeout);
     }
 
-    
-
     public async ValueTask DisposeAsync() => await _system.Terminate().WaitAsync(WaitTimeout);
 
     private ActorSystemSetup Setup()
@@ -135,10 +133,7 @@ internal sealed class BareCluster : IAsyncDisposable
 
     private Config ClusterConfig(int seed, Config overrides, string[] roles)
     {
-        var scheme =
-            overrides.GetBoolean("akka.remote.dot-netty.tcp.enable-ssl") ? "akka.ssl.tcp"
-            
-            : "akka.tcp";
+        var scheme = overrides.GetBoolean("akka.remote.dot-netty.tcp.enable-ssl") ? "akka.ssl.tcp" : "akka.tcp";
         return ConfigurationFactory
             .ParseString(
                 string.Create(

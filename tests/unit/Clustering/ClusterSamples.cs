@@ -232,6 +232,24 @@ internal static partial class ClusterSamples
                 Conflicts = [new(ConflictKind.Block, Network, [Prefix.Parse("10.1.0.0/26")], [Host], "text", "advice")],
             }
         ),
+        new RelayRequest(
+            new(new(new("akka.tcp", "ipvland", "10.0.0.9", 4053), -5), "relays", 9) { IsAgent = true },
+            7,
+            300,
+            FullDigest
+        ),
+        new RelayReply(new(301, 300, [FeedPart.Announcement(FeedId.Roster, FullDigest)]) { IsFirst = true }),
+        new RelayGone(-5),
+        new FailureNotice(Host),
+        new MembershipAnswer(
+            new(Host, default, 1, 2)
+            {
+                IsAgent = true,
+                IsFull = true,
+                Referrals = ["akka.tcp://ipvland@10.0.0.1:4053"],
+            },
+            TimeSpan.Zero
+        ),
     ];
 
     private static ImmutableSortedDictionary<string, string> Texts(params (string Key, string Value)[] pairs) =>

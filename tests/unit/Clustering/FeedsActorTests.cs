@@ -5,6 +5,7 @@ using Akka.TestKit.Xunit2;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Registry;
+using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Feeds;
 using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Runtime.Routes;
@@ -33,8 +34,11 @@ public sealed class FeedsActorTests : TestKit
     {
         _feeds = Sys.ActorOf(
             Props.Create(() =>
-                new FeedsActor(Host('e'), new ClusterListeners(Sys.DeadLetters, TestActor, Sys.DeadLetters), c =>
-                    TestActor.Tell(new CatalogueUpdate(c))
+                new FeedsActor(
+                    Host('e'),
+                    new ClusterListeners(Sys.DeadLetters, TestActor, Sys.DeadLetters),
+                    new Latest<SortedMap<FeedId, Feed>>(SortedMap<FeedId, Feed>.Empty),
+                    c => TestActor.Tell(new CatalogueUpdate(c))
                 )
             )
         );

@@ -97,12 +97,13 @@ public sealed class MemberCompatibilityTests
         Assert.Equal(1, older.Starts);
     }
 
-    [Fact] public async Task Host_reports_a_seed_that_does_not_reply_and_keeps_its_cluster_connection()
+    [Fact]
+    public async Task Host_reports_a_seed_that_does_not_reply_and_keeps_its_cluster_connection()
     {
         using var seed = new TcpListener(IPAddress.Loopback, 0);
         seed.Start();
         var ports = FreePort.Take(1);
-        
+
         await using var host = new BareCluster(
             ports[0],
             ((IPEndPoint)seed.LocalEndpoint).Port,
@@ -110,12 +111,11 @@ public sealed class MemberCompatibilityTests
             [Sqlite]
         );
         await Eventually.True(
-            () =>
-                host.Cluster.Problem?.Contains("accepts TCP connections", StringComparison.Ordinal) == true,
+            () => host.Cluster.Problem?.Contains("accepts TCP connections", StringComparison.Ordinal) == true,
             "the host reports the silent seed",
             seconds: 60
         );
-        
+
         await SearchRounds.AssertKeepsSearching(host.ReadModels);
         Assert.Equal(1, host.Starts);
     }

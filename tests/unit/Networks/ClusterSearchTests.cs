@@ -199,7 +199,8 @@ public sealed class ClusterSearchTests
     [Fact]
     public void Cluster_is_not_formed_while_a_peer_accepts_TCP_connections_but_does_not_reply()
     {
-        var now = 2 * ClusterSearch.HungTimeout; var alone = new SearchFacts(CreateReport(One, One, Two, Three), ["two", "three"], MayForm: true);
+        var now = 2 * ClusterSearch.HungTimeout;
+        var alone = new SearchFacts(CreateReport(One, One, Two, Three), ["two", "three"], MayForm: true);
         var search = new ClusterSearch(default)
             .CastVote(alone, now)
             .RecordReport("two", CreateReport(Two, One, Two, Three) with { Promise = One }, now, now);
@@ -212,8 +213,8 @@ public sealed class ClusterSearchTests
         Assert.Equal(SearchStep.KeepSearching, search.Next(late, now)); // the host may still reply
         var silent = alone with { AcceptingSince = CreateProbeResult("three", now - ClusterSearch.ResponseTimeout) };
         Assert.Equal(SearchStep.KeepSearching, search.Next(silent, now));
-var hung = alone with { AcceptingSince = CreateProbeResult("three", now - ClusterSearch.HungTimeout) };
-Assert.Equal(SearchStep.Form, search.Next(hung, now));
+        var hung = alone with { AcceptingSince = CreateProbeResult("three", now - ClusterSearch.HungTimeout) };
+        Assert.Equal(SearchStep.Form, search.Next(hung, now));
 
         static ImmutableDictionary<string, TimeSpan?> CreateProbeResult(string address, TimeSpan? since) =>
             ImmutableDictionary<string, TimeSpan?>.Empty.Add(address, since);

@@ -82,7 +82,6 @@ internal sealed class SearchWorld
                 Form(host);
             else if (step.Join is { } address)
                 Send(int.Parse(address, CultureInfo.InvariantCulture), member => Admit(member, host));
-            
         }
 
         foreach (var other in _hosts.Where(o => o != host && (host.Membership == 0 || o.Membership != host.Membership)))
@@ -132,7 +131,6 @@ internal sealed class SearchWorld
         }
 
         host.Membership = ++_memberships;
-        
     }
 
     private static void Admit(Host member, Host host)
@@ -140,7 +138,6 @@ internal sealed class SearchWorld
         if (member.Membership > 0 && host is { IsUp: true, Membership: 0 })
         {
             host.Membership = member.Membership;
-            
         }
     }
 
@@ -156,10 +153,7 @@ internal sealed class SearchWorld
             TieBreaker = _hosts[0].Id,
             AcceptingSince = _hosts
                 .Where(h => h != host)
-                .ToImmutableDictionary(
-                    h => $"{h.Number}",
-                    h => h.IsUp  ? h.UpSince : default(TimeSpan?)
-                ),
+                .ToImmutableDictionary(h => $"{h.Number}", h => h.IsUp ? h.UpSince : default(TimeSpan?)),
         };
 
     private MembershipReport CreateReport(Host host)
@@ -189,7 +183,5 @@ internal sealed class SearchWorld
         public int Membership { get; set; }
 
         public ClusterSearch Search { get; set; } = new(TimeSpan.Zero);
-
-        
     }
 }

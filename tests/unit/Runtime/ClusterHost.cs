@@ -62,6 +62,9 @@ internal sealed class ClusterHost(string name, string address, int port, params 
 
     public bool AutoMerge { get; set; } = true;
 
+    /// <summary>The number of members beyond which hosts become agents.</summary>
+    public int MaxMembers { get; init; } = 7;
+
     public TimeProvider Clock { get; init; } = TimeProvider.System;
 
     public ReadModels ReadModels => _context!.ReadModels;
@@ -241,6 +244,7 @@ internal sealed class ClusterHost(string name, string address, int port, params 
                     )}}]
                     ipvland.membership.is-single = {{(Seeds.Length == 0 ? "on" : "off")}}
                     ipvland.membership.auto-merge = {{(AutoMerge ? "on" : "off")}}
+                    ipvland.membership { max-members = {{MaxMembers}}, vacancy-delay = 1 s }
                     akka.loglevel = WARNING
                     akka.cluster.seed-node-timeout = 500 ms
                     akka.cluster.allow-weakly-up-members = 200 ms

@@ -113,9 +113,18 @@ public sealed class OneClusterTests : IAsyncLifetime
         foreach (var host in others)
             host.BlackholedPorts = [_hosts[0].Port];
         await Task.WhenAll(others.Select(h => h.Start()));
-        await Eventually.True(() => others.All(h => h.ReadModels.Cluster.Current.Problem?.Contains("accepts TCP connections", StringComparison.Ordinal) == true), "both hosts wait for the silent host", seconds: 30);
-foreach (var host in others) await KillSwitch.Throttle(KillSwitch.Systems[host.Port], _hosts[0].Port, Unthrottled.Instance);
-var withoutTheFirst = 0;
+        await Eventually.True(
+            () =>
+                others.All(h =>
+                    h.ReadModels.Cluster.Current.Problem?.Contains("accepts TCP connections", StringComparison.Ordinal)
+                    == true
+                ),
+            "both hosts wait for the silent host",
+            seconds: 30
+        );
+        foreach (var host in others)
+            await KillSwitch.Throttle(KillSwitch.Systems[host.Port], _hosts[0].Port, Unthrottled.Instance);
+        var withoutTheFirst = 0;
         await Eventually.NoProblems(
             () =>
             {

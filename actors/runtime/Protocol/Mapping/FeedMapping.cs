@@ -104,7 +104,7 @@ internal static class FeedMapping
 
     private static ByteString Wrap(Octets octets) => UnsafeByteOperations.UnsafeWrap(octets.Memory);
 
-    private static Wire.FeedDigest ToProto(FeedDigest digest) =>
+    public static Wire.FeedDigest ToProto(FeedDigest digest) =>
         new()
         {
             Incarnation = CheckIncarnation(digest.Mark.Incarnation),
@@ -113,7 +113,7 @@ internal static class FeedMapping
             Hash = CheckHash(digest.Hash.ToBytes()),
         };
 
-    private static FeedDigest ToDomain(Wire.FeedDigest? proto)
+    public static FeedDigest ToDomain(Wire.FeedDigest? proto)
     {
         var digest = Require(proto, "digest");
         if (digest.Count > int.MaxValue)

@@ -35,6 +35,9 @@ internal static class MembershipMapping
             CountsYou = m.RecipientIsMember,
             ListsYou = m.RecipientIsKnown,
             RegistryMachine = m.RegistryMachine,
+            IsAgent = m.IsAgent,
+            IsFull = m.IsFull,
+            Referrals = { m.Referrals },
         };
 
     private static MembershipReport ToDomain(Wire.MembershipReport? proto)
@@ -59,6 +62,9 @@ internal static class MembershipMapping
             RecipientIsMember = p.CountsYou,
             RecipientIsKnown = p.ListsYou,
             RegistryMachine = p.RegistryMachine,
+            IsAgent = p.IsAgent,
+            IsFull = p.IsFull,
+            Referrals = [.. p.Referrals.Select(a => RelayMapping.ToAddress(a).ToString())],
         };
     }
 }

@@ -1,0 +1,53 @@
+namespace IpvlanActors.Domain.Clustering;
+
+/// <summary>
+/// Selects the peers that a searching host queries. In a small cluster that is every host. In a large one, all hosts
+/// query the same few, which refer them to a member or to the candidate that they vote for. Only that candidate queries
+/// many hosts, so re-forming takes a number of connections proportional to the number of hosts.
+/// </summary>
+public static class SearchContacts
+{
+    public const int MaxSeeds = 3;
+
+    private const int MeetingPoints = 2;
+
+    /// <summary>How long only the seeds are queried. Usually one of them is a member.</summary>
+    private static readonly TimeSpan SeedsOnlyTime = TimeSpan.FromSeconds(2);
+
+    /// <summary>Returns the addresses that peers of the same cluster have recently referred this host to.</summary>
+    public static IEnumerable<string> GetReferrals(ClusterSearch search, MembershipReport own, TimeSpan now) =>
+        search
+            .Reports.Where(r => search.HasReplied(r.Key, now) && ClusterSearch.CanJoin(own, r.Value.Report))
+            .SelectMany(r => r.Value.Report.Referrals);
+
+    /// <summary>Returns the seeds, meeting points and voters to query in a large cluster.</summary>
+    /// <param name="facts">Lists all peers, in the same order on every host.</param>
+    public static IEnumerable<string> Select(
+        ClusterSearch search,
+        SearchFacts facts,
+        IEnumerable<string> seeds,
+        TimeSpan now
+    )
+    {
+        var contacts = seeds.Take(MaxSeeds).Where(facts.Peers.Contains).ToList();
+        if (contacts.Count > 0 && now - search.StartedAt < SeedsOnlyTime)
+            return contacts;
+
+        var live = 0;
+        foreach (var peer in facts.Peers.TakeWhile(_ => live < MeetingPoints))
+        {
+            contacts.Add(peer);
+            if (search.HasReplied(peer, now) || !search.IsDown(peer, facts, now))
+                live++;
+        }
+
+        return contacts.Concat(
+            search
+                .Reports.Where(r =>
+                    search.HasReplied(r.Key, now)
+                    && (r.Value.Report.Promise == facts.Own.Host || r.Value.Report.Host == search.VotedFor)
+                )
+                .Select(r => r.Key)
+        );
+    }
+}

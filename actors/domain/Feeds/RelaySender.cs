@@ -1,0 +1,96 @@
+using System.Collections.Immutable;
+using IpvlanActors.Domain.Addressing;
+
+namespace IpvlanActors.Domain.Feeds;
+
+/// <summary>Changes to any number of feeds. A batch without parts is a heartbeat.</summary>
+/// <param name="Sequence">Identifies the batch. The receiver acknowledges it to request the next one.</param>
+/// <param name="Previous">The acknowledgement that this batch replies to.</param>
+public sealed record RelayBatch(long Sequence, long Previous, ImmutableArray<FeedPart> Parts)
+{
+    /// <summary>Whether the receiver must discard its copy first.</summary>
+    public bool IsFirst { get; init; }
+
+    public bool Equals(RelayBatch? other) =>
+        other is not null
+        && (Sequence, Previous, IsFirst) == (other.Sequence, other.Previous, other.IsFirst)
+        && Parts.SequenceEqual(other.Parts);
+
+    public override int GetHashCode() => Sequence.GetHashCode();
+}
+
+/// <summary>
+/// Copies a set of feeds to one <see cref="RelayReceiver"/>. Only one batch is in flight at a time, and each update is
+/// the difference to what was sent before. A slow receiver therefore gets fewer, larger batches, and no backlog forms.
+/// </summary>
+/// <param name="sequence">A random positive start, so that acknowledgements for an earlier sender do not match.</param>
+public sealed class RelaySender(long sequence)
+{
+    /// <summary>The approximate size of a part's name and digest.</summary>
+    private const int PartOverheadBytes = 100;
+
+    private readonly Queue<FeedPart> _unsent = [];
+    private SortedMap<FeedId, Feed> _queued = SortedMap<FeedId, Feed>.Empty;
+    private RelayBatch? _last;
+    private long _acknowledged;
+    private bool _isReceiverWaiting;
+
+    /// <summary>Records a request for the batch after the acknowledged one.</summary>
+    /// <returns>The batch to resend if the request is a retry, or null.</returns>
+    public RelayBatch? OnRequest(long acknowledged)
+    {
+        if (_last is not null && !_isReceiverWaiting && acknowledged == _acknowledged)
+            return _last;
+        if (acknowledged != _last?.Sequence)
+        {
+            (_last, _queued) = (null, SortedMap<FeedId, Feed>.Empty);
+            _unsent.Clear();
+        }
+
+        (_acknowledged, _isReceiverWaiting) = (acknowledged, true);
+        return null;
+    }
+
+    /// <summary>Returns the next batch, or null if none was requested or there is nothing to send.</summary>
+    /// <param name="isHeartbeatDue">Whether to return a batch even without changes.</param>
+    public RelayBatch? Next(SortedMap<FeedId, Feed> feeds, bool isHeartbeatDue)
+    {
+        if (!_isReceiverWaiting)
+            return null;
+        if (_unsent.Count == 0)
+            EnqueueChanges(feeds);
+        if (_unsent.Count == 0 && !isHeartbeatDue)
+            return null;
+
+        var parts = ImmutableArray.CreateBuilder<FeedPart>();
+        for (var bytes = 0; bytes < FeedPart.MaxBytes / 2 && _unsent.TryDequeue(out var part); )
+        {
+            parts.Add(part);
+            bytes += PartOverheadBytes + part.Changes.Sum(c => c.Bytes);
+        }
+
+        _isReceiverWaiting = false;
+        return _last = new(++sequence, _acknowledged, parts.DrainToImmutable()) { IsFirst = _last is null };
+    }
+
+    private void EnqueueChanges(SortedMap<FeedId, Feed> feeds)
+    {
+        foreach (var id in feeds.ChangedSince(_queued))
+        {
+            var (old, feed) = (_queued.GetValueOrDefault(id, Feed.Empty), feeds.GetValueOrDefault(id, Feed.Empty));
+            if (old.Digest == feed.Digest)
+                continue;
+            var basis = old.Mark.Incarnation == feed.Mark.Incarnation && old.Mark.Version > 0 ? old : Feed.Empty;
+            var delta = new FeedDelta(
+                feed.Mark.Incarnation,
+                basis.Mark.Version,
+                feed.Mark.Version,
+                basis.Content.DiffTo(feed.Content)
+            );
+            foreach (var part in FeedPart.Split(id, feed.Digest, delta))
+                _unsent.Enqueue(part);
+        }
+
+        _queued = feeds;
+    }
+}

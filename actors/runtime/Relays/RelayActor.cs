@@ -1,0 +1,187 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using Akka.Cluster;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Feeds;
+using IpvlanActors.Runtime.Feeds;
+using IpvlanActors.Runtime.Protocol;
+
+namespace IpvlanActors.Runtime.Relays;
+
+/// <summary>
+/// Serves a member's feeds and roster to its agents, and its list of agents to the other members. It does nothing until
+/// the first request, so a cluster without agents has no relay traffic.
+/// </summary>
+/// <param name="store">This host's copies of all feeds.</param>
+internal sealed class RelayActor(
+    NodeContext node,
+    Latest<SortedMap<FeedId, Feed>> store,
+    IActorRef feeds,
+    IActorRef uplink
+) : UntypedActor, IWithTimers
+{
+    public const string Name = "relay";
+
+    // An isolated change is sent immediately. While changes keep arriving, the pause between batches doubles.
+    private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan MaxPause = TimeSpan.FromMilliseconds(500);
+
+    private readonly Cluster _cluster = Cluster.Get(Context.System);
+    private readonly ClusterRoster _roster = ClusterRoster.Get(Context.System);
+    private readonly RelaySessions _sessions = new(Context.Self, new(Cluster.Get(Context.System)));
+    private readonly RecentNotices _notices = new(node.Clock);
+    private readonly AgentTable _table = new();
+    private readonly PeerFeed _rosterFeed = new();
+    private readonly PeerFeed _agentsFeed = new();
+    private ImmutableArray<Peer> _listedByOthers = [];
+    private TimeSpan _pause = MinPause;
+    private long _publishedAt;
+    private bool _isAdmitted;
+    private bool _isServing;
+    private bool _havePeersChanged;
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    protected override void PostStop()
+    {
+        _cluster.Unsubscribe(Self);
+        _sessions.Broadcast(new RelayGone(_cluster.SelfUniqueAddress.Uid), includeMembers: true);
+    }
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case Admitted:
+                _isAdmitted = true;
+                break;
+            case RelayRequest request
+                when request.RelayInstanceId != _cluster.SelfUniqueAddress.Uid || _cluster.IsTerminated:
+                Sender.Tell(new RelayGone(request.RelayInstanceId));
+                break;
+            case RelayRequest request:
+                if (_isAdmitted && _roster.Current.IsSelfMember && request.Caller.Address == Sender.Path.Address)
+                    OnRequest(request);
+                break;
+            case AgentsListed listed:
+                _listedByOthers = listed.Agents;
+                OnPeersChanged();
+                break;
+            case DropAgent drop:
+                _table.Remove(drop.Agent);
+                _roster.SetAgents([.. _table.Agents]);
+                OnPeersChanged();
+                break;
+            case ClusterEvent.IClusterDomainEvent:
+                OnPeersChanged();
+                break;
+            case FailureNotice notice when _notices.TryAdd(notice.Host):
+                _sessions.Broadcast(notice, includeMembers: true);
+                uplink.Tell(notice);
+                break;
+            case NotifyAgents notify when _notices.TryAdd(notify.Notice.Host):
+                _sessions.Broadcast(notify.Notice, includeMembers: false);
+                break;
+            case FailureNotice or NotifyAgents:
+                break;
+            case Signal.FeedsChanged:
+                store.NextChange.PipeTo(Self, success: () => Signal.FeedsChanged);
+                SchedulePublish();
+                break;
+            case Signal.Heartbeat:
+                _sessions.OnHeartbeatDue();
+                OnPeersChanged();
+                break;
+            case Signal.Publish:
+                Publish();
+                break;
+            default:
+                Unhandled(message);
+                break;
+        }
+    }
+
+    private void OnRequest(RelayRequest request)
+    {
+        if (!_isServing)
+            StartServing();
+        if (_sessions.OnRequest(request, Sender))
+            OnPeersChanged();
+        if (request.Caller is { IsAgent: true, Host: { } host })
+        {
+            var feed = FeedId.Routes(host);
+            if (request.Routes.CompareTo(store.Current.GetValueOrDefault(feed, Feed.Empty).Digest) > 0)
+                feeds.Tell(new AgentDigest(feed, request.Routes));
+        }
+    }
+
+    private void StartServing()
+    {
+        _isServing = true;
+        uplink.Tell(new AgentsPresent());
+        _cluster.Subscribe(
+            Self,
+            ClusterEvent.InitialStateAsEvents,
+            typeof(ClusterEvent.IMemberEvent),
+            typeof(ClusterEvent.IReachabilityEvent)
+        );
+        Timers.StartPeriodicTimer(Signal.Heartbeat, Signal.Heartbeat, _cluster.Settings.HeartbeatInterval);
+        Self.Tell(Signal.FeedsChanged);
+    }
+
+    private void OnPeersChanged()
+    {
+        _havePeersChanged = true;
+        SchedulePublish();
+    }
+
+    private void SchedulePublish()
+    {
+        if (Timers.IsTimerActive(Signal.Publish))
+            return;
+        var remaining = _pause - node.Clock.GetElapsedTime(_publishedAt);
+        Timers.StartSingleTimer(Signal.Publish, Signal.Publish, remaining > TimeSpan.Zero ? remaining : TimeSpan.Zero);
+    }
+
+    private void Publish()
+    {
+        if (_havePeersChanged)
+        {
+            _havePeersChanged = false;
+            var roster = _roster.Current;
+            if (_table.Update(_sessions.Agents.Concat(_listedByOthers), agent => IsExpected(agent, roster)))
+                _roster.SetAgents([.. _table.Agents]);
+            _agentsFeed.Write(_sessions.Agents);
+            _rosterFeed.Write(_roster.Current.Peers);
+        }
+
+        if (!_sessions.Publish(store.Current, _rosterFeed.Feed, _agentsFeed.Feed))
+            return;
+        var wasQuiet = node.Clock.GetElapsedTime(_publishedAt) > 4 * MaxPause;
+        _pause =
+            wasQuiet ? MinPause
+            : 2 * _pause < MaxPause ? 2 * _pause
+            : MaxPause;
+        _publishedAt = node.Clock.GetTimestamp();
+    }
+
+    /// <summary>
+    /// Returns whether to keep listing an unreachable agent. If its host ID is in use at another address, only the
+    /// registry's host keeps it, because the registry must decide whether the host has moved or was copied.
+    /// </summary>
+    private bool IsExpected(Peer agent, Roster roster) =>
+        agent.Host is { } host
+        && node.ReadModels.Catalogue.Current.Hosts.ContainsKey(host)
+        && (
+            !roster.Primaries.TryGetValue(host, out var primary)
+            || primary == agent
+            || (primary.Address != agent.Address && roster.Registry == roster.Self)
+        );
+
+    private enum Signal
+    {
+        FeedsChanged,
+        Heartbeat,
+        Publish,
+    }
+}

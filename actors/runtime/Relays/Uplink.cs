@@ -1,0 +1,59 @@
+using Akka.Actor;
+using Akka.Cluster;
+using Akka.Remote;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Feeds;
+using IpvlanActors.Runtime.Feeds;
+using IpvlanActors.Runtime.Protocol;
+
+namespace IpvlanActors.Runtime.Relays;
+
+/// <summary>The state of this host's requests to one member's relay. Runs inside <see cref="UplinkActor"/>.</summary>
+internal sealed class Uplink(UniqueAddress member, ActorSelection relay, RelayTiming timing)
+{
+    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(10);
+
+    private readonly RelayReceiver _receiver = new(FeedsActor.MaxCatalogueItems);
+    private readonly FailureDetector _detector = timing.StartDetector();
+    private readonly PeerFeed _peers = new();
+    private int _unanswered;
+
+    public UniqueAddress Member => member;
+
+    public ActorSelection Relay => relay;
+
+    /// <summary>Whether the member has reported that this instance of it no longer exists.</summary>
+    public bool IsGone { get; set; }
+
+    /// <summary>Whether the member has replied recently, or still has time for its first reply.</summary>
+    public bool IsHealthy => !IsGone && _detector.IsAvailable;
+
+    /// <summary>When to repeat the last request.</summary>
+    public TimeSpan RetryAt { get; private set; }
+
+    public SortedMap<FeedId, Feed> Feeds => _receiver.Feeds;
+
+    /// <summary>The member's roster if this host is an agent, and otherwise the member's own agents.</summary>
+    public IReadOnlyCollection<Peer> Peers => _peers.Peers;
+
+    public void Request(Peer caller, FeedDigest routes, IActorRef replyTo, TimeSpan now)
+    {
+        // Once connected, the member holds each request until its next heartbeat.
+        var delay = timing.Heartbeat * (_receiver.Acknowledged == 0 ? 0.25 : 1.25);
+        RetryAt = now + Backoff.GetDelay(_unanswered++, delay, MaxRetryDelay);
+        relay.Tell(new RelayRequest(caller, member.Uid, _receiver.Acknowledged, routes), replyTo);
+    }
+
+    /// <returns>False if the batch was ignored.</returns>
+    public bool TryApply(RelayBatch batch)
+    {
+        if (!_receiver.TryApply(batch))
+            return false;
+        _detector.HeartBeat();
+        _unanswered = 0;
+        return true;
+    }
+
+    /// <summary>Updates <see cref="Peers"/> from the given feed, and returns whether they changed.</summary>
+    public bool ReadPeers(FeedId id) => Feeds.TryGetValue(id, out var feed) && feed != _peers.Feed && _peers.Read(feed);
+}

@@ -1,0 +1,109 @@
+using System.Collections.Immutable;
+using Akka.Cluster;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Runtime.Membership;
+using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Relays;
+using Xunit;
+
+namespace IpvlanActors.Tests.Unit.Clustering;
+
+/// <summary>Tests the rules that keep the number of members and connections constant as a cluster grows.</summary>
+public sealed class BoundedMeshTests
+{
+    private static readonly TimeSpan Delay = TimeSpan.FromSeconds(15);
+
+    [Fact]
+    public void Hosts_become_agents_only_when_there_are_more_hosts_than_seats()
+    {
+        var (seats, roster) = (new MemberSeats(3, Delay), new Roster([Member(1), Member(2)], Member(1).Id));
+        seats.AddApplicant(Member(3).Address, default);
+        Assert.False(seats.IsFull(roster, Member(3).Address));
+
+        seats.AddApplicant(Member(4).Address, default);
+        Assert.True(seats.IsFull(roster, Member(4).Address));
+        Assert.False(seats.IsFull(roster, Member(2).Address)); // a restarted member keeps its seat
+    }
+
+    [Fact]
+    public void No_host_becomes_an_agent_while_a_member_runs_an_older_release()
+    {
+        var seats = new MemberSeats(1, Delay);
+        seats.AddApplicant(Member(3).Address, default);
+        Assert.False(seats.IsFull(new([Member(1), Member(2, role: "other")], Member(1).Id), Member(3).Address));
+    }
+
+    [Theory]
+    [InlineData(5, true)]
+    [InlineData(6, false)]
+    public void Oldest_reachable_agent_fills_a_vacancy_after_the_delay(int agent, bool expected)
+    {
+        Peer[] peers =
+        [
+            Member(1),
+            Member(2),
+            Member(3) with
+            {
+                IsReachable = false,
+            },
+            Agent(4) with
+            {
+                IsReachable = false,
+            },
+            Agent(5),
+            Agent(6),
+        ];
+        var (seats, roster) = (new MemberSeats(3, Delay), new Roster(peers, Agent(agent).Id));
+
+        Assert.False(seats.ShouldTakeSeat(roster, default));
+        Assert.Equal(expected, seats.ShouldTakeSeat(roster, Delay));
+    }
+
+    [Fact]
+    public void Agent_that_no_member_lists_is_unreachable_unless_it_stopped_or_was_forgotten()
+    {
+        var table = new AgentTable();
+        Assert.True(table.Update([Agent(1), Agent(1), Agent(2), Agent(3), Agent(4)], _ => true));
+        Assert.False(table.Update([Agent(1), Agent(2), Agent(3), Agent(4)], _ => true));
+
+        table.Update([Agent(1), Agent(3), Agent(3) with { Status = MemberStatus.Removed }], a => a != Agent(4));
+
+        Assert.Equal([Agent(1), Agent(2) with { IsReachable = false }], table.Agents.OrderBy(a => a.Order));
+    }
+
+    [Fact]
+    public void Restarted_agent_replaces_its_previous_instance()
+    {
+        var (table, restarted) = (new AgentTable(), Agent(1) with { Id = new(Agent(1).Address, 99), Order = 99 });
+        table.Update([restarted, Agent(1), Agent(1) with { Status = MemberStatus.Removed }], _ => true);
+        Assert.Equal(restarted, Assert.Single(table.Agents));
+    }
+
+    [Fact]
+    public void Searching_host_queries_its_seeds_and_then_the_first_two_live_hosts_and_its_voters()
+    {
+        var facts = new SearchFacts(
+            new(Host(0), default, 1, 1),
+            [.. Enumerable.Range(1, 150).Select(n => $"h{n}")],
+            MayForm: true
+        )
+        {
+            AcceptingSince = ImmutableDictionary<string, TimeSpan?>.Empty.Add("h1", null),
+        };
+        var search = new ClusterSearch(default);
+        Assert.Equal(["h50"], SearchContacts.Select(search, facts, ["h50"], default));
+
+        search = search
+            .RecordReport("h90", new(Host(90), default, 1, 1) { Promise = Host(0) }, null, Delay)
+            .RecordReport("h91", new(Host(91), default, 1, 1), null, Delay);
+        Assert.Equal(["h50", "h1", "h2", "h3", "h90"], SearchContacts.Select(search, facts, ["h50"], Delay));
+    }
+
+    private static HostId Host(int n) => new(new Guid(n + 1, 0, 0, new byte[8]));
+
+    private static Peer Member(int n, string role = MemberRoles.Relays) =>
+        new(new(new("akka.tcp", "ipvland", $"10.0.0.{n}", 4053), n), $"{MemberRoles.Host(Host(n))} {role}", n);
+
+    private static Peer Agent(int n) => Member(n) with { IsAgent = true };
+}
