@@ -96,9 +96,7 @@ internal sealed class BlockClaims(IHostNetwork network, NodeContext node, Networ
             network.PendingState.LastEpoch
         );
         var sentAt = node.Clock.GetTimestamp();
-        var reply = await network.WaitFor(services.Registry.Request(request, RegistryTimeout), e =>
-            Unreachable(e.Message)
-        );
+        var reply = await network.WaitFor(SendRequest(request), e => Unreachable(e.Message));
         if (reply.Refusal is { } failure)
             return failure;
 
@@ -106,6 +104,17 @@ internal sealed class BlockClaims(IHostNetwork network, NodeContext node, Networ
         return node.Clock.GetElapsedTime(sentAt) < BlockCooldown.ReplyLifetime
             ? reply.Value
             : Unreachable("the reply arrived too late");
+    }
+
+    /// <remarks>
+    /// The thread pool runs the most recently queued actor first. On the registry's host, the rest of the join would
+    /// therefore delay the broadcast of the new block. Yielding lets the broadcast go first.
+    /// </remarks>
+    private async Task<Result<BlockGranted>> SendRequest(ClaimBlockRequest request)
+    {
+        var reply = await services.Registry.Request(request, RegistryTimeout);
+        await Task.Yield();
+        return reply;
     }
 
     private async ActorTask PersistBlock(BlockNeed need, BlockGranted granted, ImmutableDictionary<Ip, string> inUse)
