@@ -81,18 +81,7 @@ wait_for_cluster() {
   done
 }
 
-# change HOST ARGUMENT...: runs an ipvlanctl command that needs other hosts. A restarted host that is already ready can
-# still rejoin the cluster up to three times (see UnresponsivePeerPolicy), so only the resulting refusals are retried.
-change() {
-  local output retries=0
-  until output=$(ctl "$@" 2>&1); do
-    echo "$output" >&2
-    [[ $output =~ \[(registry|host)-unreachable\] ]] && ((retries++ < 3)) || return 1
-    wait_for_cluster
-  done
-}
-
-create_network() { change "$1" network create --subnet "$3" -o parent=eth0 -o ipvlan_mode=l3 "$2"; } # HOST NAME SUBNET
+create_network() { ctl "$1" network create --subnet "$3" -o parent=eth0 -o ipvlan_mode=l3 "$2"; } # HOST NAME SUBNET
 
 address_of() { ip -n "$1" -o -4 address show scope global | awk -F '[ /]+' '{ print $4 }'; }
 
@@ -100,7 +89,7 @@ address_of() { ip -n "$1" -o -4 address show scope global | awk -F '[ /]+' '{ pr
 run_container() {
   ip netns add "$1"
   eventually ctl "${1%%-*}" network inspect "$2"
-  change "${1%%-*}" endpoint join "$2" --netns "/run/netns/$1" --name "$1" "${@:3}"
+  ctl "${1%%-*}" endpoint join "$2" --netns "/run/netns/$1" --name "$1" "${@:3}"
   ADDRESS[$1]=$(address_of "$1")
 }
 

@@ -85,7 +85,7 @@ roll_back_after_ordinary_use() {
 fail_to_roll_back_after_promotion() {
   local host verified=0 started=0
   for host in "${HOSTS[@]}"; do replace "$host" NEW; done
-  change h2 cluster promote
+  ctl h2 cluster promote
   for host in "${HOSTS[@]}"; do stop "$host"; done
   "$OLD/ipvland" journal verify --data "$DATA/h2" || verified=$?
   start h2 OLD
