@@ -32,22 +32,9 @@ internal static class ClientSystem
             shutdown-timeout = 2 s
             flush-wait-on-shutdown = 1 s
             dot-netty.tcp {
+              transport-class = "{{GetTypeName(typeof(SocketTransport))}}"
               maximum-frame-size = 2 MiB
-              send-buffer-size = 2 MiB
-              receive-buffer-size = 2 MiB
             }
-          }
-        }
-        """
-    );
-
-    private static readonly Config TlsConfig = ConfigurationFactory.ParseString(
-        $$"""
-        akka.remote {
-          adapters.vetting = "{{typeof(VettingTransportProvider).FullName}},{{typeof(VettingTransportProvider).Assembly.GetName().Name}}"
-          dot-netty.tcp {
-            enable-ssl = true
-            applied-adapters = ["vetting"]
           }
         }
         """
@@ -100,14 +87,14 @@ internal static class ClientSystem
                 akka.remote.dot-netty.tcp {
                   hostname = "{{local}}"
                   port = {{options.Port}}
+                  enable-ssl = {{(options.Credentials is null ? "off" : "on")}}
                 }
                 """
             )
-            .WithFallback(options.Credentials is null ? Akka.Configuration.Config.Empty : TlsConfig)
             .WithFallback(StandaloneConfig)
             .WithFallback(Config);
         var setup = options.Credentials is { } credentials
-            ? ActorSystemSetup.Create(credentials.ForRemoting())
+            ? ActorSystemSetup.Create(new TlsSetup(() => credentials))
             : ActorSystemSetup.Empty;
         return ActorSystem.Create("ipvland-client", setup.And(BootstrapSetup.Create().WithConfig(config)));
     }

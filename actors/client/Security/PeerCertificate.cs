@@ -43,6 +43,8 @@ public sealed record PeerCertificate(string Name, CertificateRole Role, Immutabl
     /// <summary>Whether the role allows the holder to be a cluster member, and not only an API caller.</summary>
     public bool MayBeHost => Role is CertificateRole.None or CertificateRole.Host;
 
+    internal string RoleName => Role.ToString().ToLowerInvariant();
+
     internal DateTimeOffset NotAfter { get; init; } = DateTimeOffset.MaxValue;
 
     /// <exception cref="CredentialsException">The certificate has an unknown role.</exception>

@@ -38,7 +38,7 @@ internal sealed class ClusterDirectory(ActorSystem system) : IHostDirectory
     }
 
     public PeerCertificate? GetCertificate(Address address) =>
-        address.HasGlobalScope ? PeerCertificates.Find(system)?.FindHost(address) : null;
+        address.HasGlobalScope ? PeerTable.Of(system).FindHost(address) : null;
 
     public bool DownUnreachable(HostId host, Address? except = null)
     {

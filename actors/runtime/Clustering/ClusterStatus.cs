@@ -69,7 +69,7 @@ internal sealed class ClusterStatus(NodeContext node, ILoggingAdapter log)
     /// <returns>Whether this host is a full member.</returns>
     public bool PublishMembers(Cluster cluster, Roster roster)
     {
-        var certificates = PeerCertificates.Find(cluster.System);
+        var certificates = PeerTable.Of(cluster.System);
         var members = roster
             .Peers.Select(m => new ClusterMember(
                 m.Host,
@@ -83,8 +83,11 @@ internal sealed class ClusterStatus(NodeContext node, ILoggingAdapter log)
             {
                 IsAgent = m.IsAgent,
                 HasNoRole =
-                    (m.Id == cluster.SelfUniqueAddress ? certificates?.Local : certificates?.FindHost(m.Address))?.Role
-                    == CertificateRole.None,
+                    (
+                        m.Id == cluster.SelfUniqueAddress
+                            ? certificates.Local
+                            : certificates.FindHost(m.Address)
+                    )?.Role == CertificateRole.None,
             })
             .ToImmutableArray();
         (_roster, _hosts) = (roster, node.ReadModels.Catalogue.Current.Hosts);

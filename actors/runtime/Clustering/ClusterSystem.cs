@@ -40,13 +40,13 @@ internal sealed record ClusterSystem(
         ClusterListeners host
     )
     {
-        var system = ActorSystem.Create(Name, setup.And(BootstrapSetup.Create().WithConfig(config)));
-        if (PeerCertificates.Find(system) is { } peers)
+        var access = new AccessSetup
         {
-            peers.IsRevoked = p => node.ReadModels.IsRevoked(p.Name, p.Fingerprint);
-            peers.HasRevocationList = () => node.ReadModels.RevocationList.IsKnown;
-            peers.Clock = node.Clock;
-        }
+            IsRevoked = p => node.ReadModels.IsRevoked(p.Name, p.Fingerprint),
+            HasRevocationList = () => node.ReadModels.RevocationList.IsKnown,
+            Clock = node.Clock,
+        };
+        var system = ActorSystem.Create(Name, setup.And(access).And(BootstrapSetup.Create().WithConfig(config)));
 
         var proxy = system.ActorOf(
             Props.Create<RegistryProxyActor>(node.Clock, ClusterNodeActor.RequestTimeout),

@@ -178,8 +178,7 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
         supervisor.Tell(new SearchStatusChanged(text));
     }
 
-    private static string? GetRejectionReason(string host) =>
-        PeerCertificates.Find(Context.System)?.GetRejectionReason(host);
+    private static string? GetRejectionReason(string host) => PeerTable.Of(Context.System).GetRejectionReason(host);
 
     private void Join(string address, MembershipReport member)
     {

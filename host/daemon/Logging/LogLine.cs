@@ -71,13 +71,11 @@ public static class LogLine
         || e.LogSource.Contains("/system/endpointManager/", StringComparison.Ordinal);
 
     /// <summary>
-    /// Identifies Akka's progress messages and its port binding error. They are logged only at the DEBUG level, because
-    /// ipvland reports the same facts without the misleading details.
+    /// Identifies Akka's progress messages. They are logged only at the DEBUG level, because ipvland reports the same
+    /// facts without the misleading details.
     /// </summary>
     internal static bool IsAkkaDetail(LogEvent e) =>
-        e.LogLevel() == LogLevel.InfoLevel
-            ? GetSource(e) is Remoting or "Cluster" or "CoordinatedShutdown"
-            : GetSource(e) == "TcpTransport" && GetMessage(e).StartsWith("Failed to bind", StringComparison.Ordinal);
+        e.LogLevel() == LogLevel.InfoLevel && GetSource(e) is Remoting or "Cluster" or "CoordinatedShutdown";
 
     private static void WriteValues(Utf8JsonWriter json, LogMessage message)
     {

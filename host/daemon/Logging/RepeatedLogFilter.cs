@@ -3,7 +3,7 @@ using Akka.Event;
 namespace IpvlanActors.Daemon.Logging;
 
 /// <summary>
-/// Suppresses Akka.Remote messages repeated within ten minutes. Akka.Remote retries an unreachable host every two
+/// Suppresses Akka.Remote messages repeated within ten minutes. Akka.Remote retries an unreachable host every few
 /// seconds and logs three lines each time. Its lost-connection (disassociation) error and stack trace are also
 /// suppressed, because they duplicate a warning.
 /// </summary>

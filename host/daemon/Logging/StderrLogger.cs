@@ -11,9 +11,8 @@ public sealed class StderrLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
     /// <summary>The configuration key that selects text or json.</summary>
     public const string FormatKey = "ipvland.log.format";
 
-    /// <summary>Protects the stateful filters, which several actor systems share.</summary>
+    /// <summary>Protects the stateful filter, which several actor systems share.</summary>
     private static readonly Lock FilterLock = new();
-    private static readonly ProbeLogFilter ProbeFilter = new();
     private static readonly RepeatedLogFilter RepeatFilter = new(TimeProvider.System);
     private static volatile bool _isJson;
 
@@ -33,7 +32,7 @@ public sealed class StderrLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
             return;
         lock (FilterLock)
         {
-            if (!ProbeFilter.ShouldSuppress(e) && !RepeatFilter.ShouldSuppress(e))
+            if (!RepeatFilter.ShouldSuppress(e))
                 Console.Error.WriteLine(_isJson ? LogLine.AsJson(e) : LogLine.AsText(e));
         }
     }

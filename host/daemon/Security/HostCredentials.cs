@@ -1,5 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
-using Akka.Remote.Transport.DotNetty;
+using IpvlanActors.Client.Remoting;
 using IpvlanActors.Client.Security;
 
 namespace IpvlanActors.Daemon.Security;
@@ -12,7 +12,11 @@ public sealed record HostCredentials(X509Certificate2 Certificate, X509Certifica
     /// <inheritdoc cref="MeshCredentials.RequiresRole"/>
     public bool RequiresRole { get; init; }
 
-    private MeshCredentials Rules => new(Certificate, Authorities) { RequiresRole = RequiresRole };
+    /// <summary>The certificates between the host certificate and a trusted CA.</summary>
+    public X509Certificate2Collection Intermediates { get; init; } = [];
+
+    public MeshCredentials Mesh =>
+        new(Certificate, Authorities) { RequiresRole = RequiresRole, Intermediates = Intermediates };
 
     /// <summary>Loads the files and validates the certificate as peers will.</summary>
     /// <exception cref="CredentialsException">A file cannot be read, or peers would reject this host.</exception>
@@ -39,6 +43,7 @@ public sealed record HostCredentials(X509Certificate2 Certificate, X509Certifica
         var credentials = new HostCredentials(loaded.Certificate, loaded.Authorities)
         {
             RequiresRole = files.RequiresRole,
+            Intermediates = loaded.Intermediates,
         };
         return credentials.Validate(loaded.Certificate) is { } reason
             ? throw new CredentialsException($"other hosts would reject {files.Certificate}: {reason}")
@@ -62,11 +67,12 @@ public sealed record HostCredentials(X509Certificate2 Certificate, X509Certifica
         other is not null
         && RequiresRole == other.RequiresRole
         && Certificate.Equals(other.Certificate)
+        && Intermediates.Select(a => a.Thumbprint).SequenceEqual(other.Intermediates.Select(a => a.Thumbprint))
         && Authorities.Select(a => a.Thumbprint).SequenceEqual(other.Authorities.Select(a => a.Thumbprint));
 
-    /// <inheritdoc cref="MeshCredentials.ForRemoting"/>
-    public DotNettySslSetup ForRemoting() => Rules.ForRemoting();
+    /// <summary>Creates a transport setup that always uses these credentials.</summary>
+    internal TlsSetup ForRemoting() => new(() => Mesh);
 
     /// <inheritdoc cref="MeshCredentials.Judge"/>
-    public string? Validate(X509Certificate2? certificate) => Rules.Judge(certificate);
+    public string? Validate(X509Certificate2? certificate) => Mesh.Judge(certificate);
 }

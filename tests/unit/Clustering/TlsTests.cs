@@ -4,7 +4,6 @@ using System.Security.Authentication;
 using System.Text;
 using Akka.Actor.Setup;
 using Akka.Configuration;
-using Akka.Remote.Transport.DotNetty;
 using IpvlanActors.Client.Remoting;
 using IpvlanActors.Client.Security;
 using IpvlanActors.Daemon.Config;
@@ -48,6 +47,7 @@ public sealed class TlsTests : IAsyncLifetime
         await AssertConnectionRejected(one, Ours.NotYetValid());
         await AssertConnectionRejected(one, credentials: null);
 
+        await Eventually.True(() => one.Refusals >= 3, "the host records the rejections");
         Assert.Equal(3, one.Refusals); // a client without a certificate is not counted
         Assert.Equal((1, 1), (one.Starts, two.Starts));
         await WaitForCluster(one, two);
@@ -199,41 +199,24 @@ public sealed class TlsTests : IAsyncLifetime
         );
 
         private readonly BareCluster _mesh;
-        private int _refusals;
 
         /// <param name="credentials">Called each time the cluster connection starts.</param>
         public TlsHost(int port, int seed, Func<HostCredentials> credentials) =>
-            _mesh = new(port, seed, NoJoinTimeout.WithFallback(HoconFiles.ClusterTls), [], () => Setup(credentials()));
+            _mesh = new(port, seed, NoJoinTimeout.WithFallback(HoconFiles.ClusterTls), [], () =>
+                ActorSystemSetup.Create(credentials().ForRemoting())
+            );
 
         public int Port => _mesh.Port;
 
         public int Starts => _mesh.Starts;
 
-        public int Refusals => Volatile.Read(ref _refusals);
+        public int Refusals =>
+            KillSwitch.Systems.TryGetValue(Port, out var system) ? PeerTable.Of(system).RejectionCount : 0;
 
         public ClusterReadModel Cluster => _mesh.Cluster;
 
         public bool IsUpWith(int members) => _mesh.IsUpWith(members);
 
         public ValueTask DisposeAsync() => _mesh.DisposeAsync();
-
-        private ActorSystemSetup Setup(HostCredentials ours)
-        {
-            var real = ours.ForRemoting();
-            var counting = new DotNettySslSetup(
-                real.Certificate,
-                real.SuppressValidation,
-                real.RequireMutualAuthentication,
-                (theirs, chain, peer, errors, log) =>
-                {
-                    if (real.CustomValidator!(theirs, chain, peer, errors, log))
-                        return true;
-                    Interlocked.Increment(ref _refusals);
-                    return false;
-                }
-            );
-            PeerCertificates.Find(real)!.Register(counting);
-            return ActorSystemSetup.Create(counting);
-        }
     }
 }

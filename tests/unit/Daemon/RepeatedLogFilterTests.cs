@@ -51,7 +51,6 @@ public class RepeatedLogFilterTests
     {
         const string Cluster = "Cluster (akka://ipvland)";
         Assert.True(LogLine.IsAkkaDetail(new Info(Cluster, typeof(object), "No seed-nodes configured")));
-        Assert.True(LogLine.IsAkkaDetail(CreateWarning("TcpTransport (akka://ipvland)", "Failed to bind to 10.0.0.9")));
         Assert.False(LogLine.IsAkkaDetail(CreateWarning(Cluster, "Marking node as UNREACHABLE")));
         Assert.False(LogLine.IsAkkaDetail(new Info("akka://host/user/node", typeof(object), "started")));
     }

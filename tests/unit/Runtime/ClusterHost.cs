@@ -221,10 +221,7 @@ internal sealed class ClusterHost(string name, string address, int port, params 
             Credentials is not null ? "akka.ssl.tcp"
             : BlackholedPorts is not null ? "akka.trttl.tcp"
             : "akka.tcp";
-        var adapter =
-            Credentials is not null ? "vetting"
-            : BlackholedPorts is not null ? "trttl"
-            : "";
+        var adapter = Credentials is null && BlackholedPorts is not null ? "trttl" : "";
         var roles =
             (HasRegistry ?? (Seeds.Length == 0 || Port == Seeds[0])) || IsCandidate
                 ? $"\"{MemberRoles.Registry}\", "

@@ -138,7 +138,7 @@ public sealed class ClientTlsTests
             .WithFallback(IpvlanClient.Config);
         using var system = ActorSystem.Create(
             "somebody",
-            ActorSystemSetup.Create(credentials.ForRemoting(), BootstrapSetup.Create().WithConfig(config))
+            ActorSystemSetup.Create(credentials.Mesh.ForRemoting(), BootstrapSetup.Create().WithConfig(config))
         );
         try
         {

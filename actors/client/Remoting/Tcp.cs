@@ -1,0 +1,90 @@
+using System.Net;
+using System.Net.Sockets;
+using Akka.Actor;
+
+namespace IpvlanActors.Client.Remoting;
+
+/// <summary>Creates and configures the transport's sockets.</summary>
+internal static class Tcp
+{
+    private const int Backlog = 4096;
+    private const int KeepAliveSeconds = 10;
+    private const int UserTimeoutOption = 18; // TCP_USER_TIMEOUT
+    private const int UserTimeoutMilliseconds = 20_000;
+
+    /// <summary>Short, because the peer's kernel completes the TCP handshake even under overload.</summary>
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
+
+    /// <param name="host">An IP address, or a name. The IPv4 address of a name is preferred.</param>
+    public static async Task<Socket> Listen(string host, int port)
+    {
+        if (!IPAddress.TryParse(host, out var address))
+            address = (await Dns.GetHostAddressesAsync(host).ConfigureAwait(false))
+                .OrderBy(a => a.AddressFamily)
+                .First();
+        var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            if (address.AddressFamily == AddressFamily.InterNetworkV6)
+                socket.DualMode = true;
+            socket.Bind(new IPEndPoint(address, port));
+            socket.Listen(Backlog);
+            return socket;
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+
+    public static async Task<Stream> Connect(Address remote, CancellationToken cancel)
+    {
+        var addresses = IPAddress.TryParse(remote.Host, out var address)
+            ? [address]
+            : await Dns.GetHostAddressesAsync(remote.Host!, cancel).ConfigureAwait(false);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        timeout.CancelAfter(ConnectTimeout);
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            await socket.ConnectAsync(addresses, remote.Port ?? 0, timeout.Token).ConfigureAwait(false);
+            return OpenStream(socket);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>
+    /// Makes the kernel close a half-open connection after 20 s. By default, it retransmits at intervals of up to two
+    /// minutes, so a connection would stay unusable long after a partition has ended.
+    /// </summary>
+    public static Stream OpenStream(Socket socket)
+    {
+        socket.NoDelay = true;
+        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
+        if (OperatingSystem.IsLinux())
+        {
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, KeepAliveSeconds);
+            socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, KeepAliveSeconds / 2);
+            socket.SetRawSocketOption(
+                (int)ProtocolType.Tcp,
+                UserTimeoutOption,
+                BitConverter.GetBytes(UserTimeoutMilliseconds)
+            );
+        }
+
+        return new NetworkStream(socket, ownsSocket: true);
+    }
+
+    /// <summary>Formats a host for an Akka address, in which IPv6 addresses have brackets.</summary>
+    public static string FormatHost(string host) =>
+        IPAddress.TryParse(host, out var ip) && ip.AddressFamily == AddressFamily.InterNetworkV6 ? $"[{ip}]" : host;
+
+    /// <summary>Returns whether the exception means that the connection failed, timed out or was closed.</summary>
+    public static bool IsDisconnect(Exception e) =>
+        e is IOException or SocketException or ObjectDisposedException or OperationCanceledException;
+}
