@@ -33,9 +33,10 @@ public sealed partial class IpvlanClient : IAsyncDisposable
     /// <exception cref="ArgumentException">The options are invalid.</exception>
     public static IpvlanClient Connect(IpvlanClientOptions options)
     {
+        var contacts = ReceptionistConnection.ParseContacts(options.Contacts, options.Credentials is not null);
         var system = ClientSystem.Start(options);
         return new(
-            ReceptionistConnection.Open(system, options.Contacts, options.Credentials is not null, ownsSystem: true),
+            ReceptionistConnection.Open(system, contacts, ownsSystem: true),
             options.Timeout,
             "",
             ownsConnection: true
@@ -54,7 +55,7 @@ public sealed partial class IpvlanClient : IAsyncDisposable
         CheckConfig(system);
         var tls = system.Settings.Config.GetBoolean("akka.remote.dot-netty.tcp.enable-ssl");
         return new(
-            ReceptionistConnection.Open(system, contacts, tls, ownsSystem: false),
+            ReceptionistConnection.Open(system, ReceptionistConnection.ParseContacts(contacts, tls), ownsSystem: false),
             timeout ?? new IpvlanClientOptions().Timeout,
             "",
             ownsConnection: true

@@ -15,12 +15,7 @@ internal sealed class ReceptionistConnection(ActorSystem system, IActorRef clien
 {
     /// <param name="contacts">One or more host addresses, such as <c>10.0.0.1:4053</c>.</param>
     /// <exception cref="ArgumentException">The list is empty or a contact is malformed.</exception>
-    public static ReceptionistConnection Open(
-        ActorSystem system,
-        IEnumerable<string> contacts,
-        bool tls,
-        bool ownsSystem
-    )
+    public static ImmutableHashSet<ActorPath> ParseContacts(IEnumerable<string> contacts, bool tls)
     {
         var scheme = tls ? "akka.ssl.tcp" : "akka.tcp";
         var paths = contacts
@@ -43,6 +38,11 @@ internal sealed class ReceptionistConnection(ActorSystem system, IActorRef clien
             );
         }
 
+        return paths;
+    }
+
+    public static ReceptionistConnection Open(ActorSystem system, ImmutableHashSet<ActorPath> paths, bool ownsSystem)
+    {
         var settings = ClusterClientSettings.Create(system).WithInitialContacts(paths).WithBufferSize(0);
         return new(
             system,

@@ -230,6 +230,17 @@ public sealed class ClientTlsTests
         Assert.Contains("InsecureRemoting", e.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Invalid_contact_leaves_no_actor_system_listening()
+    {
+        var port = FreePort.Next();
+        Assert.Throws<ArgumentException>(() =>
+            IpvlanClient.Connect(new() { Contacts = [$"127.0.0.1:{FreePort.Next()}", "no port"], Port = port })
+        );
+        using var listener = new System.Net.Sockets.TcpListener(System.Net.IPAddress.Loopback, port);
+        Assert.Null(Record.Exception(listener.Start));
+    }
+
     private static MeshCredentials ToMeshCredentials(HostCredentials c) => new(c.Certificate, c.Authorities);
 
     private static IpvlanClient Client(int port, MeshCredentials? credentials) =>
