@@ -28,13 +28,15 @@ public enum CertificateRole : byte
 /// The identity and permissions in a certificate. The role is a URI subject alternative name, which any CA can issue:
 /// <c>ipvland:host</c>, <c>ipvland:reader</c> or <c>ipvland:client?networks=team-a-*,lab</c>.
 /// </summary>
-/// <param name="Name">The common name of its subject.</param>
+/// <param name="Name">The common name of its subject or, without one, its first DNS name.</param>
 /// <param name="Networks">Name patterns of the networks that a client may modify, or empty for all.</param>
 public sealed record PeerCertificate(string Name, CertificateRole Role, ImmutableArray<string> Networks)
 {
     private const string Scheme = "ipvland:";
     private const string NetworksKey = "?networks=";
     private const string SubjectAltNameOid = "2.5.29.17";
+    private const string CommonNameOid = "2.5.4.3";
+    private static readonly Asn1Tag DnsTag = new(TagClass.ContextSpecific, 2);
     private static readonly Asn1Tag UriTag = new(TagClass.ContextSpecific, 6);
 
     /// <summary>The SHA-256 hash in hex, used to revoke an individual certificate.</summary>
@@ -43,6 +45,12 @@ public sealed record PeerCertificate(string Name, CertificateRole Role, Immutabl
     /// <summary>Whether the role allows the holder to be a cluster member, and not only an API caller.</summary>
     public bool MayBeHost => Role is CertificateRole.None or CertificateRole.Host;
 
+    /// <summary>
+    /// The name that earlier releases took from another subject attribute, or null if it equals <see cref="Name"/>.
+    /// Existing revocations and host names may refer to it.
+    /// </summary>
+    internal string? LegacyName { get; init; }
+
     internal string RoleName => Role.ToString().ToLowerInvariant();
 
     internal DateTimeOffset NotAfter { get; init; } = DateTimeOffset.MaxValue;
@@ -50,8 +58,11 @@ public sealed record PeerCertificate(string Name, CertificateRole Role, Immutabl
     /// <exception cref="CredentialsException">The certificate has an unknown role.</exception>
     public static PeerCertificate Of(X509Certificate2 certificate)
     {
-        var name = certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
-        var uri = ReadSanUris(certificate).FirstOrDefault(u => u.StartsWith(Scheme, StringComparison.Ordinal));
+        var simpleName = certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
+        var name = LacksCommonName(certificate)
+            ? ReadAltNames(certificate, DnsTag).FirstOrDefault(simpleName)
+            : simpleName;
+        var uri = ReadAltNames(certificate, UriTag).FirstOrDefault(u => u.StartsWith(Scheme, StringComparison.Ordinal));
         var parts = (uri ?? Scheme + CertificateRole.None)[Scheme.Length..].Split(NetworksKey, 2);
         if (!Enum.TryParse<CertificateRole>(parts[0], ignoreCase: true, out var role) || !Enum.IsDefined(role))
         {
@@ -64,6 +75,7 @@ public sealed record PeerCertificate(string Name, CertificateRole Role, Immutabl
         return new(name, role, parts.Length > 1 ? [.. parts[1].Split(',')] : [])
         {
             Fingerprint = Convert.ToHexStringLower(certificate.GetCertHash(HashAlgorithmName.SHA256)),
+            LegacyName = simpleName == name ? null : simpleName,
             NotAfter = certificate.NotAfter.ToUniversalTime(),
         };
     }
@@ -82,26 +94,45 @@ public sealed record PeerCertificate(string Name, CertificateRole Role, Immutabl
     /// </summary>
     public bool IsOfHost(string host) =>
         Role == CertificateRole.None
+        || (LegacyName is not null && new PeerCertificate(LegacyName, Role, Networks).IsOfHost(host))
         || Name.Equals(host, StringComparison.OrdinalIgnoreCase)
         || (
             Name.Contains('.', StringComparison.Ordinal) != host.Contains('.', StringComparison.Ordinal)
             && Name.Split('.')[0].Equals(host.Split('.')[0], StringComparison.OrdinalIgnoreCase)
         );
 
-    private static List<string> ReadSanUris(X509Certificate2 certificate)
+    /// <param name="isListed">Looks up a name and a fingerprint in the revocation list.</param>
+    internal bool IsRevoked(Func<string, string, bool> isListed) =>
+        isListed(Name, Fingerprint) || (LegacyName is not null && isListed(LegacyName, Fingerprint));
+
+    private static bool LacksCommonName(X509Certificate2 certificate) =>
+        certificate
+            .SubjectName.EnumerateRelativeDistinguishedNames()
+            .All(part => !part.HasMultipleElements && part.GetSingleElementType().Value != CommonNameOid);
+
+    private static List<string> ReadAltNames(X509Certificate2 certificate, Asn1Tag kind)
     {
-        var uris = new List<string>();
+        var values = new List<string>();
         if (certificate.Extensions[SubjectAltNameOid] is not { } names)
-            return uris;
-        var list = new AsnReader(names.RawData, AsnEncodingRules.DER).ReadSequence();
-        while (list.HasData)
+            return values;
+        try
         {
-            if (list.PeekTag().HasSameClassAndValue(UriTag))
-                uris.Add(list.ReadCharacterString(UniversalTagNumber.IA5String, UriTag));
-            else
-                list.ReadEncodedValue();
+            var list = new AsnReader(names.RawData, AsnEncodingRules.DER).ReadSequence();
+            while (list.HasData)
+            {
+                if (list.PeekTag().HasSameClassAndValue(kind))
+                    values.Add(list.ReadCharacterString(UniversalTagNumber.IA5String, kind));
+                else
+                    list.ReadEncodedValue();
+            }
+        }
+        catch (AsnContentException)
+        {
+            throw new CredentialsException(
+                $"certificate '{certificate.Subject}' has a malformed subject alternative name. Reissue it."
+            );
         }
 
-        return uris;
+        return values;
     }
 }

@@ -40,9 +40,10 @@ internal sealed record ClusterSystem(
         ClusterListeners host
     )
     {
+        Func<string, string, bool> isListed = node.ReadModels.IsRevoked;
         var access = new AccessSetup
         {
-            IsRevoked = p => node.ReadModels.IsRevoked(p.Name, p.Fingerprint),
+            IsRevoked = p => p.IsRevoked(isListed),
             HasRevocationList = () => node.ReadModels.RevocationList.IsKnown,
             Clock = node.Clock,
         };

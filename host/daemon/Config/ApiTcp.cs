@@ -60,6 +60,7 @@ public sealed record ApiTcp(
         }
 
         var key = config.Get(ApiKeys.Key);
+        var chain = Load(config, ApiKeys.Certificate, LoadChain);
         return new(
             bind,
             config.Get(ApiKeys.TcpPort),
@@ -68,7 +69,7 @@ public sealed record ApiTcp(
             config.IsSet(ApiKeys.ClientCa) ? Load(config, ApiKeys.ClientCa, ClientAuthorities.Load) : null
         )
         {
-            Chain = Load(config, ApiKeys.Certificate, LoadChain),
+            Chain = chain,
         };
     }
 
@@ -76,6 +77,8 @@ public sealed record ApiTcp(
     {
         var certificates = new X509Certificate2Collection();
         certificates.ImportFromPemFile(file);
+        if (certificates.Count > 0)
+            KeyTypes.Check(certificates[0], file);
         return certificates;
     }
 

@@ -1,5 +1,7 @@
 using System.Collections;
 using System.CommandLine;
+using IpvlanActors.Client.Security;
+using IpvlanActors.Daemon.Security;
 
 namespace IpvlanActors.Daemon.Config;
 
@@ -48,6 +50,13 @@ internal static class ConfigCheck
         }
 
         var config = HoconFiles.Load(file, environment);
+        if (FindCertificateProblem(config) is { } unusable)
+        {
+            error.WriteLine(unusable);
+            error.WriteLine("1 error: ipvland would not connect to its cluster.");
+            return InvalidConfigExitCode;
+        }
+
         foreach (var value in SettingCatalog.All.Select(config.GetRaw))
             output.WriteLine($"{value.Setting} = {value.ToQuotedString(), -32} # {value.Origin ?? "default"}");
         return 0;
@@ -81,6 +90,20 @@ internal static class ConfigCheck
         }
 
         return problems;
+    }
+
+    private static string? FindCertificateProblem(SettingValues config)
+    {
+        try
+        {
+            if (DaemonSettings.Read(config, null, null).Tls is { } files)
+                HostCredentials.Load(files);
+            return null;
+        }
+        catch (CredentialsException e)
+        {
+            return $"{SecurityKeys.Certificate}: {e.Message}";
+        }
     }
 
     private static ConfigException? FindFirstError(SettingValues config)

@@ -54,7 +54,7 @@ internal sealed class ApiAuthentication(RequestDelegate next, DaemonContext daem
         https.ClientCertificateMode = tcp.Tokens is null
             ? ClientCertificateMode.RequireCertificate
             : ClientCertificateMode.AllowCertificate;
-        https.ClientCertificateValidation = (clientCertificate, _, _) =>
-            getSettings().Clients!.IsTrusted(clientCertificate);
+        https.ClientCertificateValidation = (clientCertificate, chain, _) =>
+            getSettings().Clients!.IsTrusted(clientCertificate, chain);
     }
 }

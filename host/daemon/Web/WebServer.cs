@@ -98,7 +98,10 @@ internal static class WebServer
             return;
         var initial = daemon.Credentials ??= HostCredentials.Load(daemon.Settings.Tls!);
         var certificate = new ReloadableCertificate(() =>
-            (CurrentCredentials().Certificate, CurrentCredentials().Authorities)
+            (
+                CurrentCredentials().Certificate,
+                [.. CurrentCredentials().Intermediates, .. CurrentCredentials().Authorities]
+            )
         );
         listen.UseHttps(
             new HttpsConnectionAdapterOptions
@@ -107,8 +110,9 @@ internal static class WebServer
                 // Send the intermediate certificates too, because a browser has only the root.
                 OnAuthenticate = (_, tls) => certificate.ApplyTo(tls),
                 ClientCertificateMode = ClientCertificateMode.RequireCertificate,
-                ClientCertificateValidation = (clientCertificate, _, _) =>
-                    CurrentCredentials().Validate(clientCertificate) is null,
+                ClientCertificateValidation = (clientCertificate, chain, _) =>
+                    CurrentCredentials().Mesh.Validate(clientCertificate, chain, mustBeHost: false) is null
+                    && new ClientAuthorities(CurrentCredentials().Authorities).IsTrusted(clientCertificate, chain),
             }
         );
 

@@ -1,0 +1,191 @@
+using System.Net.Security;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using IpvlanActors.Client.Security;
+using IpvlanActors.Daemon.Config;
+using IpvlanActors.Daemon.Security;
+using IpvlanActors.Tests.Unit.Remoting;
+using Xunit;
+
+namespace IpvlanActors.Tests.Unit.Security;
+
+/// <summary>Tests certificates in the forms that other CAs issue.</summary>
+public sealed class ExternalCaTests : IDisposable
+{
+    private const string Host = "ipvland:host";
+    private static readonly X509Certificate2 Root = SecuredHost.Authority.Certificate;
+    private static readonly X509Certificate2 Middle = Issue(Root, "CN=middle");
+    private readonly string _folder = Directory.CreateTempSubdirectory().FullName;
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [Fact]
+    public async Task Hosts_of_different_intermediates_connect_when_they_trust_the_root()
+    {
+        var other = Issue(Root, "CN=other");
+        await using var one = new RemoteSystem(Load(Root, Issue(Middle, "CN=h1", Host), Middle).ForRemoting());
+        await using var two = new RemoteSystem(Load(Root, Issue(other, "CN=h1", Host), other).ForRemoting());
+        Assert.Equal("ping", await one.Ask(two));
+    }
+
+    [Fact]
+    public async Task Intermediate_as_the_only_CA_admits_only_its_own_valid_certificates()
+    {
+        var own = Load(Middle, Issue(Middle, "CN=h1", Host));
+        await using var one = new RemoteSystem(own.ForRemoting());
+        await using var two = new RemoteSystem(own.ForRemoting());
+        Assert.Equal("ping", await one.Ask(two));
+
+        var (namesake, sibling) = (Issue(Root, "CN=middle"), Issue(Root, "CN=sibling"));
+        X509Certificate2[] issuers = [Root, namesake, sibling, own.Certificate];
+        foreach (var issuer in issuers)
+        {
+            var leaf = Issue(issuer, "CN=h1", Host);
+            Assert.NotNull(own.Validate(leaf));
+            Assert.NotNull((own with { Intermediates = [issuer, Root] }).Validate(leaf));
+        }
+
+        Assert.NotNull(own.Validate(Issue(Middle, "CN=h1", Host, days: -1)));
+        var expired = Issue(Root, "CN=expired", days: -1);
+        Assert.NotNull((own with { Authorities = [expired] }).Validate(Issue(expired, "CN=h1", Host)));
+    }
+
+    [Fact]
+    public async Task API_accepts_a_client_that_sends_its_intermediate()
+    {
+        await using var host = new SecuredHost();
+        await host.Start();
+        await host.WaitUntilRegistered();
+        var handler = new SocketsHttpHandler { UseProxy = false };
+        handler.SslOptions.RemoteCertificateValidationCallback = (_, server, _, _) => server?.Issuer == Root.Subject;
+        handler.SslOptions.ClientCertificateContext = SslStreamCertificateContext.Create(
+            Issue(Middle, "CN=user", "ipvland:reader"),
+            [Middle],
+            offline: true
+        );
+        using var http = new HttpClient(handler);
+        Assert.NotEmpty(await http.GetStringAsync($"{host.App.Urls.Single()}/v1/networks"));
+    }
+
+    [Theory]
+    [InlineData("", "h1", "h1")]
+    [InlineData("O=example", "h1", "example")]
+    [InlineData("O=example, CN=h2", "h2", "h2")]
+    public void Name_falls_back_to_the_DNS_name_and_earlier_revocations_apply(
+        string subject,
+        string name,
+        string revoked
+    )
+    {
+        var peer = PeerCertificate.Of(Issue(Root, subject, Host));
+        Assert.Equal(name, peer.Name);
+        Assert.True(peer.IsRevoked((listed, _) => listed == revoked));
+    }
+
+    [Fact]
+    public async Task Unknown_role_is_rejected_with_a_reason()
+    {
+        await using var host = new RemoteSystem(SecuredHost.Authority.Host().ForRemoting());
+        await using var peer = new RemoteSystem(
+            new HostCredentials(Issue(Root, "CN=h2", "ipvland:auditor"), [Root]).ForRemoting()
+        );
+        var logged = host.WaitForLog("rejected the certificate of 127.0.0.1: certificate h2 has the unknown role");
+        peer.EchoAt(host.Address).Tell("ping");
+        await logged;
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("has expired")]
+    [InlineData("is signed by middle")]
+    [InlineData("is for host h2")]
+    [InlineData("key type: Ed25519")]
+    [InlineData("key type: RSA with 1024 bits")]
+    public void Check_config_reports_an_unusable_certificate(string problem)
+    {
+        using var rsa = RSA.Create(1024);
+        var files = Write(
+            Root,
+            problem switch
+            {
+                "" => Issue(Root, "O=example", Host),
+                "has expired" => Issue(Root, "CN=h1", Host, days: -1),
+                "is signed by middle" => Issue(Middle, "CN=h1", Host),
+                "is for host h2" => Issue(Root, "CN=h2", Host),
+                "key type: Ed25519" => Issue(
+                    Root,
+                    "CN=h1",
+                    Host,
+                    publicKey: new(new("1.3.101.112"), null, new(new byte[32]))
+                ),
+                _ => Issue(Root, "CN=h1", Host, publicKey: new(rsa)),
+            }
+        );
+        var config = Path.Combine(_folder, "ipvland.conf");
+        File.WriteAllText(
+            config,
+            $"""
+            ipvland.host.name = h1
+            ipvland.security.tls.ca = "{files.Authorities}"
+            ipvland.security.tls.certificate = "{files.Certificate}"
+            ipvland.security.tls.key = "{files.Key}"
+            """
+        );
+        using var error = new StringWriter();
+
+        var code = ConfigCheck.Run(config, new Dictionary<string, string>(), TextWriter.Null, error);
+
+        Assert.Contains(problem, error.ToString(), StringComparison.Ordinal);
+        Assert.Equal(problem.Length == 0 ? 0 : 2, code);
+    }
+
+    /// <param name="role">The role of a certificate with the DNS name h1, or null for a CA.</param>
+    private static X509Certificate2 Issue(
+        X509Certificate2 issuer,
+        string subject,
+        string? role = null,
+        int days = 1,
+        PublicKey? publicKey = null
+    )
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var request = new CertificateRequest(
+            new X500DistinguishedName(subject),
+            publicKey ?? new(key),
+            HashAlgorithmName.SHA256
+        );
+        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(role is null, false, 0, critical: true));
+        if (role is not null)
+        {
+            var names = new SubjectAlternativeNameBuilder();
+            names.AddDnsName("h1");
+            names.AddUri(new(role));
+            request.CertificateExtensions.Add(names.Build(critical: true));
+        }
+
+        var (signer, now) = (
+            X509SignatureGenerator.CreateForECDsa(issuer.GetECDsaPrivateKey()!),
+            DateTimeOffset.UtcNow
+        );
+        var issued = request.Create(
+            issuer.SubjectName,
+            signer,
+            now.AddDays(-2),
+            now.AddDays(days),
+            RandomNumberGenerator.GetBytes(8)
+        );
+        return publicKey is null ? issued.CopyWithPrivateKey(key) : issued;
+    }
+
+    private HostCredentials Load(X509Certificate2 ca, params X509Certificate2[] chain) =>
+        HostCredentials.Load(Write(ca, chain));
+
+    private TlsFiles Write(X509Certificate2 ca, params X509Certificate2[] chain)
+    {
+        var files = new TlsFiles($"{_folder}/ca.pem", $"{_folder}/h1.pem", $"{_folder}/h1.key");
+        File.WriteAllText(files.Authorities, ca.ExportCertificatePem());
+        File.WriteAllLines(files.Certificate, chain.Select(c => c.ExportCertificatePem()));
+        File.WriteAllText(files.Key, chain[0].GetECDsaPrivateKey()?.ExportPkcs8PrivateKeyPem());
+        return files;
+    }
+}
