@@ -10,6 +10,7 @@ using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Daemon.Probe;
+using IpvlanActors.Daemon.Security;
 using IpvlanActors.Daemon.Telemetry;
 using IpvlanActors.Daemon.Web;
 using IpvlanActors.Runtime.Hosting;
@@ -37,6 +38,7 @@ public static class NodeCommand
             configFile ??= FindConfigFile();
             var config = HoconFiles.Load(configFile, Environment.GetEnvironmentVariables());
             var settings = DaemonSettings.Read(config, data, socket);
+            SystemTrustStore.HideIfUnused(settings);
             foreach (var message in PrivateFiles.Protect(configFile, settings.JournalPath))
                 await Console.Error.WriteLineAsync($"ipvland: {message}");
             using var namespaceLock = NamespaceLock.Acquire(NamespaceLock.DefaultTimeout);
