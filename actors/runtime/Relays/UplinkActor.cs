@@ -132,8 +132,16 @@ internal sealed class UplinkActor(
     /// <summary>Adjusts the links, and publishes the peers that they report.</summary>
     private void Update()
     {
-        if (_self.IsAgent && !_cluster.State.Members.IsEmpty)
+        // An agent that takes a seat stays listed as an agent until the other members know that it has joined.
+        if (
+            _self.IsAgent
+            && _roster.Current.Self is { IsAgent: false } member
+            && (member.Status != MemberStatus.Joining || _published.IsEmpty)
+        )
+        {
             _self = _self with { IsAgent = false };
+        }
+
         var peers = _self.IsAgent ? [.. _links.UpdateAsAgent()] : UpdateAsMember();
         _healthy = [.. _links.All.Where(l => l.IsHealthy)];
         _roster.Uplinks = [.. _healthy.Select(l => l.Member.Address)];

@@ -42,9 +42,8 @@ internal sealed class UplinkSet(UniqueAddress self, Func<UniqueAddress, Uplink> 
     /// <returns>The roster to use, which is empty if no member lists this agent.</returns>
     public IReadOnlyCollection<Peer> UpdateAsAgent()
     {
-        // If the members are partitioned, follow the larger side.
         var working = All.Where(l => l.IsHealthy && l.Peers.Any(p => p.Id == self && p.IsReachable)).ToList();
-        _source = working.MaxBy(l => (l.Peers.Count(p => p is { IsAgent: false, IsReachable: true }), l == _source));
+        SelectSource(working);
         if (_source is not null)
             _candidates =
             [
@@ -56,8 +55,13 @@ internal sealed class UplinkSet(UniqueAddress self, Func<UniqueAddress, Uplink> 
             preferred.Add(Open(member.Id));
         if (preferred.Exists(working.Contains) && preferred.TrueForAll(l => !l.IsHealthy || working.Contains(l)))
             CloseAllExcept(preferred);
+        SelectSource(working.Intersect(All)); // a closed link's roster would never be updated
         return _source?.Peers ?? [];
     }
+
+    /// <summary>Picks the link whose roster to use. If the members are partitioned, it is on the larger side.</summary>
+    private void SelectSource(IEnumerable<Uplink> working) =>
+        _source = working.MaxBy(l => (l.Peers.Count(p => p is { IsAgent: false, IsReachable: true }), l == _source));
 
     private bool IsRelay(Peer peer) =>
         peer is { IsAgent: false, IsStaying: true } && peer.Id != self && peer.HasRole(MemberRoles.Relays);

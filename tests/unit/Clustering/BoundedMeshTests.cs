@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
+using Akka.Actor;
 using Akka.Cluster;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Runtime.Membership;
 using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Runtime.Relays;
@@ -98,6 +100,39 @@ public sealed class BoundedMeshTests
             .RecordReport("h90", new(Host(90), default, 1, 1) { Promise = Host(0) }, null, Delay)
             .RecordReport("h91", new(Host(91), default, 1, 1), null, Delay);
         Assert.Equal(["h50", "h1", "h2", "h3", "h90"], SearchContacts.Select(search, facts, ["h50"], Delay));
+    }
+
+    [Fact]
+    public async Task Agent_keeps_two_uplinks_and_uses_the_roster_of_one_of_them()
+    {
+        var system = ActorSystem.Create(
+            "ipvland",
+            """
+            akka { loglevel = OFF, stdout-loglevel = OFF, actor.provider = cluster }
+            akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 }
+            akka.cluster.failure-detector.acceptable-heartbeat-pause = 1 h
+            """
+        );
+        var timing = new RelayTiming(Akka.Cluster.Cluster.Get(system));
+        await system.Terminate();
+        var roster = new PeerFeed();
+        roster.Write([Member(1), Member(2), Member(3), Agent(9)]);
+        var parts = FeedPart.Split(FeedId.Roster, roster.Feed.Digest, roster.Feed.GetDeltaSince(FeedMark.None));
+
+        foreach (var contact in new[] { Member(1), Member(2), Member(3) })
+        {
+            var links = new UplinkSet(Agent(9).Id, member => new(member, new(), timing), _ => { });
+            links.Attach(contact.Id);
+            var used = links.UpdateAsAgent();
+            while (links.All.FirstOrDefault(l => l.TryApply(new(1, 0, parts))) is { } replied)
+            {
+                replied.ReadPeers(FeedId.Roster);
+                used = links.UpdateAsAgent();
+            }
+
+            Assert.Equal(2, links.All.Count);
+            Assert.Contains(links.All, l => ReferenceEquals(l.Peers, used));
+        }
     }
 
     private static HostId Host(int n) => new(new Guid(n + 1, 0, 0, new byte[8]));
