@@ -185,7 +185,8 @@ public sealed class RouteTableActor : UntypedActor, IWithTimers
     /// </summary>
     private void AdvertiseHops()
     {
-        if (_node.ReadModels.Fence is not null)
+        // Before the kernel has been read, the list would be empty and peers would remove their routes to this host.
+        if (_node.ReadModels.Fence is not null || _kernel == ObservedKernel.Empty)
             return;
         var incarnation = _node.View.Current.Host.Incarnation;
         var (advertised, withdrawn) = _ownHops.Update(_node.View.Current, _kernel);

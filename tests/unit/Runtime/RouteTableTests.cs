@@ -122,6 +122,21 @@ public sealed class RouteTableTests : TestKit
     }
 
     [Fact]
+    public async Task Restarted_host_advertises_nothing_until_it_has_read_the_kernel()
+    {
+        ApplyEvents(new AddressAllocated(At, Ip.Parse("10.1.0.2"), Web, "web", AddressKind.Dynamic));
+        var observed = _node.ReadModels.Kernel.Current;
+        _node.ReadModels.Kernel.Current = observed with { Observed = ObservedKernel.Empty };
+        var cluster = CreateTestProbe();
+        var restarted = Sys.ActorOf(Props.Create<RouteTableActor>(_node, _reconciler.Ref, cluster.Ref));
+
+        restarted.Tell(OwnRoutesChanged.Instance);
+        restarted.Tell(observed);
+
+        Assert.Single((await cluster.ExpectMsgAsync<OwnRoutes>(WaitTimeout)).All);
+    }
+
+    [Fact]
     public async Task Local_routes_are_withdrawn_when_the_parent_goes_down()
     {
         ApplyEvents(new AddressAllocated(At, Ip.Parse("10.1.0.2"), Web, "web", AddressKind.Dynamic));
