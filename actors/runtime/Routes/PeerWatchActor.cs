@@ -25,6 +25,8 @@ internal sealed class PeerWatchActor(NodeContext node, NetlinkWorkerPool workers
     : UntypedActor,
         IWithTimers
 {
+    private const int MaxLoggedHosts = 7;
+
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly IActorRef _self = Context.Self;
     private readonly EchoProber _echo = new(node.ReadModels, settings, Context.GetLogger());
@@ -170,10 +172,16 @@ internal sealed class PeerWatchActor(NodeContext node, NetlinkWorkerPool workers
 
         foreach (var hop in previous.Dead.Except(current.Dead))
             _log.Info("next hop {Hop} is no longer considered dead", hop);
-        foreach (var (host, health) in current.Peers)
+        foreach (
+            var group in current
+                .Peers.Where(p => previous.GetState(p.Key) != p.Value.State)
+                .GroupBy(p => p.Value.State, p => p.Key)
+        )
         {
-            if (previous.GetState(host) != health.State)
-                _log.Info("host {Host} is {State}", node.ReadModels.Catalogue.Current.HostName(host), health.State);
+            foreach (var host in group.Take(MaxLoggedHosts))
+                _log.Info("host {Host} is {State}", node.ReadModels.Catalogue.Current.HostName(host), group.Key);
+            if (group.Count() - MaxLoggedHosts is > 0 and var more)
+                _log.Info("{Count} more hosts are {State}", more, group.Key);
         }
     }
 
