@@ -16,7 +16,10 @@ public sealed class SleepingScheduler(Config config, ILoggingAdapter log)
         IDisposable
 {
     private static readonly TimeSpan MaxDelay = TimeSpan.FromDays(40); // Within the limit of .NET timers.
-    private static readonly TimeSpan AlignmentInterval = TimeSpan.FromMilliseconds(100); // Aligns periodic work.
+    private static readonly TimeSpan MinAligned = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>The origin of aligned times. It differs between processes, so that they do not wake together.</summary>
+    private static readonly long Origin = Environment.TickCount64;
 
     private volatile bool _isStopped;
 
@@ -73,18 +76,21 @@ public sealed class SleepingScheduler(Config config, ILoggingAdapter log)
             throw new SchedulerException("Cannot schedule work after the actor system has terminated.");
         if (cancelable is not { IsCancellationRequested: true })
         {
-            new Entry(this, action, isOnce: interval is null, cancelable).Start(
-                Clamp(interval >= AlignmentInterval ? Align(delay) : delay),
-                Clamp(interval ?? Timeout.InfiniteTimeSpan)
-            );
+            new Entry(this, action, interval, cancelable).Start(delay);
         }
     }
 
-    /// <summary>Rounds a delay up to the next shared wakeup on the clock that .NET timers use.</summary>
-    private static TimeSpan Align(TimeSpan delay)
+    /// <summary>
+    /// Returns the delay until the next run of periodic work. Runs fall on multiples of the interval or of a second, so
+    /// that most share a wakeup. The delay is between a half and one and a half intervals.
+    /// </summary>
+    internal static TimeSpan Align(TimeSpan interval, long nowMilliseconds)
     {
-        var due = Environment.TickCount64 + (long)delay.TotalMilliseconds;
-        return delay + AlignmentInterval - TimeSpan.FromMilliseconds(due % (long)AlignmentInterval.TotalMilliseconds);
+        if (interval < MinAligned)
+            return interval;
+        var period = (long)interval.TotalMilliseconds;
+        var grid = period % 1000 == 0 ? 1000 : period;
+        return TimeSpan.FromMilliseconds(((nowMilliseconds + period + (grid / 2)) / grid * grid) - nowMilliseconds);
     }
 
     private static TimeSpan Clamp(TimeSpan time) => time < MaxDelay ? time : MaxDelay;
@@ -94,14 +100,14 @@ public sealed class SleepingScheduler(Config config, ILoggingAdapter log)
     {
         private readonly SleepingScheduler _scheduler;
         private readonly Action _action;
-        private readonly bool _isOnce;
+        private readonly TimeSpan? _interval;
         private readonly ITimer _timer;
         private readonly CancellationTokenRegistration _cancellation;
         private int _isRunning;
 
-        public Entry(SleepingScheduler scheduler, Action action, bool isOnce, ICancelable? cancelable)
+        public Entry(SleepingScheduler scheduler, Action action, TimeSpan? interval, ICancelable? cancelable)
         {
-            (_scheduler, _action, _isOnce) = (scheduler, action, isOnce);
+            (_scheduler, _action, _interval) = (scheduler, action, interval);
             _timer = TimeProvider.System.CreateTimer(
                 static entry => ((Entry)entry!).OnTimer(),
                 this,
@@ -112,12 +118,14 @@ public sealed class SleepingScheduler(Config config, ILoggingAdapter log)
                 ?? default;
         }
 
-        public void Start(TimeSpan delay, TimeSpan interval) => _timer.Change(delay, interval);
+        public void Start(TimeSpan delay) => _timer.Change(Clamp(delay), Timeout.InfiniteTimeSpan);
 
         /// <summary>Runs the action, unless its previous invocation is still running.</summary>
         private void OnTimer()
         {
-            if (_isOnce || _scheduler._isStopped)
+            if (_interval is { } interval && !_scheduler._isStopped)
+                Start(Align(interval, Environment.TickCount64 - Origin));
+            else
                 Stop();
             if (
                 _scheduler._isStopped

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.TestKit.Xunit2;
+using IpvlanActors.Runtime;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
@@ -28,6 +29,14 @@ public class SleepingSchedulerTests()
         ExpectMsg("later");
         ExpectNoMsg(Later);
     }
+
+    [Theory]
+    [InlineData(500, 1003, 497)]
+    [InlineData(500, 999, 501)]
+    [InlineData(4000, 1300, 3700)]
+    [InlineData(20, 1003, 20)]
+    public void Periodic_work_is_aligned_to_shared_wakeups(int interval, long now, int expected) =>
+        Assert.Equal(expected, SleepingScheduler.Align(TimeSpan.FromMilliseconds(interval), now).TotalMilliseconds);
 
     [Fact]
     public void Repeating_action_survives_exceptions_and_can_cancel_itself()
