@@ -82,6 +82,27 @@ public static class RefusalCodes
     /// <summary>The clusters cannot merge until the listed conflicts are resolved.</summary>
     public const string MergeConflict = "merge-conflict";
 
+    /// <summary>The join token is malformed, unknown, revoked or for another cluster or host.</summary>
+    public const string TokenInvalid = "token-invalid";
+
+    /// <summary>The join token has expired.</summary>
+    public const string TokenExpired = "token-expired";
+
+    /// <summary>Another host of the cluster has this name.</summary>
+    public const string HostExists = "host-exists";
+
+    /// <summary>The clocks of two hosts differ too much for certificates to be issued.</summary>
+    public const string ClockSkew = "clock-skew";
+
+    /// <summary>The host already belongs to a cluster.</summary>
+    public const string AlreadyMember = "already-member";
+
+    /// <summary>The command requires a cluster created with <c>ipvlanctl cluster init</c>.</summary>
+    public const string NotEnrolled = "not-enrolled";
+
+    /// <summary>The host does not have the private key of the cluster's CA.</summary>
+    public const string CaKeyMissing = "ca-key-missing";
+
     /// <summary>This host cannot leave because no other host can run the registry.</summary>
     public const string RegistryHere = "registry-on-this-host";
 

@@ -70,3 +70,19 @@ public sealed record ReserveNetwork(
 
 /// <summary>Releases a removed network's name and subnets for reuse.</summary>
 public sealed record FreeNetworkName(Stamp Stamp, NetworkId Network, long Events) : RegistryCommand(Stamp);
+
+/// <inheritdoc cref="JoinTokenCreated"/>
+public sealed record CreateJoinToken(Stamp Stamp, string Hash, TimeSpan Lifetime, string Replaces)
+    : RegistryCommand(Stamp);
+
+public sealed record RevokeJoinToken(Stamp Stamp, string TokenId) : RegistryCommand(Stamp);
+
+/// <summary>Checks a join token and reserves a host name for a key.</summary>
+public sealed record EnrolHost(Stamp Stamp, string Name, string KeyHash, string TokenHash) : RegistryCommand(Stamp)
+{
+    /// <summary>The names of the hosts that are reachable now.</summary>
+    public ImmutableArray<string> Reachable { get; init; } = [];
+
+    /// <summary>The last published state, with the hosts and revocations that a recovering registry may lack.</summary>
+    public Catalogue Published { get; init; } = Catalogue.Empty;
+}

@@ -46,6 +46,10 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
             AllowAccess c when state.Revoked.ContainsKey(c.Holder) => Accept(new AccessAllowed(c.Stamp, c.Holder)),
             AllowAccess => Accept(),
 
+            CreateJoinToken c => EnrolmentRules.Decide(c, state.Enrolment),
+            RevokeJoinToken c => EnrolmentRules.Decide(c, state.Enrolment),
+            EnrolHost c => EnrolmentRules.Decide(c, state),
+
             ReserveNetwork c when state.Networks.ContainsKey(c.Network) => Accept(),
             ReserveNetwork c when state.RemovedNetworks.Contains(c.Network) => Refuse(
                 RefusalCodes.NetworkUnknown,
@@ -76,10 +80,14 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
                 Machines = e.Machine.Length > 0 ? state.Machines.SetItem(e.Id, e.Machine) : state.Machines,
                 Forgotten = state.Forgotten.Remove(e.Id),
             },
-            RegistryDoubted e => state with { Adopted = Math.Max(state.Adopted ?? 0, e.Version) },
+            RegistryDoubted e => state with
+            {
+                Enrolment = EnrolmentState.Empty,
+                Adopted = Math.Max(state.Adopted ?? 0, e.Version),
+            },
             TestimonyAdopted e => state with { Adopted = Math.Max(state.Adopted ?? 0, e.Version) },
             RegistryTrusted e => state with { Adopted = null, RetiredEvents = state.RetiredEvents + e.Lost },
-            ClusterFounded e => state with { Cluster = e.Id, Term = e.Term },
+            ClusterFounded e => state with { Cluster = e.Id, Term = e.Term, Enrolment = EnrolmentState.Empty },
             HostForgotten e => state.With(
                 new RemovedHost(e.Id, state.Tombstones.HostRemovals.GetValueOrDefault(e.Id) + 1)
             ) with
@@ -87,6 +95,7 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
                 Hosts = state.Hosts.Remove(e.Id),
                 Machines = state.Machines.Remove(e.Id),
                 Forgotten = state.Forgotten.Add(e.Id),
+                Enrolment = state.Enrolment.WithoutClaim(state.Hosts.GetValueOrDefault(e.Id)?.Name ?? ""),
             },
             AccessRevoked e => state with { Revoked = state.Revoked.SetItem(e.Holder, e.Stamp) },
             AccessAllowed e when state.Revoked.TryGetValue(e.Holder, out var since) => state.With(
@@ -95,6 +104,9 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
             {
                 Revoked = state.Revoked.Remove(e.Holder),
             },
+            JoinTokenCreated e => state with { Enrolment = state.Enrolment.With(e) },
+            JoinTokenRevoked e => state with { Enrolment = state.Enrolment.WithoutToken(e.TokenId) },
+            HostEnrolled e => state with { Enrolment = state.Enrolment.With(e) },
             NetworkNameReserved e => state.With(e.Network, e.Spec),
             NetworkNameFreed e => ApplyNameFreed(state, e),
             TombstoneRecorded e => state.With(e.Tombstone),

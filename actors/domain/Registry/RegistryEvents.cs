@@ -79,3 +79,15 @@ public sealed record ConflictsChanged(Stamp Stamp, ImmutableArray<Conflict> Conf
 
     public override int GetHashCode() => Stamp.GetHashCode();
 }
+
+/// <summary>An operator created a token with which hosts can join the cluster.</summary>
+/// <param name="Hash">The token's SHA-256 in hex. The token itself is never stored.</param>
+/// <param name="Replaces">The only name that may use the token, even if a lost host has it. Empty for any.</param>
+public sealed record JoinTokenCreated(Stamp Stamp, string Hash, DateTimeOffset Expires, string Replaces)
+    : RegistryEvent(Stamp);
+
+public sealed record JoinTokenRevoked(Stamp Stamp, string TokenId) : RegistryEvent(Stamp);
+
+/// <summary>A host presented a valid join token. Persisted before its certificate is issued.</summary>
+/// <param name="KeyHash">The SHA-256 of the host's public key, in hex.</param>
+public sealed record HostEnrolled(Stamp Stamp, string Name, string KeyHash, string TokenId) : RegistryEvent(Stamp);

@@ -54,6 +54,10 @@ public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long Reti
     [JsonIgnore]
     public ImmutableHashSet<NetworkId> RemovedNetworks { get; private init; } = [];
 
+    /// <summary>Cleared when the registry moves or recovers, because its journal may then lack revocations.</summary>
+    [JsonIgnore]
+    public EnrolmentState Enrolment { get; init; } = EnrolmentState.Empty;
+
     public ImmutableArray<Conflict> Conflicts { get; init; } = [];
 
     private ImmutableQueue<RemovedNetwork> RemovalOrder { get; init; } = [];

@@ -9,6 +9,8 @@ internal sealed class AccessHandler(NodeContext node, CommandBackend backend)
 {
     private static readonly TimeSpan CatalogueTimeout = TimeSpan.FromSeconds(10);
 
+    public Task<Result<JoinTokenList>> Handle(EnrolmentCommand command) => backend.AskRegistry(command.Request);
+
     public async Task<Result<AccessReply>> Handle(ChangeAccessCommand command)
     {
         var holder = NormalizeHolder(command.Holder);

@@ -1,4 +1,5 @@
 using IpvlanActors.Runtime.Load;
+using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Commands;
 
@@ -52,7 +53,7 @@ internal sealed class CommandAdmission
     private ConcurrencyLimit? GetLimit(INodeCommand command) =>
         command switch
         {
-            ForgetHostCommand or LeaveClusterCommand or ChangeAccessCommand => null,
+            ForgetHostCommand or LeaveClusterCommand or ChangeAccessCommand or EnrolmentCommand => null,
             FormClusterCommand or PromoteHostCommand or MergeClusterCommand => null,
             CreateNetworkCommand or BindNetworkCommand or ChooseSubnetCommand => _networks,
             RemoveNetworkCommand or UnbindNetworkCommand or LeaveEndpointCommand or RemoveEndpointCommand => _removals,

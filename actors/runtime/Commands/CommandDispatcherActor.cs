@@ -4,6 +4,7 @@ using Akka.Actor;
 using Akka.Event;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Runtime.Networks;
+using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Runtime.Telemetry;
 using IpvlanActors.Runtime.Watching;
 
@@ -141,6 +142,7 @@ internal sealed class CommandDispatcherActor : UntypedActor
             ReleaseReservationCommand c => await _reserveAddress.Handle(c),
 
             ForgetHostCommand c => await _cluster.Handle(c),
+            EnrolmentCommand c => await _access.Handle(c),
             ChangeAccessCommand c => await _access.Handle(c),
             LeaveClusterCommand => await _cluster.LeaveCluster(),
             MergeClusterCommand c => await _merge.Handle(c),

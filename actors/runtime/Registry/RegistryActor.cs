@@ -28,6 +28,7 @@ internal sealed class RegistryActor
 
     private readonly HostRegistration _registration;
     private readonly HostRemoval _removal;
+    private readonly HostAdmission _admission;
     private readonly RegistryRecovery _recovery;
     private readonly RegisteredNetworks _networks;
     private readonly ReportedNetworks _reported = new();
@@ -40,6 +41,7 @@ internal sealed class RegistryActor
         (_node, _publisher) = (node, publisher);
         _actors = new(Context, node, hosts);
         _recovery = new(this, node, hosts);
+        _admission = new(this, node, hosts);
         _removal = new(this, node, hosts, _recovery);
         _registration = new(this, node, hosts, _recovery);
         _networks = new(this, node, _actors, _registration, _recovery, OnNetworksRecovered);
@@ -154,7 +156,10 @@ internal sealed class RegistryActor
                 break;
 
             case ChangeAccessRequest access when !PendingState.IsDoubted:
-                ChangeAccess(access, Sender);
+                _admission.Handle(access, Sender);
+                break;
+            case IEnrolmentRequest enrolment:
+                _admission.Handle(enrolment, Sender);
                 break;
 
             case HostReportPart part:
@@ -186,18 +191,6 @@ internal sealed class RegistryActor
                 break;
         }
     }
-
-    private void ChangeAccess(ChangeAccessRequest request, IActorRef replyTo) =>
-        Decide(
-            request.IsRevoked
-                ? new RevokeAccess(request.Stamp, request.Holder)
-                : new AllowAccess(request.Stamp, request.Holder),
-            PersistCallback.OnSuccess(replyTo, () =>
-            {
-                Publish();
-                replyTo.Tell(new AccessChanged(Version));
-            })
-        );
 
     /// <summary>Called once all networks have been recovered.</summary>
     private void OnNetworksRecovered()

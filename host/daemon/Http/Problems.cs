@@ -58,6 +58,11 @@ internal static class Problems
             or RefusalCodes.ReferenceAmbiguous
             or RefusalCodes.HostAlive
             or RefusalCodes.MergeConflict
+            or RefusalCodes.HostExists
+            or RefusalCodes.ClockSkew
+            or RefusalCodes.AlreadyMember
+            or RefusalCodes.NotEnrolled
+            or RefusalCodes.CaKeyMissing
             or RefusalCodes.RegistryHere
             or RefusalCodes.KeyReused => StatusCodes.Status409Conflict,
             RefusalCodes.RegistryUnreachable

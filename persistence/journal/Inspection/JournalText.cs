@@ -57,6 +57,9 @@ public static class JournalText
             HostForgotten e => e.Id == e.Stamp.Host
                 ? $"host {Short(e.Id)} left the cluster"
                 : $"host {Short(e.Id)} removed from the cluster, requested on host {Short(e.Stamp.Host)}",
+            JoinTokenCreated e => $"join token {EnrolmentState.GetTokenId(e.Hash)} created, valid until {e.Expires:u}",
+            JoinTokenRevoked e => $"join token {e.TokenId} revoked",
+            HostEnrolled e => $"host {e.Name} enrolled with join token {e.TokenId}",
             AccessRevoked e => $"access revoked for {e.Holder} on all hosts",
             AccessAllowed e => $"access restored for {e.Holder}",
             RegistryDoubted e => $"registry paused allocation at version {e.Version} for recovery: {e.Why}",

@@ -43,6 +43,35 @@ internal static class RegistryMapping
 
     public static AccessAllowed ToDomain(this Schema.AccessAllowed p) => new(p.Stamp.ToDomain(), p.Holder);
 
+    public static Schema.JoinTokenCreated ToProto(this JoinTokenCreated e) =>
+        new()
+        {
+            Stamp = e.Stamp.ToProto(),
+            Hash = e.Hash,
+            Expires = e.Expires.ToUnixTimeMilliseconds(),
+            Replaces = e.Replaces,
+        };
+
+    public static JoinTokenCreated ToDomain(this Schema.JoinTokenCreated p) =>
+        new(p.Stamp.ToDomain(), p.Hash, DateTimeOffset.FromUnixTimeMilliseconds(p.Expires), p.Replaces);
+
+    public static Schema.JoinTokenRevoked ToProto(this JoinTokenRevoked e) =>
+        new() { Stamp = e.Stamp.ToProto(), TokenId = e.TokenId };
+
+    public static JoinTokenRevoked ToDomain(this Schema.JoinTokenRevoked p) => new(p.Stamp.ToDomain(), p.TokenId);
+
+    public static Schema.HostEnrolled ToProto(this HostEnrolled e) =>
+        new()
+        {
+            Stamp = e.Stamp.ToProto(),
+            Name = e.Name,
+            KeyHash = e.KeyHash,
+            TokenId = e.TokenId,
+        };
+
+    public static HostEnrolled ToDomain(this Schema.HostEnrolled p) =>
+        new(p.Stamp.ToDomain(), p.Name, p.KeyHash, p.TokenId);
+
     public static Schema.RegistryDoubted ToProto(this RegistryDoubted e) =>
         new()
         {

@@ -67,5 +67,10 @@ internal static partial class ClusterSamples
         YG1 0809
         FN1 0a10a0a1a2a3a4a5a6a7a8a9aaabacadaeaf
         MA1 0a3f0a10a0a1a2a3a4a5a6a7a8a9aaabacadaeaf180120028801019001019a0120616b6b612e7463703a2f2f6970766c616e644031302e302e302e313a34303533
+        JC1 0a1908f6c1e285e3681210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf12026162183c22026832
+        JR1 0a1908f6c1e285e3681210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf12026162
+        JQ1 0a1908f6c1e285e3681210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf
+        JE1 0a1908f6c1e285e3681210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf120268321a02636422026162
+        JL1 0a2a0a1908f6c1e285e3681210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf1202616218fba0f1c2b13422026832
         """.Split('\n', StringSplitOptions.RemoveEmptyEntries);
 }

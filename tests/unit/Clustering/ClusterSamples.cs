@@ -250,6 +250,11 @@ internal static partial class ClusterSamples
             },
             TimeSpan.Zero
         ),
+        new CreateJoinTokenRequest(At, "ab", 60, "h2"),
+        new RevokeJoinTokenRequest(At, "ab"),
+        new ListJoinTokensRequest(At),
+        new EnrolHostRequest(At, "h2", "cd", "ab"),
+        new JoinTokenList([new(At, "ab", Time, "h2")]),
     ];
 
     private static ImmutableSortedDictionary<string, string> Texts(params (string Key, string Value)[] pairs) =>

@@ -80,5 +80,8 @@ internal static partial class EventSamples
         ClaimsMerged 0a1908fba0f1c2b1341210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf1210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf1807
         BlockContested 0a1908fba0f1c2b1341210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf122a0a080a040a010000101a121e0a080a040a010000101a1210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf1807
         ContestResolved 0a1908fba0f1c2b1341210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf12080a040a010000101a
+        JoinTokenCreated 0a1908fba0f1c2b1341210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf1202616218fba0f1c2b13422026832
+        JoinTokenRevoked 0a1908fba0f1c2b1341210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf12026162
+        HostEnrolled 0a1908fba0f1c2b1341210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf120268321a02636422026162
         """.Split('\n');
 }

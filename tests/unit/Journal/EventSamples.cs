@@ -219,6 +219,9 @@ internal static partial class EventSamples
         new ClaimsMerged(At, Host, 7),
         new BlockContested(At, Prefix.Parse("10.1.0.0/26"), new([new(Prefix.Parse("10.1.0.0/26"), Host, 7)])),
         new ContestResolved(At, Prefix.Parse("10.1.0.0/26")),
+        new JoinTokenCreated(At, "ab", At.At, "h2"),
+        new JoinTokenRevoked(At, "ab"),
+        new HostEnrolled(At, "h2", "cd", "ab"),
     ];
 
     private static VlanId Vlan(int number) =>

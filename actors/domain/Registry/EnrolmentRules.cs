@@ -1,0 +1,107 @@
+using IpvlanActors.Domain.Deciding;
+
+namespace IpvlanActors.Domain.Registry;
+
+/// <summary>Decides which join tokens exist and which hosts may obtain a certificate with them.</summary>
+public static class EnrolmentRules
+{
+    public const int MaxTokens = 200;
+
+    private const string NewTokenAdvice = "Run 'ipvlanctl cluster token create' on a cluster host to get a new one.";
+
+    public static readonly TimeSpan MaxLifetime = TimeSpan.FromDays(3650);
+
+    /// <summary>How long a name stays reserved for a host that has enrolled but not yet registered.</summary>
+    public static readonly TimeSpan ClaimLifetime = TimeSpan.FromMinutes(10);
+
+    internal static Decision<RegistryEvent> Decide(CreateJoinToken command, EnrolmentState state)
+    {
+        if (state.Tokens.ContainsKey(EnrolmentState.GetTokenId(command.Hash)))
+            return Outcome.Accept<RegistryEvent>();
+        return state.GetValidTokens(command.Stamp.At).Length >= MaxTokens
+            ? Refuse(
+                RefusalCodes.RequestInvalid,
+                $"the cluster already has {MaxTokens} join tokens. Reuse one, or remove one with "
+                    + "'ipvlanctl cluster token revoke'."
+            )
+            : Outcome.Accept<RegistryEvent>(
+                new JoinTokenCreated(command.Stamp, command.Hash, command.Stamp.At + command.Lifetime, command.Replaces)
+            );
+    }
+
+    internal static Decision<RegistryEvent> Decide(RevokeJoinToken command, EnrolmentState state) =>
+        state.Tokens.ContainsKey(command.TokenId)
+            ? Outcome.Accept<RegistryEvent>(new JoinTokenRevoked(command.Stamp, command.TokenId))
+            : Refuse(
+                RefusalCodes.TokenInvalid,
+                $"join token {command.TokenId} not found. Run 'ipvlanctl cluster token ls' to list the IDs."
+            );
+
+    internal static Decision<RegistryEvent> Decide(EnrolHost command, RegistryState state)
+    {
+        var id = EnrolmentState.GetTokenId(command.TokenHash);
+        if (!state.Enrolment.Tokens.TryGetValue(id, out var token) || token.Hash != command.TokenHash)
+        {
+            return Refuse(
+                RefusalCodes.TokenInvalid,
+                $"join token {id} is unknown: it was mistyped or revoked, or the registry has moved or recovered "
+                    + $"since it was created. {NewTokenAdvice}"
+            );
+        }
+
+        if (command.Stamp.At >= token.Expires)
+            return Refuse(RefusalCodes.TokenExpired, $"join token {id} expired at {token.Expires:u}. {NewTokenAdvice}");
+        if (token.Replaces.Length > 0 && token.Replaces != command.Name)
+        {
+            return Refuse(
+                RefusalCodes.TokenInvalid,
+                $"join token {id} is only for host {token.Replaces}, not {command.Name}. {NewTokenAdvice}"
+            );
+        }
+
+        var enrolled = new HostEnrolled(command.Stamp, command.Name, command.KeyHash, id);
+        var isRepeated = state.Enrolment.Claims.Exists(c =>
+            (c.Name, c.KeyHash, c.TokenId) == (command.Name, command.KeyHash, id)
+            && command.Stamp.At - c.Stamp.At < ClaimLifetime / 2
+        );
+        return CheckName(command, state, token) ?? Outcome.Accept<RegistryEvent>(isRepeated ? [] : [enrolled]);
+    }
+
+    /// <summary>Returns the refusal, or null if the host may use the name.</summary>
+    private static Decision<RegistryEvent>? CheckName(EnrolHost command, RegistryState state, JoinTokenCreated token)
+    {
+        var (name, published) = (command.Name, state.IsDoubted ? command.Published : Catalogue.Empty);
+        if (state.Revoked.Keys.Concat(published.Revoked.Keys).FirstOrDefault(Matches) is { } revoked)
+        {
+            return Refuse(
+                RefusalCodes.Forbidden,
+                $"the name {revoked} is revoked in this cluster. Change ipvland.host.name, or run "
+                    + $"'ipvlanctl access allow {revoked}' on a cluster host."
+            );
+        }
+
+        var claims = state.Enrolment.Claims.FindAll(c => Matches(c.Name));
+        if (claims.Exists(c => c.Name == name && c.KeyHash == command.KeyHash))
+            return null;
+
+        // A replacement token admits one key, so that two machines cannot both take the name.
+        var isTaken =
+            token.Replaces.Length > 0
+                ? command.Reachable.Any(Matches) || claims.Exists(c => c.Stamp.At >= token.Stamp.At)
+                : state.Hosts.Values.Concat(published.Hosts.Values).Any(h => Matches(h.Name))
+                    || claims.Exists(c => command.Stamp.At - c.Stamp.At < ClaimLifetime);
+        return isTaken
+            ? Refuse(
+                RefusalCodes.HostExists,
+                $"the cluster already has a host named {name}. Set a unique ipvland.host.name and restart ipvland. "
+                    + "To replace that host, wait until it is unreachable and join with a token from "
+                    + $"'ipvlanctl cluster token create --replace {name}'."
+            )
+            : null;
+
+        bool Matches(string other) => EnrolmentState.IsSameName(name, other);
+    }
+
+    private static Decision<RegistryEvent> Refuse(string code, string text) =>
+        Outcome.Refuse<RegistryEvent>(code, text);
+}

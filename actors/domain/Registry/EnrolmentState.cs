@@ -1,0 +1,52 @@
+using System.Collections.Immutable;
+
+namespace IpvlanActors.Domain.Registry;
+
+/// <summary>The registry's join tokens, and the key that last enrolled under each host name.</summary>
+/// <param name="Tokens">The tokens by ID, including recently expired ones.</param>
+public sealed record EnrolmentState(
+    ImmutableDictionary<string, JoinTokenCreated> Tokens,
+    ImmutableList<HostEnrolled> Claims
+)
+{
+    private const int TokenIdLength = 12;
+
+    /// <summary>Expired tokens are kept this long, so that the error can name the expiry as the cause.</summary>
+    private static readonly TimeSpan ExpiredRetention = TimeSpan.FromDays(30);
+
+    public static EnrolmentState Empty { get; } = new([], []);
+
+    public static string GetTokenId(string hash) => hash[..Math.Min(hash.Length, TokenIdLength)];
+
+    /// <summary>
+    /// Returns whether one certificate would be valid for both names. Case is ignored, and a short name matches a
+    /// qualified one.
+    /// </summary>
+    public static bool IsSameName(string first, string second) =>
+        first.Equals(second, StringComparison.OrdinalIgnoreCase)
+        || first.Equals(second.Split('.')[0], StringComparison.OrdinalIgnoreCase)
+        || second.Equals(first.Split('.')[0], StringComparison.OrdinalIgnoreCase);
+
+    public ImmutableArray<JoinTokenCreated> GetValidTokens(DateTimeOffset now) =>
+        [.. Tokens.Values.Where(t => now < t.Expires)];
+
+    internal EnrolmentState With(JoinTokenCreated token)
+    {
+        var obsolete = Tokens.Where(t => token.Stamp.At - t.Value.Expires > ExpiredRetention).Select(t => t.Key);
+        return this with { Tokens = Tokens.RemoveRange(obsolete).SetItem(GetTokenId(token.Hash), token) };
+    }
+
+    internal EnrolmentState With(HostEnrolled claim) =>
+        this with
+        {
+            Claims = WithoutClaim(claim.Name).Claims.Add(claim),
+        };
+
+    internal EnrolmentState WithoutToken(string id) => this with { Tokens = Tokens.Remove(id) };
+
+    internal EnrolmentState WithoutClaim(string name) =>
+        this with
+        {
+            Claims = Claims.RemoveAll(c => IsSameName(c.Name, name)),
+        };
+}

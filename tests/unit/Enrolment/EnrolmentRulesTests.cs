@@ -1,0 +1,122 @@
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Registry;
+using Xunit;
+
+namespace IpvlanActors.Tests.Unit.Enrolment;
+
+public class EnrolmentRulesTests
+{
+    private const string Token = "aaaaaaaaaaaa1111";
+    private const string Replacement = "bbbbbbbbbbbb2222";
+    private static readonly HostId Host = HostId.Parse("a0a1a2a3a4a5a6a7a8a9aaabacadaeaf");
+
+    private RegistryState _state = RegistryDecider.Initial;
+    private DateTimeOffset _time = DateTimeOffset.UnixEpoch;
+
+    public EnrolmentRulesTests()
+    {
+        Run(new RegisterHost(Now, "h1"));
+        Run(new CreateJoinToken(Now, Token, TimeSpan.FromHours(1), ""));
+    }
+
+    private Stamp Now => new(_time += TimeSpan.FromSeconds(1), Host);
+
+    [Fact]
+    public void First_key_wins_a_name_and_can_retry_before_and_after_registering()
+    {
+        Assert.Null(Enrol("h2", "first"));
+        Assert.Equal(RefusalCodes.HostExists, Enrol("h2", "second"));
+        Assert.Null(Enrol("h2", "first"));
+        Run(new RegisterHost(Now, "h2"));
+        _time += EnrolmentRules.ClaimLifetime;
+        Assert.Equal(RefusalCodes.HostExists, Enrol("h2", "second"));
+        Assert.Null(Enrol("h2", "first"));
+    }
+
+    [Fact]
+    public void Name_is_released_when_its_host_never_registers_or_is_forgotten()
+    {
+        Assert.Null(Enrol("h2", "first"));
+        _time += EnrolmentRules.ClaimLifetime;
+        Assert.Null(Enrol("h2", "second"));
+        Run(new RegisterHost(Now, "h2"));
+        Run(new ForgetHost(Now, Host));
+        Assert.Null(Enrol("h2", "third"));
+    }
+
+    [Theory]
+    [InlineData("h1")]
+    [InlineData("H1")]
+    [InlineData("h1.example.com")]
+    public void Equivalent_of_a_registered_or_revoked_name_is_refused(string name)
+    {
+        Assert.Equal(RefusalCodes.HostExists, Enrol(name));
+        Run(new ForgetHost(Now, Host));
+        Run(new RevokeAccess(Now, "h1"));
+        Assert.Equal(RefusalCodes.Forbidden, Enrol(name));
+    }
+
+    [Fact]
+    public void Wrong_expired_and_revoked_tokens_are_refused()
+    {
+        Assert.Equal(RefusalCodes.TokenInvalid, Enrol("h2", token: Token[..^1] + "0"));
+        _time += TimeSpan.FromHours(1);
+        Assert.Equal(RefusalCodes.TokenExpired, Enrol("h2"));
+        Assert.Empty(_state.Enrolment.GetValidTokens(_time));
+        Assert.Null(Run(new RevokeJoinToken(Now, EnrolmentState.GetTokenId(Token))));
+        Assert.Equal(RefusalCodes.TokenInvalid, Enrol("h2"));
+    }
+
+    [Fact]
+    public void Replacement_token_admits_one_key_for_its_unreachable_host()
+    {
+        Run(new CreateJoinToken(Now, Replacement, TimeSpan.FromHours(1), "h1"));
+        Assert.Equal(RefusalCodes.TokenInvalid, Enrol("h2", "first", Replacement));
+        Assert.Equal(
+            RefusalCodes.HostExists,
+            Run(new EnrolHost(Now, "h1", "first", Replacement) { Reachable = ["h1"] })
+        );
+        Assert.Null(Enrol("h1", "first", Replacement));
+        Assert.Equal(RefusalCodes.HostExists, Enrol("h1", "second", Replacement));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Tokens_end_when_the_registry_moves_or_recovers(bool moves)
+    {
+        Run(moves ? new InitializeCluster(Now, Host.Value, 2, default) : new BeginRegistryRecovery(Now, "restored", 1));
+        Assert.Equal(RefusalCodes.TokenInvalid, Enrol("h2"));
+    }
+
+    [Fact]
+    public void Recovering_registry_protects_the_names_in_the_last_catalogue()
+    {
+        var published = Catalogue.Empty with { Hosts = _state.Hosts };
+        _state = RegistryDecider.Initial;
+        Run(new BeginRegistryRecovery(Now, "promoted", 0));
+        Run(new CreateJoinToken(Now, Token, TimeSpan.FromHours(1), ""));
+        Assert.Equal(RefusalCodes.HostExists, Run(new EnrolHost(Now, "h1", "key", Token) { Published = published }));
+    }
+
+    [Fact]
+    public void Number_of_valid_tokens_is_limited()
+    {
+        for (var n = 1; n < EnrolmentRules.MaxTokens; n++)
+            Assert.Null(Run(new CreateJoinToken(Now, $"{n}", TimeSpan.FromHours(1), "")));
+        Assert.Equal(RefusalCodes.RequestInvalid, Run(new CreateJoinToken(Now, "extra", TimeSpan.FromHours(1), "")));
+    }
+
+    private string? Enrol(string name, string key = "key", string token = Token) =>
+        Run(new EnrolHost(Now, name, key, token));
+
+    /// <summary>Applies a command and returns its refusal code, or null.</summary>
+    private string? Run(RegistryCommand command)
+    {
+        var decision = RegistryDecider.Decide(command, _state);
+        if (decision is Decision<RegistryEvent>.Accepted accepted)
+            _state = accepted.Events.Aggregate(_state, RegistryDecider.Evolve);
+        return (decision as Decision<RegistryEvent>.Refused)?.Reason.Code;
+    }
+}
