@@ -45,7 +45,12 @@ public sealed record NodeContext(
     /// <inheritdoc cref="BlockAnnouncements.Table"/>
     public uint BgpTable { get; init; }
 
-    public Fabric Fabric { get; init; } = Fabric.None;
+    /// <summary>The current tunnel settings, which follow this host's cluster address.</summary>
+    public Fabric Fabric
+    {
+        get => ReadModels.Fabric.Current;
+        init => ReadModels.Fabric.Current = value;
+    }
 
     public BlockAnnouncements Announcements => new(BgpTable, !ReadModels.IsFenced);
 

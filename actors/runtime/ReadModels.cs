@@ -85,7 +85,10 @@ public sealed record ReadModels(HostViewStore View)
 
     public Latest<ClusterReadModel> Cluster { get; } = new(ClusterReadModel.Empty);
 
-    /// <summary>The configuration names seeds, so this host is not standalone. Set once at startup.</summary>
+    /// <inheritdoc cref="NodeContext.Fabric"/>
+    public Latest<Fabric> Fabric { get; } = new(Domain.Kernel.Fabric.None);
+
+    /// <summary>The configuration names seeds, so this host is not standalone.</summary>
     public bool HasSeeds { get; internal set; }
 
     /// <summary>

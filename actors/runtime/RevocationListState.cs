@@ -7,6 +7,7 @@ namespace IpvlanActors.Runtime;
 public sealed class RevocationListState(ReadModels models)
 {
     private volatile bool _isKnown;
+    private volatile bool _isJoining;
 
     /// <summary>
     /// Whether this host has the revocation list. Stays true until shutdown, even if the registry becomes unreachable.
@@ -34,6 +35,9 @@ public sealed class RevocationListState(ReadModels models)
         }
     }
 
+    /// <summary>Stops or resumes trusting the list of a standalone host, which is about to join a cluster.</summary>
+    public void SetJoining(bool isJoining) => (_isJoining, _isKnown) = (isJoining, false);
+
     private bool HasClusterCatalogue()
     {
         // A journal restored from a backup lacks the revocations made after that backup.
@@ -57,7 +61,8 @@ public sealed class RevocationListState(ReadModels models)
 
         // Registry state that lists only one host may be left over from standalone use or follow data loss. Trust it
         // only if a running registry sent it and the cluster has no other host.
-        return models.Compared.Current.Version > 0
+        return !_isJoining
+            && models.Compared.Current.Version > 0
             && models.Cluster.Current.Members.All(m => m.IsSelf || m.Host is null);
     }
 }

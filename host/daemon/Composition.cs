@@ -88,8 +88,8 @@ public static class Composition
         {
             ClusterSetup = ClusterSetup(current, RegistryJournal.CreateMonitor(models)),
             RegistryStore = settings is { Registry: true, Journal.IsShared: true } ? settings.Journal.Identify : null,
-            Probe = CreateProbeSettings(settings),
-            ServesClients = settings.ServesClients,
+            Probe = CreateProbeSettings(current),
+            ClusterOptions = () => new(ClusterConfig(current(), host), current().ServesClients),
             OpenHistory = () => new HostHistory(settings.JournalPath),
         };
         var node = system.ActorOf(Props.Create<NodeActor>(context, machine), "node");
@@ -100,14 +100,13 @@ public static class Composition
     /// <summary>
     /// Disables probing on a loopback-only node, which has no remote next hops and must not open a public port.
     /// </summary>
-    private static ProbeSettings CreateProbeSettings(DaemonSettings settings)
+    private static ProbeSettings CreateProbeSettings(Func<DaemonSettings> current)
     {
-        var (port, interval, count) = settings.Probe;
-        return new(
-            interval,
-            count,
-            port == 0 || IPAddress.IsLoopback(settings.Bind) ? null : onReply => UdpEcho.Open(port, onReply)
-        );
+        var (port, interval, count) = current().Probe;
+        return new(interval, count, port == 0 ? null : onReply => UdpEcho.Open(port, onReply))
+        {
+            IsEnabled = () => !IPAddress.IsLoopback(current().Bind),
+        };
     }
 
     private static Akka.Configuration.Config HostConfig(DaemonSettings settings) =>

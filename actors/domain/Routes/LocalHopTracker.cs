@@ -18,6 +18,9 @@ public sealed class LocalHopTracker(Fabric? fabric = null)
 
     public IEnumerable<HopAdvertisement> All => _ads.Values.SelectMany(ads => ads);
 
+    /// <summary>Changes the tunnel settings. The next update rechecks all networks.</summary>
+    public void SetFabric(Fabric value) => (fabric, _kernel) = (value, ObservedKernel.Empty);
+
     /// <returns>The new or changed advertisements, and the withdrawn ones.</returns>
     public (ImmutableArray<HopAdvertisement> Told, ImmutableArray<HopKey> Withdrawn) Update(
         HostView view,

@@ -49,6 +49,7 @@ public sealed record RouteBasis(Catalogue Catalogue, HostView View, ObservedKern
     {
         if (
             !old.IsReady
+            || old.Fabric != Fabric
             || !HasSameLinks(old.Kernel)
             || old.Catalogue.Tombstones.Aliases != Catalogue.Tombstones.Aliases
         )

@@ -39,6 +39,7 @@ internal sealed class ClusterConnection(
 
     /// <summary>The reason for the close in progress, or null.</summary>
     private string? _closeReason;
+    private bool _isPlanned;
     private TimeSpan _backoff = MinBackoff;
 
     /// <summary>The current actor system, or null while disconnected.</summary>
@@ -116,6 +117,18 @@ internal sealed class ClusterConnection(
         ((ExtendedActorSystem)Cluster!.System).Abort();
     }
 
+    /// <summary>Reopens the connection for a planned change, without a delay.</summary>
+    public void Restart(string reason)
+    {
+        log.Info("{Reason}", reason);
+        _isPlanned = IsOpen;
+        ResetBackoff();
+        if (IsOpen)
+            Close(reason);
+        else if (timers.IsTimerActive(Reconnect.Instance))
+            timers.StartSingleTimer(Reconnect.Instance, Reconnect.Instance, TimeSpan.Zero);
+    }
+
     public void ResetBackoff() => _backoff = MinBackoff;
 
     /// <summary>Leaves gracefully. Terminates after a timeout if no peer confirms the removal.</summary>
@@ -134,6 +147,13 @@ internal sealed class ClusterConnection(
     public void OnTerminated()
     {
         Cluster = null;
+        if (_isPlanned && !HasLeft)
+        {
+            _isPlanned = false;
+            supervisor.Tell(Reconnect.Instance);
+            return;
+        }
+
         if (!HasLeft)
         {
             ScheduleReconnect(

@@ -14,7 +14,7 @@ namespace IpvlanActors.Runtime.Clustering;
 /// <param name="database">Null if the registry never runs here or uses this host's SQLite file.</param>
 internal sealed class ClusterConnectionStarter(
     NodeContext node,
-    Config config,
+    Func<ClusterOptions> options,
     Func<ActorSystemSetup> setup,
     DatabaseIdResolver? database,
     ClusterConnection connection,
@@ -30,29 +30,35 @@ internal sealed class ClusterConnectionStarter(
     /// <summary>The ID of the registry's database, if it arrived only after the connection had been opened.</summary>
     private string? _lateDatabaseId;
 
-    private Func<Task>? _whileClosed;
+    private readonly Queue<Func<Task>> _whileClosed = [];
 
     /// <summary>Closes the connection, runs a task, and opens the connection again.</summary>
     public void Reopen(string reason, Func<Task> whileClosed)
     {
-        _whileClosed = whileClosed;
+        _whileClosed.Enqueue(whileClosed);
         connection.Close(reason, resetBackoff: true);
+    }
+
+    public void Reconfigure(ReconfigureCluster request)
+    {
+        _joinTarget = null;
+        _whileClosed.Enqueue(request.WhileClosed);
+        connection.Restart(request.Reason);
     }
 
     public void Start()
     {
-        if (_whileClosed is { } task)
+        if (_whileClosed.TryDequeue(out var task))
         {
-            _whileClosed = null;
             task().PipeTo(supervisor, success: () => Reconnect.Instance, failure: _ => Reconnect.Instance);
             return;
         }
 
         if (database is null)
-            Open(config);
+            Open(options().Config);
         else if (_lateDatabaseId is { } databaseId)
             // Reuse the ID from the previous query, because a slow database would time out again.
-            Open(MemberRoles.WithDatabaseRole(config, databaseId));
+            Open(MemberRoles.WithDatabaseRole(options().Config, databaseId));
         else
             database.Query(isStart: true);
         _lateDatabaseId = null;
@@ -74,7 +80,7 @@ internal sealed class ClusterConnectionStarter(
 
         if (result.IsStart)
         {
-            Open(MemberRoles.WithDatabaseRole(config, result.Database));
+            Open(MemberRoles.WithDatabaseRole(options().Config, result.Database));
         }
         else if (result.Database.Length > 0)
         {
@@ -97,6 +103,8 @@ internal sealed class ClusterConnectionStarter(
     {
         var next = MembershipSettings.WithoutAkkaSeeds(placement.Apply(baseConfig), _joinTarget);
         _joinTarget = null;
-        connection.Open(() => ClusterSystem.Start(next, setup(), node, supervisor, listeners));
+        node.ReadModels.HasSeeds = !MembershipSettings.From(next).IsSingle;
+        var active = options().ServesClients ? listeners : listeners with { Commands = null };
+        connection.Open(() => ClusterSystem.Start(next, setup(), node, supervisor, active));
     }
 }

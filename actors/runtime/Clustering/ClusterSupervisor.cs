@@ -22,7 +22,8 @@ public sealed class ClusterSupervisor(
     NodeContext node,
     Config config,
     Func<ActorSystemSetup> setup,
-    Func<TimeSpan, Task<string>>? database = null
+    Func<TimeSpan, Task<string>>? database = null,
+    Func<ClusterOptions>? options = null
 ) : UntypedActor, IWithTimers, IWithUnboundedStash
 {
     private readonly ILoggingAdapter _log = Context.GetLogger();
@@ -69,6 +70,9 @@ public sealed class ClusterSupervisor(
 
             case ClusterListeners listeners:
                 Start(listeners with { Events = Context.System.EventStream });
+                break;
+            case ReconfigureCluster request:
+                _starter.Reconfigure(request);
                 break;
             case Reconnect:
                 _starter.Start();
@@ -152,11 +156,13 @@ public sealed class ClusterSupervisor(
 
     private void Start(ClusterListeners listeners)
     {
+        Context.System.EventStream.Subscribe(Self, typeof(ReconfigureCluster));
         _listeners = listeners;
         _database = database is null ? null : new(database, node, _status, Self, Timers);
         _placement = new(node, _connection, listeners.Host, MembershipSettings.HasSharedRegistry(config));
         _promotions = new(node, _connection, _placement, listeners.Host, Self);
-        _starter = new(node, config, setup, _database, _connection, _placement, listeners, Self, _log);
+        var current = options ?? (() => new(config, listeners.Commands is not null));
+        _starter = new(node, current, setup, _database, _connection, _placement, listeners, Self, _log);
         _mergeJournal = new(node, listeners);
         _otherClusters = new(
             node,

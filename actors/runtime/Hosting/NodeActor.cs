@@ -46,6 +46,9 @@ public sealed record NodeMachine(
     /// <summary>Whether the cluster port accepts client commands. See <see cref="Clients.ClientApiActor"/>.</summary>
     public bool ServesClients { get; init; }
 
+    /// <summary>Returns the current cluster settings. Null if they never change.</summary>
+    public Func<ClusterOptions>? ClusterOptions { get; init; }
+
     /// <summary>Opens the host's journal for event subscribers.</summary>
     public required Func<IHistory> OpenHistory { get; init; }
 }
@@ -161,7 +164,7 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
         cluster.Tell(
             new ClusterListeners(networks, routes, host)
             {
-                Commands = machine.ServesClients ? commands : null,
+                Commands = machine.ServesClients || machine.ClusterOptions is not null ? commands : null,
                 Catalogue = Context.Child(CatalogueName),
             }
         );
@@ -184,7 +187,13 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
     private Supervised Cluster =>
         new(
             Props.Create(() =>
-                new ClusterSupervisor(node, machine.ClusterConfig, machine.ClusterSetup, machine.RegistryStore)
+                new ClusterSupervisor(
+                    node,
+                    machine.ClusterConfig,
+                    machine.ClusterSetup,
+                    machine.RegistryStore,
+                    machine.ClusterOptions
+                )
             )
         )
         {

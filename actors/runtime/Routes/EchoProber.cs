@@ -27,6 +27,13 @@ internal sealed class EchoProber(ReadModels models, ProbeSettings settings, ILog
     /// <param name="onReply">Called on the socket's thread after a reply has been queued.</param>
     public bool TryOpen(Action onReply)
     {
+        if (!settings.IsEnabled())
+        {
+            _echo?.Dispose();
+            (_echo, _openAttempts, Problem) = (null, 0, "");
+            return false;
+        }
+
         if (_echo is not null || settings.Open is null || _openAttempts++ % OpenRetryTicks != 0)
             return _echo is not null;
         try

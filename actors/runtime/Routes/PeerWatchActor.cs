@@ -18,6 +18,9 @@ namespace IpvlanActors.Runtime.Routes;
 public sealed record ProbeSettings(TimeSpan Interval, int Count, Func<Action<ulong>, IEcho>? Open)
 {
     public static ProbeSettings Off { get; } = new(TimeSpan.FromMilliseconds(200), 3, null);
+
+    /// <summary>Returns whether the socket may be open. It is closed while the host is standalone.</summary>
+    public Func<bool> IsEnabled { get; init; } = static () => true;
 }
 
 /// <summary>Monitors peer liveness with probes and the kernel's neighbour table, and publishes changes.</summary>

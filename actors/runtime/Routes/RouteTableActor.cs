@@ -88,6 +88,7 @@ public sealed class RouteTableActor : UntypedActor, IWithTimers
                 _node.ReadModels.OtherHosts.Current = _hosts.All;
                 break;
             case MembersUpdated:
+                FollowFabric();
                 RefreshHostAddresses();
                 break;
             case FeedRefused refused:
@@ -133,6 +134,17 @@ public sealed class RouteTableActor : UntypedActor, IWithTimers
     /// </summary>
     private bool HasSameLinks(ObservedKernel kernel) =>
         kernel.Links.SequenceEqual(_kernel.Links) && kernel.Addresses.SequenceEqual(_kernel.Addresses);
+
+    private void FollowFabric()
+    {
+        if (_basis.Fabric == _node.Fabric)
+            return;
+        _basis = _basis with { Fabric = _node.Fabric };
+        _ownHops.SetFabric(_basis.Fabric);
+        Rebase(_basis.Catalogue);
+        AdvertiseHops();
+        _reconciler.Tell(new RunRequested(WithSandboxes: false));
+    }
 
     private void Rebase(Catalogue catalogue)
     {

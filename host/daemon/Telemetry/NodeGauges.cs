@@ -160,15 +160,12 @@ internal sealed class NodeGauges : IDisposable
             "s",
             "Offset of the registry host's clock from this host's. Positive if the registry host is ahead."
         );
-        if (_facts.Settings.Tls is not null)
-        {
-            _meter.CreateObservableGauge(
-                "ipvland.certificate.left",
-                () => GetSecondsUntilExpiry(_facts.Settings.Tls!), // A reload cannot disable TLS.
-                "s",
-                "Time until this host's certificate expires. Negative if it has expired."
-            );
-        }
+        _meter.CreateObservableGauge(
+            "ipvland.certificate.left",
+            ObserveCertificate,
+            "s",
+            "Time until this host's certificate expires. Negative if it has expired."
+        );
     }
 
     private void AddJournalMetrics()
@@ -328,6 +325,9 @@ internal sealed class NodeGauges : IDisposable
 
     private static string GetNetworkName(HostView view, Domain.Addressing.NetworkId network) =>
         view.Networks.GetValueOrDefault(network)?.Spec?.Name ?? network.Short;
+
+    private IEnumerable<Measurement<double>> ObserveCertificate() =>
+        _facts.Settings.Tls is { } files ? [new(GetSecondsUntilExpiry(files))] : [];
 
     private static double GetSecondsUntilExpiry(TlsFiles files)
     {
