@@ -1,5 +1,8 @@
+using System.Runtime.Versioning;
 using IpvlanActors.Ctl;
 using IpvlanActors.Ctl.Line;
+
+[assembly: SupportedOSPlatform("linux")]
 
 // System.Console would read terminfo before the first write and permanently switch the terminal's keypad mode. Neither
 // is needed, so hide TERM from it and write to the raw streams.

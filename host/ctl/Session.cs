@@ -85,10 +85,18 @@ internal sealed class Session : IDisposable
     public Task<NodeCallResult> Send(HttpMethod method, string path) => _node.Send(method, path, null, _cancel);
 
     /// <summary>Sends a request and shows progress on the terminal while waiting.</summary>
-    public Task<NodeCallResult> SendWithProgress(HttpMethod method, string path, byte[]? request = null) =>
+    public Task<NodeCallResult> SendWithProgress(
+        HttpMethod method,
+        string path,
+        byte[]? request = null,
+        Func<Task<string>>? getStatus = null
+    ) =>
         Progress.Watch(
             () => _node.Send(method, path, request, _cancel),
-            () => Task.FromResult(_node.IsWaitingToRetry ? "ipvland is busy, retrying" : Command.ProgressText),
+            async () =>
+                _node.IsWaitingToRetry ? "ipvland is busy, retrying"
+                : getStatus is null ? Command.ProgressText
+                : await getStatus(),
             Environment
         );
 
@@ -146,8 +154,9 @@ internal sealed class Session : IDisposable
         HttpMethod method,
         string path,
         byte[]? request,
-        Func<byte[], int> onSuccess
-    ) => HandleResponse(await SendWithProgress(method, path, request), onSuccess);
+        Func<byte[], int> onSuccess,
+        Func<Task<string>>? getStatus = null
+    ) => HandleResponse(await SendWithProgress(method, path, request, getStatus), onSuccess);
 
     private int HandleResponse(NodeCallResult response, Func<byte[], int> onSuccess) =>
         response is NodeCallSuccess(var body) ? CatchInvalidResponse(() => onSuccess(body)) : ReportError(response);

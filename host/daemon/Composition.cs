@@ -7,7 +7,10 @@ using Akka.Cluster.Tools.Singleton;
 using Akka.Configuration;
 using Akka.DistributedData;
 using IpvlanActors.Client;
+using IpvlanActors.Client.Remoting;
 using IpvlanActors.Daemon.Config;
+using IpvlanActors.Daemon.Enrolment;
+using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Daemon.Logging;
 using IpvlanActors.Daemon.Machine;
@@ -29,15 +32,15 @@ namespace IpvlanActors.Daemon;
 public static class Composition
 {
     /// <summary>Replays the journal, starts the actors, and returns when the kernel is in sync.</summary>
-    /// <param name="current">Returns the settings after any reloads. Null if they are never reloaded.</param>
-    public static async Task<Node> Start(DaemonSettings settings, Func<DaemonSettings>? current = null)
+    /// <param name="daemon">Returns the context with the current settings, or null until the node has started.</param>
+    internal static async Task<Node> Start(DaemonSettings settings, Func<DaemonContext?>? daemon = null)
     {
         StderrLogger.MinLevel = LogLine.ParseLevel(settings.LogLevel);
         Directory.CreateDirectory(settings.Data);
         var system = ActorSystem.Create("host", HostConfig(settings));
         try
         {
-            return await Start(system, settings, current ?? (() => settings));
+            return await Start(system, settings, daemon ?? (() => null));
         }
         catch
         {
@@ -46,8 +49,9 @@ public static class Composition
         }
     }
 
-    private static async Task<Node> Start(ActorSystem system, DaemonSettings settings, Func<DaemonSettings> current)
+    private static async Task<Node> Start(ActorSystem system, DaemonSettings settings, Func<DaemonContext?> daemon)
     {
+        var current = () => daemon()?.Settings ?? settings;
         var parts = NodeParts.Create(system.Log);
         MacvlanOverride.Warn(system.Log);
 
@@ -57,7 +61,11 @@ public static class Composition
         await journal.WhenReady();
         var view = HostJournal.LoadView(settings.JournalPath, new ReplayLog(system.Log, TimeProvider.System));
         var host = view.Host.Id ?? new HostId(Guid.NewGuid());
-        var models = new ReadModels(new HostViewStore(view)) { FenceRule = parts.Fence };
+        var models = new ReadModels(new HostViewStore(view))
+        {
+            FenceRule = (state, cluster, registration) =>
+                parts.Fence(state, cluster, registration) ?? EnrolmentMonitor.GetFence(current()),
+        };
         var context = new NodeContext(
             host,
             settings.HostName,
@@ -86,7 +94,7 @@ public static class Composition
             ClusterConfig(settings, host)
         )
         {
-            ClusterSetup = ClusterSetup(current, RegistryJournal.CreateMonitor(models)),
+            ClusterSetup = ClusterSetup(current, daemon, RegistryJournal.CreateMonitor(models)),
             RegistryStore = settings is { Registry: true, Journal.IsShared: true } ? settings.Journal.Identify : null,
             Probe = CreateProbeSettings(current),
             ClusterOptions = () => new(ClusterConfig(current(), host), current().ServesClients),
@@ -156,11 +164,29 @@ public static class Composition
     /// Reads the credentials each time the cluster connection starts, so that renewing a certificate fixes a connection
     /// that failed to start.
     /// </summary>
-    private static Func<ActorSystemSetup> ClusterSetup(Func<DaemonSettings> current, Setup monitor) =>
+    private static Func<ActorSystemSetup> ClusterSetup(
+        Func<DaemonSettings> current,
+        Func<DaemonContext?> daemon,
+        Setup monitor
+    ) =>
         () =>
             current().Tls is { } files
-                ? ActorSystemSetup.Create(monitor, HostCredentials.Load(files).ForRemoting())
+                ? ActorSystemSetup.Create(monitor, CreateTlsSetup(HostCredentials.Load(files), current(), daemon))
                 : ActorSystemSetup.Create(monitor);
+
+    /// <summary>Lets an enrolled host serve enrolment and use a renewed certificate without reconnecting.</summary>
+    private static TlsSetup CreateTlsSetup(
+        HostCredentials initial,
+        DaemonSettings settings,
+        Func<DaemonContext?> daemon
+    ) =>
+        settings.Enrolment is null
+            ? initial.ForRemoting()
+            : new(() => (daemon()?.Credentials ?? initial).Mesh)
+            {
+                Enrolment = (stream, remote, peer, cancel) =>
+                    daemon()?.Enrolment.Server.Serve(stream, remote, peer, cancel) ?? Task.CompletedTask,
+            };
 
     private static string FormatUriHost(string address) =>
         address.Contains(':', StringComparison.Ordinal) ? $"[{address}]" : address;

@@ -6,6 +6,7 @@ using IpvlanActors.Daemon.Checkup;
 using IpvlanActors.Daemon.Cni;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Docker;
+using IpvlanActors.Daemon.Enrolment;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Daemon.Machine;
@@ -14,6 +15,7 @@ using IpvlanActors.Daemon.Security;
 using IpvlanActors.Daemon.Telemetry;
 using IpvlanActors.Daemon.Web;
 using IpvlanActors.Runtime.Hosting;
+using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Daemon;
 
@@ -23,6 +25,8 @@ namespace IpvlanActors.Daemon;
 public static class NodeCommand
 {
     private const string DefaultConfigFile = "/etc/ipvland/ipvland.conf";
+
+    private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(20);
 
     public static async Task<int> Run(
         string? configFile,
@@ -42,53 +46,17 @@ public static class NodeCommand
             foreach (var message in PrivateFiles.Protect(configFile, settings.JournalPath))
                 await Console.Error.WriteLineAsync($"ipvland: {message}");
             using var namespaceLock = NamespaceLock.Acquire(NamespaceLock.DefaultTimeout);
-            await using var journal = new JournalShutdown(settings.JournalPath, Console.Error);
-            await using var docker = await DockerIntegration.Open(settings.Docker, settings.Data);
-            DaemonContext? facts = null;
-            var node = await Composition.Start(settings, () => facts?.Settings ?? settings);
-            facts = new DaemonContext(node, settings, started, DateTimeOffset.UtcNow);
-            facts.Reload = new(facts, config, configFile, data, socket);
-            docker?.Serve(node);
-            var removals = new DeferredCniRemovals(settings.Socket, node.Commands);
-            await removals.Apply();
-            await using var api = await ApiServer.Start(facts);
-            await using var tcp = await TcpApi.Open(facts);
-            await Console.Out.WriteLineAsync(
-                string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"ready in {facts.ReadySeconds:0.00} s: host {settings.HostName}, socket "
-                        + $"{settings.Socket}{(tcp is { App: not null } ? $", https {tcp.Address}" : "")}, data "
-                        + $"{settings.Data}"
-                )
-            );
-            await removals.Apply();
-            using var telemetry = new NodeTelemetry(facts, enableScraping: settings.Web.Port > 0);
-            await using var web = await WebServer.Start(facts, telemetry);
-            node.System.ActorOf(Props.Create<WatchdogActor>((Action)Systemd.NotifyWatchdog), "pulse");
-            node.System.ActorOf(Props.Create<TunnelEchoActor>(node.Context), "tunnel-echo");
-            Systemd.NotifyReady();
-            reloads.Start(facts.Reload);
-            using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            _ = RevocationListMonitor.Run(facts, stopping.Token);
-            _ = KernelFeatureMonitor.Run(facts, Doctor.ProbeKernel, stopping.Token);
-            var monitor = Task.Run(() => HealthMonitor.Run(facts, stopping.Token), CancellationToken.None);
-            await WaitForShutdown(cancellationToken);
-            Systemd.NotifyStopping();
-            await stopping.CancelAsync();
-            await ServerShutdown.Drain(api, tcp?.App, docker?.Server);
-            await api.DisposeAsync();
-            if (tcp is not null)
-                await tcp.DisposeAsync();
-            if (docker is not null)
-                await docker.DisposeAsync();
-            await monitor;
-            await node.Stop();
-            journal.IsNodeStopped = true;
+            while (await RunNode(config, (configFile, data, socket), reloads, started, cancellationToken) is { } next)
+            {
+                (config, started) = (next, Stopwatch.GetTimestamp());
+                await SqliteDatabase.WhenClosed(settings.JournalPath).WaitAsync(CloseTimeout, CancellationToken.None);
+            }
+
             return 0;
         }
         catch (ConfigException e)
         {
-            var problems = ConfigCheck.FindProblems(configFile, Environment.GetEnvironmentVariables());
+            var problems = ConfigCheck.FindProblems(configFile, Environment.GetEnvironmentVariables(), data);
             foreach (var problem in problems.Count > 0 ? problems : [e.Message])
                 await Console.Error.WriteLineAsync($"ipvland: {problem}");
             return 2;
@@ -103,16 +71,78 @@ public static class NodeCommand
     /// <summary>Returns the default configuration file, or null if it does not exist.</summary>
     internal static string? FindConfigFile() => File.Exists(DefaultConfigFile) ? DefaultConfigFile : null;
 
+    /// <summary>Runs a node until it is stopped or has left its cluster.</summary>
+    /// <returns>The configuration with which to start a new, standalone node, or null to exit.</returns>
+    private static async Task<SettingValues?> RunNode(
+        SettingValues config,
+        (string? ConfigFile, string? Data, string? Socket) options,
+        ReloadSignal reloads,
+        long started,
+        CancellationToken cancellationToken
+    )
+    {
+        var (configFile, data, socket) = options;
+        var settings = DaemonSettings.Read(config, data, socket);
+        LeaveHandler.Complete(settings);
+        await using var journal = new JournalShutdown(settings.JournalPath, Console.Error);
+        await using var docker = await DockerIntegration.Open(settings.Docker, settings.Data);
+        DaemonContext? facts = null;
+        var node = await Composition.Start(settings, () => facts);
+        facts = new DaemonContext(node, settings, started, DateTimeOffset.UtcNow);
+        facts.Reload = new(facts, config, configFile, data, socket);
+        docker?.Serve(node);
+        var removals = new DeferredCniRemovals(settings.Socket, node.Commands);
+        await removals.Apply();
+        await using var api = await ApiServer.Start(facts);
+        await using var tcp = await TcpApi.Open(facts);
+        await Console.Out.WriteLineAsync(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"ready in {facts.ReadySeconds:0.00} s: host {settings.HostName}, socket "
+                    + $"{settings.Socket}{(tcp is { App: not null } ? $", https {tcp.Address}" : "")}, data "
+                    + $"{settings.Data}"
+            )
+        );
+        await removals.Apply();
+        using var telemetry = new NodeTelemetry(facts, enableScraping: settings.Web.Port > 0);
+        await using var web = await WebServer.Start(facts, telemetry);
+        node.System.ActorOf(Props.Create<WatchdogActor>((Action)Systemd.NotifyWatchdog), "pulse");
+        node.System.ActorOf(Props.Create<TunnelEchoActor>(node.Context), "tunnel-echo");
+        Systemd.NotifyReady();
+        reloads.Start(facts.Reload);
+        using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        _ = RevocationListMonitor.Run(facts, stopping.Token);
+        _ = KernelFeatureMonitor.Run(facts, Doctor.ProbeKernel, stopping.Token);
+        var monitor = Task.Run(() => HealthMonitor.Run(facts, stopping.Token), CancellationToken.None);
+        var enrolment = new EnrolmentMonitor(facts.Enrolment).Run(stopping.Token);
+        var isStopping = await WaitForShutdown(facts.Enrolment.WhenLeft, cancellationToken);
+        if (isStopping)
+            Systemd.NotifyStopping();
+        await stopping.CancelAsync();
+        await ServerShutdown.Drain(api, tcp?.App, docker?.Server);
+        await api.DisposeAsync();
+        if (tcp is not null)
+            await tcp.DisposeAsync();
+        if (docker is not null)
+            await docker.DisposeAsync();
+        await monitor;
+        await enrolment;
+        await node.Stop();
+        journal.IsNodeStopped = true;
+        return isStopping || cancellationToken.IsCancellationRequested ? null : facts.Reload.ActiveConfig;
+    }
+
     private static string GetErrorMessage(Exception e) =>
         e is AggregateException { InnerException: { } inner } ? GetErrorMessage(inner) : e.Message;
 
-    private static async Task WaitForShutdown(CancellationToken cancellationToken)
+    /// <summary>Returns true if the process must stop, or false if the host left its cluster first.</summary>
+    private static async Task<bool> WaitForShutdown(Task left, CancellationToken cancellationToken)
     {
         var stopped = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using var term = PosixSignalRegistration.Create(PosixSignal.SIGTERM, c => Stop(c));
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, c => Stop(c));
         await using var cancel = cancellationToken.Register(() => stopped.TrySetResult());
-        await stopped.Task;
+        return await Task.WhenAny(stopped.Task, left) != left;
 
         void Stop(PosixSignalContext signal)
         {

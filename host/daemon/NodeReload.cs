@@ -41,6 +41,8 @@ internal sealed class NodeReload(
     private readonly bool _mayDebug = daemon.Settings.LogsDebug;
     private SettingValues _activeConfig = activeConfig;
 
+    public SettingValues ActiveConfig => _activeConfig;
+
     public ConfigReloadResult Run()
     {
         lock (_lock)
@@ -52,11 +54,24 @@ internal sealed class NodeReload(
         }
     }
 
+    /// <summary>Changes the enrolment files and applies them, without rereading the configuration file.</summary>
+    public void UpdateEnrolment(Action change)
+    {
+        lock (_lock)
+        {
+            change();
+            var settings = DaemonSettings.Read(_activeConfig, data, socket);
+            var credentials = settings.Tls is null ? null : HostCredentials.TryLoad(settings.Tls) ?? daemon.Credentials;
+            (daemon.Settings, daemon.Credentials) = (settings, credentials);
+            daemon.Node.Context.ReadModels.Fabric.Current = settings.Fabric;
+        }
+    }
+
     private ConfigReloadResult Apply()
     {
         var environment = Environment.GetEnvironmentVariables();
         var path = file ?? NodeCommand.FindConfigFile();
-        if (ConfigCheck.FindProblems(path, environment) is { Count: > 0 } problems)
+        if (ConfigCheck.FindProblems(path, environment, data) is { Count: > 0 } problems)
             return new(problems, [], []);
         try
         {

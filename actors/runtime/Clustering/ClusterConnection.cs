@@ -139,6 +139,12 @@ internal sealed class ClusterConnection(
         if (Cluster is not { } cluster)
             return;
         var extension = GetExtension(cluster);
+        if (extension.State.Members.IsEmpty) // An agent has no membership to end.
+        {
+            cluster.System.Terminate();
+            return;
+        }
+
         extension.RegisterOnMemberRemoved(() => cluster.System.Terminate());
         extension.Leave(extension.SelfAddress);
         Task.Delay(LeaveTimeout).ContinueWith(_ => cluster.System.Terminate(), TaskScheduler.Default);

@@ -30,6 +30,10 @@ public static class HealthCodes
     public const string DatabaseLostCommits = "database-lost-commits";
     public const string HostDuplicated = "host-duplicated";
     public const string HostUnreachable = "host-unreachable";
+    public const string AddressMissing = "cluster-address-missing";
+    public const string CertificateRenewal = "certificate-renewal";
+    public const string CaKey = "ca-key";
+    public const string JoinFailed = "join-failed";
 
     // Networks and containers
     public const string ReconcileFailed = "reconcile-failed";

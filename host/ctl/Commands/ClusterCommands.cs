@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
 using IpvlanActors.Ctl.Line;
-using IpvlanActors.Ctl.Node;
 using IpvlanActors.Ctl.Output;
 using IpvlanActors.Daemon.Http.Contract;
 
@@ -17,9 +16,13 @@ internal static class ClusterCommands
             "Manage the cluster's hosts and its registry of networks and address blocks",
             "ipvlanctl cluster status"
         ).With(
+            EnrolmentCommands.Init(globals),
+            EnrolmentCommands.Join(globals),
+            JoinTokenCommands.Build(globals),
+            AuthorityCommands.Build(globals),
             Status(globals),
             List(globals),
-            Leave(globals),
+            EnrolmentCommands.Leave(globals),
             Forget(globals),
             Form(globals),
             Promote(globals),
@@ -47,22 +50,6 @@ internal static class ClusterCommands
                 globals,
                 _ => Path
             );
-
-    private static Verb Leave(GlobalOptions globals) =>
-        new Verb("leave", "Withdraw this host's routes and leave the cluster", "ipvlanctl cluster leave").WithAction(
-            globals,
-            s => s.Execute(HttpMethod.Post, $"{Path}/leave", "left", () => GetLeaveProgress(s))
-        );
-
-    /// <summary>Describes the blocks and routes that this host has yet to release.</summary>
-    private static async Task<string> GetLeaveProgress(Session session)
-    {
-        if (await session.Send(HttpMethod.Get, Path) is not NodeCallSuccess(var body))
-            return "leaving";
-        var cluster = Session.Read(body, c => c.ClusterStatus);
-        var self = cluster.Members.FirstOrDefault(m => m.Host == cluster.Self);
-        return self is null ? "leaving" : $"leaving: {self.Blocks} blocks and {self.Routes} routes to release";
-    }
 
     private static Verb Forget(GlobalOptions globals)
     {

@@ -12,6 +12,8 @@ namespace IpvlanActors.Daemon.Checkup;
 /// <summary>Checks for problems between this host and the rest of the cluster.</summary>
 internal static class ClusterChecks
 {
+    private const string EnrolledAdvice = "Renewal is automatic. Run 'ipvlanctl status' to see why it fails.";
+
     private static readonly TimeSpan ExpiryWarningPeriod = TimeSpan.FromDays(30);
     private static readonly TimeSpan MaxClockSkew = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan DatabaseTimeout = TimeSpan.FromSeconds(3);
@@ -24,7 +26,7 @@ internal static class ClusterChecks
             yield return CheckApiCertificate(api, now);
         if (settings.Tls is { } files)
         {
-            yield return CheckHostCertificate(files, now);
+            yield return CheckHostCertificate(files, now, settings.Enrolment is null ? null : EnrolledAdvice);
         }
         else if (!IPAddress.IsLoopback(settings.Bind))
         {
@@ -198,7 +200,7 @@ internal static class ClusterChecks
             );
     }
 
-    private static DoctorFinding CheckHostCertificate(TlsFiles files, DateTime now)
+    private static DoctorFinding CheckHostCertificate(TlsFiles files, DateTime now, string? advice)
     {
         const UnixFileMode GroupOrOtherAccess =
             UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.OtherRead | UnixFileMode.OtherWrite;
@@ -211,7 +213,7 @@ internal static class ClusterChecks
                 return Finding.Warning(
                     "tls",
                     text,
-                    "Renew it with 'ipvland certs --renew', copy it to this host, and run 'ipvlanctl reload'."
+                    advice ?? "Renew it with 'ipvland certs --renew', copy it to this host, and run 'ipvlanctl reload'."
                 );
             }
 
@@ -224,8 +226,9 @@ internal static class ClusterChecks
             return Finding.Error(
                 "tls",
                 e.Message,
-                "Renew the TLS files and run 'ipvlanctl reload'. Otherwise this host cannot reconnect to the cluster "
-                    + "after its current connections close."
+                advice
+                    ?? "Renew the TLS files and run 'ipvlanctl reload'. Otherwise this host cannot reconnect to the cluster "
+                        + "after its current connections close."
             );
         }
     }

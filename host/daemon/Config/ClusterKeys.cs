@@ -11,6 +11,30 @@ internal static class ClusterKeys
 
     public static SettingGroup Group { get; } = new("Cluster and registry");
 
+    public static Setting<string> Advertise { get; } =
+        Group.Add(
+            "cluster.advertise",
+            SettingTypes.Text,
+            defaultText: "",
+            """
+            Address or interface that `ipvlanctl cluster init` and `cluster join` use if `--advertise` is omitted.
+            Detected if empty. After either command, `cluster.bind`, `cluster.seeds`, `cluster.registry` and the TLS
+            files are set automatically.
+            """
+        );
+
+    public static Setting<string?> JoinFile { get; } =
+        Group.Add(
+            "cluster.join-file",
+            SettingTypes.Optional(SettingTypes.FilePath),
+            defaultText: "",
+            """
+            File with a cluster host's address and a join token, separated by a space, for unattended installation.
+            The host joins as soon as the file exists, and allocates no addresses until it has joined or run
+            `ipvlanctl cluster init`.
+            """
+        );
+
     public static Setting<IPAddress> Bind { get; } =
         Group.Add(
             "cluster.bind",

@@ -57,19 +57,19 @@ internal static class ConfigCheck
             return InvalidConfigExitCode;
         }
 
-        foreach (var value in SettingCatalog.All.Select(config.GetRaw))
+        foreach (var value in SettingCatalog.All.Select(EnrolledSettings.Apply(config).Config.GetRaw))
             output.WriteLine($"{value.Setting} = {value.ToQuotedString(), -32} # {value.Origin ?? "default"}");
         return 0;
     }
 
     /// <summary>Finds all errors by resetting each invalid setting to its default and validating again.</summary>
-    public static IReadOnlyList<string> FindProblems(string? file, IDictionary environment)
+    public static IReadOnlyList<string> FindProblems(string? file, IDictionary environment, string? data = null)
     {
         var problems = new List<string>();
         SettingValues config;
         try
         {
-            config = HoconFiles.Load(file, environment, onUnknown: problems.Add);
+            config = HoconFiles.Load(file, environment, onUnknown: problems.Add).With(HostKeys.Data, data, "--data");
         }
         catch (ConfigException e)
         {

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using IpvlanActors.Daemon.Enrolment;
 using IpvlanActors.Daemon.Logging;
 using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Daemon.Security;
@@ -27,6 +28,18 @@ public sealed record DaemonSettings(
 {
     /// <summary>The group that may use the API socket in addition to root.</summary>
     public SocketGroup ApiGroup { get; init; } = SocketGroup.None;
+
+    /// <summary>The result of <c>cluster init</c> or <c>cluster join</c>, or null if neither applies.</summary>
+    public EnrolmentRecord? Enrolment { get; private init; }
+
+    /// <summary>A setting that configures the cluster manually and so rules out enrolment, or null.</summary>
+    public Setting? ManualSetting { get; private init; }
+
+    /// <summary>The default address or interface for enrolment, or empty to detect it.</summary>
+    public string Advertise { get; private init; } = "";
+
+    /// <summary>The file with the address and token for an unattended join, or null.</summary>
+    public string? JoinFile { get; private init; }
 
     public ProbeConfig Probe { get; private init; } = ProbeConfig.Off;
 
@@ -70,6 +83,8 @@ public sealed record DaemonSettings(
     public static DaemonSettings Read(SettingValues config, string? data, string? socket)
     {
         config = config.With(HostKeys.Data, data, "--data").With(ApiKeys.Socket, socket, "--socket");
+        var manual = EnrolledSettings.FindManualSetting(config);
+        (config, var enrolment) = EnrolledSettings.Apply(config);
         var host = config.Get(HostKeys.Name) ?? Environment.MachineName;
         var journal = RegistryJournal.Read(config);
         var settings = new DaemonSettings(
@@ -87,6 +102,10 @@ public sealed record DaemonSettings(
             journal
         )
         {
+            Enrolment = enrolment,
+            ManualSetting = manual,
+            Advertise = config.Get(ClusterKeys.Advertise),
+            JoinFile = config.Get(ClusterKeys.JoinFile),
             Probe = ProbeConfig.Read(config),
             AutoMerge = config.Get(ClusterKeys.AutoMerge),
             Web = new(config.Get(HostKeys.WebBind), config.Get(HostKeys.WebPort)),
@@ -137,6 +156,15 @@ public sealed record DaemonSettings(
                 "ipvland.security sets both tls and insecure-remoting = true. Remove one of them.",
                 SecurityKeys.InsecureRemoting,
                 SecurityKeys.Ca
+            );
+        }
+
+        if (JoinFile is not null && ManualSetting is not null)
+        {
+            throw new ConfigException(
+                $"{ClusterKeys.JoinFile} cannot be combined with {ManualSetting}. Remove one of them.",
+                ClusterKeys.JoinFile,
+                ManualSetting
             );
         }
 

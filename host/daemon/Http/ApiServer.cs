@@ -79,6 +79,8 @@ internal static class ApiServer
         NetworkApi.Map(app, daemon.Node);
         EndpointApi.Map(app, daemon.Node);
         NodeApi.Map(app, daemon, isPublic);
+        if (!isPublic)
+            EnrolmentApi.Map(app, daemon.Enrolment);
         BgpApi.Map(app, daemon);
         AccessApi.Map(app, daemon.Node);
         EventApi.Map(app, daemon.Node);

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Diagnostics;
 using Akka.Event;
 using IpvlanActors.Daemon.Config;
+using IpvlanActors.Daemon.Enrolment;
 using IpvlanActors.Daemon.Security;
 using IpvlanActors.Runtime;
 
@@ -24,6 +25,8 @@ internal sealed class DaemonContext(Node node, DaemonSettings settings, long sta
 
     /// <summary>The reload handler, or null if reloading is unavailable.</summary>
     public NodeReload? Reload { get; set; }
+
+    public EnrolmentService Enrolment => LazyInitializer.EnsureInitialized(ref field, () => new(this));
 
     /// <summary>When the check of the registry's database began to fail, or null if it passes.</summary>
     public DateTimeOffset? DatabaseUnreachableSince { get; set; }

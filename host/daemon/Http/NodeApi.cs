@@ -33,8 +33,18 @@ internal static class NodeApi
             );
         app.MapGet("/v1/cluster", () => Results.Json(GetClusterStatus(daemon.Node), ContractJson.Default.ClusterStatus))
             .WithOperation("List the cluster members as seen by this host", typeof(ClusterStatus));
-        app.MapPost("/v1/cluster/leave", () => Execute(daemon.Node, new LeaveClusterCommand()))
-            .WithOperation("Release this host's blocks and routes, and leave the cluster until ipvland restarts", null);
+        app.MapPost("/v1/cluster/leave", (bool? force, CancellationToken cancel) =>
+                daemon.Settings.Enrolment is not null || force == true
+                    ? EnrolmentApi.Leave(daemon, force == true, cancel)
+                    : Execute(daemon.Node, new LeaveClusterCommand())
+            )
+            .WithOperation(
+                "Release this host's blocks and routes, and leave the cluster. A manually configured host rejoins "
+                    + "when ipvland restarts. An enrolled host becomes standalone; status 202 means that it is "
+                    + "ready once /v1/status reports a new host ID",
+                null,
+                new OperationParameter("force", "query", "Leave even if the registry is unreachable.", "boolean")
+            );
         app.MapPost("/v1/cluster/form", () => Execute(daemon.Node, new FormClusterCommand()))
             .WithOperation("Re-form the cluster on this host when the other hosts are unreachable", null);
         app.MapPost("/v1/cluster/promote", () => Promote(daemon.Node))

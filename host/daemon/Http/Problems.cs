@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using Akka.Event;
+using IpvlanActors.Daemon.Enrolment;
 using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime;
@@ -110,6 +111,10 @@ internal sealed class ProblemMiddleware(RequestDelegate next, ILoggingAdapter lo
         catch (Exception e) when (!context.Response.HasStarted && e is BadHttpRequestException or JsonException)
         {
             await InvalidRequest(context.Request, e).ExecuteAsync(context);
+        }
+        catch (EnrolmentException e) when (!context.Response.HasStarted)
+        {
+            await Problems.From(e.Refused).ExecuteAsync(context);
         }
         catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
         {

@@ -12,6 +12,7 @@ internal static class RouteAuthorization
     public static CallerRole RequiredRole(HttpContext context) =>
         (context.Request.Method, (context.GetEndpoint() as RouteEndpoint)?.RoutePattern.RawText) switch
         {
+            (_, EnrolmentApi.TokensPath or EnrolmentApi.StatusPath) => CallerRole.Admin,
             ("GET" or "HEAD", _) => CallerRole.Reader,
             ("POST", "/v1/networks" or "/v1/networks/{name}/check") => CallerRole.Client,
             ("POST", "/v1/endpoints" or "/v1/endpoints/{name}/check") => CallerRole.Client,

@@ -62,7 +62,10 @@ internal static class PrivateFiles
             yield break;
         var entries = folder.GetFileSystemInfos();
         var journalFiles = entries
-            .Where(e => e.Name.StartsWith(Path.GetFileName(journal), StringComparison.Ordinal))
+            .Where(e =>
+                e.Name == Enrolment.EnrolmentStore.FolderName
+                || e.Name.StartsWith(Path.GetFileName(journal), StringComparison.Ordinal)
+            )
             .ToList();
         foreach (var entry in journalFiles.Count == entries.Length ? journalFiles.Append(folder) : journalFiles)
             yield return entry;

@@ -14,6 +14,7 @@ internal sealed class ReloadSignal : IDisposable
     );
 
     private readonly PosixSignalRegistration _hangUp;
+    private NodeReload? _reload;
 
     public ReloadSignal() => _hangUp = PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal =>
         {
@@ -21,7 +22,12 @@ internal sealed class ReloadSignal : IDisposable
             _requests.Writer.TryWrite(true);
         });
 
-    public void Start(NodeReload reload) => _ = ProcessRequests(reload);
+    /// <summary>Starts handling signals, or redirects them to a new node.</summary>
+    public void Start(NodeReload reload)
+    {
+        if (Interlocked.Exchange(ref _reload, reload) is null)
+            _ = ProcessRequests();
+    }
 
     public void Dispose()
     {
@@ -29,9 +35,9 @@ internal sealed class ReloadSignal : IDisposable
         _requests.Writer.TryComplete();
     }
 
-    private async Task ProcessRequests(NodeReload reload)
+    private async Task ProcessRequests()
     {
         await foreach (var _ in _requests.Reader.ReadAllAsync())
-            reload.Run();
+            _reload!.Run();
     }
 }

@@ -39,6 +39,20 @@ public static class CertificateFactory
     )
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using var signed = Sign(authority, new(key), name, role, notBefore, notAfter);
+        return signed.CopyWithPrivateKey(key);
+    }
+
+    /// <summary>Creates a certificate for a key that is held elsewhere.</summary>
+    public static X509Certificate2 Sign(
+        X509Certificate2 authority,
+        PublicKey key,
+        string name,
+        Uri? role,
+        DateTimeOffset notBefore,
+        DateTimeOffset notAfter
+    )
+    {
         var request = new CertificateRequest(CreateSubject(name), key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(
             new X509BasicConstraintsExtension(
@@ -67,13 +81,12 @@ public static class CertificateFactory
         if (role is not null)
             names.AddUri(role);
         request.CertificateExtensions.Add(names.Build());
-        using var signed = request.Create(
+        return request.Create(
             authority,
             notBefore,
             notAfter < authority.NotAfter ? notAfter : authority.NotAfter,
             RandomNumberGenerator.GetBytes(SerialBytes)
         );
-        return signed.CopyWithPrivateKey(key);
     }
 
     private static X500DistinguishedName CreateSubject(string name)

@@ -20,7 +20,7 @@ public sealed class Ctl(DaemonProcess daemon)
 
     /// <summary>Runs a command line, splitting it at spaces.</summary>
     public Task<ShellResult> Run(string line) =>
-        Shell.Run(Program, ["--socket", daemon.Socket, .. SplitArguments(line)], seconds: 30);
+        Shell.Run(Program, ["--socket", daemon.Socket, .. SplitArguments(line)], seconds: 65);
 
     /// <summary>Runs a command line and returns its stdout. Throws if it fails.</summary>
     public async Task<string> RunChecked(string line)

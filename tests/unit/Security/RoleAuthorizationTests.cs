@@ -68,6 +68,14 @@ public sealed class RoleAuthorizationTests : IAsyncLifetime
         new(Admin, "POST /v1/cluster/merge", new MergeClusterCommand()),
         new(Admin, "POST /v1/cluster/promote", new PromoteHostCommand()),
         new(Admin, "POST /v1/reload"),
+        new(Admin, "GET /v1/cluster/enrolment"),
+        new(Admin, "POST /v1/cluster/init"),
+        new(Admin, "POST /v1/cluster/join"),
+        new(Admin, "GET /v1/cluster/tokens"),
+        new(Admin, "POST /v1/cluster/tokens"),
+        new(Admin, "DELETE /v1/cluster/tokens/{id}"),
+        new(Admin, "POST /v1/cluster/ca/backup"),
+        new(Admin, "POST /v1/cluster/ca/restore"),
     ];
 
     private static readonly (CertificateRole Role, string[] Networks, CallerRole Granted)[] Certificates =
@@ -201,6 +209,7 @@ public sealed class RoleAuthorizationTests : IAsyncLifetime
         {
             "POST /v1/networks" => $$"""{"name":"{{Name}}"}""",
             "POST /v1/endpoints" => $$"""{"network":"{{Name}}","netns":"{{Name}}"}""",
+            "POST /v1/cluster/init" => $$"""{"advertise":"{{Name}}"}""",
             _ => "{}",
         };
 

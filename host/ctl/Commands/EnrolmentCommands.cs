@@ -1,0 +1,146 @@
+using System.CommandLine;
+using System.Diagnostics;
+using System.Text.Json;
+using IpvlanActors.Ctl.Line;
+using IpvlanActors.Ctl.Node;
+using IpvlanActors.Ctl.Output;
+using IpvlanActors.Daemon.Http.Contract;
+
+namespace IpvlanActors.Ctl.Commands;
+
+/// <summary>The commands that create, join and leave a cluster.</summary>
+internal static class EnrolmentCommands
+{
+    public const string StatusPath = "v1/cluster/enrolment";
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
+
+    public static Verb Init(GlobalOptions globals)
+    {
+        var advertise = CreateAdvertiseOption();
+        return new Verb(
+            "init",
+            "Create a cluster on this host and print the command that adds other hosts",
+            "ipvlanctl cluster init",
+            "ipvlanctl cluster init --advertise eth1"
+        )
+        {
+            Fields = c => c.TokenCreatedReply,
+        }
+            .With(advertise)
+            .WithAction(globals, s =>
+                s.SendAndHandle(
+                    HttpMethod.Post,
+                    "v1/cluster/init",
+                    JsonSerializer.SerializeToUtf8Bytes(new(s.Get(advertise)), ContractJson.Default.InitClusterRequest),
+                    body => s.Render(body, s.Json, c => c.TokenCreatedReply, JoinTokenCommands.WriteJoinCommand),
+                    () => GetProgress(s)
+                )
+            );
+    }
+
+    public static Verb Join(GlobalOptions globals)
+    {
+        var address = new Argument<string>("ADDRESS") { Description = "Any host of the cluster, as HOST[:PORT]" };
+        var token = Flags.One("--token", "TOKEN", "The join token from 'cluster init' or 'cluster token create'");
+        var file = Flags.One("--token-file", "FILE", "Read the token from a file, or from standard input with -");
+        var advertise = CreateAdvertiseOption();
+        var verb = new Verb(
+            "join",
+            "Join a cluster, keeping this host's networks and running containers",
+            "ipvlanctl cluster join 192.0.2.1 --token TOKEN"
+        )
+        {
+            Fields = c => c.EnrolmentStatus,
+        };
+        verb.Validators.Add(result =>
+        {
+            if (result.GetResult(token) is not null && result.GetResult(file) is not null)
+                result.AddError("--token and --token-file cannot be combined");
+        });
+        return verb.With(address, token, file, advertise)
+            .WithAction(globals, s =>
+                s.Get(file) is { } path
+                    ? SecretFiles.Read(s, path, text => SendJoin(s, text))
+                    : SendJoin(s, s.Get(token))
+            );
+
+        Task<int> SendJoin(Session s, string? secret) =>
+            s.SendAndHandle(
+                HttpMethod.Post,
+                "v1/cluster/join",
+                JsonSerializer.SerializeToUtf8Bytes(
+                    new(s.Get(address), secret, s.Get(advertise)),
+                    ContractJson.Default.JoinClusterRequest
+                ),
+                body => s.Render(body, s.Json, c => c.EnrolmentStatus, WriteJoined),
+                () => GetProgress(s)
+            );
+    }
+
+    public static Verb Leave(GlobalOptions globals)
+    {
+        var force = Flags.Switch("--force", "Leave even if the registry is unreachable");
+        return new Verb("leave", "Withdraw this host's routes and leave the cluster", "ipvlanctl cluster leave")
+            .With(force)
+            .WithAction(globals, s => s.CatchInvalidResponse(() => Leave(s, s.Get(force))));
+    }
+
+    private static async Task<int> Leave(Session session, bool force)
+    {
+        var response = await Progress.Watch(
+            () => LeaveAndWait(session, force),
+            () => GetLeaveProgress(session),
+            session.Environment
+        );
+        return response is NodeCallSuccess(var body)
+            ? session.Print(session.Json ? JsonText.Format(body) : "left\n")
+            : session.ReportError(response);
+    }
+
+    /// <summary>Leaves, and waits for an enrolled host to reopen its API with a new identity.</summary>
+    private static async Task<NodeCallResult> LeaveAndWait(Session session, bool force)
+    {
+        var response = await session.Send(HttpMethod.Post, force ? "v1/cluster/leave?force=true" : "v1/cluster/leave");
+        if (response is not NodeCallSuccess({ Length: > 0 } body))
+            return response;
+        var previous = Session.Read(body, c => c.LeaveReply).PreviousHostId;
+        for (var clock = Stopwatch.StartNew(); clock.Elapsed < session.Environment.RequestTimeout; )
+        {
+            if (
+                await session.Send(HttpMethod.Get, "v1/status") is NodeCallSuccess(var status)
+                && Session.Read(status, c => c.NodeStatus).HostId != previous
+            )
+                return response;
+            await Task.Delay(PollInterval);
+        }
+
+        return new NodeCallUnreachable("this host has left the cluster, but ipvland is not ready. Check its log");
+    }
+
+    /// <summary>Describes the blocks and routes that this host has yet to release.</summary>
+    private static async Task<string> GetLeaveProgress(Session session)
+    {
+        if (await session.Send(HttpMethod.Get, "v1/cluster") is not NodeCallSuccess(var body))
+            return "leaving";
+        var cluster = Session.Read(body, c => c.ClusterStatus);
+        var self = cluster.Members.FirstOrDefault(m => m.Host == cluster.Self);
+        return self is null ? "leaving" : $"leaving: {self.Blocks} blocks and {self.Routes} routes to release";
+    }
+
+    private static async Task<string> GetProgress(Session session) =>
+        await session.Send(HttpMethod.Get, StatusPath) is NodeCallSuccess(var body)
+        && Session.Read(body, c => c.EnrolmentStatus).Progress is { Length: > 0 } step
+            ? step
+            : "waiting for ipvland";
+
+    private static void WriteJoined(EnrolmentStatus status, OutputTarget page)
+    {
+        page.Out.WriteLine(Table.Sanitize($"This host is in the cluster as {status.Host} at {status.Address}."));
+        if (status.CaKeyHolders.Count > 0)
+            page.Out.WriteLine("It holds a copy of the cluster's CA key.");
+    }
+
+    private static Option<string?> CreateAdvertiseOption() =>
+        Flags.One("--advertise", "ADDRESS|INTERFACE", "Where other hosts reach this one (default: detected)");
+}

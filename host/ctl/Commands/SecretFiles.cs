@@ -1,0 +1,67 @@
+using System.Text;
+
+namespace IpvlanActors.Ctl.Commands;
+
+/// <summary>Reads and writes files that hold tokens and keys.</summary>
+internal static class SecretFiles
+{
+    private const int MaxLength = 16_384;
+
+    /// <summary>Passes the text of a file, or of standard input for <c>-</c>, to an action.</summary>
+    public static async Task<int> Read(Session session, string path, Func<string, Task<int>> action)
+    {
+        var buffer = new byte[MaxLength];
+        int length;
+        try
+        {
+            await using var stream = path == "-" ? Console.OpenStandardInput() : File.OpenRead(path);
+            length = await stream.ReadAtLeastAsync(buffer, MaxLength, throwOnEndOfStream: false);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return session.ReportError(
+                $"cannot read {path}. Check that the file exists and is readable",
+                "file",
+                ExitCode.Refused
+            );
+        }
+
+        return await action(Encoding.UTF8.GetString(buffer, 0, length));
+    }
+
+    /// <summary>Creates files that only their owner can read. Never replaces a file with different content.</summary>
+    public static int Write(Session session, string folder, params (string Name, string Text)[] contents)
+    {
+        var files = contents.Select(f => (Path: Path.Combine(folder, f.Name), Text: f.Text + "\n")).ToList();
+        try
+        {
+            if (files.Find(f => File.Exists(f.Path) && File.ReadAllText(f.Path) != f.Text).Path is { } other)
+                return session.ReportError($"{other} already exists. Use another directory", "file", ExitCode.Refused);
+            Directory.CreateDirectory(folder);
+            foreach (var (path, text) in files.Where(f => !File.Exists(f.Path)))
+            {
+                using var file = new FileStream(
+                    path,
+                    new FileStreamOptions
+                    {
+                        Mode = FileMode.CreateNew,
+                        Access = FileAccess.Write,
+                        UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
+                    }
+                );
+                file.Write(Encoding.UTF8.GetBytes(text));
+                file.Flush(flushToDisk: true);
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return session.ReportError(
+                $"cannot write to {folder}. Check its permissions and free space",
+                "file",
+                ExitCode.Refused
+            );
+        }
+
+        return session.Print(session.Json ? "{}\n" : string.Concat(files.Select(f => f.Path + "\n")));
+    }
+}

@@ -1,0 +1,133 @@
+using IpvlanActors.Tests.Lab.Support;
+using Xunit;
+
+namespace IpvlanActors.Tests.Lab.Enrolment;
+
+public sealed class JoinTests : EnrolmentTestBase
+{
+    [KernelFact]
+    public async Task Host_joins_with_the_printed_command_and_is_standalone_after_leaving()
+    {
+        await Start(2);
+        var join = await GetJoinCommand(H1, "init");
+        await CreateNetwork(H1, "web");
+        await H2.Ctl.RunChecked(join);
+        await H2.Ctl.RunChecked(join);
+        var container = await H2.RunContainer("web");
+        await WaitForRoute(H1, "10.0.0.2");
+        Assert.Contains(":4054 ", (await H2.Namespace.Run("ss", "-uln")).Out, StringComparison.Ordinal);
+
+        var journal = (await H1.Ctl.Journal("show registry --format json")).EnsureSuccess().Out;
+        Assert.Contains("HostEnrolled", journal, StringComparison.Ordinal);
+        Assert.DoesNotContain(join.Split('-')[^1], journal + H1.Daemon.Log + H2.Daemon.Log, StringComparison.Ordinal);
+
+        await AssertRefused(H2, "cluster leave", "network-in-use");
+        await H2.RemoveContainer(container);
+        await H2.Ctl.RunChecked("cluster leave");
+        await AssertStandalone(H2);
+        Assert.Empty(await H2.Ctl.Networks());
+        await WaitForCluster(H1);
+    }
+
+    [KernelFact]
+    [Trait("run", "full")]
+    public async Task Failed_join_names_its_cause_and_leaves_the_host_standalone()
+    {
+        await Start(2);
+        await AssertRefused(H1, "cluster token ls", "not-enrolled");
+        await AssertRefused(H1, "cluster init --advertise eth9", "10.0.0.1 (eth0)");
+        var revoked = await GetJoinCommand(H1, "init");
+        await H1.Ctl.RunChecked($"cluster token revoke {await H1.Ctl.RunChecked("cluster token ls -q")}");
+        var expired = await GetJoinCommand(H1, "token create --ttl 1s");
+        await Eventually.Holds(async () => Assert.Empty(await H1.Ctl.RunChecked("cluster token ls -q")), 10);
+        var join = await GetJoinCommand(H1, "init");
+        await AssertRefused(H2, revoked, "token-invalid");
+        await AssertRefused(H2, expired, "token-expired");
+        await AssertRefused(H2, join[..^1], "truncated");
+        await AssertRefused(H2, "cluster join 10.0.0.1:99999", "not a host address");
+        await AssertRefused(H2, join.Replace("0.1 ", "0.1:4000 ", StringComparison.Ordinal), "firewall");
+
+        await H2.Namespace.Ip("addr add 10.5.0.2/24 dev eth0");
+        await AssertRefused(H2, $"{join} --advertise 10.5.0.2", "h1 cannot connect to 10.5.0.2:4053");
+        await AssertStandalone(H2);
+
+        await Restart(H2, () => H2.Daemon.Config = new("h1"));
+        await AssertRefused(H2, join, "host-exists");
+        await Restart(H2, () => H2.Daemon.Config = DaemonConfig.InCluster("h2", "10.5.0.2", "10.5.0.2"));
+        await AssertRefused(H2, join, "configured manually");
+        await AssertRefused(H2, "cluster init", "configured manually");
+        await H2.Namespace.Ip("addr del 10.5.0.2/24 dev eth0");
+        await WaitForCondition(H2, "cluster-address-missing");
+        await WaitForCluster(H1);
+    }
+
+    [KernelFact]
+    [Trait("run", "full")]
+    public async Task Join_merges_networks_once_a_conflict_is_resolved_and_survives_restarts()
+    {
+        await Start(2);
+        await CreateNetwork(H1, "web");
+        await CreateNetwork(H2, "web");
+        await H1.RunContainer("web --ip 10.9.0.2");
+        var duplicate = await H2.RunContainer("web --ip 10.9.0.2");
+        var join = await GetJoinCommand(H1, "init");
+        await AssertRefused(H2, join, "merge-conflict");
+        await AssertStandalone(H2);
+        await CreateNetwork(H2, "db", 8);
+        var kept = await H2.RunContainer("db --ip 10.8.0.2");
+        await H2.RemoveContainer(duplicate);
+
+        var file = Path.Combine(H2.Daemon.Data, "token");
+        await File.WriteAllLinesAsync(file, [join.Split(' ')[^1]]);
+        await H2.Ctl.RunChecked($"cluster join 10.0.0.1 --token-file {file}");
+        await WaitForRoute(H1, "10.0.0.2");
+        await Task.WhenAll(Restart(H1), Restart(H2));
+        await WaitForCluster(H1, H2);
+        await H2.Ctl.RunChecked("reload");
+        await H1.Ctl.ReadyNetwork("db");
+        await kept.AssertAddresses("10.8.0.2/16");
+    }
+
+    [KernelFact]
+    [Trait("run", "full")]
+    public async Task Host_can_rejoin_or_join_another_cluster_after_leaving()
+    {
+        await Start(3, address: "fd00::N/64");
+        var (first, second) = (await GetJoinCommand(H1, "init"), await GetJoinCommand(H3, "init --advertise eth0"));
+        await CreateNetwork(H1, "web");
+        await H2.Ctl.RunChecked(first);
+        await AssertRefused(H2, second, "already-member");
+        await AssertRefused(H1, "cluster leave", "registry-on-this-host");
+        await H2.Ctl.RunChecked("cluster leave");
+        await H2.Ctl.RunChecked(first);
+        await H2.Ctl.RunChecked("cluster leave");
+        await H2.Ctl.RunChecked(second);
+        Assert.Empty(await H2.Ctl.Networks());
+
+        await H1.Ctl.RunChecked("cluster leave");
+        await AssertStandalone(H1);
+        await H1.Ctl.RunChecked(await GetJoinCommand(H2));
+        await WaitForCluster(H1, H2, H3);
+        await H3.Ctl.Network("web");
+
+        await H3.Daemon.Kill();
+        await H2.Ctl.RunChecked("cluster leave --force");
+        await AssertStandalone(H2);
+    }
+
+    [KernelFact]
+    [Trait("run", "full")]
+    public async Task Hosts_with_a_join_file_allocate_nothing_until_it_appears_and_they_have_joined()
+    {
+        var file = Path.Combine(Path.GetTempPath(), Path.GetRandomFileName());
+        await Start(3, $"cluster {{ join-file = \"{file}\", advertise = eth0 }}");
+        await CreateNetwork(H2, "web");
+        await AssertRefused(H2, LabHost.JoinCommand(await H2.NewContainer(), "web"), "fenced");
+        var words = (await GetJoinCommand(H1, "init")).Split(' ');
+        await File.WriteAllTextAsync(file, $"{words[2]} {words[^1]}");
+        await WaitForCluster(H1, H2, H3);
+        File.Delete(file);
+        await H2.RunContainer("web");
+        await WaitForRoute(H3, "10.0.0.2");
+    }
+}

@@ -1,0 +1,91 @@
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Cryptography.X509Certificates;
+using IpvlanActors.Client.Remoting;
+using IpvlanActors.Client.Security;
+using IpvlanActors.Daemon.Enrolment;
+using IpvlanActors.Daemon.Security;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Runtime;
+using Xunit;
+
+namespace IpvlanActors.Tests.Unit.Enrolment;
+
+/// <summary>Checks that the client sends its secret only to a host of the pinned CA.</summary>
+public class EnrolmentClientTests
+{
+    private static readonly DateTimeOffset Start = DateTimeOffset.UtcNow;
+    private static readonly X509Certificate2 Pinned = HostCertificates.CreateAuthority(Start);
+    private static readonly X509Certificate2 Foreign = HostCertificates.CreateAuthority(Start);
+
+    [Theory]
+    [InlineData("valid", null)]
+    [InlineData("other cluster", RefusalCodes.TokenInvalid)]
+    [InlineData("other issuer", RefusalCodes.HostUnreachable)]
+    [InlineData("client role", RefusalCodes.HostUnreachable)]
+    [InlineData("expired", RefusalCodes.HostUnreachable)]
+    [InlineData("clock ahead", RefusalCodes.ClockSkew)]
+    public async Task Secret_is_sent_only_after_the_server_is_verified(string server, string? code)
+    {
+        using var certificate = CertificateFactory.Issue(
+            server is "other cluster" or "other issuer" ? Foreign : Pinned,
+            "h1",
+            PeerCertificate.RoleUri(server == "client role" ? CertificateRole.Client : CertificateRole.Host, []),
+            Start.AddMinutes(-9),
+            server == "expired" ? Start.AddMinutes(-1) : Start.AddDays(1)
+        );
+        var greeting = new Greeting(
+            (server == "other cluster" ? Foreign : Pinned).ExportCertificatePem(),
+            DateTimeOffset.UtcNow.AddHours(server == "clock ahead" ? 1 : 0),
+            default,
+            null
+        );
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        var received = Serve(listener, certificate, greeting);
+        var node = new NodeContext(
+            default,
+            "h2",
+            "",
+            TimeProvider.System,
+            new(new HostViewStore(HostView.Empty)),
+            default,
+            _ => { }
+        );
+        var client = new EnrolmentClient(node, JoinToken.GetPin(Pinned));
+
+        var error = await Record.ExceptionAsync(() =>
+            client.Send($"{listener.LocalEndpoint}", new(PeerRequest.Join, "h2", "secret"), default)
+        );
+
+        Assert.Equal(code, error is null ? null : Assert.IsType<EnrolmentException>(error).Code);
+        Assert.Equal(code is null ? "secret" : null, await received);
+    }
+
+    /// <summary>Returns the secret that the client sent, or null if it disconnected first.</summary>
+    private static async Task<string?> Serve(TcpListener listener, X509Certificate2 certificate, Greeting greeting)
+    {
+        using var connection = await listener.AcceptTcpClientAsync();
+        await using var stream = new SslStream(connection.GetStream());
+        await stream.AuthenticateAsServerAsync(
+            new SslServerAuthenticationOptions
+            {
+                ServerCertificate = certificate,
+                ApplicationProtocols = [new(TlsSetup.EnrolmentProtocol)],
+            }
+        );
+        await EnrolmentProtocol.Write(stream, greeting, EnrolmentJson.Default.Greeting, default);
+        try
+        {
+            var request = await EnrolmentProtocol.Read(stream, EnrolmentJson.Default.PeerRequest, default);
+            await EnrolmentProtocol.Write(stream, new(), EnrolmentJson.Default.PeerResponse, default);
+            return request.Secret;
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+    }
+}
