@@ -1,7 +1,5 @@
-# Runs ipvland and installs its CNI plugin on every Kubernetes node. Set the seeds below to your nodes' addresses and
-# create a Secret with the certificates (see host/manual/kubernetes.md). Then run:
-#
-#   kubectl apply -f ipvland.yaml
+# Runs ipvland and installs its CNI plugin on every Kubernetes node. After 'kubectl apply -f ipvland.yaml', create the
+# cluster and the Secret ipvland-join as described in host/manual/kubernetes.md.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -9,15 +7,10 @@ metadata:
   namespace: kube-system
 data:
   ipvland.conf: |
-    # Shared by all hosts. The DaemonSet sets each host's name, address and certificate. See hocon/reference.conf for
-    # all settings.
+    # Shared by all hosts. The DaemonSet sets each host's name and address. See hocon/reference.conf for all settings.
     ipvland {
-      cluster {
-        # Addresses of two or three permanent nodes that hosts contact to join. The first one forms the cluster and, if
-        # registry is auto, runs the registry.
-        seeds = ["10.0.0.1:4053", "10.0.0.2:4053", "10.0.0.3:4053"]
-        registry = auto
-      }
+      # From the Secret ipvland-join: the address of a cluster host and a join token.
+      cluster.join-file = "/etc/ipvland/join"
     }
 ---
 apiVersion: apps/v1
@@ -67,14 +60,8 @@ spec:
           env:
             - name: IPVLAND_HOST_NAME
               valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
-            - name: IPVLAND_CLUSTER_BIND
+            - name: IPVLAND_CLUSTER_ADVERTISE
               valueFrom: { fieldRef: { fieldPath: status.hostIP } }
-            - name: IPVLAND_SECURITY_TLS_CA
-              value: /etc/ipvland/ca.pem
-            - name: IPVLAND_SECURITY_TLS_CERTIFICATE
-              value: /etc/ipvland/$(IPVLAND_HOST_NAME).pem
-            - name: IPVLAND_SECURITY_TLS_KEY
-              value: /etc/ipvland/$(IPVLAND_HOST_NAME).key
           # The daemon responds only after replaying its journal, which can be slow with thousands of containers.
           startupProbe:
             httpGet: &live { host: 127.0.0.1, port: 7440, path: /livez }
@@ -111,7 +98,7 @@ spec:
         - name: config
           projected:
             defaultMode: 0400
-            sources: [{ configMap: { name: ipvland } }, { secret: { name: ipvland-certs } }]
+            sources: [{ configMap: { name: ipvland } }, { secret: { name: ipvland-join, optional: true } }]
         - name: networks
           configMap: { name: ipvland-networks, optional: true }
         - name: data

@@ -50,18 +50,8 @@ query() {
   jq -e "$2" <<< "$json" > /dev/null || { echo "$1: expected $2 in $json" >&2; return 1; }
 }
 
-# configure_cluster: installs certificates and the cluster profile as the manual describes, with the registry on h1.
-# It takes effect on each host at the next restart of ipvland. The CA is in /root/certs on h1.
-configure_cluster() {
-  local host root
-  on h1 ipvland certs --out certs "${HOSTS[@]}" > /dev/null
-  for host in "${HOSTS[@]}"; do
-    root=/run/hosts/$host/root
-    cp /run/hosts/h1/root/root/certs/{ca.pem,"$host".pem,"$host".key} "$root/etc/ipvland/"
-    sed -e "s/h1/$host/; s/bind = .*/bind = \"10.0.0.${host#h}\"/" \
-      "$root/usr/share/doc/ipvland/examples/cluster.conf" > "$root/etc/ipvland/ipvland.conf"
-  done
-}
+# join_cluster HOST [OPTION...]: creates a join token on h1, after 'cluster init' there, and runs the printed command.
+join_cluster() { on h1 ipvlanctl cluster token create "${@:2}" | on "$1" sh; }
 
 # use_runtime HOST docker|podman: starts the runtime and imports the image 'busybox'.
 use_runtime() {

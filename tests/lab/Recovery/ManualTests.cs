@@ -13,6 +13,7 @@ namespace IpvlanActors.Tests.Lab.Recovery;
 public sealed partial class ManualTests : IAsyncLifetime
 {
     private const string Cluster = "cluster.md";
+    private const string Files = "cluster-files.md";
     private const string Recovery = "recovery.md";
 
     /// <summary>Stand-ins for the systemctl and scp commands used in the manual.</summary>
@@ -107,7 +108,7 @@ public sealed partial class ManualTests : IAsyncLifetime
         var (h1, h2, h3, h4) = (_machines[0], _machines[1], _machines[2], _machines[3]);
 
         // Set up a multi-host cluster.
-        var several = ReadCodeBlocks(Cluster, "Create a cluster");
+        var several = ReadCodeBlocks(Files, "Create a cluster");
         await RunBlock(several[0], all);
         foreach (var host in all)
             await Configure(host, h1);
@@ -125,9 +126,9 @@ public sealed partial class ManualTests : IAsyncLifetime
         );
 
         await Configure(h4, h1);
-        await RunBlock(ReadCodeBlocks(Cluster, "Add a host")[0], all);
+        await RunBlock(ReadCodeBlocks(Files, "Add a host")[0], all);
         await WaitForMembers(_machines);
-        await RunBlock(ReadCodeBlocks(Cluster, "Renew a certificate")[0], all);
+        await RunBlock(ReadCodeBlocks(Files, "Renew a certificate")[0], all);
         await WaitForMembers(_machines);
         await RunBlock(ReadCodeBlocks(Cluster, "Upgrade")[0], all);
 
@@ -137,7 +138,7 @@ public sealed partial class ManualTests : IAsyncLifetime
         await RunScript(h4, "systemctl stop ipvland; rm -r /var/lib/ipvland/*");
         await WaitForMembers(all);
         await RunBlock(ReadCodeBlocks(Recovery, "Replace a machine")[0], all);
-        await RunBlock(ReadCodeBlocks(Cluster, "Add a host")[0], all);
+        await RunBlock(ReadCodeBlocks(Files, "Add a host")[0], all);
         await WaitForMembers(_machines);
         await RunWithRetry(h4, "ipvlanctl cluster leave");
         await RunScript(h4, "systemctl stop ipvland");
@@ -178,7 +179,7 @@ public sealed partial class ManualTests : IAsyncLifetime
         await AssertNotLogged("malicious");
         await AssertNotLogged("[Thread "); // Akka's stdout logger can print this when a connection closes.
         Assert.Equal(
-            ReadCodeBlocks(Cluster).Concat(ReadCodeBlocks(Recovery)).Order(),
+            ReadCodeBlocks(Cluster).Concat(ReadCodeBlocks(Files)).Concat(ReadCodeBlocks(Recovery)).Order(),
             _executedBlocks.Distinct().Order()
         );
     }
