@@ -79,7 +79,8 @@ public sealed partial class IpvlanClient
     /// </summary>
     /// <exception cref="ArgumentException">Events were requested without selecting a host.</exception>
     /// <exception cref="IpvlanRefusedException">
-    /// The network or endpoint does not exist, or a cursor is invalid.
+    /// The network or endpoint does not exist, a cursor is invalid, or journal compaction has deleted events after
+    /// the cursor (<c>history-compacted</c>).
     /// </exception>
     public IAsyncEnumerable<News> Follow(FollowFrom? from = null, CancellationToken cancel = default)
     {

@@ -6,7 +6,7 @@ namespace IpvlanActors.Client;
 /// </summary>
 public sealed record FollowFrom
 {
-    /// <summary>The cursor for the start of the journal.</summary>
+    /// <summary>The cursor for the start of the journal's retained history.</summary>
     public const string Beginning = "0";
 
     /// <summary>

@@ -44,7 +44,9 @@ internal sealed class Session : IDisposable
         var socketPath = parsed.GetValue(globals.Socket) ?? Environment.GetVariable(GlobalOptions.SocketVariable);
         _node = new NodeClient(
             string.IsNullOrEmpty(socketPath) ? GlobalOptions.DefaultSocket : socketPath,
-            Environment.RequestTimeout
+            Parsed.CommandResult.Command is Verb { HasTimeout: false }
+                ? Timeout.InfiniteTimeSpan
+                : Environment.RequestTimeout
         );
     }
 

@@ -113,6 +113,7 @@ public static class NodeCommand
         using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         _ = RevocationListMonitor.Run(facts, stopping.Token);
         _ = KernelFeatureMonitor.Run(facts, Doctor.ProbeKernel, stopping.Token);
+        var retention = JournalRetention.Run(facts, stopping.Token);
         var monitor = Task.Run(() => HealthMonitor.Run(facts, stopping.Token), CancellationToken.None);
         var enrolment = new EnrolmentMonitor(facts.Enrolment).Run(stopping.Token);
         var isStopping = await WaitForShutdown(facts.Enrolment.WhenLeft, cancellationToken);
@@ -127,6 +128,7 @@ public static class NodeCommand
             await docker.DisposeAsync();
         await monitor;
         await enrolment;
+        await retention;
         await node.Stop();
         journal.IsNodeStopped = true;
         return isStopping || cancellationToken.IsCancellationRequested ? null : facts.Reload.ActiveConfig;

@@ -4,6 +4,7 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Journal.Inspection;
+using IpvlanActors.Journal.Retention;
 using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Journal;
@@ -25,7 +26,7 @@ public static class HostJournal
             return HostView.Empty;
         using var journal = SqliteJournalView.Open(path);
         var view = Replay(journal.ReadEvents(PersistenceIds.Host), HostView.Empty);
-        foreach (var id in journal.ListIds(PersistenceIds.HostNetworks))
+        foreach (var id in journal.ListIds(PersistenceIds.HostNetworks).Where(id => id != PersistenceIds.Compactions))
             view = LoadNetwork(id, journal, view, progress);
         foreach (var endpoint in view.Networks.Values.SelectMany(n => n.Holders.Keys))
             view = LoadEndpoint(endpoint, journal, view);
@@ -54,13 +55,22 @@ public static class HostJournal
         return count > 0 ? view.With(endpoint, state, count) : view;
     }
 
-    /// <summary>Returns the endpoints that have any events in the journal, including removed endpoints.</summary>
+    /// <summary>
+    /// Returns the endpoints that the journal has recorded, including removed ones. An endpoint whose events were
+    /// compacted is included at least until the next reboot, which its link cannot survive.
+    /// </summary>
     public static ImmutableHashSet<EndpointId> FindJournaledEndpoints(string path, ImmutableArray<EndpointId> endpoints)
     {
         if (!SqliteJournalFile.Exists(path))
             return [];
         using var journal = SqliteJournalView.Open(path);
-        return [.. endpoints.Where(e => journal.LastSequenceNr(PersistenceIds.Endpoint(e)) > 0)];
+        return
+        [
+            .. endpoints.Where(e =>
+                journal.LastSequenceNr(PersistenceIds.Endpoint(e)) > 0
+                || journal.HasTombstone(CompactionPlanner.GetTombstone(e))
+            ),
+        ];
     }
 
     private static HostView LoadNetwork(

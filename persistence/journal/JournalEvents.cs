@@ -85,6 +85,8 @@ public static class JournalEvents
         Map("NetworkBound", Schema.NetworkBound.Parser, (NetworkBound e) => e.ToProto(), p => p.ToDomain()),
         Map("NetworkUnbound", Schema.NetworkUnbound.Parser, (NetworkUnbound e) => e.ToProto(), p => p.ToDomain()),
         Map("NetworkDetached", Schema.NetworkDetached.Parser, (NetworkDetached e) => e.ToProto(), p => p.ToDomain()),
+        Map("NetworkBaseline", Schema.NetworkBaseline.Parser, (NetworkBaseline e) => e.ToProto(), p => p.ToDomain()),
+        Map("JournalCompacted", Schema.JournalCompacted.Parser, (JournalCompacted e) => e.ToProto(), p => p.ToDomain()),
         Map("EndpointCreated", Schema.EndpointCreated.Parser, (EndpointCreated e) => e.ToProto(), p => p.ToDomain()),
         Map("EndpointJoined", Schema.EndpointJoined.Parser, (EndpointJoined e) => e.ToProto(), p => p.ToDomain()),
         Map(

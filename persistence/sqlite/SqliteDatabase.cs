@@ -84,6 +84,20 @@ public sealed class SqliteDatabase : IDisposable
     public Task<List<JournalRow>> ReadStream(string persistenceId, long fromSequenceNr, int max) =>
         _file.Read(c => c.ReadStream(persistenceId, fromSequenceNr, max));
 
+    /// <summary>Returns the highest sequence number, or 0 if the ID has no events.</summary>
+    public Task<long> LastSequenceNr(string persistenceId) => _file.Read(c => c.HighestSequenceNr(persistenceId));
+
+    /// <summary>Returns the original row at the cut, or null if the file has never been compacted.</summary>
+    public Task<JournalRow?> ReadCut() => _file.Read(c => c.ReadCut());
+
+    /// <summary>Applies a step atomically and returns the number of deleted events.</summary>
+    public async Task<int> Compact(CompactionStep step, CancellationToken cancellationToken)
+    {
+        var (deleted, bytes) = (0, step.Baselines.Sum(r => (long)r.Payload.Length));
+        await _file.Write(new(null, rows: 1, bytes, c => deleted = c.Compact(step), cancellationToken));
+        return deleted;
+    }
+
     /// <summary>Completes when this process has fully closed the file.</summary>
     public static Task WhenClosed(string path)
     {

@@ -47,6 +47,19 @@ public sealed class SqliteJournalView : IDisposable
             ? new(row.SequenceNr, row.Payload.SerializerId, row.Payload.Manifest, row.Payload.Bytes)
             : null;
 
+    /// <summary>Reads the events of all persistence IDs in write order.</summary>
+    public IEnumerable<JournalRow> ReadAll()
+    {
+        for (var after = 0L; _connection.ReadAfter(after, ChunkSize) is [_, ..] chunk; after = chunk[^1].Ordering)
+        {
+            foreach (var row in chunk)
+                yield return row;
+        }
+    }
+
+    /// <summary>Returns whether a <see cref="CompactionStep"/> recorded the key.</summary>
+    public bool HasTombstone(byte[] key) => _connection.HasTombstone(key);
+
     public void Dispose() => _connection.Dispose();
 }
 

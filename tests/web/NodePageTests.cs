@@ -1,5 +1,6 @@
 using System.Net;
 using IpvlanActors.Daemon;
+using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Tests.Unit.Runtime;
 using IpvlanActors.Tests.Web.Support;
 using Microsoft.Playwright;
@@ -59,6 +60,27 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
         await page.Locator("#at").PressAsync("Home");
         await Expect(page.Locator("#at-what")).ToContainTextAsync("initial state");
         await page.ScreenshotAsync(new() { Path = Path.Combine(Browser.ScreenshotDirectory, "journal.png") });
+    }
+
+    [BrowserFact]
+    public async Task Journal_view_reports_that_earlier_events_were_compacted()
+    {
+        await _node.Create("web", "10.1.0.0/24", L3);
+        await _node.Join("web", _host.Container("c1"));
+        var page = await browser.Open(_listener.Address);
+        await page.Locator("#networks h3").GetByText("web").ClickAsync();
+        await page.Locator(".chip", new() { HasTextString = "on this host" }).ClickAsync();
+        await Expect(page.Locator("#at-what")).ToContainTextAsync("AddressAllocated");
+
+        await new JournalRetention(_node.DaemonNode, _host.Journal).Compact(
+            TimeSpan.Zero,
+            "test",
+            CancellationToken.None
+        );
+        await page.GetByLabel("Previous event").ClickAsync();
+
+        await Expect(page.GetByText("were deleted by journal compaction")).ToBeVisibleAsync();
+        await Expect(page.Locator("#at-what")).ToContainTextAsync("NetworkBaseline");
     }
 
     [BrowserFact]

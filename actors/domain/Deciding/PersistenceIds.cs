@@ -14,6 +14,12 @@ public static class PersistenceIds
     /// <summary>The ID prefix of per-host network journals.</summary>
     public const string HostNetworks = "host-";
 
+    /// <summary>
+    /// The record of compactions. Versions without compaction read every stream with this prefix at startup, so they
+    /// refuse to start instead of assuming that the history is complete.
+    /// </summary>
+    public const string Compactions = HostNetworks + "compactions";
+
     /// <summary>The ID prefix of cluster-wide network journals.</summary>
     public const string Networks = "network-";
 

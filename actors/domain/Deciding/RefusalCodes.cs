@@ -46,6 +46,9 @@ public static class RefusalCodes
     /// <summary>The event or state cursor is not valid on this host.</summary>
     public const string CursorInvalid = "cursor-invalid";
 
+    /// <summary>Journal compaction has deleted the requested events.</summary>
+    public const string HistoryCompacted = "history-compacted";
+
     /// <summary>The request is malformed or exceeds a limit.</summary>
     public const string RequestInvalid = "request-invalid";
 

@@ -39,3 +39,7 @@ public sealed record RegistryAllowed(Stamp Stamp, bool IsAllowed) : HostEvent(St
 
 /// <summary>An operator moved the registry to this host, or from this host to another one.</summary>
 public sealed record RegistryPromoted(Stamp Stamp, Promotion Promotion) : HostEvent(Stamp);
+
+/// <summary>A compaction began to delete history. Stored in <see cref="PersistenceIds.Compactions"/>.</summary>
+/// <param name="Before">Events written after this time are retained.</param>
+public sealed record JournalCompacted(Stamp Stamp, DateTimeOffset Before) : HostEvent(Stamp);

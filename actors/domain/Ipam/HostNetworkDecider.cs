@@ -135,6 +135,7 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
             NetworkBound e => state with { Binding = new(e.Key, e.IsMaker) },
             NetworkUnbound => state with { Binding = null },
             NetworkDetached => Initial,
+            NetworkBaseline e => e.State,
             _ => state,
         };
 

@@ -74,6 +74,10 @@ public sealed record NetworkUnbound(Stamp Stamp) : HostNetworkEvent(Stamp);
 
 public sealed record NetworkDetached(Stamp Stamp) : HostNetworkEvent(Stamp);
 
+/// <summary>Replaces the stream's events up to its own sequence number. Only compaction writes it.</summary>
+/// <param name="State">The state after the replaced events.</param>
+public sealed record NetworkBaseline(Stamp Stamp, HostNetworkState State) : HostNetworkEvent(Stamp);
+
 public enum AddressKind : byte
 {
     /// <summary>Allocated automatically as the lowest free address. Has a cooldown after release.</summary>

@@ -10,6 +10,7 @@ public static class HealthCodes
     public const string Fenced = "fenced";
     public const string Disk = "disk";
     public const string JournalUnwritable = "journal-unwritable";
+    public const string JournalRetention = "journal-retention";
     public const string Kernel = "kernel";
     public const string ListenerFailed = "listener-failed";
     public const string RevocationListMissing = "revocation-list-missing";

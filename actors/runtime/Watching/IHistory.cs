@@ -13,6 +13,12 @@ public interface IHistory : IDisposable
     Task<Cursor> GetLastCursor();
 
     /// <summary>
+    /// Returns the cursor after which compaction has changed nothing, or <see cref="Cursor.Beginning"/>. It only
+    /// advances, so calling this after a read shows whether that read was complete.
+    /// </summary>
+    Task<Cursor> GetCut();
+
+    /// <summary>
     /// Reads up to <c>max</c> events after the journal position <c>ordering</c>. Events become visible in order.
     /// </summary>
     Task<ImmutableArray<RecordedEvent>> ReadAfter(long ordering, int max);

@@ -5,21 +5,50 @@ namespace IpvlanActors.Runtime.Watching;
 /// <summary>A page of journal events.</summary>
 /// <param name="From">The cursor after which the page starts.</param>
 /// <param name="Reset">Whether the requested cursor was not found in this journal.</param>
-internal sealed record Page(Cursor From, ImmutableArray<RecordedEvent> Events, bool Reset, bool HasMore);
+internal sealed record Page(Cursor From, ImmutableArray<RecordedEvent> Events, bool Reset, bool HasMore)
+{
+    /// <summary>The journal's cut after the read. The page is incomplete for a reader that is behind it.</summary>
+    public long Cut { get; init; }
+}
 
 internal static class JournalPager
 {
     /// <summary>
     /// Reads the events after a cursor. An unknown cursor yields an empty page at the end of the journal.
+    /// <see cref="Cursor.Beginning"/> starts at the cut.
     /// </summary>
     /// <param name="fromNow">Whether to start after the latest event instead.</param>
     public static async Task<Page> ReadPage(IHistory history, Cursor from, bool fromNow, int max)
     {
         if (fromNow)
             return new(await history.GetLastCursor(), [], Reset: false, HasMore: false);
-        if (from.Fingerprint is null)
-            return await ReadUnverified(history, from, max);
+        var cut = await history.GetCut();
+        while (true)
+        {
+            var start = from == Cursor.Beginning ? cut : from;
+            if (start.Ordering < cut.Ordering)
+                return new(start, [], Reset: false, HasMore: false) { Cut = cut.Ordering };
+            var page =
+                start.Fingerprint is null || start == cut
+                    ? await ReadUnverified(history, start, max)
+                    : await ReadVerified(history, start, max);
+            var latest = await history.GetCut();
+            if (latest == cut || latest.Ordering < start.Ordering)
+                return page;
+            cut = latest; // compaction reached the cursor during the read
+        }
+    }
 
+    /// <summary>Reads the events after a position that was already validated.</summary>
+    public static async Task<Page> ReadTail(IHistory history, long from, int max)
+    {
+        var events = await history.ReadAfter(from, max);
+        var cut = events.IsEmpty ? Cursor.Beginning : await history.GetCut();
+        return new(new(from, null), events, Reset: false, HasMore: events.Length == max) { Cut = cut.Ordering };
+    }
+
+    private static async Task<Page> ReadVerified(IHistory history, Cursor from, int max)
+    {
         // Also read the event at the cursor, to verify that the cursor came from this journal.
         var events = await history.ReadAfter(from.Ordering - 1, max + 1);
         return !events.IsEmpty && events[0].Cursor == from

@@ -14,6 +14,7 @@ internal sealed class PendingWatch
     private ImmutableArray<StateChange> _state = [];
     private bool _stateReset;
     private bool _hasMore;
+    private Refusal? _refusal;
 
     private PendingWatch(
         WatchCommand command,
@@ -62,7 +63,8 @@ internal sealed class PendingWatch
     /// <summary>Whether the wait time has elapsed.</summary>
     public bool IsExpired { get; set; }
 
-    public bool HasChanges => _events.Count > 0 || !_state.IsEmpty || EventsReset || _stateReset;
+    public bool HasChanges =>
+        _refusal is not null || _events.Count > 0 || !_state.IsEmpty || EventsReset || _stateReset;
 
     public static (PendingWatch? Question, Refusal? Refusal) Parse(
         WatchCommand command,
@@ -117,10 +119,20 @@ internal sealed class PendingWatch
         && (_endpoint is null || item.RelatedEndpoint == _endpoint);
 
     /// <summary>Collects the events after the watcher's cursor that match its filters.</summary>
-    public void Collect(ImmutableArray<RecordedEvent> events, bool more, IHistory history)
+    public void Collect(Page page, IHistory history)
     {
-        _hasMore = more;
-        foreach (var recorded in events)
+        if (Position!.Value.Ordering < page.Cut)
+        {
+            _refusal = new(
+                RefusalCodes.HistoryCompacted,
+                $"cannot resume after event {Position}: the journal was compacted up to event {page.Cut}. Read the "
+                    + "current state again, then follow new events, or start from 0 for the retained ones."
+            );
+            return;
+        }
+
+        _hasMore = page.HasMore;
+        foreach (var recorded in page.Events)
         {
             if (recorded.Cursor.Ordering <= Position!.Value.Ordering)
                 continue;
@@ -148,15 +160,17 @@ internal sealed class PendingWatch
         _hasMore |= delta.More;
     }
 
-    public WatchReply ToReply() =>
-        new([.. _events], _state)
-        {
-            EventsMark = Position?.ToString(),
-            StateMark = StateMark?.ToString(),
-            EventsReset = EventsReset,
-            StateReset = _stateReset,
-            More = _hasMore,
-        };
+    public object ToReply() =>
+        _refusal is not null
+            ? new Refused(_refusal)
+            : new WatchReply([.. _events], _state)
+            {
+                EventsMark = Position?.ToString(),
+                StateMark = StateMark?.ToString(),
+                EventsReset = EventsReset,
+                StateReset = _stateReset,
+                More = _hasMore,
+            };
 
     /// <summary>
     /// Resolves the filters. A full ID needs no lookup, because the journal also covers removed and non-local objects.

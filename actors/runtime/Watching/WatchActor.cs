@@ -126,7 +126,7 @@ internal sealed class WatchActor(NodeContext node, Func<IHistory> openHistory) :
     private void OnPageRead(PendingWatch watch, Page page, long writes)
     {
         (watch.Position, watch.EventsReset) = (page.From, watch.EventsReset || page.Reset);
-        watch.Collect(page.Events, page.HasMore, _history);
+        watch.Collect(page, _history);
         if (!watch.HasChanges && page.HasMore)
             ReadPage(watch); // no event on this page matched the filter
         else if (!watch.HasChanges && writes != _writes)
@@ -162,25 +162,21 @@ internal sealed class WatchActor(NodeContext node, Func<IHistory> openHistory) :
         _reading = true;
         var writes = _writes;
         var from = watches.Min(q => q.Position!.Value.Ordering);
-        _history
-            .ReadAfter(from, WatchCommand.MaxLimit)
-            .PipeTo(
-                Self,
-                success: events => new TailRead(watches, events, writes),
-                failure: e => new Failed(watches, e)
-            );
+        JournalPager
+            .ReadTail(_history, from, WatchCommand.MaxLimit)
+            .PipeTo(Self, success: page => new TailRead(watches, page, writes), failure: e => new Failed(watches, e));
     }
 
     private void OnTailRead(TailRead tail)
     {
         foreach (var watch in tail.Watches.Where(_waiting.Contains))
         {
-            watch.Collect(tail.Events, more: false, _history);
+            watch.Collect(tail.Page, _history);
             if (watch.HasChanges)
                 Reply(watch);
         }
 
-        if (tail.Writes != _writes || tail.Events.Length == WatchCommand.MaxLimit)
+        if (tail.Writes != _writes || tail.Page.HasMore)
             ReadTail();
     }
 
@@ -234,11 +230,8 @@ internal sealed class WatchActor(NodeContext node, Func<IHistory> openHistory) :
 
     private sealed record PageRead(PendingWatch Watch, Page Page, long Writes) : INoSerializationVerificationNeeded;
 
-    private sealed record TailRead(
-        ImmutableArray<PendingWatch> Watches,
-        ImmutableArray<RecordedEvent> Events,
-        long Writes
-    ) : INoSerializationVerificationNeeded;
+    private sealed record TailRead(ImmutableArray<PendingWatch> Watches, Page Page, long Writes)
+        : INoSerializationVerificationNeeded;
 
     private sealed record Failed(ImmutableArray<PendingWatch> Watches, Exception Cause)
         : INoSerializationVerificationNeeded;

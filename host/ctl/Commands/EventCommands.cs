@@ -75,6 +75,7 @@ internal static class EventCommands
         var (lastEventId, connected) = (from ?? (follow ? null : StartCursor), false);
         while (true)
         {
+            NodeCallError? problem = null;
             var response = await session.Follow(
                 $"{Path}{query}&follow={(follow ? "true" : "false")}",
                 lastEventId,
@@ -82,9 +83,12 @@ internal static class EventCommands
                 {
                     connected = true;
                     lastEventId = item.EventId ?? lastEventId;
+                    if (item.EventType == EventNames.Problem)
+                        problem = new(Session.Read(item.Data, c => c.Problem).Reasons);
                     Show(session, item, eventFilter);
                 }
             );
+            response = problem ?? response;
             if (
                 response is not NodeCallSuccess
                 && (!follow || !connected || response is NodeCallError { IsTransient: false })

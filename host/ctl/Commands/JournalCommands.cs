@@ -70,6 +70,7 @@ internal static class JournalCommands
                 [new Argument<string>("FILE") { Description = "A file written by 'ipvlanctl journal backup'" }],
                 "ipvlanctl journal restore /root/journal.db"
             ),
+            JournalCompactCommand.Build(globals, data),
             CreateForwardedCommand(
                 globals,
                 "export",

@@ -20,6 +20,9 @@ internal sealed class Verb(string name, string description, params IReadOnlyList
     /// <summary>The progress text shown on a terminal while the command waits.</summary>
     public string ProgressText { get; init; } = "waiting for ipvland";
 
+    /// <summary>False if the request takes time in proportion to the amount of data.</summary>
+    public bool HasTimeout { get; init; } = true;
+
     /// <summary>Whether another program runs the command, in which case it also validates unknown arguments.</summary>
     public bool IsForwarded
     {

@@ -17,6 +17,8 @@ namespace IpvlanActors.Daemon.Checkup;
 /// </summary>
 internal static class Doctor
 {
+    private const long LargeJournalBytes = 256 * 1024 * 1024;
+
     private static readonly DoctorFinding KernelWorks = Finding.Passed(
         "kernel",
         "ipvlan, 802.1q and dummy links are supported"
@@ -33,6 +35,7 @@ internal static class Doctor
         [
             .. await KernelFeatureMonitor.Refresh(facts, ProbeKernel) ? [KernelWorks] : Array.Empty<DoctorFinding>(),
             .. HealthChecks.RefreshDisk(facts),
+            .. CheckJournalSize(facts.Settings.JournalPath, facts.Settings.JournalKeep),
             .. HealthChecks.RefreshMachine(facts),
             .. LinkChecks.Check(models.View.Current, models.Kernel.Current.Observed, new("/")),
             .. await seeds,
@@ -56,6 +59,7 @@ internal static class Doctor
                     + "'journalctl -u ipvland'."
             ),
             .. journal,
+            .. CheckJournalSize(settings.JournalPath, settings.JournalKeep),
             .. await CheckHost(settings, view, kernel.Observe([])),
         ]);
     }
@@ -98,6 +102,19 @@ internal static class Doctor
                         "Run 'ipvlanctl journal verify' for details. Restore a backup if you have one."
                     ),
                 ]
+            );
+        }
+    }
+
+    /// <summary>Suggests retention. This is not a health condition, because keeping all history is valid.</summary>
+    public static IEnumerable<DoctorFinding> CheckJournalSize(string path, TimeSpan? keep)
+    {
+        if (keep is null && new FileInfo(path) is { Exists: true, Length: >= LargeJournalBytes and var bytes })
+        {
+            yield return Finding.Warning(
+                "journal",
+                $"{path} has grown to {bytes / (1024 * 1024)} MiB and keeps its history forever",
+                "To limit it, set ipvland.journal.keep = 30d, or run 'ipvlanctl journal compact --keep 30d'."
             );
         }
     }

@@ -75,6 +75,9 @@ public sealed record DaemonSettings(
     /// <summary>Whether Akka.NET generates its debug messages.</summary>
     public bool LogsDebug => LogLevel == "DEBUG";
 
+    /// <summary>How long the journal keeps history, or null to keep all of it.</summary>
+    public TimeSpan? JournalKeep { get; init; }
+
     public string JournalPath => Path.Combine(Data, "journal.db");
 
     /// <param name="data">The --data option, or null to use the configured value.</param>
@@ -112,6 +115,7 @@ public sealed record DaemonSettings(
             Pools = config.Get(NetworkKeys.Pools),
             LogFormat = config.Get(HostKeys.LogFormat),
             ServesClients = config.Get(ApiKeys.ClientEnabled) ?? config.IsSet(SecurityKeys.Ca),
+            JournalKeep = config.Get(HostKeys.JournalKeep),
             Collector = config.Get(HostKeys.Collector),
             BgpTable = (uint)config.Get(NetworkKeys.BgpTable),
             Fabric = ReadFabric(config),

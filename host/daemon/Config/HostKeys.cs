@@ -28,6 +28,18 @@ internal static class HostKeys
             """
         );
 
+    public static Setting<TimeSpan?> JournalKeep { get; } =
+        Group.Add(
+            "journal.keep",
+            RetentionPeriod.Type,
+            defaultText: "forever",
+            """
+            How long the journal keeps the history of endpoints and their addresses. Older history is deleted at startup
+            and every hour. Current state is never deleted. Releases without this setting cannot open a compacted
+            journal.
+            """
+        );
+
     public static Setting<string> LogLevel { get; } =
         Group.Add(
             "log.level",

@@ -85,5 +85,7 @@ internal static class ApiServer
         AccessApi.Map(app, daemon.Node);
         EventApi.Map(app, daemon.Node);
         JournalApi.Map(app, daemon.Settings.JournalPath);
+        if (!isPublic)
+            CompactionApi.Map(app, daemon);
     }
 }

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using Akka.Event;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Enrolment;
+using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Daemon.Security;
 using IpvlanActors.Runtime;
 
@@ -30,6 +31,8 @@ internal sealed class DaemonContext(Node node, DaemonSettings settings, long sta
 
     /// <summary>When the check of the registry's database began to fail, or null if it passes.</summary>
     public DateTimeOffset? DatabaseUnreachableSince { get; set; }
+
+    public JournalRetention Retention { get; } = new(node, settings.JournalPath);
 
     public DateTimeOffset ReadyAt => readyAt;
 

@@ -59,19 +59,26 @@ internal static class EventApi
             )
             .WithOperation(
                 new Operation(
-                    "Stream journal events and state changes as server-sent events (journal, state, reset, live)",
+                    "Stream journal events and state changes as server-sent events (journal, state, reset, live, "
+                        + "problem)",
                     typeof(string),
                     StatusCodes.Status200OK
                 )
                 {
                     MediaType = "text/event-stream",
-                    MessageTypes = [typeof(JournalMessage), typeof(StateMessage), typeof(StreamMessage)],
+                    MessageTypes =
+                    [
+                        typeof(JournalMessage),
+                        typeof(StateMessage),
+                        typeof(StreamMessage),
+                        typeof(Problem),
+                    ],
                     Parameters =
                     [
                         new(
                             "from",
                             "query",
-                            "Start after this cursor or event number, or use 0 for all events. If omitted, "
+                            "Start after this cursor or event number, or use 0 for all retained events. If omitted, "
                                 + "only new events are sent. The Last-Event-ID header takes precedence."
                         ),
                         new("only", "query", "Send only 'journal' or only 'state' messages. Defaults to both."),
@@ -114,6 +121,8 @@ internal static class EventApi
                     Wait = reply.More ? TimeSpan.Zero : KeepAliveInterval,
                 };
                 var next = await Poll(node, command, cancellation);
+                if (next.Refused is { Reasons: [{ Code: RefusalCodes.HistoryCompacted }] } overtaken)
+                    await stream.WriteProblem(overtaken.Reasons, cancellation);
                 if (next.Refused is not null || RemoteAccess.IsCredentialInvalid(http))
                     break;
                 reply = next.Value;

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Daemon.Http;
@@ -62,6 +63,19 @@ internal sealed class EventStream(HttpResponse response)
 
         if (_buffer.WrittenCount == 0)
             WriteText(": still here\n\n");
+        await Flush(cancellation);
+    }
+
+    /// <summary>Writes the error that ends the stream, since the status code has already been sent.</summary>
+    public Task WriteProblem(IReadOnlyList<Refusal> reasons, CancellationToken cancellation)
+    {
+        var problem = Problems.Create(reasons, Problems.GetStatusCode(reasons[0].Code));
+        WriteEvent(EventNames.Problem, null, problem, ContractJson.Default.Problem);
+        return Flush(cancellation);
+    }
+
+    private async Task Flush(CancellationToken cancellation)
+    {
         await response.BodyWriter.WriteAsync(_buffer.WrittenMemory, cancellation);
         await response.BodyWriter.FlushAsync(cancellation);
         _buffer.ResetWrittenCount();

@@ -86,7 +86,7 @@ internal static class JournalApi
         var replay = JournalReplay.Run(path, id, at);
         using var state = JsonDocument.Parse(JournalJson.WriteLine(replay.State));
         return Results.Json(
-            new JournalState(id, replay.SequenceNr, replay.Last, state.RootElement.Clone()),
+            new JournalState(id, replay.SequenceNr, replay.Last, state.RootElement.Clone()) { First = replay.First },
             ContractJson.Default.JournalState
         );
     }
@@ -97,7 +97,7 @@ internal static class JournalApi
         Problems.From(
             RefusalCodes.JournalUnknown,
             $"persistence ID {id} not found in this host's journal. List the IDs with 'GET /v1/journal'. Each "
-                + "host stores only its own events."
+                + "host stores only its own events, and compaction deletes those of removed endpoints."
         );
 
     /// <summary>Runs a read as a separate task, because a long journal takes time to read.</summary>
@@ -107,6 +107,10 @@ internal static class JournalApi
             try
             {
                 return read();
+            }
+            catch (HistoryCompactedException e)
+            {
+                return Problems.From(RefusalCodes.HistoryCompacted, e.Message);
             }
             catch (Exception e) when (e is UnreadableEventException or ArgumentException)
             {

@@ -73,6 +73,7 @@ internal static class Problems
             or RefusalCodes.NetworkRemoving
             or RefusalCodes.Fenced
             or RefusalCodes.Busy => StatusCodes.Status503ServiceUnavailable,
+            RefusalCodes.HistoryCompacted => StatusCodes.Status410Gone,
             RefusalCodes.OutcomeUnknown => StatusCodes.Status504GatewayTimeout,
             RefusalCodes.InternalError => StatusCodes.Status500InternalServerError,
             RefusalCodes.Unauthorized => StatusCodes.Status401Unauthorized,

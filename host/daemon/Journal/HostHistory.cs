@@ -33,6 +33,8 @@ public sealed class HostHistory(string path) : IHistory
         return (await _database.ReadAfter(last - 1, 1)) is [var row] ? CreateCursor(row) : new(last, null);
     }
 
+    public async Task<Cursor> GetCut() => await _database.ReadCut() is { } row ? CreateCursor(row) : Cursor.Beginning;
+
     public async Task<ImmutableArray<RecordedEvent>> ReadAfter(long ordering, int max)
     {
         var entries = (await _database.ReadAfter(ordering, max)).ConvertAll(JournalReader.Read);

@@ -97,6 +97,9 @@ public sealed class JournalCommand
         root.Add(BuildVerify());
         root.Add(BuildBackup());
         root.Add(BuildRestore());
+        root.Add(
+            CompactCommand.Build(GetJournalPath, _progress, (parsed, report) => CreatePrinter(parsed).Print(report))
+        );
         var transfer = new TransferCommands(_data, _progress, (parsed, report) => CreatePrinter(parsed).Print(report));
         root.Add(transfer.BuildExport());
         root.Add(transfer.BuildImport());
@@ -274,6 +277,7 @@ public sealed class JournalCommand
                         or UnauthorizedAccessException
                         or ArgumentException
                         or ConfigException
+                        or HistoryCompactedException
             )
         {
             return Fail(e.Message);

@@ -1,5 +1,6 @@
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Journal.Inspection;
+using IpvlanActors.Journal.Retention;
 using IpvlanActors.Journal.Transfer;
 
 namespace IpvlanActors.Daemon.Journal;
@@ -110,6 +111,18 @@ internal sealed class JournalPrinter(TextWriter output, bool json)
             output.WriteLine(JournalJson.Write(backup));
         else
             WriteLine($"{backup.File}: {backup.Events} events, {backup.Bytes} bytes");
+    }
+
+    public void Print(CompactionReport report)
+    {
+        if (json)
+        {
+            output.WriteLine(JournalJson.Write(report));
+            return;
+        }
+
+        WriteLine($"Deleted {report.DeletedEvents} events. The history after event {report.Cut} is complete.");
+        WriteLine($"Size: {report.BytesAfter} bytes (was {report.BytesBefore}), {report.ReusableBytes} reusable.");
     }
 
     public void Print(JournalRestore restore)

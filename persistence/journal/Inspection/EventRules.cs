@@ -155,6 +155,11 @@ internal static class EventRules
     ) =>
         (@event, state) switch
         {
+            (NetworkBaseline, { IsAttached: true }) => ["a baseline must be the first event of its stream"],
+            (NetworkBaseline e, _) => !e.State.IsAttached
+            || PersistenceIds.HostNetwork(e.Stamp.Host, e.State.Network) == persistenceId
+                ? []
+                : [$"the event belongs to the stream of network {e.State.Network} on host {e.Stamp.Host}"],
             (NetworkAttached, { IsAttached: true }) => ["the network was already attached"],
             (NetworkAttached e, _) => PersistenceIds.HostNetwork(e.Stamp.Host, e.Network) == persistenceId
                 ? []

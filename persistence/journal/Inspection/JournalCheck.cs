@@ -78,6 +78,8 @@ public sealed class JournalCheck
     {
         var row = entry.Row;
         _eventCount++;
+        if (entry.Event is NetworkBaseline)
+            _lastSequenceNrs.TryAdd(row.PersistenceId, row.SequenceNr - 1);
         CheckSequence(row);
         if (entry.DecodeError is { } reason)
         {

@@ -5,6 +5,7 @@ using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Registry;
+using IpvlanActors.Journal.Retention;
 using IpvlanActors.Journal.Transfer;
 
 namespace IpvlanActors.Journal.Inspection;
@@ -21,6 +22,7 @@ namespace IpvlanActors.Journal.Inspection;
 [JsonSerializable(typeof(JournalBackup))]
 [JsonSerializable(typeof(JournalRestore))]
 [JsonSerializable(typeof(TransferReport))]
+[JsonSerializable(typeof(CompactionReport))]
 [JsonSerializable(typeof(HostState))]
 [JsonSerializable(typeof(HostNetworkState))]
 [JsonSerializable(typeof(EndpointState))]
@@ -51,6 +53,8 @@ namespace IpvlanActors.Journal.Inspection;
 [JsonSerializable(typeof(NetworkBound))]
 [JsonSerializable(typeof(NetworkUnbound))]
 [JsonSerializable(typeof(NetworkDetached))]
+[JsonSerializable(typeof(NetworkBaseline))]
+[JsonSerializable(typeof(JournalCompacted))]
 [JsonSerializable(typeof(NetworkCreated))]
 [JsonSerializable(typeof(BlockClaimed))]
 [JsonSerializable(typeof(BlockReleased))]

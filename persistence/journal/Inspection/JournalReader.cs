@@ -24,9 +24,16 @@ public sealed record JournalEntry(JournalRow Row, object? Event, string? DecodeE
 /// <summary>Reads a journal file's events in write order, without an actor system.</summary>
 public static class JournalReader
 {
-    /// <summary>Reads all rows, including unreadable ones.</summary>
-    public static IEnumerable<JournalEntry> Read(string path, IProgress<JournalProgress>? progress = null) =>
-        JournalProgress.Track(SqliteJournalFile.Read(path), path, "reading", progress).Select(Read);
+    /// <summary>
+    /// Reads all rows, including unreadable ones. It uses one transaction, because a concurrent compaction could
+    /// otherwise delete the second half of a stream.
+    /// </summary>
+    public static IEnumerable<JournalEntry> Read(string path, IProgress<JournalProgress>? progress = null)
+    {
+        using var journal = SqliteJournalView.Open(path);
+        foreach (var row in JournalProgress.Track(journal.ReadAll(), path, "reading", progress))
+            yield return Read(row);
+    }
 
     /// <summary>Reads the rows of one persistence ID, starting at a sequence number.</summary>
     public static IEnumerable<JournalEntry> Read(string path, string persistenceId, long from = 0) =>

@@ -100,6 +100,7 @@ public static class JournalText
     private static string Describe(HostEvent @event) =>
         @event switch
         {
+            JournalCompacted e => $"history before {FormatTime(e.Before)} compacted",
             HostBorn e => $"host initialized with ID {e.Id}",
             HostStarted e => $"start {e.Incarnation}, kernel boot "
                 + $"{e.BootId}{(e.Journal.Length > 0 ? $", journal {e.Journal}" : "")}",
@@ -137,6 +138,8 @@ public static class JournalText
             AddressCameBack e => $"lent address {e.Address} returned to this host, epoch {e.Epoch}",
             NetworkBound e => $"bound as {e.Key} to a container runtime{(e.IsMaker ? ", which created it" : "")}",
             NetworkUnbound => "network no longer used by a container runtime on this host",
+            NetworkBaseline e => $"earlier events were compacted to {e.State.Blocks.Count} block(s) and "
+                + $"{e.State.Holders.Count} endpoint(s)",
             NetworkDetached => "network detached from this host",
             _ => @event.ToString(),
         };

@@ -15,7 +15,12 @@ internal abstract class ReplayedEntity
     public static ReplayedEntity? Create(string persistenceId) =>
         persistenceId switch
         {
-            PersistenceIds.Host => new DeciderEntity<HostDecider, HostCommand, HostEvent, HostState>(),
+            PersistenceIds.Host or PersistenceIds.Compactions => new DeciderEntity<
+                HostDecider,
+                HostCommand,
+                HostEvent,
+                HostState
+            >(),
             PersistenceIds.Registry => new DeciderEntity<
                 RegistryDecider,
                 RegistryCommand,

@@ -1,6 +1,7 @@
 using Akka.Configuration;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal.Inspection;
 
@@ -90,7 +91,7 @@ public static class JournalTransfer
         var events = streams.Sum(s => s.Count);
         foreach (var stream in streams)
         {
-            var existing = await journal.Read(stream[0].PersistenceId);
+            var existing = Renumber(await journal.Read(stream[0].PersistenceId));
             if (existing.Count > stream.Count || !existing.Zip(stream).All(p => p.First.IsEquivalentTo(p.Second)))
             {
                 throw new IOException(
@@ -114,9 +115,22 @@ public static class JournalTransfer
         return new(file, streams.Count, events, events - missing.Sum(s => s.Count));
     }
 
+    /// <summary>Numbers each compacted stream from 1, as journal plugins require for new streams.</summary>
+    private static List<ExportedEvent> Renumber(IReadOnlyList<ExportedEvent> events)
+    {
+        var offsets = events
+            .DistinctBy(e => e.PersistenceId)
+            .Where(e => e.Read() is NetworkBaseline)
+            .ToDictionary(e => e.PersistenceId, e => e.SequenceNr - 1);
+        return
+        [
+            .. events.Select(e => e with { SequenceNr = e.SequenceNr - offsets.GetValueOrDefault(e.PersistenceId) }),
+        ];
+    }
+
     private static TransferReport Write(string destination, List<ExportedEvent> events)
     {
-        ExportFile.Write(destination, events);
+        ExportFile.Write(destination, Renumber(events));
         return new(destination, events.Select(e => e.PersistenceId).Distinct().Count(), events.Count, 0);
     }
 }

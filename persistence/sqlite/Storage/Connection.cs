@@ -42,7 +42,7 @@ internal static class Connection
     [SuppressMessage(
         "Security",
         "CA2100:Review SQL queries for security vulnerabilities",
-        Justification = "The SQL contains only constants and numbers."
+        Justification = "The SQL contains only constants, numbers and a quoted path."
     )]
     public static void Execute(this SqliteConnection connection, string sql)
     {

@@ -12,6 +12,8 @@ internal sealed class ReadConnection(SqliteConnection connection) : IDisposable
     private SqliteCommand? _readAfter;
     private SqliteCommand? _readStream;
     private SqliteCommand? _maxOrdering;
+    private SqliteCommand? _isCompacted;
+    private SqliteCommand? _readCut;
 
     public static (string Name, SqliteType Type)[] SnapshotParameters { get; } =
     [
@@ -94,6 +96,29 @@ internal sealed class ReadConnection(SqliteConnection connection) : IDisposable
             .ExecuteReader();
         return rows.Read() ? new(range.PersistenceId, rows.GetInt64(0), rows.GetInt64(1), ReadPayload(rows)) : null;
     }
+
+    public JournalRow? ReadCut() =>
+        IsCompacted() ? ReadRows(_readCut ??= connection.Prepare(CompactionTables.ReadCut)).Single() : null;
+
+    public bool HasTombstone(byte[] key)
+    {
+        if (!IsCompacted())
+            return false;
+        using var command = connection.Prepare(CompactionTables.CountTombstones, ("$id", SqliteType.Blob));
+        return command.Bind(key).ExecuteScalar() is not 0L;
+    }
+
+    public SqliteSpace MeasureSpace()
+    {
+        const long Incremental = 2;
+        var (pages, free, size) = (Read("page_count"), Read("freelist_count"), Read("page_size"));
+        return new(pages * size, free * size, Read("auto_vacuum") == Incremental);
+
+        long Read(string pragma) => (long)connection.Scalar($"PRAGMA {pragma}")!;
+    }
+
+    private bool IsCompacted() =>
+        (_isCompacted ??= connection.Prepare(CompactionTables.Exist)).ExecuteScalar() is not 0L;
 
     public void Dispose() => connection.Dispose();
 

@@ -72,8 +72,10 @@ internal static class Schema
         ORDER BY sequence_nr LIMIT $max
         """;
 
-    private const string SelectRow =
-        "SELECT ordering, persistence_id, sequence_nr, timestamp, manifest, serializer_id, payload FROM event_journal";
+    public const string RowColumns =
+        "ordering, persistence_id, sequence_nr, timestamp, manifest, serializer_id, payload";
+
+    private const string SelectRow = $"SELECT {RowColumns} FROM event_journal";
 
     /// <summary>Selects the events of all persistence IDs in write order.</summary>
     public const string ReadAfter =

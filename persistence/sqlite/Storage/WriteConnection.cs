@@ -71,6 +71,9 @@ internal sealed class WriteConnection : IDisposable
         var connection = Connection.Open(path, SqliteOpenMode.ReadWriteCreate, settings.BusyTimeout);
         try
         {
+            if (connection.Scalar("PRAGMA page_count") is 0L)
+                connection.Execute("PRAGMA auto_vacuum = INCREMENTAL");
+
             // If WAL is unavailable, SQLite returns the previous mode instead of an error.
             if (connection.Scalar("PRAGMA journal_mode = WAL") is not "wal" and var mode)
             {
@@ -160,6 +163,54 @@ internal sealed class WriteConnection : IDisposable
             _recordDeleted.Value.Bind(persistenceId, toSequenceNr).ExecuteNonQuery();
             _deleteEvents.Value.Bind(persistenceId, toSequenceNr).ExecuteNonQuery();
         });
+
+    /// <returns>The number of deleted events.</returns>
+    public int Compact(CompactionStep step)
+    {
+        var deleted = 0;
+        RunInSavepoint(_ =>
+        {
+            if (step.Marker is { } row)
+            {
+                var payload = new SerializedPayload(row.SerializerId, row.Manifest, row.Payload);
+                Insert(new EventRow(row.PersistenceId, row.SequenceNr, row.Timestamp, payload, Tags: null));
+            }
+
+            deleted = CompactionTables.Apply(_connection, step);
+        });
+        return deleted;
+    }
+
+    /// <returns>Whether free pages remain.</returns>
+    public bool ReleaseFreePages(int max)
+    {
+        _connection.Execute($"PRAGMA incremental_vacuum({Connection.FormatNumber(max)})");
+        _connection.Execute("PRAGMA wal_checkpoint(PASSIVE)"); // only a checkpoint truncates the file
+        return _connection.Scalar("PRAGMA freelist_count") is not 0L;
+    }
+
+    /// <summary>Rewrites the file atomically and in place, which preserves its inode, backup ID and row IDs.</summary>
+    /// <param name="tempDirectory">Holds the temporary copy. SQLite's default may be read-only or in memory.</param>
+    public void Rebuild(string tempDirectory)
+    {
+        var quoted = tempDirectory.Replace("'", "''", StringComparison.Ordinal);
+        var busyTimeout = Connection.FormatNumber((long)_connection.Scalar("PRAGMA busy_timeout")!);
+        try
+        {
+            _connection.Execute($"PRAGMA temp_store_directory = '{quoted}'");
+            _connection.Execute("PRAGMA auto_vacuum = INCREMENTAL");
+            _connection.Execute("VACUUM");
+
+            // Do not keep writes waiting for a reader. A later checkpoint then truncates the file.
+            _connection.Execute("PRAGMA busy_timeout = 0");
+            Checkpoint();
+        }
+        finally
+        {
+            _connection.Execute($"PRAGMA busy_timeout = {busyTimeout}");
+            _connection.Execute("PRAGMA temp_store_directory = ''");
+        }
+    }
 
     public void Save(SnapshotRow row) =>
         _saveSnapshot

@@ -25,6 +25,9 @@ internal sealed class WriteJob(
 
     public long Bytes { get; } = bytes;
 
+    /// <summary>Whether the job runs alone and outside a transaction, as VACUUM and checkpoints require.</summary>
+    public bool IsStandalone { get; init; }
+
     public Task Completion => _completion.Task;
 
     /// <summary>This job's error, held until all jobs in the same group commit have finished.</summary>

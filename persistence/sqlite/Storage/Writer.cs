@@ -121,6 +121,8 @@ internal sealed class Writer(string path, SqliteSettings settings)
                 && (_group.Count == 0 || (rows + next.Rows <= settings.MaxGroup && bytes + next.Bytes <= MaxGroupBytes))
             )
             {
+                if (_group.Count > 0 && (next.IsStandalone || _group[0].IsStandalone))
+                    break;
                 _group.Add(_pending.Dequeue());
                 rows += next.Rows;
                 bytes += next.Bytes;
@@ -181,6 +183,12 @@ internal sealed class Writer(string path, SqliteSettings settings)
     private void RunTransaction(List<WriteJob> jobs)
     {
         var connection = EnsureOpen();
+        if (jobs is [{ IsStandalone: true } standalone])
+        {
+            standalone.Run(connection);
+            return;
+        }
+
         if (jobs.TrueForAll(j => j.Rows == 0))
             return;
 

@@ -83,5 +83,7 @@ internal static partial class EventSamples
         JoinTokenCreated 0a1908fba0f1c2b1341210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf1202616218fba0f1c2b13422026832
         JoinTokenRevoked 0a1908fba0f1c2b1341210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf12026162
         HostEnrolled 0a1908fba0f1c2b1341210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf120268321a02636422026162
+        JournalCompacted 0a1908fba0f1c2b1341210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf10fba0f1c2b134
+        NetworkBaseline 0a1908fba0f1c2b1341210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf1200
         """.Split('\n');
 }

@@ -222,6 +222,8 @@ internal static partial class EventSamples
         new JoinTokenCreated(At, "ab", At.At, "h2"),
         new JoinTokenRevoked(At, "ab"),
         new HostEnrolled(At, "h2", "cd", "ab"),
+        new JournalCompacted(At, At.At),
+        new NetworkBaseline(At, HostNetworkDecider.Initial),
     ];
 
     private static VlanId Vlan(int number) =>

@@ -76,6 +76,7 @@ public sealed class RoleAuthorizationTests : IAsyncLifetime
         new(Admin, "DELETE /v1/cluster/tokens/{id}"),
         new(Admin, "POST /v1/cluster/ca/backup"),
         new(Admin, "POST /v1/cluster/ca/restore"),
+        new(Admin, "POST /v1/journal/compact"),
     ];
 
     private static readonly (CertificateRole Role, string[] Networks, CallerRole Granted)[] Certificates =

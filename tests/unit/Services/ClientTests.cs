@@ -4,6 +4,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using IpvlanActors.Client;
 using IpvlanActors.Client.Messages;
+using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Telemetry;
 using IpvlanActors.Tests.Unit.Runtime;
@@ -144,6 +145,11 @@ public sealed class ClientTests : ClientClusterTestBase
                 )
             ).Code
         );
+
+        var retention = new JournalRetention(Hosts[0].Node, Path.Combine(Hosts[0].Folder, "journal.db"));
+        await retention.Compact(TimeSpan.Zero, "test", CancellationToken.None);
+        await using var behind = Client.On("h1").Follow(new() { Events = "1" }).GetAsyncEnumerator();
+        Assert.Equal("history-compacted", (await AssertRefused(async () => await behind.MoveNextAsync())).Code);
         Assert.Throws<ArgumentException>(() => Client.Follow(new() { Events = FollowFrom.Now }));
 
         Assert.Equal(before, Hosts.Select(NetworksAndEndpoints));

@@ -35,6 +35,7 @@ namespace IpvlanActors.Daemon.Http.Contract;
 [JsonSerializable(typeof(IReadOnlyList<JournalMessage>))]
 [JsonSerializable(typeof(IReadOnlyList<JournalSummary>))]
 [JsonSerializable(typeof(JournalState))]
+[JsonSerializable(typeof(CompactionReply))]
 [JsonSerializable(typeof(JournalMessage))]
 [JsonSerializable(typeof(StateMessage))]
 [JsonSerializable(typeof(StreamMessage))]

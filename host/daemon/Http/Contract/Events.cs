@@ -20,6 +20,9 @@ public static class EventNames
 
     /// <summary>Sent once, when the stream has caught up.</summary>
     public const string Live = "live";
+
+    /// <summary>Ends a stream that compaction has overtaken. Carries a <see cref="Contract.Problem"/>.</summary>
+    public const string Problem = "problem";
 }
 
 /// <summary>An event from this host's journal, including registry events if they are stored in the same file.</summary>
@@ -113,4 +116,19 @@ public sealed record JournalSummary(string PersistenceId, long Events, long Last
 /// <param name="SequenceNr">The sequence number of the last replayed event, or 0 if none was replayed.</param>
 /// <param name="Last">The sequence number of the entity's latest event.</param>
 /// <param name="State">The state with its stored field names, intended for debugging.</param>
-public sealed record JournalState(string PersistenceId, long SequenceNr, long Last, JsonElement State);
+public sealed record JournalState(string PersistenceId, long SequenceNr, long Last, JsonElement State)
+{
+    /// <summary>The lowest sequence number with a known state: 0 unless the entity's events were compacted.</summary>
+    public long First { get; init; }
+}
+
+/// <summary>The result of compacting the journal.</summary>
+/// <param name="Cut">The event number after which the history is complete.</param>
+/// <param name="ReusableBytes">Free space that remains inside the file. New events use it first.</param>
+public sealed record CompactionReply(
+    long DeletedEvents,
+    long Cut,
+    long BytesBefore,
+    long BytesAfter,
+    long ReusableBytes
+);

@@ -9,6 +9,7 @@ const SOON_MS = 400;
 export class Journal {
   #ids = [];
   #id = null;
+  #first = 0;
   #last = 0;
   #at = 0;
   #asked = 0;
@@ -50,12 +51,21 @@ export class Journal {
 
   /** To the state after the first `at` events. */
   async go(at) {
-    this.#at = Math.max(0, Math.min(at, this.#last));
+    this.#at = Math.max(this.#first, Math.min(at, this.#last));
     this.slider.value = this.#at;
     const turn = ++this.#asked;
     const [now, before, events] = await Promise.all([
-      this.#get(`/state?at=${this.#at}`), this.#at > 0 ? this.#get(`/state?at=${this.#at - 1}`) : null, this.#get(`?from=${Math.max(1, this.#at - PAGE / 2)}&limit=${PAGE}`)]);
-    if (turn !== this.#asked || !now) return; // a later question is on its way
+      this.#get(`/state?at=${this.#at}`), this.#at > this.#first ? this.#get(`/state?at=${this.#at - 1}`) : null, this.#get(`?from=${Math.max(1, this.#at - PAGE / 2)}&limit=${PAGE}`)]);
+    const range = now ?? (await this.#get('/state'));
+    if (turn !== this.#asked || !range) return; // a later question is on its way
+    this.#first = range.first;
+    this.slider.min = range.first;
+    setText(this.note, range.first > 0 ? `Events before ${range.first} were deleted by journal compaction.` : '');
+    if (!now) {
+      this.#setLast(range.last);
+      if (this.#at < range.first) await this.go(range.first);
+      return;
+    }
     const state = (answer) => (answer && answer.sequenceNr > 0 ? flat(answer.state) : new Map());
     this.#drawState(state(now), state(before));
     this.#drawEvents(events ?? []);
@@ -76,6 +86,8 @@ export class Journal {
 
   #open(id, last) {
     this.#id = id;
+    this.#first = 0;
+    this.slider.min = 0;
     this.where.replaceChildren('ipvlanctl journal show ', el('code', {}, id));
     for (const chip of this.choice.children) chip.setAttribute('aria-pressed', String(chip.dataset.id === id));
     this.#setLast(last);
@@ -107,7 +119,7 @@ export class Journal {
     const names = [...new Set([...now.keys(), ...before.keys()])].sort();
     this.state.replaceChildren(...names.slice(0, MAX_VALUES).map((name) => {
       const [value, was] = [now.get(name), before.get(name)];
-      const isChanged = this.#at > 0 && value !== was;
+      const isChanged = this.#at > this.#first && value !== was;
       return el('tr', { class: isChanged ? 'is-changed' : '' }, el('th', { scope: 'row' }, isChanged ? el('span', { class: 'mark', title: 'changed by this event' }, '● ', el('span', { class: 'unseen' }, 'changed: ')) : null, breakable(name)),
         el('td', {}, value === undefined ? el('span', { class: 'dim' }, 'removed') : value), el('td', { class: 'dim' }, isChanged ? (was ?? 'not set') : ''));
     }), ...(names.length > MAX_VALUES ? [el('tr', {}, el('td', { colspan: 3 }, `and ${names.length - MAX_VALUES} more: ipvlanctl journal replay ${this.#id}`))] : []));

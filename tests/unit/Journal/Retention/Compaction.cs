@@ -1,0 +1,54 @@
+using IpvlanActors.Journal;
+using IpvlanActors.Journal.Inspection;
+using IpvlanActors.Journal.Retention;
+using IpvlanActors.Sqlite;
+using Xunit;
+
+namespace IpvlanActors.Tests.Unit.Journal.Retention;
+
+internal static class Compaction
+{
+    /// <summary>Compacts a file that no node has open. By default, it keeps no history.</summary>
+    public static async Task<CompactionReport> Run(
+        string path,
+        TimeSpan keep = default,
+        DateTimeOffset? now = null,
+        int rowsPerStep = 500,
+        long maxRebuildBytes = long.MaxValue
+    )
+    {
+        try
+        {
+            using var database = SqliteDatabase.Open(
+                path,
+                new() { Synchronous = Synchronous.Normal, WalAutocheckpoint = 50 }
+            );
+            var compactor = new JournalCompactor(database)
+            {
+                RowsPerStep = rowsPerStep,
+                MaxRebuildBytes = maxRebuildBytes,
+            };
+            return await compactor.Run(
+                keep,
+                now ?? DateTimeOffset.UtcNow.AddYears(100),
+                "test",
+                CancellationToken.None
+            );
+        }
+        finally
+        {
+            await SqliteDatabase.WhenClosed(path);
+        }
+    }
+
+    /// <summary>Describes the state that a node loads at startup.</summary>
+    public static List<string> DescribeState(string path)
+    {
+        var view = HostJournal.LoadView(path);
+        object[] states = [view.Host, .. view.Networks.Values, .. view.Endpoints.Values];
+        return [.. states.Select(JournalJson.WriteLine)];
+    }
+
+    public static void AssertSound(string path) =>
+        Assert.Empty(JournalCheck.Run(path).Checks.SelectMany(c => c.Problems));
+}
