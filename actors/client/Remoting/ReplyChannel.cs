@@ -39,9 +39,11 @@ internal sealed class ReplyChannel(Connection connection, Address client, ByteSt
     public void CopyAcknowledgement(ByteString frame)
     {
         if (_isAssociated && Delivery.Parser.ParseFrom(Frame.Parser.ParseFrom(frame).Payload).Ack is { } ack)
+        {
             Notify(
                 new InboundPayload(new Frame { Payload = new Delivery { Ack = ack }.ToByteString() }.ToByteString())
             );
+        }
     }
 
     /// <summary>Reports a shutdown, because Akka keeps an actor for two days after any other disconnect.</summary>

@@ -19,9 +19,11 @@ internal static class Tcp
     public static async Task<Socket> Listen(string host, int port)
     {
         if (!IPAddress.TryParse(host, out var address))
+        {
             address = (await Dns.GetHostAddressesAsync(host).ConfigureAwait(false))
                 .OrderBy(a => a.AddressFamily)
                 .First();
+        }
         var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
         {

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using Akka.Actor;
-using Akka.Cluster;
 using Akka.Event;
 using IpvlanActors.Client.Messages;
 using IpvlanActors.Domain.Addressing;

@@ -47,6 +47,7 @@ internal sealed class ClusterFinder(
         };
         Search = Search.CastVote(facts, now);
         if (!facts.Peers.IsEmpty)
+        {
             facts = facts with
             {
                 Peers =
@@ -56,6 +57,7 @@ internal sealed class ClusterFinder(
                         .Where(a => a != self),
                 ],
             };
+        }
         ports.Probe(facts.Peers.Where(peer => !Search.HasReplied(peer, now)), now);
         queries.Send(facts.Peers, now);
         return (Search.Next(facts, now), facts);

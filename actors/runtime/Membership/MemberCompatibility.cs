@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Akka.Cluster;
 using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Runtime.Protocol;
 

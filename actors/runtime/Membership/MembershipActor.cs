@@ -190,7 +190,9 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
             && member.Cluster != default
             && member.Cluster != _joiner.AttachedCluster
         )
+        {
             supervisor.Tell(new JoinInstead(Address.Parse(address))); // discards the previous cluster's feeds
+        }
         else if (mayJoin == true && _joiner.Enter(address, member, Now) && member.Cluster != default)
             host.Tell(new ClusterDiscovered(member.Cluster, member.Term, member.RegistryMachine));
     }

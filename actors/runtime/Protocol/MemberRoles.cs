@@ -1,5 +1,4 @@
 using System.Globalization;
-using Akka.Cluster;
 using Akka.Configuration;
 using IpvlanActors.Client.Messages;
 using IpvlanActors.Domain.Addressing;

@@ -179,9 +179,11 @@ internal sealed class UplinkActor(
 
         // The receptionist refers clients only to the members that it knows, and Akka reports none to an agent.
         if (host.Commands is not null)
+        {
             ClusterClientReceptionist
                 .Get(Context.System)
                 .Underlying.Tell(_cluster.State.Copy(members: [_cluster.SelfMember]));
+        }
     }
 
     private void SendDueRequests()

@@ -45,10 +45,12 @@ internal sealed class UplinkSet(UniqueAddress self, Func<UniqueAddress, Uplink> 
         var working = All.Where(l => l.IsHealthy && l.Peers.Any(p => p.Id == self && p.IsReachable)).ToList();
         SelectSource(working);
         if (_source is not null)
+        {
             _candidates =
             [
                 .. _source.Peers.Where(p => IsRelay(p) && p.Status != MemberStatus.Joining).OrderBy(GetRank),
             ];
+        }
 
         var preferred = new List<Uplink>();
         foreach (var member in _candidates.TakeWhile(_ => preferred.Count(l => l.IsHealthy) < UplinksPerAgent))

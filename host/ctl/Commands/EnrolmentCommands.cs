@@ -111,7 +111,9 @@ internal static class EnrolmentCommands
                 await session.Send(HttpMethod.Get, "v1/status") is NodeCallSuccess(var status)
                 && Session.Read(status, c => c.NodeStatus).HostId != previous
             )
+            {
                 return response;
+            }
             await Task.Delay(PollInterval);
         }
 

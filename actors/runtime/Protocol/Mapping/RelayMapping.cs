@@ -1,7 +1,6 @@
 using System.Runtime.Serialization;
 using Akka.Actor;
 using Akka.Cluster;
-using IpvlanActors.Domain.Addressing;
 
 namespace IpvlanActors.Runtime.Protocol.Mapping;
 
