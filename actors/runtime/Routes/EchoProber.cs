@@ -8,7 +8,7 @@ using IpvlanActors.Domain.Routes;
 namespace IpvlanActors.Runtime.Routes;
 
 /// <summary>Owns the echo socket and matches replies to probes. Replies are queued until they are collected.</summary>
-internal sealed class EchoProber(ReadModels models, ProbeSettings settings, ILoggingAdapter log) : IDisposable
+internal sealed class EchoProber(ReadModels models, ProbeSettings settings, ILoggingAdapter log)
 {
     /// <summary>The probe timeout, in ticks. Later replies are ignored.</summary>
     private const int ProbeTimeoutTicks = 8;
@@ -83,5 +83,5 @@ internal sealed class EchoProber(ReadModels models, ProbeSettings settings, ILog
         return tracker;
     }
 
-    public void Dispose() => _echo?.Dispose();
+    public void Close() => _echo?.Dispose();
 }

@@ -52,7 +52,7 @@ internal sealed class PeerWatchActor(NodeContext node, NetlinkWorkerPool workers
         ScheduleTick();
     }
 
-    protected override void PostStop() => _echo.Dispose();
+    protected override void PostStop() => _echo.Close();
 
     protected override void OnReceive(object message)
     {

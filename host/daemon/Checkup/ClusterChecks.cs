@@ -227,8 +227,8 @@ internal static class ClusterChecks
                 "tls",
                 e.Message,
                 advice
-                    ?? "Renew the TLS files and run 'ipvlanctl reload'. Otherwise this host cannot reconnect to the cluster "
-                        + "after its current connections close."
+                    ?? "Renew the TLS files and run 'ipvlanctl reload'. Otherwise this host cannot reconnect to the "
+                        + "cluster after its current connections close."
             );
         }
     }
