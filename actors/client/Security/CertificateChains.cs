@@ -34,6 +34,17 @@ internal static class CertificateChains
         var isAnchored = chain
             .ChainElements.Skip(1)
             .Any(e => authorities.Any(a => a.RawDataMemory.Span.SequenceEqual(e.Certificate.RawDataMemory.Span)));
+
+        // The last certificate of a partial chain has not been checked for expiry.
+        if (
+            isAnchored
+            && chain.ChainElements[^1].Certificate is var top
+            && (TimeProvider.System.GetUtcNow() < top.NotBefore || TimeProvider.System.GetUtcNow() > top.NotAfter)
+        )
+        {
+            return [X509ChainStatusFlags.NotTimeValid];
+        }
+
         var ignored = isAnchored ? X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot : default;
         return [.. chain.ChainStatus.Select(s => s.Status & ~ignored).Where(s => s != X509ChainStatusFlags.NoError)];
     }

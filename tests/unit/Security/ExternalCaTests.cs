@@ -13,7 +13,7 @@ namespace IpvlanActors.Tests.Unit.Security;
 public sealed class ExternalCaTests : IDisposable
 {
     private const string Host = "ipvland:host";
-    private static readonly X509Certificate2 Root = SecuredHost.Authority.Certificate;
+    private static readonly X509Certificate2 Root = CreateRoot();
     private static readonly X509Certificate2 Middle = Issue(Root, "CN=middle");
     private readonly string _folder = Directory.CreateTempSubdirectory().FullName;
 
@@ -53,11 +53,12 @@ public sealed class ExternalCaTests : IDisposable
     [Fact]
     public async Task API_accepts_a_client_that_sends_its_intermediate()
     {
-        await using var host = new SecuredHost();
+        await using var host = new SecuredHost { ClientAuthority = Root };
         await host.Start();
         await host.WaitUntilRegistered();
         var handler = new SocketsHttpHandler { UseProxy = false };
-        handler.SslOptions.RemoteCertificateValidationCallback = (_, server, _, _) => server?.Issuer == Root.Subject;
+        handler.SslOptions.RemoteCertificateValidationCallback = (_, server, _, _) =>
+            server?.Issuer == SecuredHost.Authority.Certificate.Subject;
         handler.SslOptions.ClientCertificateContext = SslStreamCertificateContext.Create(
             Issue(Middle, "CN=user", "ipvland:reader"),
             [Middle],
@@ -79,13 +80,13 @@ public sealed class ExternalCaTests : IDisposable
     {
         var peer = PeerCertificate.Of(Issue(Root, subject, Host));
         Assert.Equal(name, peer.Name);
-        Assert.True(peer.IsRevoked((listed, _) => listed == revoked));
+        Assert.True(peer.IsRevoked((listed, _) => listed == revoked), $"earlier name: {peer.LegacyName}");
     }
 
     [Fact]
     public async Task Unknown_role_is_rejected_with_a_reason()
     {
-        await using var host = new RemoteSystem(SecuredHost.Authority.Host().ForRemoting());
+        await using var host = new RemoteSystem(Load(Root, Issue(Root, "CN=h1", Host)).ForRemoting());
         await using var peer = new RemoteSystem(
             new HostCredentials(Issue(Root, "CN=h2", "ipvland:auditor"), [Root]).ForRemoting()
         );
@@ -137,6 +138,15 @@ public sealed class ExternalCaTests : IDisposable
 
         Assert.Contains(problem, error.ToString(), StringComparison.Ordinal);
         Assert.Equal(problem.Length == 0 ? 0 : 2, code);
+    }
+
+    /// <summary>Creates a root that, unlike ipvland's own, may sign intermediate CAs.</summary>
+    private static X509Certificate2 CreateRoot()
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var request = new CertificateRequest("CN=root", key, HashAlgorithmName.SHA256);
+        request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForCertificateAuthority());
+        return request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-3), DateTimeOffset.UtcNow.AddDays(3));
     }
 
     /// <param name="role">The role of a certificate with the DNS name h1, or null for a CA.</param>

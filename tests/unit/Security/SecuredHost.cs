@@ -39,6 +39,9 @@ internal sealed class SecuredHost : IAsyncDisposable
 
     public ClusterHost Host { get; }
 
+    /// <summary>The CA whose client certificates the HTTP API accepts.</summary>
+    public X509Certificate2 ClientAuthority { get; init; } = Authority.Certificate;
+
     public DaemonContext Context { get; private set; } = null!;
 
     public WebApplication App => _api!.App!;
@@ -51,7 +54,13 @@ internal sealed class SecuredHost : IAsyncDisposable
     {
         await Host.Start();
         var settings = DaemonSettings.Read(HoconFiles.Load(null, new Dictionary<string, string>()), Host.Folder, null);
-        var tcp = new ApiTcp(IPAddress.Loopback, 0, _credentials.Certificate, TokenFile.Open(Tokens), Trusted);
+        var tcp = new ApiTcp(
+            IPAddress.Loopback,
+            0,
+            _credentials.Certificate,
+            TokenFile.Open(Tokens),
+            new([ClientAuthority])
+        );
         Context = new(Host.Node, settings with { ApiTcp = tcp }, 0, DateTimeOffset.UtcNow);
         _api = await TcpApi.Open(Context);
     }
