@@ -97,10 +97,8 @@ internal sealed class Connection(
         }
 
         Abort();
-        
-// Akka's throttling adapter swallows the event, so report the disconnect as a frame too.
-listener?.Notify(new InboundPayload(new Frame { Instruction = new() { Command = Command.Disassociate } }.ToByteString()));
-listener?.Notify(new Disassociated(DisassociateInfo.Unknown));
+
+        listener?.Notify(new Disassociated(DisassociateInfo.Unknown));
     }
 
     /// <returns>A second association on this connection, or null if the connection is not established.</returns>

@@ -168,9 +168,6 @@ public sealed class KillSwitch : ExtensionIdProvider<KillSwitch.None>
 {
     internal static ConcurrentDictionary<int, ExtendedActorSystem> Systems { get; } = new();
 
-    /// <summary>Maps a host's port to the ports of the peers whose traffic its next connection drops.</summary>
-    internal static ConcurrentDictionary<int, int[]> BlackholedPorts { get; } = new();
-
     public override None CreateExtension(ExtendedActorSystem system)
     {
         var port = system.Settings.Config.GetInt("akka.remote.dot-netty.tcp.port");
@@ -179,19 +176,9 @@ public sealed class KillSwitch : ExtensionIdProvider<KillSwitch.None>
             system.SystemActorOf(Props.Create<ClusterLog>(port), "test-log"),
             typeof(LogEvent)
         );
-        foreach (var other in BlackholedPorts.TryRemove(port, out var silent) ? silent : [])
-            _ = Throttle(system, other, Blackhole.Instance); // takes effect before anything is sent
+
         return new();
     }
-
-    internal static Task<bool> Throttle(ExtendedActorSystem system, int other, ThrottleMode mode) =>
-        ((IRemoteActorRefProvider)system.Provider).Transport.ManagementCommand(
-            new SetThrottle(
-                system.Provider.DefaultAddress.WithPort(other),
-                ThrottleTransportAdapter.Direction.Both,
-                mode
-            )
-        );
 
     public sealed class None : IExtension;
 }

@@ -82,12 +82,6 @@ internal sealed class ClusterHost(string name, string address, int port, params 
     /// <summary>The machine ID reported to the registry. Empty simulates an older version.</summary>
     public string Machine { get; set; } = "";
 
-    /// <summary>
-    /// The ports of peers to blackhole, or null for none: TCP connects, but no messages pass. Applies only to this
-    /// host's first cluster connection after its next start.
-    /// </summary>
-    public int[]? BlackholedPorts { get; set; }
-
     public string Folder => _folder;
 
     /// <summary>The node object that the daemon would use.</summary>
@@ -101,7 +95,7 @@ internal sealed class ClusterHost(string name, string address, int port, params 
             Kernel.AddLink("eth0", address + "/24");
         var view = HostJournal.LoadView(Journal);
         var host = view.Host.Id ?? new HostId(Guid.NewGuid());
-        KillSwitch.BlackholedPorts[Port] = BlackholedPorts ?? [];
+
         _context = new(host, name, BootId, Clock, new(new HostViewStore(view)), TimeSpan.Zero, static _ => { })
         {
             Journal = $"{Journal} copy {SqliteJournalFile.GetBackupId(Journal)}",
@@ -217,11 +211,8 @@ internal sealed class ClusterHost(string name, string address, int port, params 
     private Config Cluster(HostId host, Config persistence)
     {
         var registry = Database is null ? RegistryJournal.InFile : new(MemberRoles.PostgresRegistry, Database);
-        var scheme =
-            Credentials is not null ? "akka.ssl.tcp"
-            : BlackholedPorts is not null ? "akka.trttl.tcp"
-            : "akka.tcp";
-        var adapter = Credentials is null && BlackholedPorts is not null ? "trttl" : "";
+        var scheme = Credentials is not null ? "akka.ssl.tcp" : "akka.tcp";
+
         var roles =
             (HasRegistry ?? (Seeds.Length == 0 || Port == Seeds[0])) || IsCandidate
                 ? $"\"{MemberRoles.Registry}\", "
@@ -234,7 +225,6 @@ internal sealed class ClusterHost(string name, string address, int port, params 
                     akka.extensions = ["{{typeof(KillSwitch).FullName}}, {{typeof(KillSwitch).Assembly.GetName().Name}}"]
                     akka.remote.dot-netty.tcp.hostname = "127.0.0.1"
                     akka.remote.dot-netty.tcp.port = {{Port}}
-                    akka.remote.dot-netty.tcp.applied-adapters = [{{adapter}}]
                     akka.cluster.seed-nodes = [{{string.Join(
                         ", ",
                         Seeds.Select(s => $"\"{scheme}://ipvland@127.0.0.1:{s}\"")

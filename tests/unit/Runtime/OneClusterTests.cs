@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Akka.Remote.Transport;
 using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Domain.Deciding;
@@ -24,11 +25,7 @@ public sealed class OneClusterTests : IAsyncLifetime
         [
             .. Enumerable
                 .Range(0, 3)
-                .Select(n => new ClusterHost($"h{n + 1}", $"10.0.0.{n + 1}", ports[n], ports)
-                {
-                    BlackholedPorts = [],
-                    Clock = _clock,
-                }),
+                .Select(n => new ClusterHost($"h{n + 1}", $"10.0.0.{n + 1}", ports[n], ports) { Clock = _clock }),
         ];
     }
 
@@ -110,8 +107,12 @@ public sealed class OneClusterTests : IAsyncLifetime
     {
         var others = _hosts[1..];
         await Task.WhenAll(others.Select(h => h.Kill()));
-        foreach (var host in others)
-            host.BlackholedPorts = [_hosts[0].Port];
+        var membership = (IInternalActorRef)
+            await KillSwitch
+                .Systems[_hosts[0].Port]
+                .ActorSelection("/user/membership")
+                .ResolveOne(TimeSpan.FromSeconds(30));
+        membership.Suspend();
         await Task.WhenAll(others.Select(h => h.Start()));
         await Eventually.True(
             () =>
@@ -122,8 +123,7 @@ public sealed class OneClusterTests : IAsyncLifetime
             "both hosts wait for the silent host",
             seconds: 30
         );
-        foreach (var host in others)
-            await KillSwitch.Throttle(KillSwitch.Systems[host.Port], _hosts[0].Port, Unthrottled.Instance);
+        membership.Resume();
         var withoutTheFirst = 0;
         await Eventually.NoProblems(
             () =>
