@@ -47,6 +47,8 @@ public sealed class ConfigurationTests : IDisposable
     [
         "ipvland.host.name",
         "ipvland.data",
+        "ipvland.cluster.advertise",
+        "ipvland.cluster.join-file",
         "ipvland.api.socket",
         "ipvland.docker.socket",
         "ipvland.docker.api",

@@ -82,6 +82,11 @@ internal static class Any
         ),
         Gen.Select(Stamp, OneOf("ci", "ops"), RegistryCommand (s, h) => new RevokeAccess(s, h)),
         Gen.Select(Stamp, OneOf("ci", "ops"), RegistryCommand (s, h) => new AllowAccess(s, h)),
+        Gen.Select(Stamp, OneOf("ab", "cd"), RegistryCommand (s, h) =>
+            new CreateJoinToken(s, h, TimeSpan.FromDays(1), "")
+        ),
+        Gen.Select(Stamp, OneOf("ab", "cd"), RegistryCommand (s, id) => new RevokeJoinToken(s, id)),
+        Gen.Select(Stamp, OneOf("h1", "h2"), RegistryCommand (s, name) => new EnrolHost(s, name, "key", "ab")),
         Gen.Select(Stamp, Epoch, RegistryCommand (s, v) => new BeginRegistryRecovery(s, "restored", v)),
         Stamp.Select(RegistryCommand (s) => new ApplyRegistryMerge(s, RegistryDecider.Initial, [])),
         Gen.Select(Stamp, Network, RegistryCommand (s, n) =>
@@ -230,6 +235,7 @@ internal static class Any
         ),
         Gen.Select(Stamp, Parent, HostNetworkEvent (s, p) => new ParentLinkCreated(s, p)),
         Gen.Select(Stamp, Block, Epoch, HostNetworkEvent (s, b, e) => new BlockReceived(s, b, e)),
+        Stamp.Select(HostNetworkEvent (s) => new NetworkBaseline(s, HostNetworkDecider.Initial)),
         Gen.Select(Stamp, Address, Endpoint, HostNetworkEvent (s, a, e) =>
             new AddressAllocated(s, a, e, "web", AddressKind.Dynamic)
         ),

@@ -233,6 +233,9 @@ public class DeciderPropertyTests
         const int Rounds = 50;
         var cases = Gen.Select(@event.Array[0, 12], command.Array[1, 12], @event).Seeded();
         var (decided, evolved) = (new HashSet<Type>(), new HashSet<Type>());
+        if (typeof(TEvent) == typeof(HostEvent))
+            evolved.Add(typeof(JournalCompacted)); // an audit record in a stream of its own
+
         for (
             var round = 0;
             round < Rounds

@@ -70,7 +70,8 @@ public sealed class ExternalCaTests : IDisposable
 
     [Theory]
     [InlineData("", "h1", "h1")]
-    [InlineData("O=example", "h1", "example")]
+    [InlineData("O=example", "h1", "h1")]
+    [InlineData("OU=example", "h1", "example")]
     [InlineData("O=example, CN=h2", "h2", "h2")]
     public void Name_falls_back_to_the_DNS_name_and_earlier_revocations_apply(
         string subject,
