@@ -46,7 +46,7 @@ public sealed record PeerCertificate(string Name, CertificateRole Role, Immutabl
     public bool MayBeHost => Role is CertificateRole.None or CertificateRole.Host;
 
     /// <summary>
-    /// The name that earlier releases took from another subject attribute, or null if it equals <see cref="Name"/>.
+    /// The email address by which earlier releases named a certificate without a common name, or null.
     /// Existing revocations and host names may refer to it.
     /// </summary>
     internal string? LegacyName { get; init; }
@@ -75,7 +75,7 @@ public sealed record PeerCertificate(string Name, CertificateRole Role, Immutabl
         return new(name, role, parts.Length > 1 ? [.. parts[1].Split(',')] : [])
         {
             Fingerprint = Convert.ToHexStringLower(certificate.GetCertHash(HashAlgorithmName.SHA256)),
-            LegacyName = simpleName == name ? null : simpleName,
+            LegacyName = simpleName.Length == 0 || simpleName == name ? null : simpleName,
             NotAfter = certificate.NotAfter.ToUniversalTime(),
         };
     }

@@ -71,15 +71,16 @@ public sealed class ExternalCaTests : IDisposable
     [Theory]
     [InlineData("", "h1", "h1")]
     [InlineData("O=example", "h1", "h1")]
-    [InlineData("OU=example", "h1", "example")]
+    [InlineData("OU=example", "h1", "ops@example.com", "ops@example.com")]
     [InlineData("O=example, CN=h2", "h2", "h2")]
     public void Name_falls_back_to_the_DNS_name_and_earlier_revocations_apply(
         string subject,
         string name,
-        string revoked
+        string revoked,
+        string? email = null
     )
     {
-        var peer = PeerCertificate.Of(Issue(Root, subject, Host));
+        var peer = PeerCertificate.Of(Issue(Root, subject, Host, email: email));
         Assert.Equal(name, peer.Name);
         Assert.True(peer.IsRevoked((listed, _) => listed == revoked), $"earlier name: {peer.LegacyName}");
     }
@@ -156,7 +157,8 @@ public sealed class ExternalCaTests : IDisposable
         string subject,
         string? role = null,
         int days = 1,
-        PublicKey? publicKey = null
+        PublicKey? publicKey = null,
+        string? email = null
     )
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -170,6 +172,8 @@ public sealed class ExternalCaTests : IDisposable
         {
             var names = new SubjectAlternativeNameBuilder();
             names.AddDnsName("h1");
+            if (email is not null)
+                names.AddEmailAddress(email);
             names.AddUri(new(role));
             request.CertificateExtensions.Add(names.Build(critical: true));
         }
