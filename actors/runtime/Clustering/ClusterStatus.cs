@@ -83,11 +83,8 @@ internal sealed class ClusterStatus(NodeContext node, ILoggingAdapter log)
             {
                 IsAgent = m.IsAgent,
                 HasNoRole =
-                    (
-                        m.Id == cluster.SelfUniqueAddress
-                            ? certificates.Local
-                            : certificates.FindHost(m.Address)
-                    )?.Role == CertificateRole.None,
+                    (m.Id == cluster.SelfUniqueAddress ? certificates.Local : certificates.FindHost(m.Address))?.Role
+                    == CertificateRole.None,
             })
             .ToImmutableArray();
         (_roster, _hosts) = (roster, node.ReadModels.Catalogue.Current.Hosts);

@@ -183,16 +183,11 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
     private void Join(string address, MembershipReport member)
     {
         var mayJoin = _registry.MayJoin(member, _finder.Search, Now);
+        var attached = _joiner.AttachedCluster;
         if (mayJoin == false)
             supervisor.Tell(new RegistryReplaced(address, _registry.GetSuccessor(member)));
-        else if (
-            _joiner.AttachedCluster != default
-            && member.Cluster != default
-            && member.Cluster != _joiner.AttachedCluster
-        )
-        {
+        else if (attached != default && member.Cluster != default && member.Cluster != attached)
             supervisor.Tell(new JoinInstead(Address.Parse(address))); // discards the previous cluster's feeds
-        }
         else if (mayJoin == true && _joiner.Enter(address, member, Now) && member.Cluster != default)
             host.Tell(new ClusterDiscovered(member.Cluster, member.Term, member.RegistryMachine));
     }

@@ -11,13 +11,9 @@ internal sealed class CertificateRenewal(EnrolmentContext context, AuthorityKey 
     /// <summary>Returns the problem if the certificate has expired and cannot be renewed, or null.</summary>
     public async Task<HealthCondition?> Check(CancellationToken cancel)
     {
-        if (
-            context.Settings.Enrolment is not { Name: var name }
-            || (
-                context.Daemon.Credentials is { } current
-                && !HostCertificates.IsRenewalDue(current.Certificate, context.Now)
-            )
-        )
+        if (context.Settings.Enrolment is not { Name: var name })
+            return null;
+        if (context.Daemon.Credentials?.Certificate is { } inUse && !HostCertificates.IsRenewalDue(inUse, context.Now))
             return null;
 
         var store = context.Store;

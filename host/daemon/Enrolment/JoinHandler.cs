@@ -125,12 +125,8 @@ internal sealed class JoinHandler(EnrolmentContext context, AuthorityKey authori
         CancellationToken deadline
     )
     {
-        if (
-            certificate is null
-            && record.Address == context.RequireRecord().Address
-            && context.IsRegistered
-            && context.Registry == greeting.Registry
-        )
+        var isUnchanged = certificate is null && record.Address == context.RequireRecord().Address;
+        if (isUnchanged && context.IsRegistered && context.Registry == greeting.Registry)
             return;
         await context.Reconnect($"this host is rejoining the cluster at {record.Peers[0]}.", () =>
         {
@@ -157,12 +153,8 @@ internal sealed class JoinHandler(EnrolmentContext context, AuthorityKey authori
             var merge = context.Ask(new MergeClusterCommand(registry));
             var pause = Task.Delay(MergeRetryInterval, CancellationToken.None);
             await EnrolmentContext.WaitUntil(() => IsAdmitted() || (merge.IsCompleted && pause.IsCompleted), deadline);
-            if (
-                merge.Exception?.InnerException is EnrolmentException
-                {
-                    Code: RefusalCodes.MergeConflict or RefusalCodes.ConfigurationInvalid
-                }
-            )
+            var failure = merge.Exception?.InnerException as EnrolmentException;
+            if (failure?.Code is RefusalCodes.MergeConflict or RefusalCodes.ConfigurationInvalid)
                 await merge;
         }
 

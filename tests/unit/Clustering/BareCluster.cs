@@ -7,8 +7,6 @@ using Akka.Cluster.Tools.Singleton;
 using Akka.Configuration;
 using Akka.DistributedData;
 using Akka.Event;
-using Akka.Remote;
-using Akka.Remote.Transport;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;

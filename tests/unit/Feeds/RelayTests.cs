@@ -50,7 +50,10 @@ public sealed class RelayTests
                     && requests.TryDequeue(out var request)
                     && sender.OnRequest(request) is { } resent
                 )
+                {
                     batches.Enqueue(resent);
+                }
+
                 if (sender.Next(feeds, isHeartbeatDue: step % 7 == 0) is { } next)
                     batches.Enqueue(next);
                 if (random.Next(2) == 0 && batches.TryDequeue(out var batch) && receiver.TryApply(batch))

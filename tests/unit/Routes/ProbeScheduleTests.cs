@@ -135,6 +135,6 @@ public class ProbeScheduleTests
     private static void AssertOnlyPoweredOffHostsAreDead(ProbeFleet fleet)
     {
         var expected = fleet.Hosts.Where(h => !h.IsPowered).Select(h => h.Hop).ToHashSet();
-        Assert.All(fleet.Running, h => Assert.Equal(expected, h.Tracker.DeadHops.ToHashSet()));
+        Assert.All(fleet.Running, h => Assert.Equivalent(expected, h.Tracker.DeadHops, strict: true));
     }
 }

@@ -1,5 +1,4 @@
 using Akka.Actor;
-using Akka.Remote.Transport;
 using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime;

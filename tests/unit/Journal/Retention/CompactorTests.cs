@@ -40,13 +40,8 @@ public class CompactorTests
                         .Select(r => JournalReplay.Run(file.Path, r.PersistenceId))
                         .ToList();
 
-                    foreach (var percentage in percentages)
-                        await Compaction.Run(
-                            file.Path,
-                            new(Now.Ticks - (rows.Count * percentage / 100)),
-                            Now,
-                            rowsPerStep
-                        );
+                    foreach (var ticks in percentages.Select(p => Now.Ticks - (rows.Count * p / 100)))
+                        await Compaction.Run(file.Path, new(ticks), Now, rowsPerStep);
 
                     var expired = rows.Count * percentages.Max() / 100;
                     var ended = events.Take(expired).Where(e => e.Event is EndpointRemoved).Select(e => e.Id).ToList();
