@@ -17,6 +17,12 @@ internal sealed class InitHandler(EnrolmentContext context)
                     RefusalCodes.ConfigurationInvalid,
                     $"the first host must run the registry. Remove {ClusterKeys.Registry} and restart ipvland."
                 );
+            case { Enrolment: null, JoinFile: { } file } when File.Exists(file):
+                throw new EnrolmentException(
+                    RefusalCodes.ConfigurationInvalid,
+                    $"{file} refers to an existing cluster. Create a token on one of its hosts, or remove the file "
+                        + "to start a new cluster."
+                );
             case { Enrolment: null }:
                 await Create(advertise, deadline);
                 break;

@@ -43,6 +43,15 @@ internal sealed class LeaveHandler(EnrolmentContext context)
             );
         }
 
+        if (context.Settings.JoinFile is { } file && File.Exists(file))
+        {
+            throw new EnrolmentException(
+                RefusalCodes.ConfigurationInvalid,
+                $"this host would rejoin with the token in {file}. Remove the file, or stop ipvland and run "
+                    + $"'ipvlanctl cluster forget {context.Node.HostName}' on another host."
+            );
+        }
+
         var hosts = context.Models.Catalogue.Current.Hosts;
         if (
             hosts.Count == 1

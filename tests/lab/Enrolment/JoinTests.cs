@@ -125,8 +125,11 @@ public sealed class JoinTests : EnrolmentTestBase
         await CreateNetwork(H2, "web");
         await AssertRefused(H2, LabHost.JoinCommand(await H2.NewContainer(), "web"), "fenced");
         var words = (await GetJoinCommand(H1, "init")).Split(' ');
+        await File.WriteAllTextAsync(file, "");
+        await AssertRefused(H2, "cluster init", "refers to an existing cluster");
         await File.WriteAllTextAsync(file, $"{words[2]} {words[^1]}");
         await WaitForCluster(H1, H2, H3);
+        await AssertRefused(H2, "cluster leave", "would rejoin");
         File.Delete(file);
         await H2.RunContainer("web");
         await WaitForRoute(H3, "10.0.0.2");
