@@ -6,7 +6,7 @@ namespace IpvlanActors.Client;
 /// </summary>
 public sealed record FollowFrom
 {
-    /// <summary>The cursor for the start of the journal's retained history.</summary>
+    /// <summary>The cursor for the start of the journal, or for its last compacted event.</summary>
     public const string Beginning = "0";
 
     /// <summary>
@@ -55,7 +55,7 @@ public sealed record News
 
     /// <summary>
     /// Whether the cursor belongs to another journal or predates a restore. Events then continue from the present; use
-    /// <see cref="FollowFrom.Beginning"/> to read the full history.
+    /// <see cref="FollowFrom.Beginning"/> to read earlier events.
     /// </summary>
     public bool EventsReset { get; init; }
 

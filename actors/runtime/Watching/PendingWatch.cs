@@ -126,7 +126,7 @@ internal sealed class PendingWatch
             _refusal = new(
                 RefusalCodes.HistoryCompacted,
                 $"cannot resume after event {Position}: the journal was compacted up to event {page.Cut}. Read the "
-                    + "current state again, then follow new events, or start from 0 for the retained ones."
+                    + "current state again, then follow new events, or start from 0 to read all later ones."
             );
             return;
         }

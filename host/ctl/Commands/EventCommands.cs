@@ -24,8 +24,8 @@ internal static class EventCommands
         var from = Flags.One(
             "--from",
             "N",
-            "Start after this event number, or after a cursor from the JSON output (default: all events, or only new "
-                + "events with --follow)"
+            "Start after this event number, or after a cursor from the JSON output (default: all events since "
+                + "the last compacted one, or only new events with --follow)"
         );
         from.Validators.Add(result =>
         {

@@ -60,7 +60,7 @@ internal static class EventApi
             .WithOperation(
                 new Operation(
                     "Stream journal events and state changes as server-sent events (journal, state, reset, live, "
-                        + "problem)",
+                        + "position, problem)",
                     typeof(string),
                     StatusCodes.Status200OK
                 )
@@ -78,8 +78,9 @@ internal static class EventApi
                         new(
                             "from",
                             "query",
-                            "Start after this cursor or event number, or use 0 for all retained events. If omitted, "
-                                + "only new events are sent. The Last-Event-ID header takes precedence."
+                            "Start after this cursor or event number, or use 0 for all events that follow the last "
+                                + "compacted one. If omitted, only new events are sent. The Last-Event-ID header takes "
+                                + "precedence."
                         ),
                         new("only", "query", "Send only 'journal' or only 'state' messages. Defaults to both."),
                         new("network", "query", "Filter by network."),

@@ -16,6 +16,7 @@ internal sealed class EventStream(HttpResponse response)
 
     private readonly ArrayBufferWriter<byte> _buffer = new();
     private bool _isLive;
+    private string? _lastId;
 
     public void Begin()
     {
@@ -50,15 +51,16 @@ internal sealed class EventStream(HttpResponse response)
                 ContractJson.Default.JournalMessage
             );
         }
-        if (!_isLive && !reply.More)
+
+        if (!reply.More && (!_isLive || reply.EventsMark != _lastId))
         {
-            _isLive = true;
             WriteEvent(
-                EventNames.Live,
+                _isLive ? EventNames.Position : EventNames.Live,
                 reply.EventsMark,
                 new StreamMessage(reply.EventsMark, false, false),
                 ContractJson.Default.StreamMessage
             );
+            _isLive = true;
         }
 
         if (_buffer.WrittenCount == 0)
@@ -87,6 +89,7 @@ internal sealed class EventStream(HttpResponse response)
         WriteText($"event: {name}\n");
         if (id is not null)
             WriteText($"id: {id}\n");
+        _lastId = id ?? _lastId;
         WriteText("data: ");
         using (var json = new Utf8JsonWriter(_buffer))
             JsonSerializer.Serialize(json, data, type);

@@ -1,9 +1,11 @@
 using System.Net;
 using System.Net.ServerSentEvents;
 using System.Text.Json;
+using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Sqlite;
 using IpvlanActors.Tests.Unit.Runtime;
+using Microsoft.AspNetCore.Http;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Http;
@@ -79,6 +81,21 @@ public sealed class EventApiTests : IAsyncLifetime
             }
         );
         Assert.DoesNotContain(resumed, i => i.EventType == EventNames.Journal);
+    }
+
+    [Fact]
+    public async Task Stream_advances_its_event_ID_when_all_new_events_are_filtered_out()
+    {
+        using var body = new MemoryStream();
+        var stream = new EventStream(new DefaultHttpContext { Response = { Body = body } }.Response);
+        foreach (var cursor in (string[])["5", "5", "9", "9"])
+            await stream.Write(new([], []) { EventsMark = cursor }, CancellationToken.None);
+
+        body.Position = 0;
+        Assert.Equal(
+            [(EventNames.Live, "5"), (EventNames.Position, "9")],
+            SseParser.Create(body).Enumerate().Select(item => (item.EventType, item.EventId!))
+        );
     }
 
     [Fact]

@@ -5,8 +5,8 @@ namespace IpvlanActors.Daemon.Http.Contract;
 
 /// <summary>
 /// The server-sent event types of GET /v1/events. <c>journal</c> carries a <see cref="JournalMessage"/>, <c>state</c> a
-/// <see cref="StateMessage"/>, and <c>reset</c> and <c>live</c> a <see cref="StreamMessage"/>. All but <c>state</c> use
-/// the resume cursor as their event ID. Periodic comment lines serve as keep-alives.
+/// <see cref="StateMessage"/>, and <c>reset</c>, <c>live</c> and <c>position</c> a <see cref="StreamMessage"/>. All but
+/// <c>state</c> use the resume cursor as their event ID. Periodic comment lines serve as keep-alives.
 /// </summary>
 public static class EventNames
 {
@@ -20,6 +20,9 @@ public static class EventNames
 
     /// <summary>Sent once, when the stream has caught up.</summary>
     public const string Live = "live";
+
+    /// <summary>Advances the cursor past filtered events, so that compaction does not invalidate it.</summary>
+    public const string Position = "position";
 
     /// <summary>Ends a stream that compaction has overtaken. Carries a <see cref="Contract.Problem"/>.</summary>
     public const string Problem = "problem";
