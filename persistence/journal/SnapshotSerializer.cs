@@ -21,7 +21,7 @@ public sealed class SnapshotSerializer(ExtendedActorSystem system) : SerializerW
 
     /// <summary>
     /// Increment this version when <c>HostNetworkState</c> gains a field. Older snapshots lack it, so all events must
-    /// be replayed.
+    /// be replayed. The field also needs a valid default, because compacted events cannot be replayed.
     /// </summary>
     private const string HostNetworkManifest = "HostNetwork.1";
 

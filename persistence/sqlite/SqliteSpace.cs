@@ -13,8 +13,8 @@ public sealed record SqliteSpace(long Bytes, long FreeBytes, bool IsIncremental)
 
     /// <summary>
     /// Returns free pages to the file system in short transactions. A file that does not support this is rebuilt once,
-    /// which blocks writes. That happens only if a quarter of it is free and the disk has room for two copies of its
-    /// data.
+    /// which blocks writes. That happens only if a quarter of it is free and the disk has room for three copies of its
+    /// data: a temporary file, the write-ahead log, and a margin for new events.
     /// </summary>
     /// <param name="maxRebuildBytes">The most data that a rebuild may copy.</param>
     public static async Task<SqliteSpace> Reclaim(
@@ -32,7 +32,7 @@ public sealed record SqliteSpace(long Bytes, long FreeBytes, bool IsIncremental)
         else if (space.FreeBytes >= space.Bytes / 4)
         {
             var directory = Path.GetDirectoryName(database.Path)!;
-            var limit = Math.Min(maxRebuildBytes, new DriveInfo(directory).AvailableFreeSpace / 2);
+            var limit = Math.Min(maxRebuildBytes, new DriveInfo(directory).AvailableFreeSpace / 3);
             if (space.Bytes - space.FreeBytes <= limit)
                 await Run(c => c.Rebuild(directory));
         }

@@ -5,7 +5,7 @@ namespace IpvlanActors.Runtime.EventSourcing;
 
 /// <summary>
 /// A persistent actor that takes periodic snapshots to shorten recovery. Snapshot failures do not affect callers,
-/// because the events are retained.
+/// because the journal alone can restore the state.
 /// </summary>
 public abstract class SnapshottingActor<TState>(string persistenceId) : UntypedPersistentActor
 {

@@ -49,7 +49,7 @@ internal static class JournalCompactCommand
         {
             page.Out.WriteLine(
                 "To release the reusable space, stop ipvland and repeat the command with --data. This needs free "
-                    + "disk space of twice the retained data."
+                    + "disk space of three times the retained data."
             );
         }
     }

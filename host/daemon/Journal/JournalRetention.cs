@@ -17,8 +17,8 @@ namespace IpvlanActors.Daemon.Journal;
 )]
 internal sealed class JournalRetention(Node node, string path)
 {
-    /// <summary>A rebuild blocks writes, which time out after 30 s.</summary>
-    private const long MaxRebuildBytes = 512 * 1024 * 1024;
+    /// <summary>A rebuild writes the data three times and blocks other writes, which time out after 30 s.</summary>
+    private const long MaxRebuildBytes = 128 * 1024 * 1024;
 
     private static readonly TimeSpan Interval = TimeSpan.FromHours(1);
 
@@ -31,8 +31,16 @@ internal sealed class JournalRetention(Node node, string path)
         {
             try
             {
-                await daemon.Retention.Compact(keep, Stamp.Node, stoppingToken);
+                var report = await daemon.Retention.Compact(keep, Stamp.Node, stoppingToken);
                 daemon.Report(HealthCodes.JournalRetention, []);
+                if (report.DeletedEvents > 0 && report.ReusableBytes >= report.BytesAfter / 4)
+                {
+                    daemon.Node.System.Log.Info(
+                        "{Bytes} bytes of the journal are unused. To release them, stop ipvland and run "
+                            + "'ipvlanctl journal compact' with --data and --keep",
+                        report.ReusableBytes
+                    );
+                }
             }
             catch (OperationCanceledException) when (stoppingToken.IsCancellationRequested)
             {
