@@ -45,6 +45,7 @@ internal static class Tcp
         var addresses = IPAddress.TryParse(remote.Host, out var address)
             ? [address]
             : await Dns.GetHostAddressesAsync(remote.Host!, cancel).ConfigureAwait(false);
+        addresses = [.. addresses.OrderBy(a => a.AddressFamily)]; // a host listens on the IPv4 address of its name
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         timeout.CancelAfter(ConnectTimeout);
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
