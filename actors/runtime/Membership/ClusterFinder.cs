@@ -69,6 +69,7 @@ internal sealed class ClusterFinder(
         if (facts.Peers.Length < settings.MaxMembers || facts is { IsNew: true, MayForm: true })
             return facts.Peers;
         _candidate = Search.FindCandidate(facts.MayForm ? facts.Own : null, now).Address;
-        return SearchContacts.Select(Search, facts, settings.Seeds, now);
+        var contacts = SearchContacts.Select(Search, facts, settings.Seeds, now);
+        return settings.JoinTarget is { } target ? contacts.Append(target) : contacts;
     }
 }

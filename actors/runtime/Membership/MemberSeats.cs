@@ -34,7 +34,12 @@ internal sealed class MemberSeats(int limit, TimeSpan vacancyDelay)
     public bool IsFull(Roster roster, Address applicant) =>
         (roster.HasAgents || !roster.HasLegacyMembers)
         && roster.Members.All(m => m.Address != applicant)
-        && roster.Peers.Where(IsActive).Select(p => p.Address).Union(_applicants.Keys).Skip(limit).Any();
+        && roster
+            .Peers.Where(IsActive)
+            .Select(p => p.Address)
+            .Union(_applicants.Keys.Append(applicant))
+            .Skip(limit)
+            .Any();
 
     /// <summary>Returns whether this agent should become a member. The oldest agents fill the vacancies.</summary>
     public bool ShouldTakeSeat(Roster roster, TimeSpan now)

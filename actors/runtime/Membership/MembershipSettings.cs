@@ -18,6 +18,7 @@ internal sealed record MembershipSettings(
 )
 {
     private const string PreferredSeedKey = "ipvland.membership.first";
+    private const string JoinTargetKey = "ipvland.membership.join-target";
     private const string SeedsKey = "ipvland.membership.seeds";
     private const string IgnoresQuorumKey = "ipvland.membership.ignores-quorum";
     private const string RolesKey = "akka.cluster.roles";
@@ -25,6 +26,9 @@ internal sealed record MembershipSettings(
 
     /// <summary>The address of the host to try first when joining the cluster, or null.</summary>
     public string? PreferredSeed { get; private init; }
+
+    /// <summary>The address of the member whose cluster this host has left its own for, or null.</summary>
+    public string? JoinTarget { get; private init; }
 
     /// <summary>
     /// Whether this host may form the cluster without a quorum. See
@@ -57,6 +61,7 @@ internal sealed record MembershipSettings(
             VacancyDelay = config.GetTimeSpan("ipvland.membership.vacancy-delay"),
             IgnoresQuorum = config.GetBoolean(IgnoresQuorumKey),
             PreferredSeed = config.GetString(PreferredSeedKey) is { Length: > 0 } first ? first : null,
+            JoinTarget = config.GetString(JoinTargetKey) is { Length: > 0 } target ? target : null,
         };
     }
 
@@ -73,6 +78,7 @@ internal sealed record MembershipSettings(
                     config.GetStringList(AkkaSeedsKey).Concat(other is null ? [] : [other.Address.ToString()])
                 )}]
                 {PreferredSeedKey} = "{(other is { IsLegacy: true } ? other.Address : null)}"
+                {JoinTargetKey} = "{other?.Address}"
                 """
             )
             .WithFallback(config);

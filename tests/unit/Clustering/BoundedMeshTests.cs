@@ -22,6 +22,7 @@ public sealed class BoundedMeshTests
         var (seats, roster) = (new MemberSeats(3, Delay), new Roster([Member(1), Member(2)], Member(1).Id));
         seats.AddApplicant(Member(3).Address, default);
         Assert.False(seats.IsFull(roster, Member(3).Address));
+        Assert.True(seats.IsFull(roster, Member(4).Address)); // a host counts before it has applied
 
         seats.AddApplicant(Member(4).Address, default);
         Assert.True(seats.IsFull(roster, Member(4).Address));
