@@ -51,6 +51,21 @@ internal sealed class Roster
             ? registry
             : null;
 
+    /// <summary>
+    /// Makes an agent younger than the peer that already represents its host at another address. An agent reports its
+    /// own start time, so a copied host with a slow clock would otherwise displace the original.
+    /// </summary>
+    public Peer RankBehindPrimary(Peer agent) =>
+        agent is { IsAgent: true, Host: { } host }
+        && _primaries.TryGetValue(host, out var primary)
+        && primary.Address != agent.Address
+        && agent.IsOlderThan(primary)
+            ? agent with
+            {
+                Order = Math.Max(primary.Order + 1, int.MaxValue),
+            }
+            : agent;
+
     /// <summary>Returns the older peer that represents the same host, or null.</summary>
     public Peer? FindOlderDuplicate(Peer peer) =>
         peer.Host is { } host && _primaries.TryGetValue(host, out var primary) && primary.IsOlderThan(peer)

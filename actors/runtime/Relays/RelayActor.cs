@@ -48,6 +48,14 @@ internal sealed class RelayActor(
         _sessions.Broadcast(new RelayGone(_cluster.SelfUniqueAddress.Uid), includeMembers: true);
     }
 
+    /// <summary>Skips <see cref="PostStop"/>, because callers never return to a relay that has stopped.</summary>
+    protected override void PreRestart(Exception reason, object message)
+    {
+        _cluster.Unsubscribe(Self);
+        if (_isAdmitted)
+            Self.Tell(Admitted.Instance);
+    }
+
     protected override void OnReceive(object message)
     {
         switch (message)
@@ -61,7 +69,7 @@ internal sealed class RelayActor(
                 break;
             case RelayRequest request:
                 if (_isAdmitted && _roster.Current.IsSelfMember && request.Caller.Address == Sender.Path.Address)
-                    OnRequest(request);
+                    OnRequest(request with { Caller = _roster.Current.RankBehindPrimary(request.Caller) });
                 break;
             case AgentsListed listed:
                 _listedByOthers = listed.Agents;

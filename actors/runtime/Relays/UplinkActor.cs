@@ -66,7 +66,13 @@ internal sealed class UplinkActor(
     }
 
     /// <summary>Skips <see cref="PostStop"/>, because the host itself is not stopping.</summary>
-    protected override void PreRestart(Exception reason, object message) => Self.Tell(new AgentsPresent());
+    protected override void PreRestart(Exception reason, object message)
+    {
+        // The links are lost, and only an empty roster makes an agent search for members again.
+        if (!_roster.Current.IsSelfMember)
+            _roster.SetRelayed([]);
+        Self.Tell(new AgentsPresent());
+    }
 
     protected override void OnReceive(object message)
     {

@@ -3,6 +3,7 @@ using Akka.Actor.Dsl;
 using IpvlanActors.Client;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Relays;
 using IpvlanActors.Runtime.Routes;
 using IpvlanActors.Tests.Unit.Clustering;
 using IpvlanActors.Tests.Unit.Support;
@@ -14,6 +15,8 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 [Trait("run", "first")]
 public sealed class AgentTests : IAsyncLifetime
 {
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
+
     private readonly ClusterHost[] _hosts;
 
     public AgentTests()
@@ -120,9 +123,13 @@ public sealed class AgentTests : IAsyncLifetime
 
     [Fact]
     [Trait("run", "full")]
-    public async Task Copy_of_an_agent_is_fenced()
+    public async Task Copy_of_an_agent_is_fenced_even_if_its_clock_is_behind()
     {
-        await using var copy = new ClusterHost("h3", "10.0.0.9", FreePort.Next(), _hosts[0].Port) { MaxMembers = 2 };
+        await using var copy = new ClusterHost("h3", "10.0.0.9", FreePort.Next(), _hosts[0].Port)
+        {
+            MaxMembers = 2,
+            Clock = new OffsetClock { WallOffset = TimeSpan.FromHours(-1) },
+        };
         copy.CopyJournalFrom(_hosts[2]);
         await copy.Start();
 
@@ -132,6 +139,21 @@ public sealed class AgentTests : IAsyncLifetime
             seconds: 60
         );
         await JoinAndWaitForRoutes(_hosts[2], "web", _hosts);
+    }
+
+    [Fact]
+    [Trait("run", "full")]
+    public async Task Routes_are_distributed_after_the_relay_and_uplink_actors_restart()
+    {
+        foreach (var (host, actor) in _hosts.Zip([RelayActor.Name, RelayActor.Name, UplinkActor.Name]))
+        {
+            var target = await KillSwitch.Systems[host.Port].ActorSelection($"/user/{actor}").ResolveOne(Timeout);
+            ((IInternalActorRef)target).Suspend();
+            ((IInternalActorRef)target).Restart(new InvalidOperationException("injected"));
+        }
+
+        await JoinAndWaitForRoutes(_hosts[2], "web", _hosts);
+        await JoinAndWaitForRoutes(_hosts[0], "web", _hosts);
     }
 
     private async Task AssertClientReachesOneAgentThroughAnother()
@@ -160,9 +182,7 @@ public sealed class AgentTests : IAsyncLifetime
 
         _hosts[4].Node.System.EventStream.Publish(new PeerFailureDetected(Domains.HostA));
 
-        Assert.All(await Task.WhenAll(reports).WaitAsync(TimeSpan.FromSeconds(30)), r =>
-            Assert.Equal(Domains.HostA, r.Host)
-        );
+        Assert.All(await Task.WhenAll(reports).WaitAsync(Timeout), r => Assert.Equal(Domains.HostA, r.Host));
     }
 
     private static bool IsAgent(ClusterHost host) =>
