@@ -103,9 +103,9 @@ internal sealed class MergeSurvey(NodeContext node, ActorSystem system)
 
     private async Task<ImmutableArray<HostReport>> WithPeers(HostReport first, MergeCheck check)
     {
-        var reports = await Task.WhenAll(
-            first.Members.Select(m => m.Address).Except(["", Self, check.Address]).Select(FetchReport)
-        );
+        // This host is still listed at its previous address after enrolling, and querying that would time out.
+        var addresses = first.Members.Where(m => m.Host != node.Host).Select(m => m.Address);
+        var reports = await Task.WhenAll(addresses.Except(["", Self, check.Address]).Select(FetchReport));
         var peers = reports.OfType<HostReport>().Where(r => first.Members.Any(m => m.Host == r.Host));
         return [.. peers.Prepend(first).DistinctBy(r => r.Host)];
     }

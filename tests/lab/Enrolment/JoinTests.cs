@@ -12,8 +12,10 @@ public sealed class JoinTests : EnrolmentTestBase
         await Start(2);
         var join = await GetJoinCommand(H1, "init");
         await CreateNetwork(H1, "web");
+        await CreateNetwork(H2, "db", 8);
         await H2.Ctl.RunChecked(join);
         await H2.Ctl.RunChecked(join);
+        Assert.DoesNotContain("failed to connect to 127.0.0.1", H2.Daemon.Log, StringComparison.Ordinal);
         var container = await H2.RunContainer("web");
         await WaitForRoute(H1, "10.0.0.2");
         Assert.Contains(":4054 ", (await H2.Namespace.Run("ss", "-uln")).Out, StringComparison.Ordinal);
