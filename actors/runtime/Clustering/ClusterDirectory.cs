@@ -22,6 +22,8 @@ internal sealed class ClusterDirectory(ActorSystem system) : IHostDirectory
         return member is null ? null : system.ActorSelection(member.Address + "/user/" + ClusterNodeActor.Name);
     }
 
+    public bool IsRunning(HostId host) => Roster.Primaries.GetValueOrDefault(host) is { IsStaying: true };
+
     /// <summary>
     /// Returns another member that uses the same host ID and takes precedence, or null. Normally only an older,
     /// reachable member does. If the registering host's journal was copied or restored, any member with the ID does,

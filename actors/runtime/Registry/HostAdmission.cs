@@ -30,7 +30,7 @@ internal sealed class HostAdmission(IRegistry registry, NodeContext node, IHostD
             {
                 Reachable =
                 [
-                    .. registry.State.Hosts.Where(h => hosts.Find(h.Key) is not null).Select(h => h.Value.Name),
+                    .. registry.State.Hosts.Where(h => hosts.IsRunning(h.Key)).Select(h => h.Value.Name),
                 ],
                 Published = node.ReadModels.Catalogue.Current,
             },

@@ -13,6 +13,9 @@ public interface IHostDirectory
     /// <summary>The hosts that are reachable members, whether or not they have registered.</summary>
     IEnumerable<HostId> Members => [];
 
+    /// <summary>Returns whether the host is reachable and has not announced that it is stopping.</summary>
+    bool IsRunning(HostId host) => Find(host) is not null;
+
     /// <summary>Finds another cluster member that has the same host ID and takes precedence.</summary>
     /// <param name="claimant">The address of the host being checked.</param>
     /// <param name="mustConfirm">Whether that host's journal was copied, moved or restored.</param>
