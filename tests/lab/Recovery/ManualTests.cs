@@ -176,7 +176,7 @@ public sealed partial class ManualTests : IAsyncLifetime
         await RunWithRetry(h3, "grep -q 'packet loss' /run/ipvland/pings");
         var pings = (await RunScript(h3, "tail -n 3 /run/ipvland/pings")).Out;
         Assert.Contains(" 0% packet loss", pings, StringComparison.Ordinal);
-        await AssertNotLogged("malicious");
+        await AssertNotLogged("TLS handshake failed");
         await AssertNotLogged("[Thread "); // Akka's stdout logger can print this when a connection closes.
         Assert.Equal(
             ReadCodeBlocks(Cluster).Concat(ReadCodeBlocks(Files)).Concat(ReadCodeBlocks(Recovery)).Order(),

@@ -66,12 +66,14 @@ internal sealed class Rack : IAsyncDisposable
     }
 
     /// <summary>
-    /// Runs an ip command on the switch. Ignores missing ports, since powered-off machines have none.
+    /// Runs an ip command on the switch. Ignores missing ports, since powered-off machines have none. The kernel
+    /// removes such a port asynchronously, so it can also vanish after ip has resolved its name.
     /// </summary>
     private async Task RunOnSwitch(string line)
     {
         var result = await Shell.Run("ip", ["-n", Switch.Name, .. line.Split(' ')]);
-        if (result.ExitCode != 0 && !result.Err.Contains("Cannot find device", StringComparison.Ordinal))
+        string[] missing = ["Cannot find device", "No such device"];
+        if (!missing.Any(text => result.Err.Contains(text, StringComparison.Ordinal)))
             result.EnsureSuccess();
     }
 }

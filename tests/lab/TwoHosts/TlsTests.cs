@@ -1,4 +1,3 @@
-using System.Net;
 using System.Net.Sockets;
 using IpvlanActors.Tests.Lab.Kernel;
 using IpvlanActors.Tests.Lab.Support;
@@ -11,6 +10,8 @@ namespace IpvlanActors.Tests.Lab.TwoHosts;
 /// </summary>
 public sealed class TlsTests : IAsyncLifetime
 {
+    private const string HandshakeFailure = "TLS handshake failed with 10.0.0.3";
+
     private readonly string _folder = Directory.CreateTempSubdirectory("ipvland-certs-").FullName;
     private readonly List<LabHost> _hosts = [];
     private Underlay? _underlay;
@@ -64,9 +65,8 @@ public sealed class TlsTests : IAsyncLifetime
         Assert.DoesNotContain((await _hosts[1].Ctl.Status()).Problems, p =>
             p.Contains("registry", StringComparison.Ordinal)
         );
-        // Akka.Remote logs a failed handshake as "malicious traffic". The daemon suppresses this for TCP probes and
-        // rejected certificates, but not for data that is not TLS.
-        Assert.All(_hosts[..2], h => Assert.DoesNotContain("malicious", h.Daemon.Log, StringComparison.Ordinal));
+        // A rejected certificate is logged with its reason, and a TCP probe is not logged.
+        Assert.All(_hosts[..2], h => Assert.DoesNotContain(HandshakeFailure, h.Daemon.Log, StringComparison.Ordinal));
         await AssertPlaintextIsRejected("GET / HTTP/1.1\r\n\r\n"u8.ToArray());
         await AssertPlaintextIsRejected("\0\0\0\u0010junk"u8.ToArray());
         await Eventually.Holds(AssertOnlyTrustedHostsJoined, seconds: 30, [.. _hosts]);
@@ -102,22 +102,19 @@ public sealed class TlsTests : IAsyncLifetime
         await AssertOnlyTrustedHostsJoined();
     }
 
-    /// <summary>Sends data from h3 to h1's cluster port and waits for h1 to log the rejected connection.</summary>
+    /// <summary>Sends data from h3 to h1's cluster port, and waits for h1 to close the connection and log it.</summary>
     private async Task AssertPlaintextIsRejected(byte[] data)
     {
         using var client = _hosts[2].Namespace.Enter(() => new TcpClient(AddressFamily.InterNetwork));
         await client.ConnectAsync("10.0.0.1", 4053);
-        var source = $":{((IPEndPoint)client.Client.LocalEndPoint!).Port}]";
         await client.GetStream().WriteAsync(data);
+        var error = await Record.ExceptionAsync(() =>
+            client.GetStream().CopyToAsync(Stream.Null).WaitAsync(TimeSpan.FromSeconds(20))
+        );
+        Assert.True(error is null or IOException, $"h1 did not close the connection: {error}");
         await Eventually.IsTrue(
-            () =>
-                _hosts[0]
-                    .Daemon.Log.Split('\n')
-                    .Any(line =>
-                        line.Contains(source, StringComparison.Ordinal)
-                        && line.Contains("malicious", StringComparison.Ordinal)
-                    ),
-            $"h1 did not reject the connection from {client.Client.LocalEndPoint}.",
+            () => _hosts[0].Daemon.Log.Contains(HandshakeFailure, StringComparison.Ordinal),
+            "h1 did not log the rejected connection.",
             seconds: 10,
             _hosts[0]
         );
