@@ -81,7 +81,19 @@ wait_for_cluster() {
   done
 }
 
-create_network() { ctl "$1" network create --subnet "$3" -o parent=eth0 -o ipvlan_mode=l3 "$2"; } # HOST NAME SUBNET
+# change HOST ARGUMENT...: runs an ipvlanctl command that needs other hosts. Version 0.9 rejoins the cluster up to three
+# times when a peer is slow, even after it is ready. The resulting refusals are retried while a host runs that version.
+change() {
+  local output retries=0
+  until output=$(ctl "$@" 2>&1); do
+    echo "$output" >&2
+    [[ ${VERSION[*]} = *0.9.0+* && $output =~ \[(registry|host)-unreachable\] ]] || return 1
+    ((retries++ < 3)) || return 1
+    wait_for_cluster
+  done
+}
+
+create_network() { change "$1" network create --subnet "$3" -o parent=eth0 -o ipvlan_mode=l3 "$2"; } # HOST NAME SUBNET
 
 address_of() { ip -n "$1" -o -4 address show scope global | awk -F '[ /]+' '{ print $4 }'; }
 
@@ -89,7 +101,7 @@ address_of() { ip -n "$1" -o -4 address show scope global | awk -F '[ /]+' '{ pr
 run_container() {
   ip netns add "$1"
   eventually ctl "${1%%-*}" network inspect "$2"
-  ctl "${1%%-*}" endpoint join "$2" --netns "/run/netns/$1" --name "$1" "${@:3}"
+  change "${1%%-*}" endpoint join "$2" --netns "/run/netns/$1" --name "$1" "${@:3}"
   ADDRESS[$1]=$(address_of "$1")
 }
 
