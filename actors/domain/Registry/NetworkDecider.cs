@@ -159,28 +159,30 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
         var block = BlockPlan.GetBlock(requested, subnet, state.Spec!.Settings);
         if (state.Blocks.TryGetValue(block, out var owner) && owner.Host != claim.Stamp.Host)
             return Refuse(RefusalCodes.AddressElsewhere, FormatOwnedElsewhereError(requested, block, owner.Host));
-        if (state.Loans.Values.FirstOrDefault(l => block.Contains(l.Address)) is { } loan)
+        var hasLoans = state.HasLoansIn(block);
+        if (hasLoans && owner.Host == claim.Stamp.Host) // A grant or release is still in flight.
         {
-            if (owner.Host == claim.Stamp.Host) // A grant or release is still in flight.
-            {
-                return Refuse(
-                    RefusalCodes.NotReady,
-                    $"address {requested} is in block {block}, which is being reassigned. Retry in a few seconds."
-                );
-            }
-
             return Refuse(
-                RefusalCodes.AddressElsewhere,
-                $"address {requested} is in block {block}, which cannot be allocated while host {loan.To} uses "
-                    + $"{loan.Address}. Use an address outside that block, or remove the endpoint on that host."
+                RefusalCodes.NotReady,
+                $"address {requested} is in block {block}, which is being reassigned. Retry in a few seconds."
             );
         }
 
-        return state.CooldownUntil(block, claim) is { } until
-            ? Refuse(
+        if (state.CooldownUntil(block, claim) is { } until)
+        {
+            return Refuse(
                 RefusalCodes.NotReady,
                 $"address {requested} is in block {block}, which was revoked from host {state.CoolingDown[block].Last} "
                     + $"and is in cooldown until {FormatTime(until)}. Retry then, or use an address outside that block."
+            );
+        }
+
+        // A block that contains loans cannot get a new owner, so the registry lends its free addresses.
+        var (caller, epoch) = (claim.Stamp.Host, state.LastEpoch + 1);
+        return hasLoans
+            ? Accept(
+                new LoanOffered(claim.Stamp, requested, From: default, caller, epoch),
+                new AddressLent(claim.Stamp, requested, From: default, caller, epoch)
             )
             : Accept(CreateClaimedEvent(claim, block, state));
     }

@@ -18,6 +18,7 @@ public readonly record struct BlockOwner(HostId Host, long Epoch, bool IsOffered
 public readonly record struct Claim(Prefix Block, long Epoch);
 
 /// <summary>A single address lent from one host's block to another host.</summary>
+/// <param name="From">The block's owner, or default if the block has none.</param>
 /// <param name="Agreed">Whether the owner has persisted the loan. Until then it is only an offer.</param>
 public sealed record Loan(Ip Address, HostId From, HostId To, long Epoch, bool Agreed)
 {
@@ -78,8 +79,14 @@ public sealed record NetworkState(
 
     public bool Exists => Spec is not null && !Removed;
 
-    /// <summary>Returns a block's previous owner, or null if no other host has owned it.</summary>
-    public HostId? GetPreviousOwner(Prefix block) => PreviousOwners.TryGetValue(block, out var host) ? host : null;
+    /// <summary>
+    /// Returns a block's previous owner, or null if no other host has owned it. For an address lent from a block
+    /// without an owner, returns that block's last owner.
+    /// </summary>
+    public HostId? GetPreviousOwner(Prefix block) =>
+        PreviousOwners.TryGetValue(block, out var host) ? host
+        : FindContainingBlock(block.First) is { } enclosing ? CoolingDown.GetValueOrDefault(enclosing)?.Last
+        : null;
 
     /// <summary>
     /// The owners of blocks and of lent addresses (/32 or /128), as published to hosts. Addresses about to be lent are

@@ -28,9 +28,8 @@ internal sealed class AddressLoans(IClusterNetwork network, NodeContext node, IH
         }
 
         node.CrashPoint("loan.agreed");
-        var refusal = await network.Execute(
-            new LendAddress(new(node.Now().At, claim.Stamp.Host), loan.Address, loan.Epoch)
-        );
+        var stamp = new Stamp(node.Now().At, claim.Stamp.Host) { Asker = claim.Stamp.Asker };
+        var refusal = await network.Execute(new LendAddress(stamp, loan.Address, loan.Epoch));
         node.CrashPoint("loan.lent");
         return refusal;
     }

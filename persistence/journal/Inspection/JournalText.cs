@@ -84,6 +84,9 @@ public static class JournalText
             BlockFenced e =>
                 $"{e.Block} forcibly reclaimed from host {Short(e.Host)}, requested on host {Short(e.Stamp.Host)}, "
                     + $"epoch {e.Epoch}",
+            LoanOffered e when e.From == default => $"{e.Address} reserved for host {Short(e.To)}, epoch {e.Epoch}",
+            AddressLent e when e.From == default =>
+                $"{e.Address} lent to host {Short(e.To)} from a block without an owner, epoch {e.Epoch}",
             LoanOffered e =>
                 $"loan of {e.Address} requested from host {Short(e.From)} for host {Short(e.To)}, epoch {e.Epoch}",
             AddressLent e => $"{e.Address} lent by host {Short(e.From)} to host {Short(e.To)}, epoch {e.Epoch}",

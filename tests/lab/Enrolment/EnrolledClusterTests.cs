@@ -104,6 +104,24 @@ public sealed class EnrolledClusterTests : EnrolmentTestBase
         await Eventually.IsTrue(() => File.Exists(GetPath(H3, "ca.key")), "h3 has no CA key", 30, H1, H3);
     }
 
+    [KernelFact]
+    public async Task Fixed_address_is_available_after_its_block_owner_leaves_a_borrower_behind()
+    {
+        await StartCluster(3);
+        await CreateNetwork(H1, "web");
+        await H2.Ctl.ReadyNetwork("web");
+        var first = await H2.RunContainer("web --ip 10.9.0.12");
+        await H3.RunContainer("web --ip 10.9.0.13");
+        await H2.RemoveContainer(first);
+        await H2.Ctl.RunChecked("cluster leave");
+
+        var moved = await H1.RunContainer("web --ip 10.9.0.12");
+
+        await moved.AssertAddresses("10.9.0.12/16");
+        await WaitForRoute(H3, "10.0.0.1");
+        (await H1.Ctl.Journal("verify")).EnsureSuccess();
+    }
+
     private static Task Readdress(LabHost host, string address) =>
         host.Namespace.Ip("addr flush dev eth0 scope global", $"addr add {address}/24 dev eth0");
 

@@ -133,14 +133,25 @@ public class BlockLifecycleTests
         Lend(Claim(HostB, requested: "10.1.0.9", lastSeenEpoch: 2));
         Execute(new TakeBlocks(At(10, HostB), HostA));
         Refused(RefusalCodes.AddressesExhausted, Decide(Claim(HostB, 500, lastSeenEpoch: 2)));
-        Refused(
-            RefusalCodes.AddressElsewhere,
-            Decide(Claim(HostB, 500, "10.1.0.10", lastSeenEpoch: 2)),
-            "cannot be allocated while host",
-            "uses 10.1.0.9"
-        );
         Execute(new ReleaseBlocks(At(500, HostB), [new(P("10.1.0.9/32"), 3)]));
         Assert.Single(Execute(Claim(HostB, 500, lastSeenEpoch: 2)));
+    }
+
+    [Fact]
+    public void Registry_lends_free_addresses_of_a_revoked_block_with_loans_after_the_cooldown()
+    {
+        Execute(Claim(HostA));
+        Lend(Claim(HostB, requested: "10.1.0.9"));
+        Execute(new TakeBlocks(At(10, HostB), HostA));
+        Refused(RefusalCodes.NotReady, Decide(Claim(HostB, 11, "10.1.0.10", lastSeenEpoch: 2)), "cooldown");
+
+        var claim = Claim(HostB, 500, "10.1.0.10", lastSeenEpoch: 2);
+        Execute(claim);
+
+        Assert.Equal(new(P("10.1.0.10/32"), 4), _state.FindGrant(claim));
+        Assert.Equal(HostA, _state.GetPreviousOwner(P("10.1.0.10/32"))); // so the address is probed first
+        Assert.Empty(_state.Blocks);
+        Refused(RefusalCodes.AddressElsewhere, Decide(Claim(HostA, 500, "10.1.0.10")), "is lent to host");
     }
 
     [Fact]
