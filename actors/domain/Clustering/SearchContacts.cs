@@ -20,6 +20,20 @@ public static class SearchContacts
             .Reports.Where(r => search.HasReplied(r.Key, now) && ClusterSearch.CanJoin(own, r.Value.Report))
             .SelectMany(r => r.Value.Report.Referrals);
 
+    /// <summary>
+    /// Returns the addresses from which known hosts have recently contacted this host, if it has not recorded them.
+    /// Only the reply to a query carries a valid vote.
+    /// </summary>
+    public static IEnumerable<string> GetMovedHosts(ClusterSearch search, SearchFacts facts, TimeSpan now) =>
+        search
+            .Reports.Where(r =>
+                search.HasReplied(r.Key, now)
+                && r.Value.Report.Host != facts.Own.Host
+                && facts.Own.KnownHosts.Contains(r.Value.Report.Host)
+            )
+            .Select(r => r.Key)
+            .Except(facts.Peers);
+
     /// <summary>Returns the seeds, meeting points and voters to query in a large cluster.</summary>
     /// <param name="facts">Lists all peers, in the same order on every host.</param>
     public static IEnumerable<string> Select(

@@ -15,7 +15,7 @@ internal sealed class ClusterFinder(
     string self
 )
 {
-    /// <summary>The best candidate for forming a large cluster, unless it is this host.</summary>
+    /// <summary>The best candidate for forming the cluster, unless it is this host.</summary>
     private string? _candidate;
 
     public ClusterSearch Search { get; private set; } = new(TimeSpan.Zero);
@@ -54,6 +54,7 @@ internal sealed class ClusterFinder(
                 [
                     .. SelectPeers(facts, now)
                         .Union(SearchContacts.GetReferrals(Search, facts.Own, now))
+                        .Union(SearchContacts.GetMovedHosts(Search, facts, now))
                         .Where(a => a != self),
                 ],
             };
@@ -66,9 +67,11 @@ internal sealed class ClusterFinder(
     private IEnumerable<string> SelectPeers(SearchFacts facts, TimeSpan now)
     {
         // The founder of a new cluster must check all of its seeds.
-        if (facts.Peers.Length < settings.MaxMembers || facts is { IsNew: true, MayForm: true })
+        if (facts is { IsNew: true, MayForm: true })
             return facts.Peers;
         _candidate = Search.FindCandidate(facts.MayForm ? facts.Own : null, now).Address;
+        if (facts.Peers.Length < settings.MaxMembers)
+            return facts.Peers;
         var contacts = SearchContacts.Select(Search, facts, settings.Seeds, now);
         return settings.JoinTarget is { } target ? contacts.Append(target) : contacts;
     }

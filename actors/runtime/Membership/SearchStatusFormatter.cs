@@ -71,6 +71,14 @@ internal static class SearchStatusFormatter
                 + "'ipvlanctl cluster form' to create it now.";
         }
 
+        var self = KnownMembers.GetAll(node.ReadModels).FirstOrDefault(m => m.Host == node.Host)?.Address;
+        if (unresponsive.Exists(o => KnownMembers.HostPort(o) == self))
+        {
+            peerSummary +=
+                " This host has a new address. If all hosts do, run 'ipvlanctl cluster join NEW_ADDRESS' with the "
+                + "address of another host, or update ipvland.cluster.seeds if it is set.";
+        }
+
         return $"this host is waiting to rejoin its cluster (since {since:yyyy-MM-dd HH:mm:ss}Z).{peerSummary} "
             + "Containers keep running, and this host still allocates addresses from its own blocks. Start the missing "
             + "hosts: re-forming the cluster requires a quorum (more than half of its hosts). If they are permanently "

@@ -23,20 +23,36 @@ public sealed class EnrolledClusterTests : EnrolmentTestBase
         await WaitForRoute(H2, "10.0.0.71");
         await WaitForCluster(H1, H2);
         await CreateNetwork(H2, "db", 8);
+    }
 
-        // If all addresses change together, one host needs the new address of another.
-        await Task.WhenAll(H1.Daemon.Kill(), H2.Daemon.Kill());
-        await Task.WhenAll(Readdress(H1, "10.0.0.81"), Readdress(H2, "10.0.0.82"));
-        await Task.WhenAll(H1.Daemon.Start(), H2.Daemon.Start());
-        await Eventually.IsTrue(
-            () => H1.Daemon.Log.Contains("@10.0.0.81:4053", StringComparison.Ordinal),
-            "h1 is not listening",
-            20,
-            H1
-        );
-        await H2.Ctl.RunChecked("cluster join 10.0.0.81");
-        await WaitForCluster(H1, H2);
-        await WaitForRoute(H1, "10.0.0.82");
+    [KernelFact]
+    public async Task Hosts_find_each_other_through_any_one_of_them_after_all_addresses_change()
+    {
+        await StartCluster(3);
+        await WaitForCluster(H1, H2, H3);
+
+        // Each host is the contact once, because only one of them wins the election.
+        for (var contact = 0; contact < Hosts.Count; contact++)
+        {
+            var addresses = Hosts.Select((_, n) => $"10.0.0.{7 + contact}{n}").ToList();
+            await Task.WhenAll(Hosts.Select(h => h.Daemon.Kill()));
+            await Task.WhenAll(Hosts.Zip(addresses, Readdress));
+            await Task.WhenAll(Hosts.Select(h => h.Daemon.Start()));
+            foreach (var (host, address) in Hosts.Zip(addresses))
+            {
+                await Eventually.IsTrue(
+                    () => host.Daemon.Log.Contains($"@{address}:4053", StringComparison.Ordinal),
+                    "the host is not listening on its new address",
+                    20,
+                    host
+                );
+            }
+
+            var join = $"cluster join {addresses[contact]}";
+            foreach (var host in Hosts.Except([Hosts[contact]]))
+                await host.Ctl.RunChecked(join);
+            await WaitForCluster(H1, H2, H3);
+        }
     }
 
     [KernelFact]
