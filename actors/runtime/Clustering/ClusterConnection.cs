@@ -168,7 +168,7 @@ internal sealed class ClusterConnection(
             return;
         }
 
-        status.Problem = "this host has left the cluster. Restart ipvland to rejoin.";
+        status.Problem = "this host has left the cluster. If it has ipvland.cluster.seeds, restart ipvland to rejoin.";
         log.Warning("{Trouble}", status.Problem);
     }
 

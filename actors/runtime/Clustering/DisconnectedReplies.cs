@@ -7,7 +7,7 @@ namespace IpvlanActors.Runtime.Clustering;
 internal static class DisconnectedReplies
 {
     public static RegistryRefused HasLeft { get; } =
-        Refuse("this host has left the cluster. Restart ipvland to rejoin.");
+        Refuse("this host has left the cluster. If it has ipvland.cluster.seeds, restart ipvland to rejoin.");
 
     public static RegistryRefused ForgetIncomplete { get; } =
         Refuse(

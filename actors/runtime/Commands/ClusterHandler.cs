@@ -49,12 +49,17 @@ internal sealed class ClusterHandler(NodeContext node, CommandBackend backend, I
     {
         if (IsOnlyRegistryHost())
         {
+            var missing = KnownMembers.GetMissingNames(node.ReadModels);
+            var advice =
+                node.ReadModels.Cluster.Current.Members.Any(m => m is { IsSelf: false, Reachable: true })
+                    ? "Move the registry by running 'ipvlanctl cluster promote' on another host."
+                : missing.IsEmpty ? "There is no other host, so there is no cluster to leave."
+                : $"Start the other hosts ({string.Join(", ", missing)}), or run 'ipvlanctl cluster forget' for each.";
             return new Refusal(
                 RefusalCodes.RegistryHere,
                 "this host cannot leave the cluster: it is the only host that can run the registry, which is "
-                    + "required to create networks and assign address blocks. Move the registry by running "
-                    + "'ipvlanctl cluster promote' on another host. To take this host offline temporarily, stop "
-                    + "ipvland instead."
+                    + $"required to create networks and assign address blocks. {advice} To take this host offline "
+                    + "temporarily, stop ipvland instead."
             );
         }
 

@@ -48,7 +48,8 @@ internal static class UnknownContainerConditions
         if (models.Catalogue.Current.Tombstones.IsRemoved(orphan.Network))
             return $"Its network was removed. Restore it with 'ipvlanctl network recover {orphan.Network.Short}'.";
         var missingNetworkAdvice =
-            $"Its network {orphan.Network.Short} no longer exists. Connect the container to another network, then run "
+            $"Its network {orphan.Network.Short} is unknown. If this host lost its data directory, rejoin its cluster "
+            + "or restore its journal. Otherwise, connect the container to another network, then run "
             + $"'ip -n {KernelText.GetNamespaceName(orphan.Sandbox)} link del {orphan.Slave.Link.Name}'.";
         return models.Compared.Current.Version > 0
             ? missingNetworkAdvice

@@ -129,6 +129,7 @@ internal sealed class HostRegistration(
             $"address allocation is disabled on {request.Name}: its data directory was copied from the host at "
                 + $"{other.HostPort()}, so both have host ID {request.Stamp.Host}. Stop one of the two. To run the "
                 + "copy as a separate host, give it a new directory with '--data'. If the other host is gone, run "
-                + "'ipvlanctl cluster forget HOST'."
+                + "'ipvlanctl cluster forget HOST'. If this host has only changed its address, this clears within "
+                + "seconds."
         );
 }

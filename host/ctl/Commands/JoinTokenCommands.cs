@@ -21,7 +21,9 @@ internal static class JoinTokenCommands
     /// <summary>Prints the command after a shell comment, so that the whole output can be pasted or piped.</summary>
     public static void WriteJoinCommand(TokenCreatedReply reply, OutputTarget page)
     {
-        page.Out.WriteLine($"# To add a host to this cluster, run this command on it before {reply.Expires:u}:");
+        page.Out.WriteLine(
+            Table.Sanitize($"# Token {reply.Id}. To add a host, run this command on it before {reply.Expires:u}:")
+        );
         page.Out.WriteLine(Table.Sanitize($"ipvlanctl cluster join {reply.Address} --token {reply.Token}"));
     }
 

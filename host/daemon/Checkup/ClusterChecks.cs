@@ -12,7 +12,9 @@ namespace IpvlanActors.Daemon.Checkup;
 /// <summary>Checks for problems between this host and the rest of the cluster.</summary>
 internal static class ClusterChecks
 {
-    private const string EnrolledAdvice = "Renewal is automatic. Run 'ipvlanctl status' to see why it fails.";
+    private const string EnrolledAdvice =
+        "If automatic renewal keeps failing, run 'ipvlanctl cluster token create --replace HOST' on another host, "
+        + "then run the printed command here.";
 
     private static readonly TimeSpan ExpiryWarningPeriod = TimeSpan.FromDays(30);
     private static readonly TimeSpan MaxClockSkew = TimeSpan.FromSeconds(2);
@@ -60,8 +62,8 @@ internal static class ClusterChecks
                     Finding.Warning(
                         "seeds",
                         $"seed {t.Seed} is unreachable: {t.Why}",
-                        "Start ipvland on that host, allow its TCP port in the firewall, or remove it from "
-                            + "ipvland.cluster.seeds."
+                        "Start ipvland on that host, or allow its TCP port in the firewall. If it is gone, forget it "
+                            + "with 'ipvlanctl cluster forget HOST', and update ipvland.cluster.seeds if it is set."
                     )
                 ),
             .. results.Where(t => t.Why is null).Select(t => Finding.Passed("seeds", $"seed {t.Seed} is reachable")),

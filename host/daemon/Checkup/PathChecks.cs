@@ -69,7 +69,7 @@ internal static class PathChecks
             yield return Finding.Warning(
                 "path-mtu",
                 $"{end.Host} ({end.Address}) does not respond to ping, so the path MTU of {end.Mtu} cannot be verified",
-                "Allow ICMP echo between the hosts to test the path."
+                "If that host is up, allow ICMP echo between the hosts to test the path."
             );
         }
     }

@@ -150,7 +150,8 @@ internal sealed class IpamDriver(DockerCommands commands, ReadModels models, Pen
             throw Refuse(
                 RefusalCodes.NetworkUnknown,
                 $"no ipvland network has subnet {pool.Subnet}, and the ipvland IPAM driver does not support other "
-                    + "network drivers. Add '-d ipvland', or use another --ipam-driver."
+                    + "network drivers. Add '-d ipvland', or use another --ipam-driver. If the network was removed or "
+                    + "this host has left its cluster, re-create the Docker network."
             );
         }
 

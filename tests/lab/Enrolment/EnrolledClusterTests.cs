@@ -110,6 +110,11 @@ public sealed class EnrolledClusterTests : EnrolmentTestBase
         await WaitForCondition(H3, "certificate-renewal");
         await H3.Ctl.RunChecked(await GetJoinCommand(H1, "token create --replace h3"));
         await WaitForCluster(H1, H2, H3);
+
+        await Restart(H3, () => File.WriteAllText(GetPath(H3, "host.pem"), "damaged"));
+        Assert.Contains("--replace HOST", (await H3.Ctl.Run("doctor")).Out, StringComparison.Ordinal);
+        await H3.Ctl.RunChecked(await GetJoinCommand(H1, "token create --replace h3"));
+        await WaitForCluster(H1, H2, H3);
     }
 
     [KernelFact]
