@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using Akka.Event;
 using IpvlanActors.Domain.Deciding;
 using LogLevel = Akka.Event.LogLevel;
@@ -11,7 +12,7 @@ namespace IpvlanActors.Daemon.Logging;
 /// Formats a log event as one line. Text has the time, level, source and message. JSON adds the message's named values,
 /// such as endpoint, network and host, as searchable fields.
 /// </summary>
-public static class LogLine
+public static partial class LogLine
 {
     public const string Text = "text";
     public const string Json = "json";
@@ -71,11 +72,20 @@ public static class LogLine
         || e.LogSource.Contains("/system/endpointManager/", StringComparison.Ordinal);
 
     /// <summary>
-    /// Identifies Akka's progress messages. They are logged only at the DEBUG level, because ipvland reports the same
-    /// facts without the misleading details.
+    /// Identifies Akka's progress messages, its second report of a failed connection, and its advice to restart a lost
+    /// host. They are logged only at the DEBUG level, because ipvland reports the same facts without the misleading
+    /// details.
     /// </summary>
     internal static bool IsAkkaDetail(LogEvent e) =>
-        e.LogLevel() == LogLevel.InfoLevel && GetSource(e) is Remoting or "Cluster" or "CoordinatedShutdown";
+        e.LogLevel() == LogLevel.InfoLevel
+            ? GetSource(e) is Remoting or "Cluster" or "CoordinatedShutdown"
+            : IsRemotingEvent(e) && RedundantWarning().IsMatch(e.Message?.ToString() ?? "");
+
+    [GeneratedRegex(@"^AssociationError .*Error \[failed to connect to |^Association to .* is irrecoverably failed")]
+    private static partial Regex RedundantWarning();
+
+    [GeneratedRegex(@"^Tried to associate with .* Reason: \[(failed to connect to .*)\]")]
+    private static partial Regex ConnectionFailure();
 
     private static void WriteValues(Utf8JsonWriter json, LogMessage message)
     {
@@ -114,7 +124,7 @@ public static class LogLine
             : source;
     }
 
-    /// <summary>Returns the message without the stack trace that Akka.Remote embeds in its warnings.</summary>
+    /// <summary>Returns the message without the stack traces and internals that Akka.Remote adds to warnings.</summary>
     private static string GetMessage(LogEvent e)
     {
         var text = (e.Message?.ToString() ?? "").Replace(
@@ -122,6 +132,8 @@ public static class LogLine
             "",
             StringComparison.Ordinal
         );
+        if (IsRemotingEvent(e) && ConnectionFailure().Match(text) is { Success: true } failure)
+            return failure.Groups[1].Value;
         return IsRemotingEvent(e) && text.IndexOf("\n   at ", StringComparison.Ordinal) is var stack and > 0
             ? text[..stack].TrimEnd()
             : text;

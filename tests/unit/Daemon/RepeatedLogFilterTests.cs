@@ -55,6 +55,17 @@ public class RepeatedLogFilterTests
         Assert.False(LogLine.IsAkkaDetail(new Info("akka://host/user/node", typeof(object), "started")));
     }
 
+    [Fact]
+    public void Failed_connection_is_logged_once_with_only_its_cause()
+    {
+        const string Cause = "failed to connect to 10.0.0.1:4053: Connection refused";
+        var gated = CreateWarning(Writer, $"Tried to associate with [x]. Address is now gated. Reason: [{Cause}]");
+        Assert.False(LogLine.IsAkkaDetail(gated));
+        Assert.EndsWith($" warn  remoting: {Cause}", LogLine.AsText(gated), StringComparison.Ordinal);
+        Assert.True(LogLine.IsAkkaDetail(CreateWarning(Writer, $"AssociationError [a] -> b: Error [{Cause}] []")));
+        Assert.False(LogLine.IsAkkaDetail(CreateWarning(Writer, "AssociationError [a] -> b: Error [other] []")));
+    }
+
     private bool IsSuppressed(string source, string text, int minute)
     {
         _clock.SetUtcNow(_clock.Start.AddMinutes(minute));
