@@ -28,10 +28,7 @@ internal sealed class HostAdmission(IRegistry registry, NodeContext node, IHostD
             RevokeJoinTokenRequest r => new RevokeJoinToken(stamp, r.TokenId),
             EnrolHostRequest r => new EnrolHost(stamp, r.Name, r.KeyHash, r.TokenHash)
             {
-                Reachable =
-                [
-                    .. registry.State.Hosts.Where(h => hosts.IsRunning(h.Key)).Select(h => h.Value.Name),
-                ],
+                Reachable = [.. registry.State.Hosts.Where(h => hosts.IsRunning(h.Key)).Select(h => h.Value.Name)],
                 Published = node.ReadModels.Catalogue.Current,
             },
             _ => null,
