@@ -106,5 +106,11 @@ class Host:
             "connections": self._read("net/snmp", r"Tcp: (?:-?\d+ ){8}(\d+)"),  # CurrEstab
         }
 
+    def read_received_bytes(self) -> int:
+        """Returns the bytes received on the host's open TCP connections, including TLS handshakes."""
+        with inside(self.name):
+            sockets = subprocess.run(["ss", "-tin"], capture_output=True, text=True, check=True).stdout
+        return sum(map(int, re.findall(r"bytes_received:(\d+)", sockets)))
+
     def _read(self, file: str, pattern: str) -> int:
         return int(re.findall(pattern, Path(f"/proc/{self.pid}/{file}").read_text())[0])

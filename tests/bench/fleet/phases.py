@@ -114,6 +114,7 @@ class Fleet:
         self._wait_for(self._check_routes, self._hosts)
         yield "all_restored_s", self._routes.last_addition - started
         self._wait_for_recovery([failed])
+        yield "received_kb", failed.read_received_bytes() / 1000
 
     def _wait_for_recovery(self, restarted: list[Host]) -> None:
         # The restarted hosts come first, because the others may not have noticed the restart yet.

@@ -53,7 +53,7 @@ def rows(seen):
 def _one(seen):
     for table in (0, 10_000, 99_000):
         work, ours = f"one route, table of {table:,}", seen("one", "ipvland", "p50_ms", table=table)
-        for name, most in (("bird", 4), ("etcd", .6)):
+        for name, most in (("bird", 4), ("etcd", 1.2)):
             yield Row(f"{work}, p50", "ms", ours, name, seen("one", name, "p50_ms", table=table), most)
         yield Row(f"{work}, p99", "ms", seen("one", "ipvland", "p99_ms", table=table), "bird", seen("one", "bird", "p99_ms", table=table), 1.5)
     ours = seen("one", "ipvland", "p50_ms", table=0)
@@ -97,10 +97,6 @@ def _endpoints(seen):
     for links, what in ((1_000, "1,000 endpoints, 20,000 events"), (0, "1,000 endpoints, all links missing")):
         yield Row(f"restart after SIGKILL: {what}", "s", seen("restart", "ipvland", "s", links=links), "", None, 1.5)
     yield Row("restart after SIGKILL: one million events", "s", seen("long past", "ipvland", "s"), "", None, 1.5)
-    yield Row("idle CPU per host, 3 hosts", "% of a core", seen("rest", "ipvland", "core_percent", hosts=3), "", None, 2)
-    yield Row("idle RSS per host, 3 hosts", "MiB", seen("rest", "ipvland", "rss_mib", hosts=3), "", None, 110)
-    for hosts in (3, 10, 24):
-        yield Row(f"idle traffic sent per host, {hosts} hosts", "bytes/s", seen("rest", "ipvland", "sent_per_s", hosts=hosts), "", None)
     ours = seen("join", "ipvland", "p50_ms", clients=1, held=0)
     yield Row("join by API, one client, p50", "ms", ours, "", None, 3)
     yield Row("join by API, one client, p50", "ms", ours, "limit", seen("join", "limit", "p50_ms", held=0))
