@@ -17,6 +17,7 @@ internal sealed class ConnectionDialer(Address local, TransportContext context)
     {
         var (peer, name) = (context.Peers.GetOrAdd(remote), $"{remote.Host}:{remote.Port}");
         using var timeout = context.StartHandshakeTimeout();
+        var hasConnectedInbound = peer.WatchInbound();
         Stream? stream = null;
         try
         {
@@ -30,7 +31,10 @@ internal sealed class ConnectionDialer(Address local, TransportContext context)
                 context.ReportSuccess(name);
             }
 
-            var connection = new Connection(local, remote, stream, certificate, context);
+            var connection = new Connection(local, remote, stream, certificate, context)
+            {
+                IsUnread = hasConnectedInbound,
+            };
             _ = Receive(connection, peer);
             return connection;
         }

@@ -80,19 +80,19 @@ internal sealed class RemoteSystem : IAsyncDisposable
     public Task WaitForLog(string text) => ClusterLog.WaitForNext(Address.Port!.Value, text);
 
     /// <summary>Encodes the first frame that a system with this address sends.</summary>
-    public static byte[] EncodeHandshake(Address address)
+    public static byte[] EncodeHandshake(Address address, ulong uid = 1)
     {
         var origin = new Origin
         {
             System = address.System,
             Host = address.Host,
             Port = (uint)address.Port!.Value,
-            Protocol = address.Protocol,
+            Protocol = address.Protocol["akka.".Length..], // Akka adds this prefix on receipt
         };
         var instruction = new Instruction
         {
             Command = Command.Associate,
-            Handshake = new() { Origin = origin, Uid = 1 },
+            Handshake = new() { Origin = origin, Uid = uid },
         };
         var frame = new Frame { Instruction = instruction }.ToByteArray();
         return [.. BitConverter.GetBytes(frame.Length), .. frame];
