@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using IpvlanActors.Client.Security;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
@@ -37,11 +38,15 @@ public sealed record ReadModels(HostViewStore View)
         View.Current.Networks.GetValueOrDefault(network)?.Spec
         ?? Catalogue.Current.Networks.GetValueOrDefault(network)?.Spec;
 
-    /// <summary>Returns whether a credential or its holder is revoked. See <see cref="AccessRevoked"/>.</summary>
-    /// <param name="hash">SHA-256 of the certificate or token, in hex.</param>
+    /// <summary>Returns whether a token or its holder is revoked. See <see cref="AccessRevoked"/>.</summary>
+    /// <param name="hash">SHA-256 of the token, in hex.</param>
     public bool IsRevoked(string name, string hash) =>
         Catalogue.Current.Revoked is { IsEmpty: false } revoked
         && (revoked.ContainsKey(name) || revoked.ContainsKey(hash));
+
+    public bool IsRevoked(PeerCertificate certificate) =>
+        Catalogue.Current.Revoked is { IsEmpty: false } revoked
+        && revoked.Keys.Any(holder => Revocations.Covers(holder, certificate));
 
     public RevocationListState RevocationList => LazyInitializer.EnsureInitialized(ref field, () => new(this));
 

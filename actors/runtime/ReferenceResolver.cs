@@ -137,7 +137,9 @@ public static class ReferenceResolver
     public static (HostId Host, Refusal? Refusal) ResolveHost(string text, ReadModels models)
     {
         var known = models.Catalogue.Current.Hosts.Keys.Union(KnownMembers.GetAll(models).Select(m => m.Host));
-        var found = known.Where(h => KnownMembers.GetName(h, models) == text || h.ToString() == text).ToList();
+        var found = known.Where(h => h.ToString() == text).ToList();
+        if (found.Count == 0)
+            found = HostNames.Find(text, known, h => KnownMembers.GetName(h, models));
         if (found.Count == 0)
             found = [.. known.Where(h => IsIdPrefix(text, h.ToString()))];
         if (found.Count == 0 && HostId.TryParse(text, out var id))

@@ -101,10 +101,6 @@ public sealed record PeerCertificate(string Name, CertificateRole Role, Immutabl
             && Name.Split('.')[0].Equals(host.Split('.')[0], StringComparison.OrdinalIgnoreCase)
         );
 
-    /// <param name="isListed">Looks up a name and a fingerprint in the revocation list.</param>
-    internal bool IsRevoked(Func<string, string, bool> isListed) =>
-        isListed(Name, Fingerprint) || (LegacyName is not null && isListed(LegacyName, Fingerprint));
-
     private static bool LacksCommonName(X509Certificate2 certificate) =>
         certificate
             .SubjectName.EnumerateRelativeDistinguishedNames()

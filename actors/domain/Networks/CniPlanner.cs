@@ -154,7 +154,7 @@ public static class CniPlanner
         if (
             parent != ParentChoice.Auto
             && parent != network.Parents.ForHost(host.Name)
-            && (isOwn || !network.Parents.ByHost.ContainsKey(host.Name))
+            && (isOwn || network.Parents.FindOverride(host.Name) is null)
         )
         {
             options = options.Add($"{NetworkOptions.Parent.Key}@{host.Name}", parent);

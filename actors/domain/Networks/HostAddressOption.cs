@@ -13,11 +13,13 @@ public static class HostAddressOption
     public static IEnumerable<Ip> GetAll(NetworkSpec spec) => Read(spec.Options).Select(e => e.Address);
 
     /// <summary>Returns a host's address of one family, or null if it is chosen automatically.</summary>
-    public static Ip? Find(NetworkSpec spec, string host, IpFamily family) =>
-        Read(spec.Options)
-            .Where(e => e.Address.Family == family && (e.Host == host || e.Host.Length == 0))
-            .MaxBy(e => e.Host.Length)
-            ?.Address;
+    public static Ip? Find(NetworkSpec spec, string host, IpFamily family)
+    {
+        var entries = Read(spec.Options).Where(e => e.Address.Family == family).ToList();
+        return HostNames.Find(host, entries, e => e.Host) is [var own]
+            ? own.Address
+            : entries.Find(e => e.Host.Length == 0)?.Address;
+    }
 
     internal static Refusal? CheckSyntax(string name, string value)
     {

@@ -44,7 +44,7 @@ public static class NetworkEditor
     public static ImmutableArray<string> FindUnknownHosts(NetworkSpec spec, IEnumerable<string> hostNames) =>
         [
             .. spec
-                .Parents.ByHost.Keys.Except(hostNames)
+                .Parents.ByHost.Keys.Where(key => !hostNames.Any(name => HostNames.Match(key, name)))
                 .Select(host =>
                     $"option parent@{host} has no effect until a host named {host} joins the cluster. List the hosts "
                     + "with 'ipvlanctl cluster status'."

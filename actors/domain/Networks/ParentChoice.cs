@@ -27,7 +27,12 @@ public sealed record ParentChoice(string Name, ImmutableSortedDictionary<string,
     /// <summary>
     /// Returns the parent name for a host. It may be <see cref="Auto"/>, or empty if none is configured.
     /// </summary>
-    public string ForHost(string host) => ByHost.GetValueOrDefault(host, Name);
+    public string ForHost(string host) => FindOverride(host) ?? Name;
+
+    /// <summary>Returns the value of the one <c>parent@HOST</c> option that matches a host, or null.</summary>
+    public string? FindOverride(string host) =>
+        ByHost.GetValueOrDefault(host)
+        ?? (!ByHost.IsEmpty && HostNames.Find(host, ByHost, o => o.Key) is [var only] ? only.Value : null);
 
     /// <summary>
     /// Returns the error for using <c>parent_in=container</c> with Docker. That option creates the ipvlan link inside

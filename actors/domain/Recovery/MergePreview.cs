@@ -106,28 +106,26 @@ public sealed record MergePreview(
 
     private static IEnumerable<Conflict> FindHostConflicts(RegistryState state, List<HostReport> reports)
     {
-        foreach (
-            var hosts in reports
-                .Select(r => r.Host)
-                .Distinct()
-                .Order()
-                .Where(state.Hosts.ContainsKey)
-                .GroupBy(h => state.Hosts[h].Name)
-        )
+        var known = reports.Select(r => r.Host).Distinct().Order().Where(state.Hosts.ContainsKey);
+        var byName = known.GroupBy(h => state.Hosts[h].Name).ToList();
+        var reported = new HashSet<HostId>();
+        foreach (var hosts in byName)
         {
-            if (hosts.Count() > 1)
+            var namesakes = byName.Where(other => HostNames.Match(hosts.Key, other.Key)).SelectMany(h => h).ToList();
+            if (namesakes.Count > 1 && !reported.IsSupersetOf(namesakes))
             {
+                reported.UnionWith(namesakes);
                 yield return new(
                     ConflictKind.Cluster,
                     default,
                     [],
-                    [.. hosts],
-                    $"hosts {string.Join(" and ", hosts)} are both named {hosts.Key}.",
+                    [.. namesakes],
+                    $"hosts {string.Join(" and ", namesakes)} are both named {hosts.Key}.",
                     "Change ipvland.host.name on one of them, then run 'systemctl restart ipvland' there."
                 );
             }
 
-            if (state.Revoked.ContainsKey(hosts.Key))
+            if (HostNames.Find(hosts.Key, state.Revoked.Keys, r => r).Min(StringComparer.Ordinal) is { } revoked)
             {
                 yield return new(
                     ConflictKind.Cluster,
@@ -135,7 +133,7 @@ public sealed record MergePreview(
                     [],
                     [.. hosts],
                     $"host {hosts.Key} is a member of one cluster, and its name is revoked in the other.",
-                    $"Run 'ipvlanctl access allow {hosts.Key}' in the cluster that revoked it."
+                    $"Run 'ipvlanctl access allow {revoked}' in the cluster that revoked it."
                 );
             }
         }

@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Domain.Registry;
@@ -51,7 +52,7 @@ public static class EnrolmentRules
 
         if (command.Stamp.At >= token.Expires)
             return Refuse(RefusalCodes.TokenExpired, $"join token {id} expired at {token.Expires:u}. {NewTokenAdvice}");
-        if (token.Replaces.Length > 0 && token.Replaces != command.Name)
+        if (token.Replaces.Length > 0 && !MayReplace(command, state, token.Replaces))
         {
             return Refuse(
                 RefusalCodes.TokenInvalid,
@@ -65,6 +66,21 @@ public static class EnrolmentRules
             && command.Stamp.At - c.Stamp.At < ClaimLifetime / 2
         );
         return CheckName(command, state, token) ?? Outcome.Accept<RegistryEvent>(isRepeated ? [] : [enrolled]);
+    }
+
+    /// <summary>
+    /// Accepts the name in the token, or the registered name of the one host that it matches. Another spelling could
+    /// yield a certificate that is also valid for a different host.
+    /// </summary>
+    private static bool MayReplace(EnrolHost command, RegistryState state, string replaced)
+    {
+        var hosts = state.Hosts.Values.Concat(state.IsDoubted ? command.Published.Hosts.Values : []);
+        return command.Name == replaced
+            || HostNames
+                .Find(replaced, hosts, h => h.Name)
+                .Select(h => h.Name)
+                .Distinct()
+                .SequenceEqual([command.Name]);
     }
 
     /// <summary>Returns the refusal, or null if the host may use the name.</summary>
@@ -99,7 +115,7 @@ public static class EnrolmentRules
             )
             : null;
 
-        bool Matches(string other) => EnrolmentState.IsSameName(name, other);
+        bool Matches(string other) => HostNames.Match(name, other);
     }
 
     private static Decision<RegistryEvent> Refuse(string code, string text) =>

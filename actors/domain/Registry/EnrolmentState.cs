@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using IpvlanActors.Domain.Addressing;
 
 namespace IpvlanActors.Domain.Registry;
 
@@ -17,15 +18,6 @@ public sealed record EnrolmentState(
     public static EnrolmentState Empty { get; } = new([], []);
 
     public static string GetTokenId(string hash) => hash[..Math.Min(hash.Length, TokenIdLength)];
-
-    /// <summary>
-    /// Returns whether one certificate would be valid for both names. Case is ignored, and a short name matches a
-    /// qualified one.
-    /// </summary>
-    public static bool IsSameName(string first, string second) =>
-        first.Equals(second, StringComparison.OrdinalIgnoreCase)
-        || first.Equals(second.Split('.')[0], StringComparison.OrdinalIgnoreCase)
-        || second.Equals(first.Split('.')[0], StringComparison.OrdinalIgnoreCase);
 
     public ImmutableArray<JoinTokenCreated> GetValidTokens(DateTimeOffset now) =>
         [.. Tokens.Values.Where(t => now < t.Expires)];
@@ -47,6 +39,6 @@ public sealed record EnrolmentState(
     internal EnrolmentState WithoutClaim(string name) =>
         this with
         {
-            Claims = Claims.RemoveAll(c => IsSameName(c.Name, name)),
+            Claims = Claims.RemoveAll(c => HostNames.Match(c.Name, name)),
         };
 }

@@ -42,10 +42,8 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
             ForgetHost c when state.Hosts.ContainsKey(c.Id) => Accept(new HostForgotten(c.Stamp, c.Id)),
             ForgetHost => Accept(),
 
-            RevokeAccess c when state.Revoked.ContainsKey(c.Holder) => Accept(),
-            RevokeAccess c => Accept(new AccessRevoked(c.Stamp, c.Holder)),
-            AllowAccess c when state.Revoked.ContainsKey(c.Holder) => Accept(new AccessAllowed(c.Stamp, c.Holder)),
-            AllowAccess => Accept(),
+            RevokeAccess c => AccessRules.Decide(c, state),
+            AllowAccess c => AccessRules.Decide(c, state),
 
             CreateJoinToken c => EnrolmentRules.Decide(c, state.Enrolment),
             RevokeJoinToken c => EnrolmentRules.Decide(c, state.Enrolment),

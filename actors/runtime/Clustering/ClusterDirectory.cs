@@ -44,6 +44,11 @@ internal sealed class ClusterDirectory(ActorSystem system) : IHostDirectory
     public PeerCertificate? GetCertificate(Address address) =>
         address.HasGlobalScope ? PeerTable.Of(system).FindHost(address) : null;
 
+    public PeerCertificate? GetCertificate(HostId host) =>
+        Roster.Primaries.GetValueOrDefault(host)?.Address is not { } address ? null
+        : address == Cluster.Get(system).SelfAddress ? PeerTable.Of(system).Local
+        : GetCertificate(address);
+
     public bool DownUnreachable(HostId host, Address? except = null)
     {
         var excluded = except is null ? null : ToGlobal(except);

@@ -40,10 +40,9 @@ internal sealed record ClusterSystem(
         ClusterListeners host
     )
     {
-        Func<string, string, bool> isListed = node.ReadModels.IsRevoked;
         var access = new AccessSetup
         {
-            IsRevoked = p => p.IsRevoked(isListed),
+            IsRevoked = node.ReadModels.IsRevoked,
             HasRevocationList = () => node.ReadModels.RevocationList.IsKnown,
             Clock = node.Clock,
         };

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime.Protocol;
 
@@ -22,13 +23,8 @@ internal sealed class AccessHandler(NodeContext node, CommandBackend backend)
             );
         }
 
-        if (command.IsRevoked && holder == node.HostName)
-        {
-            return Refuse(
-                $"cannot revoke {holder} on that host itself: it would be disconnected from the cluster and unable "
-                    + "to undo the change. Run the command on another host."
-            );
-        }
+        if (command.IsRevoked && CheckCanBeUndone(holder) is { } irreversible)
+            return irreversible;
 
         var changed = await backend.AskRegistry(
             new ChangeAccessRequest(node.Now(Principal.Current.Name), holder, command.IsRevoked)
@@ -43,6 +39,26 @@ internal sealed class AccessHandler(NodeContext node, CommandBackend backend)
                 "the registry recorded the change, but this host has not received it yet. Check with "
                     + "'ipvlanctl access ls'."
             );
+    }
+
+    /// <summary>Checks names only. The registry also checks its certificate, but not before version 0.11.</summary>
+    private Refusal? CheckCanBeUndone(string holder)
+    {
+        var cluster = node.ReadModels.Cluster.Current;
+        var registry =
+            cluster.IsRegistryHere ? node.HostName
+            : cluster.Members.FirstOrDefault(m => m.Address == cluster.Registry)?.Host is { } id
+                ? KnownMembers.GetName(id, node.ReadModels)
+            : null;
+        if (registry is not null && HostNames.Match(holder, registry))
+            return Revocations.RefuseRegistryHost(holder, registry);
+        return HostNames.Match(holder, node.HostName)
+            ? new(
+                RefusalCodes.RequestInvalid,
+                $"cannot revoke {holder} on that host itself: it would be disconnected from the cluster and unable "
+                    + "to undo the change. Run the command on another host."
+            )
+            : null;
     }
 
     /// <summary>Normalizes a SHA-256 fingerprint, which may contain colons and uppercase digits.</summary>

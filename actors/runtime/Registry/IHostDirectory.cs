@@ -28,6 +28,9 @@ public interface IHostDirectory
     /// <returns>The peer's certificate, or null without TLS or before the handshake.</returns>
     PeerCertificate? GetCertificate(Address address) => null;
 
+    /// <returns>The certificate of this host or a reachable one, or null without TLS or if it is unknown.</returns>
+    PeerCertificate? GetCertificate(HostId host) => null;
+
     /// <summary>
     /// Marks a host's unreachable Akka cluster entries as down after it died or changed address. Such entries prevent
     /// all other hosts from joining or leaving the cluster.

@@ -81,6 +81,7 @@ internal sealed class Filter
                 .EnumerateArray()
                 .Any(v => criteria.Any(w => JsonFields.Format(v) == w || IsSameAddress(v, w))),
             JsonValueKind.True or JsonValueKind.False => criteria.Any(w => BooleanText.Parse(w) == value.GetBoolean()),
+            _ when field is "host" or "hostName" => criteria.Any(w => HostNames.Match(JsonFields.Format(value), w)),
             _ when SubstringFields.Contains(field) => criteria.Any(w =>
                 JsonFields.Format(value).Contains(w, StringComparison.OrdinalIgnoreCase)
             ),

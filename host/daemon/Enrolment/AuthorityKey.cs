@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Event;
+using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Daemon.Enrolment;
@@ -71,11 +72,11 @@ internal sealed class AuthorityKey(EnrolmentContext context)
             var runsRegistry = cluster.Members.Any(m =>
                 m.Address == cluster.Registry
                 && m.Host is { } id
-                && context.Models.Catalogue.Current.HostName(id) == name
+                && HostNames.Match(context.Models.Catalogue.Current.HostName(id), name)
             );
-            if (!runsRegistry && !(cluster.IsRegistryHere && holders.Count(h => h != name) < Copies))
+            if (!runsRegistry && !(cluster.IsRegistryHere && holders.Count(h => !HostNames.Match(h, name)) < Copies))
                 return;
-            holders = [.. holders.Union([name])];
+            holders = holders.Any(h => HostNames.Match(h, name)) ? holders : [.. holders, name];
             Store.Save(context.RequireRecord() with { KeyHolders = holders });
             response = new(File.ReadAllText(Store.AuthorityKeyPath), holders);
             context.Log.Info("sending a copy of the CA key to host {Name}", name);
@@ -90,8 +91,9 @@ internal sealed class AuthorityKey(EnrolmentContext context)
         return
         [
             .. (context.Settings.Enrolment?.KeyHolders ?? [])
-                .Intersect(catalogue.Hosts.Values.Select(h => h.Name))
-                .Except(catalogue.Revoked.Keys),
+                .Distinct()
+                .Where(holder => catalogue.Hosts.Values.Any(h => HostNames.Match(holder, h.Name)))
+                .Where(holder => !catalogue.Revoked.Keys.Any(revoked => HostNames.Match(holder, revoked))),
         ];
     }
 

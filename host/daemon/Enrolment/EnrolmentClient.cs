@@ -147,7 +147,7 @@ internal sealed class EnrolmentClient(NodeContext node, string pin, X509Certific
         {
             reason =
                 peer.Role != CertificateRole.Host ? $"{peer.Name} is not a host certificate."
-                : node.ReadModels.IsRevoked(peer.Name, peer.Fingerprint) ? $"{peer.Name} is revoked."
+                : node.ReadModels.IsRevoked(peer) ? $"{peer.Name} is revoked."
                 : null;
         }
 

@@ -97,7 +97,7 @@ internal sealed class EnrolmentServer(EnrolmentContext context, AuthorityKey aut
     private string RequireMember(PeerCertificate? peer) =>
         peer is { Role: CertificateRole.Host }
         && context.Models.RevocationList.IsKnown
-        && !context.Models.IsRevoked(peer.Name, peer.Fingerprint)
+        && !context.Models.IsRevoked(peer)
         && context.Models.Catalogue.Current.Hosts.Values.Any(h => peer.IsOfHost(h.Name))
             ? peer.Name
             : throw new EnrolmentException(

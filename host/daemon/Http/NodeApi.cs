@@ -2,6 +2,7 @@ using System.Reflection;
 using System.Runtime.InteropServices;
 using IpvlanActors.Daemon.Checkup;
 using IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
@@ -139,7 +140,7 @@ internal static class NodeApi
             http,
             RouteListBuilder
                 .Build(node.Context)
-                .Where(r => string.IsNullOrEmpty(host) || r.HostName == host)
+                .Where(r => string.IsNullOrEmpty(host) || HostNames.Match(r.HostName, host))
                 .Where(r => string.IsNullOrEmpty(network) || r.NetworkName == network || r.Network.Value == network),
             r => r.Key,
             all => all.OrderBy(r => r.NetworkName, StringComparer.Ordinal),

@@ -63,7 +63,7 @@ internal sealed class RemoteCredentials(DaemonContext daemon)
             return new(null, $"the certificate of {peer.Name} has expired. Renew it with 'ipvland certs --renew'.");
         if (!IsSigned(certificate, authorities))
             return new(null, $"the CA of {peer.Name} is no longer trusted. Use a certificate from the current CA.");
-        return peer.IsRevoked(Node.ReadModels.IsRevoked)
+        return Node.ReadModels.IsRevoked(peer)
             ? Revoked("certificate", peer.Name)
             : new(new($"certificate {peer.Name}") { Role = ToCallerRole(peer.Role), Networks = peer.Networks });
     }

@@ -81,6 +81,14 @@ public class EnrolmentRulesTests
         Assert.Equal(RefusalCodes.HostExists, Enrol("h1", "second", Replacement));
     }
 
+    [Fact]
+    public void Replacement_token_for_a_matching_name_admits_only_the_registered_name()
+    {
+        Run(new CreateJoinToken(Now, Replacement, TimeSpan.FromHours(1), "H1.example.com"));
+        Assert.Equal(RefusalCodes.TokenInvalid, Enrol("H1", "first", Replacement));
+        Assert.Null(Enrol("h1", "first", Replacement));
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

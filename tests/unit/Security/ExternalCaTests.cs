@@ -4,6 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 using IpvlanActors.Client.Security;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Security;
+using IpvlanActors.Runtime;
 using IpvlanActors.Tests.Unit.Remoting;
 using Xunit;
 
@@ -82,7 +83,7 @@ public sealed class ExternalCaTests : IDisposable
     {
         var peer = PeerCertificate.Of(Issue(Root, subject, Host, email: email));
         Assert.Equal(name, peer.Name);
-        Assert.True(peer.IsRevoked((listed, _) => listed == revoked), $"earlier name: {peer.LegacyName}");
+        Assert.True(Revocations.Covers(revoked, peer), $"earlier name: {peer.LegacyName}");
     }
 
     [Fact]

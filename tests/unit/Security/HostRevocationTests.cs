@@ -1,0 +1,50 @@
+using Akka.Actor.Setup;
+using IpvlanActors.Client.Security;
+using IpvlanActors.Daemon.Security;
+using IpvlanActors.Runtime;
+using IpvlanActors.Tests.Unit.Clustering;
+using IpvlanActors.Tests.Unit.Runtime;
+using IpvlanActors.Tests.Unit.Support;
+using Xunit;
+
+namespace IpvlanActors.Tests.Unit.Security;
+
+/// <summary>Two hosts with short names and TLS. The registry runs on the first.</summary>
+public sealed class HostRevocationTests
+{
+    private static readonly TestAuthority Authority = new("cluster CA");
+
+    [Fact]
+    public async Task Revocation_is_refused_if_it_would_isolate_the_registry_or_miss_its_host()
+    {
+        var (port, own) = (FreePort.Next(), Authority.IssueForRole(CertificateRole.Host, "h1.example.com"));
+        var roleless = Authority.Host("legacy");
+        await using var first = CreateHost(1, port, port, own);
+        await using var second = CreateHost(2, FreePort.Next(), port, roleless);
+        await first.Start();
+        await second.Start();
+        await Eventually.True(() => second.ReadModels.Catalogue.Current.Hosts.Count == 2, "both hosts registered");
+
+        foreach (var holder in new[] { "h1", "H1.example.com", PeerCertificate.Of(own.Certificate).Fingerprint })
+        {
+            await AssertRefused(first, holder, "ipvlanctl cluster promote");
+            await AssertRefused(second, holder, "ipvlanctl cluster promote");
+        }
+
+        await AssertRefused(second, "h2.example.com", "on that host itself");
+        await AssertRefused(first, "h2", PeerCertificate.Of(roleless.Certificate).Fingerprint);
+        Assert.Empty(first.ReadModels.Catalogue.Current.Revoked);
+    }
+
+    private static ClusterHost CreateHost(int number, int port, int seed, HostCredentials credentials) =>
+        new($"h{number}", $"10.0.0.{number}", port, seed)
+        {
+            Credentials = () => ActorSystemSetup.Create(credentials.ForRemoting()),
+        };
+
+    private static async Task AssertRefused(ClusterHost host, string holder, string advice)
+    {
+        var refused = Assert.IsType<Refused>(await host.Ask(new ChangeAccessCommand(holder, IsRevoked: true)));
+        Assert.Contains(advice, refused.Reasons[0].Text, StringComparison.Ordinal);
+    }
+}
