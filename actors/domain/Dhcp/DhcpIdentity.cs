@@ -27,6 +27,9 @@ public sealed record DhcpIdentity(string ClientId, string HostName)
         return new(string.Join(':', id.Select(b => Convert.ToHexStringLower([b]))), label.Trim('-'));
     }
 
+    /// <summary>Compares two MAC addresses in hexadecimal, with or without colons.</summary>
+    public static bool IsSameMac(string a, string b) => ParseHex(a).SequenceEqual(ParseHex(b));
+
     /// <summary>Converts hexadecimal text, with or without colons, to bytes.</summary>
     internal static byte[] ParseHex(string text) =>
         Convert.FromHexString(text.Replace(":", "", StringComparison.Ordinal));

@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using System.Text;
 using IpvlanActors.Domain.Addressing;
 using static System.Buffers.Binary.BinaryPrimitives;
@@ -12,6 +13,8 @@ public sealed record DhcpRequest(DhcpMessageType Type, uint Transaction, DhcpIde
     private const int MinLength = 300;
 
     private const ushort BroadcastFlag = 0x8000;
+    private const byte HardwareEthernet = 1;
+    private const byte HardwareIeee802 = 6;
 
     private static readonly byte[] Parameters =
     [
@@ -40,6 +43,8 @@ public sealed record DhcpRequest(DhcpMessageType Type, uint Transaction, DhcpIde
     /// <summary>The time since the exchange began.</summary>
     public TimeSpan Elapsed { get; init; }
 
+    public DhcpSender Sender { get; init; }
+
     public static DhcpRequest CreateRelease(Lease lease, uint transaction) =>
         new(DhcpMessageType.Release, transaction, lease.Client)
         {
@@ -48,37 +53,55 @@ public sealed record DhcpRequest(DhcpMessageType Type, uint Transaction, DhcpIde
             Recipient = lease.Term,
         };
 
-    /// <summary>Encodes the message as an Ethernet frame from the given MAC address.</summary>
-    public byte[] ToFrame(string mac)
-    {
-        var source = DhcpIdentity.ParseHex(mac);
-        var options = EncodeOptions();
-        var frame = new byte[EthernetLength + IpLength + UdpLength + Math.Max(Options + options.Length, MinLength)];
-        var ip = frame.AsSpan(EthernetLength);
-        var udp = ip[IpLength..];
-        var message = udp[UdpLength..];
+    /// <summary>
+    /// Returns the broadcast that replaces a unicast to a server with the parent's MAC address, or null for any other
+    /// message. A renewal takes the form used after a reboot, because only a broadcast reply passes the parent.
+    /// </summary>
+    public DhcpRequest? AdaptToLocalServer(string parentMac) =>
+        Recipient is null || !DhcpIdentity.IsSameMac(Recipient.ServerMac, parentMac) ? null
+        : ExpectsReply ? this with { Recipient = null, CurrentAddress = null, RequestedAddress = CurrentAddress }
+        : this with { Recipient = null };
 
-        ((ReadOnlySpan<byte>)[1, 1, 6]).CopyTo(message); // BOOTREQUEST, Ethernet, address length
+    /// <summary>Encodes the message as the payload of a UDP datagram.</summary>
+    public byte[] ToDatagram(string mac)
+    {
+        var options = EncodeOptions();
+        var datagram = new byte[Math.Max(Options + options.Length, MinLength)];
+        var message = datagram.AsSpan();
+        var hardware = Sender == DhcpSender.OtherHardwareType ? HardwareIeee802 : HardwareEthernet;
+        (message[0], message[1], message[2]) = (1, hardware, 6); // BOOTREQUEST, address type and length
         WriteUInt32BigEndian(message[TransactionId..], Transaction);
         WriteUInt16BigEndian(message[Seconds..], (ushort)Math.Clamp(Elapsed.TotalSeconds, 0, ushort.MaxValue));
         if (ExpectsReply && CurrentAddress is null)
             WriteUInt16BigEndian(message[Flags..], BroadcastFlag);
         CurrentAddress?.WriteNetworkBytes(message[ClientAddress..]);
-        source.CopyTo(message[ClientMac..]);
+        GetHardwareAddress(mac).CopyTo(message[ClientMac..]);
         MagicCookie.CopyTo(message[Cookie..]);
         options.CopyTo(message[Options..]);
+        return datagram;
+    }
 
+    /// <summary>Encodes the message as an Ethernet frame from the given MAC address.</summary>
+    public byte[] ToFrame(string mac)
+    {
+        byte[] frame = [.. new byte[EthernetLength + IpLength + UdpLength], .. ToDatagram(mac)];
+        var ip = frame.AsSpan(EthernetLength);
         (Recipient is null ? [255, 255, 255, 255, 255, 255] : DhcpIdentity.ParseHex(Recipient.ServerMac)).CopyTo(
             frame,
             0
         );
-        source.CopyTo(frame, 6);
+        DhcpIdentity.ParseHex(mac).CopyTo(frame, 6);
         WriteUInt16BigEndian(frame.AsSpan(12), EtherTypeIp);
-        WriteHeaders(ip, udp);
+        WriteHeaders(ip, ip[IpLength..]);
         return frame;
     }
 
     private bool ExpectsReply => Type is DhcpMessageType.Discover or DhcpMessageType.Request;
+
+    private byte[] GetHardwareAddress(string mac) =>
+        Sender == DhcpSender.OtherHardwareAddress
+            ? [0x02, .. SHA256.HashData(DhcpIdentity.ParseHex(Client.ClientId))[..5]]
+            : DhcpIdentity.ParseHex(mac);
 
     private void WriteHeaders(Span<byte> ip, Span<byte> udp)
     {
@@ -100,14 +123,15 @@ public sealed record DhcpRequest(DhcpMessageType Type, uint Transaction, DhcpIde
     {
         var options = new List<byte>();
         Add(DhcpOption.MessageType, [(byte)Type]);
-        Add(DhcpOption.ClientId, DhcpIdentity.ParseHex(Client.ClientId));
+        if (Sender != DhcpSender.Anonymous)
+            Add(DhcpOption.ClientId, DhcpIdentity.ParseHex(Client.ClientId));
         AddAddress(DhcpOption.RequestedAddress, RequestedAddress);
         AddAddress(DhcpOption.ServerId, Server);
         if (ExpectsReply)
         {
             Add(DhcpOption.MaxMessageSize, [0x05, 0x00]); // 1280 bytes, because fragments are not reassembled
             Add(DhcpOption.ParameterList, Parameters);
-            if (Client.HostName.Length > 0)
+            if (Client.HostName.Length > 0 && Sender != DhcpSender.Anonymous)
                 Add(DhcpOption.HostName, Encoding.ASCII.GetBytes(Client.HostName));
         }
 

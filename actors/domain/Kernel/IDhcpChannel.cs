@@ -18,6 +18,13 @@ public interface IDhcpChannel : IDisposable
     /// <summary>Sends a frame without blocking. It is dropped if the link's queue is full.</summary>
     void Send(byte[] frame);
 
+    /// <summary>
+    /// Delivers a UDP payload to the DHCP servers on this host and in containers on the parent, which
+    /// <see cref="Send"/> does not reach. It searches every network namespace.
+    /// </summary>
+    /// <returns>Whether there is such a server.</returns>
+    bool SendToLocalServers(byte[] message);
+
     /// <summary>Waits for the next frame. Returns null if the token is cancelled first.</summary>
     Task<byte[]?> Receive(CancellationToken timeout);
 }

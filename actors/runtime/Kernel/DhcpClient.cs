@@ -22,6 +22,12 @@ internal sealed class DhcpClient(NetlinkWorkerPool kernel, TimeProvider clock)
 {
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>Shorter than any retry interval, so that the first retry also goes to the servers on this host.</summary>
+    private static readonly TimeSpan LocalSearchDelay = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Whether a server on this host has responded and was still there for the last message.</summary>
+    private volatile bool _hasLocalServer;
+
     public static uint NewTransaction() => BinaryPrimitives.ReadUInt32BigEndian(RandomNumberGenerator.GetBytes(4));
 
     /// <summary>Runs an acquisition until it has a lease or has failed.</summary>
@@ -39,12 +45,15 @@ internal sealed class DhcpClient(NetlinkWorkerPool kernel, TimeProvider clock)
         var acquisition = create(channel, now());
         while (true)
         {
-            await Run(channel, [acquisition], now);
+            var guard = new HostLeaseGuard(acquisition, channel.HostAddresses);
+            await Run(channel, [guard], now);
+            if (guard.Failure is { } failure)
+                throw new IOException(failure);
             if (acquisition.Unconfirmed is { } abandoned)
-                channel.Send(DhcpRequest.CreateRelease(abandoned, NewTransaction()).ToFrame(channel.Link.Mac));
+                Send(channel, DhcpRequest.CreateRelease(abandoned, NewTransaction()));
             if (!probes || acquisition.Lease is not { } lease || await FindUser(parent, lease) is not { } device)
                 return (acquisition, channel.Link);
-            channel.Send(acquisition.Decline(device, now()).ToFrame(channel.Link.Mac));
+            Send(channel, acquisition.Decline(device, now()));
         }
     }
 
@@ -60,19 +69,40 @@ internal sealed class DhcpClient(NetlinkWorkerPool kernel, TimeProvider clock)
     {
         using var channel = await kernel.OpenDhcp(parent);
         if (!channel.HostAddresses.Contains(lease.Address.Address))
-            channel.Send(DhcpRequest.CreateRelease(lease, NewTransaction()).ToFrame(channel.Link.Mac));
+            Send(channel, DhcpRequest.CreateRelease(lease, NewTransaction()));
     }
 
     private async Task Run(IDhcpChannel channel, IReadOnlyList<IDhcpExchange> exchanges, Func<DateTimeOffset> now)
     {
+        var start = now();
         while (exchanges.Where(e => !e.IsFinished(now())).ToList() is [_, ..] open)
         {
             foreach (var request in open.Select(e => e.Poll(now())).OfType<DhcpRequest>())
-                channel.Send(request.ToFrame(channel.Link.Mac));
+                Send(channel, request, isLate: now() - start > LocalSearchDelay);
             var wait = Math.Max((open.Min(e => e.NextPoll) - now()).TotalMilliseconds, 0) + 1;
             using var timeout = new CancellationTokenSource(TimeSpan.FromMilliseconds(wait), clock);
-            if (await channel.Receive(timeout.Token) is { } frame && DhcpReply.Parse(frame) is { } reply)
-                open.ForEach(e => e.Receive(reply, now()));
+            if (await channel.Receive(timeout.Token) is not { } frame || DhcpReply.Parse(frame) is not { } reply)
+                continue;
+            if (DhcpIdentity.IsSameMac(reply.SenderMac, channel.Link.Mac))
+                _hasLocalServer = true;
+            open.ForEach(e => e.Receive(reply, now()));
+        }
+    }
+
+    /// <summary>
+    /// Sends a message to the LAN. Finding the servers on this host is expensive, so they get a broadcast only if one
+    /// is known, or if the LAN has not responded in time.
+    /// </summary>
+    private void Send(IDhcpChannel channel, DhcpRequest request, bool isLate = false)
+    {
+        var mac = channel.Link.Mac;
+        var local = request.AdaptToLocalServer(mac);
+        if (local is null)
+            channel.Send(request.ToFrame(mac));
+        if (local is not null || (request.Recipient is null && (_hasLocalServer || isLate)))
+        {
+            if (!channel.SendToLocalServers((local ?? request).ToDatagram(mac)))
+                _hasLocalServer = false;
         }
     }
 

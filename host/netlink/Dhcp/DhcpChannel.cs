@@ -35,9 +35,10 @@ internal sealed class DhcpChannel : IDhcpChannel
 
     private readonly byte[] _buffer = new byte[MaxFrameLength];
     private readonly Socket _socket;
+    private readonly LocalDhcpServers _local;
 
-    private DhcpChannel(Socket socket, ObservedLink link, ImmutableArray<Ip> hostAddresses) =>
-        (_socket, Link, HostAddresses) = (socket, link, hostAddresses);
+    private DhcpChannel(Socket socket, LocalDhcpServers local, ObservedLink link, ImmutableArray<Ip> hostAddresses) =>
+        (_socket, _local, Link, HostAddresses) = (socket, local, link, hostAddresses);
 
     public ObservedLink Link { get; }
 
@@ -48,7 +49,7 @@ internal sealed class DhcpChannel : IDhcpChannel
         if (KernelTables.FindLink(connection.Host, parent)?.Link is not { Up: true, Mac.Length: 17 } link)
             throw new IOException($"{parent} is missing, down or not an Ethernet interface");
         ImmutableArray<Ip> addresses = [.. KernelTables.Addresses(connection.Host).Select(a => a.Address.Address)];
-        return new(connection.RunInHost(() => OpenSocket(link.Index)), link, addresses);
+        return new(connection.RunInHost(() => OpenSocket(link.Index)), new(connection, link), link, addresses);
     }
 
     public void Send(byte[] frame)
@@ -57,6 +58,8 @@ internal sealed class DhcpChannel : IDhcpChannel
         if (error is not (SocketError.Success or SocketError.WouldBlock or SocketError.NoBufferSpaceAvailable))
             throw new IOException($"cannot send on {Link.Name} ({error})");
     }
+
+    public bool SendToLocalServers(byte[] message) => _local.Send(message);
 
     public async Task<byte[]?> Receive(CancellationToken timeout)
     {

@@ -4,13 +4,14 @@ using IpvlanActors.Tests.Lab.Support;
 namespace IpvlanActors.Tests.Lab.Dhcp;
 
 /// <summary>
-/// Runs dnsmasq or Kea on a router's eth0 (192.168.1.1/24). The pool is 192.168.1.100 to 192.168.1.199, and leases
-/// survive a restart of the server.
+/// Runs dnsmasq, Kea or ISC dhcpd on a namespace's eth0 in 192.168.1.0/24. The pool is 192.168.1.100 to 192.168.1.199,
+/// and leases survive a restart of the server.
 /// </summary>
 internal sealed class DhcpLan(Netns router) : IAsyncDisposable
 {
     public const string Dnsmasq = "/usr/sbin/dnsmasq";
     public const string Kea = "/usr/sbin/kea-dhcp4";
+    public const string Dhcpd = "/usr/sbin/dhcpd";
 
     private readonly string _folder = Directory.CreateTempSubdirectory("dhcp").FullName;
     private Process? _server;
@@ -70,6 +71,24 @@ internal sealed class DhcpLan(Netns router) : IAsyncDisposable
         await Start(
             "DHCP4_STARTED",
             ["env", .. directories.Select(d => $"{d}={_folder}"), Kea, "-c", $"{_folder}/kea.json"]
+        );
+    }
+
+    /// <summary>Starts ISC dhcpd. Its pool also has the host's address, 192.168.1.250.</summary>
+    public async Task StartDhcpd(string settings = "")
+    {
+        var config = $$"""
+            authoritative;
+            ping-check false;
+            dhcp-cache-threshold 0;
+            {{settings}}
+            subnet 192.168.1.0 netmask 255.255.255.0 { range 192.168.1.100 192.168.1.199; range 192.168.1.250; }
+            """;
+        await File.WriteAllTextAsync($"{_folder}/dhcpd.conf", config);
+        await File.AppendAllTextAsync($"{_folder}/leases", "");
+        await Start(
+            "Server starting service",
+            ["sh", "-c", $"cd {_folder}; exec {Dhcpd} -4 -d --no-pid -cf dhcpd.conf -lf leases eth0 2> log"]
         );
     }
 

@@ -20,6 +20,8 @@ internal sealed class FakeDhcpChannel(ObservedLink link, FakeDhcpServer server) 
             _replies.Writer.TryWrite(reply);
     }
 
+    public bool SendToLocalServers(byte[] message) => false;
+
     public async Task<byte[]?> Receive(CancellationToken timeout)
     {
         try
