@@ -132,6 +132,38 @@ public class RegistryMergeTests
             registry.Networks.ToSortedMap(n => n.Key, n => n.Value.State.ToEntry())
         );
 
+    [Theory]
+    [InlineData("A.example.com", "ops", "are both named a")]
+    [InlineData("b", "B.example.com", "access allow B.example.com")]
+    [InlineData("b.x.example", "b.y.example", null)]
+    public void Preview_reports_a_host_name_that_matches_another_or_a_revoked_one(
+        string name,
+        string revoked,
+        string? conflict
+    )
+    {
+        var target = RegistrySnapshot
+            .Empty.Apply(new HostRegistered(At(), HostA, "a"))
+            .Apply(new AccessRevoked(At(), revoked));
+        var joining = RegistrySnapshot.Empty.Apply(new HostRegistered(At(), HostB, name));
+
+        var preview = MergePreview.Compute(At(), [ReportOf(HostA, target)], [ReportOf(HostB, joining)]);
+
+        Assert.Equal(conflict is null ? 0 : 1, preview.Conflicts.Length);
+        Assert.All(preview.Conflicts, c => Assert.Contains(conflict!, c.Text + c.Advice, StringComparison.Ordinal));
+
+        static HostReport ReportOf(HostId host, RegistrySnapshot registry) =>
+            Report(
+                host,
+                Catalogue.Empty with
+                {
+                    Version = 1,
+                    Hosts = registry.State.Hosts,
+                    Revoked = registry.State.Revoked,
+                }
+            );
+    }
+
     private static HostReport Report(HostId host, Catalogue catalogue) =>
         new(host, catalogue, SortedMap<NetworkId, Holding>.Empty);
 
