@@ -144,6 +144,13 @@ public sealed class LinuxKernel : IKernel
     public ForeignLink? FindModeConflict(LinkName parent, IpvlanMode mode, IpvlanFlag flag) =>
         Find(parent) is { } link ? _guard.FindConflict(link.Index, mode, flag) : null;
 
+    public ImmutableArray<ParentObstacle> FindObstacles(IReadOnlyCollection<LinkName> parents)
+    {
+        // A parent that has an ipvlan link is usable, which saves the search.
+        var unproven = parents.Select(Find).OfType<ObservedLink>().Where(p => !_guard.HasWitness(p.Index));
+        return _creator.AsMacvlan ? [] : [.. new ParentInspector(_connection).FindCompetingLinks(unproven)];
+    }
+
     public (Sandbox? Sandbox, KernelFault? Fault) ResolveSandbox(string path)
     {
         try

@@ -123,6 +123,9 @@ internal sealed partial record NodeParts
         public ForeignLink? FindModeConflict(LinkName parent, IpvlanMode mode, IpvlanFlag flag) =>
             kernel.FindModeConflict(parent, mode, flag);
 
+        public ImmutableArray<ParentObstacle> FindObstacles(IReadOnlyCollection<LinkName> parents) =>
+            kernel.FindObstacles(parents);
+
         public NatRules? ReadNat() => kernel.ReadNat();
 
         public IDisposable? WatchNat(Action onChanged) => kernel.WatchNat(onChanged);

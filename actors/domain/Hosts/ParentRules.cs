@@ -61,12 +61,6 @@ public static class ParentRules
             : ResolveVlan(text, kernel);
     }
 
-    /// <summary>Returns advice on which parent to use when the requested link is a port of another.</summary>
-    public static string SuggestAlternative(LinkName port, ObservedLink master) =>
-        master.Kind == "openvswitch"
-            ? $"use the bridge shown by 'ovs-vsctl port-to-br {port}' as the parent"
-            : $"use {master.Name} as the parent";
-
     /// <summary>Resolves the parent link inside a container, for <c>parent_in=container</c>.</summary>
     /// <param name="parent">The parent name configured for this host.</param>
     public static (LinkName? Link, Refusal? Refusal) ResolveInSandbox(
@@ -192,36 +186,8 @@ public static class ParentRules
         ObservedKernel kernel
     )
     {
-        if (found.IsLoopback)
-        {
-            return Refuse(
-                RefusalCodes.ParentInvalid,
-                $"parent {name} is a loopback interface, which is not a valid ipvlan parent link. Use an Ethernet "
-                    + "interface."
-            );
-        }
-
-        if (kernel.FindMaster(found) is { } master)
-        {
-            return Refuse(
-                RefusalCodes.ParentInUse,
-                $"parent {name} is a port of {master.Name}, which intercepts its traffic. Either "
-                    + $"{SuggestAlternative(name, master)}, or detach the port with 'ip link set {name} nomaster'."
-            );
-        }
-
-        if (
-            kernel.Links.FirstOrDefault(l => l.Kind is "macvlan" or "macvtap" && l.ParentIndex == found.Index) is
-            { } macvlan
-        )
-        {
-            return Refuse(
-                RefusalCodes.ParentInUse,
-                $"parent {name} is in use by {macvlan.Kind} interface {macvlan.Name}, and the kernel does not allow "
-                    + "macvlan and ipvlan on the same parent. Use a different parent, or a VLAN on this one."
-            );
-        }
-
+        if (ParentObstacle.Find(found, kernel) is { } obstacle)
+            return (null, obstacle.ToRefusal());
         if (
             found.Kind == "vlan"
             && found.Alias == Ownership.VlanAlias
@@ -284,11 +250,12 @@ public static class ParentRules
 
         if (baseLink.Name.Value != baseName)
             return ResolveByName($"{baseLink.Name}.{id}", kernel); // Alternative names resolve to the same VLAN.
-        if (baseLink.IsLoopback)
+        if (baseLink.IsLoopback || !baseLink.IsEthernet)
         {
+            var type = baseLink.IsLoopback ? "loopback" : "non-Ethernet";
             return Refuse(
                 RefusalCodes.ParentInvalid,
-                $"parent {text}: cannot create a VLAN on loopback interface {baseName}. Use an Ethernet interface."
+                $"parent {text}: cannot create a VLAN on {type} interface {baseName}. Use an Ethernet interface."
             );
         }
 

@@ -43,6 +43,9 @@ public interface IKernel : IDisposable
     /// </summary>
     ForeignLink? FindModeConflict(LinkName parent, IpvlanMode mode, IpvlanFlag flag) => null;
 
+    /// <summary>Searches all namespaces for links that keep these host links from being ipvlan parents.</summary>
+    ImmutableArray<ParentObstacle> FindObstacles(IReadOnlyCollection<LinkName> parents) => [];
+
     /// <summary>Resolves a path to the namespace it currently refers to, or returns a fault.</summary>
     (Sandbox? Sandbox, KernelFault? Fault) ResolveSandbox(string path);
 

@@ -70,6 +70,9 @@ public sealed record ObservedLink(
 {
     public bool IsLoopback { get; init; }
 
+    /// <summary>Whether the hardware type is ARPHRD_ETHER, unlike that of tun, WireGuard or InfiniBand links.</summary>
+    public bool IsEthernet { get; init; } = true;
+
     /// <summary>The MAC address in <c>ip link</c> format, or empty if there is none.</summary>
     public string Mac { get; init; } = "";
 

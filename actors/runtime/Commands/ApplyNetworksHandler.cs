@@ -128,7 +128,7 @@ internal sealed class ApplyNetworksHandler(
             var auto = services.GetAutoParent(spec, node.HostName);
             var (parent, refusal) = AttachRules.Check(id, spec, node.HostName, auto, view, kernel);
             if (parent is not null && action == ApplyAction.Create)
-                refusal = await ParentModeCheck.Run(services.Netlink, parent, spec);
+                refusal = await ParentCheck.Run(services.Netlink, parent, spec);
             if (parent is not null && refusal is null)
                 view = view.With(id, HostNetworkDecider.Initial).WithAttaching(id, spec, parent);
             else if (action == ApplyAction.Create) // CheckUpdates reports the errors of updates.

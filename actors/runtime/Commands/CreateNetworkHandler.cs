@@ -110,7 +110,7 @@ internal sealed class CreateNetworkHandler(
 
         var auto = services.GetAutoParent(spec, node.HostName);
         var (parent, refusal) = AttachRules.Check(id, spec, node.HostName, auto, node.View.Current, kernel);
-        refusal ??= await ParentModeCheck.Run(services.Netlink, parent!, spec);
+        refusal ??= await ParentCheck.Run(services.Netlink, parent!, spec);
         return refusal is null ? (spec, []) : (null, [refusal]);
     }
 

@@ -112,7 +112,7 @@ internal sealed class UpdateNetworkHandler(NodeContext node, NetworkServices ser
         var changesUse =
             (current.Mode, current.Flag) != (next.Mode, next.Flag)
             || UpdateImpact.ChangesParent(current, next, node.HostName);
-        return parent is not null && changesUse ? await ParentModeCheck.Run(services.Netlink, parent, next) : refusal;
+        return parent is not null && changesUse ? await ParentCheck.Run(services.Netlink, parent, next) : refusal;
     }
 
     /// <summary>The update stands even if this host cannot apply it, so a failure is only a warning.</summary>

@@ -22,7 +22,7 @@ internal static class KernelRefusal
                 $"{fault.Text}: "
                     + $"{fault.SuggestedFix ?? "remove the conflicting link or route, or use another --ifname."}"
             ),
-            FaultClass.Busy when fault.Errno == 0 => new(RefusalCodes.ParentInUse, fault.Text), // see ForeignLink
+            FaultClass.Busy => new(RefusalCodes.ParentInUse, fault.Text), // see ForeignLink and ParentObstacle
             FaultClass.Unsupported => new(
                 RefusalCodes.KernelLacks,
                 fault.SuggestedFix is { } fix

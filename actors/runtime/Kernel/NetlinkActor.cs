@@ -39,6 +39,11 @@ public sealed record FindModeConflict(LinkName Parent, IpvlanMode Mode, IpvlanFl
 /// <param name="Link">A link with another mode or flag, or null if there is none.</param>
 public sealed record ModeConflictFound(ForeignLink? Link) : INoSerializationVerificationNeeded;
 
+/// <summary>Searches all namespaces for links on a parent. The reply is <see cref="ObstacleFound"/>.</summary>
+public sealed record FindObstacle(LinkName Parent) : INoSerializationVerificationNeeded;
+
+public sealed record ObstacleFound(ParentObstacle? Obstacle) : INoSerializationVerificationNeeded;
+
 /// <summary>Reads a single container namespace. The reply is <see cref="ObservedSandbox"/>.</summary>
 public sealed record ObserveOneSandbox(Sandbox Sandbox) : INoSerializationVerificationNeeded;
 
@@ -125,6 +130,9 @@ public sealed class NetlinkActor(Func<IKernel> openKernel) : UntypedActor
                 Sender.Tell(
                     Read(() => new ModeConflictFound(_kernel.FindModeConflict(query.Parent, query.Mode, query.Flag)))
                 );
+                break;
+            case FindObstacle query:
+                Sender.Tell(Read(() => new ObstacleFound(_kernel.FindObstacles([query.Parent]).FirstOrDefault())));
                 break;
             case ObserveOneSandbox query:
                 ApplyPending();

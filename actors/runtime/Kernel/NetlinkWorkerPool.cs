@@ -48,6 +48,10 @@ public sealed class NetlinkWorkerPool(IActorRef requestWorker, ImmutableArray<IA
     public async Task<ForeignLink?> FindModeConflict(LinkName parent, IpvlanMode mode, IpvlanFlag flag) =>
         (await deleteWorkers[0].Ask<ModeConflictFound>(new FindModeConflict(parent, mode, flag), RequestTimeout)).Link;
 
+    /// <summary>Uses the worker of <see cref="FindModeConflict"/>, which may already know that there is none.</summary>
+    public async Task<ParentObstacle?> FindObstacle(LinkName parent) =>
+        (await deleteWorkers[0].Ask<ObstacleFound>(new FindObstacle(parent), RequestTimeout)).Obstacle;
+
     /// <summary>Reads the nftables table on the worker that writes it, which remembers its contents.</summary>
     public async Task<NatRules?> ReadNat(IActorRef subscriber) =>
         (await requestWorker.Ask<NatObserved>(new ObserveNat(subscriber), RequestTimeout)).Rules;

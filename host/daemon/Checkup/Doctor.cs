@@ -1,6 +1,9 @@
+using System.Collections.Immutable;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Daemon.Machine;
+using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Journal;
@@ -42,7 +45,7 @@ internal static class Doctor
             .. CheckJournalSize(facts.Settings.JournalPath, facts.Settings.JournalKeep),
             .. PodmanChecks.CheckIsolation(models.View.Current, Environment.MachineName),
             .. HealthChecks.RefreshMachine(facts),
-            .. LinkChecks.Check(view, observed, new("/")),
+            .. LinkChecks.Check(view, observed, new("/"), FindObstacles),
             .. NatChecks.CheckHostAddresses(view, observed),
             .. NatChecks.CheckConflicts(view),
             .. await seeds,
@@ -86,7 +89,7 @@ internal static class Doctor
             .. KernelFeatureMonitor.CheckPacketSocket(features).Select(Finding.FromCondition),
             .. Directory.Exists(settings.Data) ? HealthChecks.CheckDisk(settings) : [],
             .. HealthChecks.CheckMachine(settings, view),
-            .. LinkChecks.Check(view, observed, new("/")),
+            .. LinkChecks.Check(view, observed, new("/"), FindObstacles),
             .. await FirewallChecks.Run(view, FirewallChecks.ListRuleset),
             .. await seeds,
             .. await database,
@@ -143,6 +146,12 @@ internal static class Doctor
     {
         using var kernel = new LinuxKernel();
         return kernel.Probe();
+    }
+
+    private static ImmutableArray<ParentObstacle> FindObstacles(IReadOnlyCollection<LinkName> parents)
+    {
+        using var kernel = new LinuxKernel(asMacvlan: MacvlanOverride.IsEnabled);
+        return kernel.FindObstacles(parents);
     }
 
     private static ObservedKernel ObserveKernel()

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Hosts;
@@ -23,13 +24,24 @@ internal static class LinkChecks
             ? observe()
             : scan;
 
-    public static IEnumerable<DoctorFinding> Check(HostView view, ObservedKernel kernel, MachineFiles machine) =>
-        Check(view.Networks.Values, kernel, machine);
+    /// <param name="findObstacles">See <see cref="IKernel.FindObstacles"/>. Null checks only the host's links.</param>
+    public static IEnumerable<DoctorFinding> Check(
+        HostView view,
+        ObservedKernel kernel,
+        MachineFiles machine,
+        Func<IReadOnlyCollection<LinkName>, ImmutableArray<ParentObstacle>>? findObstacles = null
+    )
+    {
+        var parents = view.Networks.Values.Select(n => n.Parent).Where(p => p is { Made: not ParentKind.Container });
+        var obstacles = findObstacles?.Invoke([.. parents.Select(p => p!.Name).Distinct()]);
+        return Check(view.Networks.Values, kernel, machine, obstacles?.ToDictionary(o => o.Parent));
+    }
 
     public static IEnumerable<DoctorFinding> Check(
         IEnumerable<HostNetworkState> attached,
         ObservedKernel kernel,
-        MachineFiles machine
+        MachineFiles machine,
+        IReadOnlyDictionary<LinkName, ParentObstacle>? obstacles = null
     )
     {
         foreach (
@@ -40,7 +52,15 @@ internal static class LinkChecks
         {
             var networks = parent.ToList();
             var findings = kernel.Link(parent.Key) is { } link
-                ? [.. CheckParent(link, networks, kernel, machine), .. CheckOverlaps(link, networks, kernel)]
+                ?
+                [
+                    .. CheckUsable(
+                        ParentObstacle.Find(link, kernel) ?? obstacles?.GetValueOrDefault(link.Name),
+                        networks
+                    ),
+                    .. CheckParent(link, networks, kernel, machine),
+                    .. CheckOverlaps(link, networks, kernel),
+                ]
                 : new List<DoctorFinding>
                 {
                     Finding.Error(
@@ -49,14 +69,26 @@ internal static class LinkChecks
                         "Create the link or reconnect the device. Routes and endpoints are restored automatically."
                     ),
                 };
-            var passed = Finding.Passed(
-                "parent",
-                $"{parent.Key} is up, with no conflicting links on the host (links inside containers are not checked)"
-            );
+            var passed = Finding.Passed("parent", $"{parent.Key} is up, with no conflicting links");
             foreach (var finding in findings.DefaultIfEmpty(passed))
                 yield return finding;
         }
     }
+
+    private static IEnumerable<DoctorFinding> CheckUsable(
+        ParentObstacle? obstacle,
+        IReadOnlyList<HostNetworkState> networks
+    ) =>
+        obstacle is null
+            ? []
+            :
+            [
+                Finding.Error(
+                    "parent",
+                    $"parent {obstacle.Parent} of {FormatNames(networks)} {obstacle.Cause}",
+                    obstacle.Fix
+                ),
+            ];
 
     private static IEnumerable<DoctorFinding> CheckParent(
         ObservedLink link,
@@ -79,27 +111,6 @@ internal static class LinkChecks
                 "parent",
                 $"parent {link.Name} of {FormatNames(networks)} has no carrier",
                 "Check the cable and the switch port or peer device."
-            );
-        }
-
-        if (kernel.FindMaster(link) is { } master)
-        {
-            yield return Finding.Error(
-                "parent",
-                $"parent {link.Name} of {FormatNames(networks)} is a port of {master.Name}, which intercepts its "
-                    + "packets",
-                $"Either {ParentRules.SuggestAlternative(link.Name, master)}, or run 'ip link set {link.Name} "
-                    + "nomaster'."
-            );
-        }
-
-        foreach (var other in kernel.Links.Where(l => l.ParentIndex == link.Index && l.Kind is "macvlan" or "macvtap"))
-        {
-            yield return Finding.Error(
-                "parent",
-                $"{other.Name} is a {other.Kind} link on {link.Name}. A parent cannot have both {other.Kind} and "
-                    + $"ipvlan links, so containers cannot connect to {FormatNames(networks)}",
-                $"Run 'ip link del {other.Name}', or use another parent."
             );
         }
 

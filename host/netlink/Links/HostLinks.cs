@@ -57,7 +57,9 @@ internal sealed class HostLinks(NetlinkConnection connection, ParentModeGuard gu
         );
         if (failures[0] is { Errno: Errno.EEXIST } && failures[1] is null)
             return null; // the link already existed and now has our alias
-        return failures[0]?.ToFault(command) ?? failures[1]?.ToFault(command);
+        return failures[0] is { } failure
+            ? new ParentInspector(connection).Explain(failure.ToFault(command), slave.Parent)
+            : failures[1]?.ToFault(command);
     }
 
     /// <summary>

@@ -103,6 +103,7 @@ internal static class LinkReplies
             )
             {
                 IsLoopback = (header.ifi_flags & IfLink.IFF_LOOPBACK) != 0,
+                IsEthernet = header.ifi_type == IfLink.ARPHRD_ETHER,
                 Mac = _mac ?? "",
                 AltNames = _altNames ?? "",
                 MasterIndex = _master,

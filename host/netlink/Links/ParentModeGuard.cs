@@ -69,39 +69,11 @@ internal sealed class ParentModeGuard(NetlinkConnection connection)
             .Select(l => ToForeignLink(l.Link, slave.Sandbox.Path).ToFault(slave.Parent, slave.Mode, slave.Flag))
             .FirstOrDefault();
 
-    /// <summary>
-    /// Enumerates the parents' ipvlan links with their namespaces, which stay open until the next item is requested.
-    /// Recent namespaces come first and the host's last, because Docker soon moves a link away from the host.
-    /// </summary>
-    private IEnumerable<(ObservedLink Link, NetworkNamespace? Namespace)> FindLinks(HashSet<int> parents)
-    {
-        var host = connection.HostIdentity.Inode;
-        foreach (var (_, path) in NamespaceEnumerator.GetPaths().Where(p => p.Key != host).Reverse())
-        {
-            using var netns = TryOpen(path);
-            foreach (var link in netns is null ? [] : GetLinks(netns, parents))
-                yield return (link, netns);
-        }
+    /// <summary>Returns whether an ipvlan link that an earlier check found on the parent still exists.</summary>
+    public bool HasWitness(int parentIndex) => ReadWitness(parentIndex) is { Mode: not null };
 
-        foreach (var link in GetLinks(connection.Host, parents).Where(l => l.ParentNamespace is null))
-            yield return (link.Link, null);
-    }
-
-    private List<ObservedLink> GetLinks(NetworkNamespace netns, HashSet<int> parents)
-    {
-        try
-        {
-            using var socket = connection.OpenIn(netns);
-            var links = GetLinks(socket, parents);
-            return links.Count > 0 && connection.GetHostNsid(socket) is { } host
-                ? [.. links.Where(l => l.ParentNamespace == host).Select(l => l.Link)]
-                : [];
-        }
-        catch (NetlinkException e) when (IsInaccessible(e))
-        {
-            return [];
-        }
-    }
+    private IEnumerable<(ObservedLink Link, NetworkNamespace? Namespace)> FindLinks(HashSet<int> parents) =>
+        new UpperLinks(connection).Find(l => l.Mode is not null && parents.Contains(l.ParentIndex));
 
     private ObservedLink? ReadWitness(int parentIndex)
     {
@@ -127,21 +99,6 @@ internal sealed class ParentModeGuard(NetlinkConnection connection)
 
     private static List<LinkReply> GetLinks(NetlinkSocket socket, HashSet<int> parents) =>
         KernelTables.Links(socket).FindAll(l => l.Link is { Mode: not null } && parents.Contains(l.Link.ParentIndex));
-
-    private static NetworkNamespace? TryOpen(string path)
-    {
-        try
-        {
-            return NetworkNamespace.Open(path);
-        }
-        catch (NetlinkException e) when (IsInaccessible(e))
-        {
-            return null;
-        }
-    }
-
-    private static bool IsInaccessible(NetlinkException e) =>
-        e.Fault.Class is FaultClass.NotFound or FaultClass.NotPermitted || e.Fault.Errno == Errno.EINVAL;
 
     private static bool IsForeign(ObservedLink link) =>
         !Ownership.IsOurAlias(link.Alias) && !Ownership.IsTemporaryName(link.Name.Value);

@@ -52,9 +52,10 @@ internal sealed class SlaveCreator(NetlinkConnection connection, ParentModeGuard
     {
         var failures = new NetlinkFailure?[creations.Length];
         parentSocket.Batch(creations, AsMacvlan ? CreateMacvlan : Create, failures);
+        var inspector = new ParentInspector(connection);
         for (var i = 0; i < creations.Length; i++)
         {
-            results[creations[i].Slot] = Finish(creations[i], failures[i]);
+            results[creations[i].Slot] = Finish(creations[i], failures[i], inspector);
             creations[i].Dispose();
         }
     }
@@ -113,7 +114,7 @@ internal sealed class SlaveCreator(NetlinkConnection connection, ParentModeGuard
     private static void CreateMacvlan(ref Wire.NetlinkWriter writer, uint sequence, in PendingSlave creation) =>
         LinkRequests.CreateMacvlan(ref writer, sequence, creation.ParentIndex, creation.Sandbox.Fd, creation.Slave);
 
-    private KernelFault? Finish(PendingSlave creation, NetlinkFailure? createFailure)
+    private KernelFault? Finish(PendingSlave creation, NetlinkFailure? createFailure, ParentInspector inspector)
     {
         var slave = creation.Slave;
         if (createFailure is { Errno: Errno.EEXIST })
@@ -127,7 +128,11 @@ internal sealed class SlaveCreator(NetlinkConnection connection, ParentModeGuard
 
         var fault = createFailure?.ToFault(KernelText.AddSlave(slave));
         if (createFailure is { IsReplyLost: false })
-            return fault;
+        {
+            var socket = slave.IsParentInSandbox ? creation.Socket : null;
+            return AsMacvlan ? fault : inspector.Explain(fault!, slave.Parent, socket);
+        }
+
         fault ??= Configure(creation);
         if (fault is not null)
             RollBack(creation);

@@ -17,7 +17,7 @@ internal sealed class NatLink(NetlinkConnection connection, HostLinks links, Par
         var existing = KernelTables.FindLink(connection.Host, op.Name)?.Link;
         var index = existing?.Index ?? HostLinks.NewIndex();
         if (existing?.Alias != CreateNatLink.Alias && Add(op, parent, index) is { } fault)
-            return fault;
+            return new ParentInspector(connection).Explain(fault, op.Parent);
 
         // The link needs IPv6 for its routes. Errors are ignored, because the kernel may lack IPv6.
         connection.Host.Execute(

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace IpvlanActors.Netlink.Uapi;
 
-/// <summary>linux/if_link.h and linux/if.h, plus one link setting each from linux/ip.h and linux/ipv6.h.</summary>
+/// <summary>linux/if_link.h and linux/if.h, plus link settings from linux/if_arp.h, ip.h and ipv6.h.</summary>
 internal static class IfLink
 {
     public const ushort IFLA_ADDRESS = 1;
@@ -20,6 +20,8 @@ internal static class IfLink
     public const ushort IFLA_TARGET_NETNSID = 46;
     public const ushort IFLA_PROP_LIST = 52;
     public const ushort IFLA_ALT_IFNAME = 53;
+
+    public const ushort ARPHRD_ETHER = 1;
 
     public const ushort IFLA_INFO_KIND = 1;
     public const ushort IFLA_INFO_DATA = 2;

@@ -1,4 +1,5 @@
 using IpvlanActors.Tests.Lab.Support;
+using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Document;
 
@@ -55,6 +56,46 @@ public class HostStateRefusalTests(SingleHostFixture fixture) : SingleHostTestBa
         finally
         {
             await Host.Namespace.Ip("link del dark");
+        }
+    }
+
+    [LabFact]
+    public async Task Unusable_parent_is_named_at_creation_in_a_join_and_by_doctor()
+    {
+        await Host.CreateNetwork("--subnet=192.168.113.0/24 -o parent=eth0 early");
+        var (old, web) = (await Host.NewContainer(), await Host.NewContainer());
+        var join = LabHost.JoinCommand(web, "early");
+        var macvlan = $"macvlan interface mv0 in {old.Namespace.Path}";
+        await Host.Namespace.Ip($"link add mv0 link eth0 netns {old.Namespace.Name} type macvlan");
+        try
+        {
+            await AssertFails("network create --subnet=192.168.115.0/24 -o parent=eth0 late", macvlan);
+            await AssertFails(join, macvlan);
+            await AssertFails("doctor", macvlan);
+        }
+        finally
+        {
+            await old.Namespace.Ip("link del mv0");
+        }
+
+        await Host.Namespace.Ip("link add br0 type bridge", "link set eth0 master br0", "tuntap add tun0 mode tun");
+        try
+        {
+            await AssertFails(join, "parent eth0 is a port of br0");
+            await AssertFails("network create --subnet=192.168.115.0/24 -o parent=tun0 vpn", "not an Ethernet");
+        }
+        finally
+        {
+            await Host.Namespace.Ip("link del br0", "link del tun0");
+        }
+
+        await Host.Join(web, "early");
+
+        async Task AssertFails(string line, string cause)
+        {
+            var result = await Host.Ctl.Run(line);
+            Assert.True(result.ExitCode != Support.Ctl.Success, result.ToString());
+            Assert.Contains(cause, result.Out + result.Err, StringComparison.Ordinal);
         }
     }
 

@@ -105,6 +105,29 @@ public sealed class ForeignLinkTests : IDisposable
         Assert.Contains("old@", _host.Ip("link show", other), StringComparison.Ordinal);
     }
 
+    [KernelFact(Needs.Ipvlan)]
+    public void Refused_link_names_the_obstacle_on_its_parent()
+    {
+        var (other, plug) = (_host.AddSandbox("other"), Plug('b', 2));
+        var slave = plug.Slave;
+        var forDocker = new RuntimeLink(slave.Network, slave.Endpoint, slave.Parent, slave.Mode, slave.Flag, null);
+        _host.Ip($"link add mv0 link eth0 netns {KernelText.GetNamespaceName(other)} type macvlan");
+        _host.Ip("tuntap add tun0 mode tun");
+
+        AssertCause(new CreateRuntimeLink(forDocker), $"macvlan interface mv0 in {other.Path}");
+        AssertCause(new PlugSlave(slave with { Parent = LinkName.Parse("tun0") }), "not an Ethernet interface");
+        using var substitute = KernelHost.RunInNamespace(_host.Path, () => new LinuxKernel(asMacvlan: true));
+        Assert.Empty(substitute.FindObstacles([KernelHost.Eth0]));
+        Assert.Null(substitute.Apply([plug])[0]);
+
+        // The search skips macvlan links that have ipvland's alias, as it does those in invisible namespaces.
+        _host.Ip("link del mv0", other);
+        AssertCause(Plug('c', 3), "in use by another driver");
+
+        void AssertCause(KernelOp op, string cause) =>
+            Assert.Contains(cause, _host.Apply(op)?.Text, StringComparison.Ordinal);
+    }
+
     private PlugSlave Plug(char endpoint, int host) =>
         new(KernelHost.Slave(endpoint, _host.AddSandbox($"c{endpoint}"), $"10.1.0.{host}/16"));
 

@@ -17,6 +17,7 @@ public class UapiTests
         #include <linux/netlink.h>
         #include <linux/rtnetlink.h>
         #include <linux/if.h>
+        #include <linux/if_arp.h>
         #include <linux/if_link.h>
         #include <linux/if_addr.h>
         #include <linux/fib_rules.h>

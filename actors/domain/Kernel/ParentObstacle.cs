@@ -1,0 +1,74 @@
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Deciding;
+
+namespace IpvlanActors.Domain.Kernel;
+
+/// <summary>A reason why the kernel refuses every ipvlan link on a parent.</summary>
+/// <remarks>
+/// The kernel (ipvlan_port_create) requires an Ethernet link whose receive handler is free. Bridges, bonds, teams and
+/// Open vSwitch take the handler of their ports, and some link types take that of their parent.
+/// </remarks>
+/// <param name="Cause">The predicate of a sentence whose subject is the parent.</param>
+public sealed record ParentObstacle(LinkName Parent, string Code, string Cause, string Fix)
+{
+    public Refusal ToRefusal() => new(Code, $"parent {Parent} {Cause}. {Fix}");
+
+    /// <summary>Returns the obstacle that is visible in the parent's own namespace, or null.</summary>
+    public static ParentObstacle? Find(ObservedLink parent, ObservedKernel kernel)
+    {
+        if (parent.IsLoopback || !parent.IsEthernet)
+        {
+            var type = parent.IsLoopback ? "is a loopback interface" : "is not an Ethernet interface";
+            return new(
+                parent.Name,
+                RefusalCodes.ParentInvalid,
+                $"{type}, which is not a valid ipvlan parent link",
+                "Use an Ethernet interface."
+            );
+        }
+
+        if (kernel.FindMaster(parent) is { } master)
+        {
+            var alternative =
+                master.Kind == "openvswitch"
+                    ? $"the bridge shown by 'ovs-vsctl port-to-br {parent.Name}'"
+                    : master.Name.Value;
+            return new(
+                parent.Name,
+                RefusalCodes.ParentInUse,
+                $"is a port of {master.Name}, which intercepts its traffic",
+                $"Either use {alternative} as the parent, or detach the port with 'ip link set {parent.Name} nomaster'."
+            );
+        }
+
+        // A macvlan parent's own parent is in another namespace, where it can have the same index.
+        return
+            kernel.Links.FirstOrDefault(l => l.ParentIndex == parent.Index && l != parent && ExcludesIpvlan(l))
+                is { } link
+            ? UsedBy(parent.Name, link, null)
+            : null;
+    }
+
+    /// <summary>Returns whether a link is another program's and takes the receive handler of its parent.</summary>
+    public static bool ExcludesIpvlan(ObservedLink link) =>
+        link.Kind is "macvlan" or "macvtap" or "macsec" or "virt_wifi" && !Ownership.IsOurAlias(link.Alias);
+
+    /// <param name="netns">The path of the link's namespace, or null if it is the parent's.</param>
+    public static ParentObstacle UsedBy(LinkName parent, ObservedLink link, string? netns) =>
+        new(
+            parent,
+            RefusalCodes.ParentInUse,
+            $"is in use by {link.Kind} interface {link.Name}{(netns is null ? "" : $" in {netns}")}, and a parent "
+                + $"cannot have both {link.Kind} and ipvlan links",
+            $"Use a different parent, or a VLAN on this one, or remove all {link.Kind} interfaces from it."
+        );
+
+    /// <summary>Explains an EBUSY from the kernel for which no obstacle was found.</summary>
+    public static ParentObstacle Unidentified(LinkName parent) =>
+        new(
+            parent,
+            RefusalCodes.ParentInUse,
+            "is in use by another driver, such as a macvlan interface in a namespace that ipvland cannot see",
+            "Use a different parent, or a VLAN on this one, or stop the containers and virtual machines that use it."
+        );
+}
