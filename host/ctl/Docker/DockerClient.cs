@@ -53,19 +53,25 @@ internal sealed class DockerClient(string socket, TimeSpan timeout) : IDisposabl
     public Task<DockerContainer?> FindContainer(string id) =>
         Get($"/containers/{Session.Escape(id)}/json", DockerJson.Default.DockerContainer);
 
-    public Task CreateNetwork(DockerNetwork network) =>
-        Change(
-            $"create network {network.Name}",
+    public async Task CreateNetwork(DockerNetwork network)
+    {
+        if (await TryCreateNetwork(network) is { } reason)
+            throw MigrationException.Fail($"Docker failed to create network {network.Name}: {reason}");
+    }
+
+    /// <returns>dockerd's reason for rejecting the network, or null if it was created.</returns>
+    public async Task<string?> TryCreateNetwork(DockerNetwork network)
+    {
+        var request = network with { CheckDuplicate = true };
+        var (status, body) = await Send(
             HttpMethod.Post,
             "/networks/create",
-            JsonSerializer.SerializeToUtf8Bytes(
-                network with
-                {
-                    CheckDuplicate = true,
-                },
-                DockerJson.Default.DockerNetwork
-            )
+            JsonSerializer.SerializeToUtf8Bytes(request, DockerJson.Default.DockerNetwork)
         );
+        return status < HttpStatusCode.MultipleChoices
+            ? null
+            : Parse(body, DockerJson.Default.DockerError).Message ?? "";
+    }
 
     public Task RemoveNetwork(DockerNetwork network) =>
         Change($"remove network {network.Name}", HttpMethod.Delete, $"/networks/{network.Id}", null);

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using IpvlanActors.Domain.Addressing;
 
 namespace IpvlanActors.Ctl.Docker;
 
@@ -41,6 +42,13 @@ internal sealed record DockerNetwork(string Name, string Driver)
     public IEnumerable<DockerPool> Pools =>
         (IPAM?.Config ?? []).Where(p => EnableIPv6 || !p.Subnet.Contains(':', StringComparison.Ordinal));
 
+    /// <summary>Returns the network with its pools in the form that every Docker version accepts.</summary>
+    public DockerNetwork Normalize() =>
+        this with
+        {
+            IPAM = IPAM! with { Config = [.. Pools.Select(p => p.Normalize())] },
+        };
+
     public string GetOption(string key) => Options?.GetValueOrDefault(key) ?? "";
 
     public bool HasActiveEndpoint(string container) => Containers?.ContainsKey(container) == true;
@@ -53,7 +61,24 @@ internal sealed record DockerPool(
     string? IPRange = null,
     string? Gateway = null,
     Dictionary<string, string>? AuxiliaryAddresses = null
-);
+)
+{
+    /// <summary>
+    /// Returns the pool as Docker's IPAM driver reads it: without host bits, and with a range no larger than the
+    /// subnet. Docker 25 and later keep a network that is written otherwise, but refuse to create it.
+    /// </summary>
+    public DockerPool Normalize() =>
+        Prefix.TryParse(Subnet, out var subnet)
+            ? this with
+            {
+                Subnet = $"{subnet}",
+                IPRange = Prefix.TryParse(IPRange, out var range)
+                    ? $"{(range.Contains(subnet) ? subnet : range)}"
+                    : IPRange,
+                Gateway = Gateway?.Split('/')[0], // Docker 20.10 reports a default IPv6 gateway with its prefix length.
+            }
+            : this;
+}
 
 internal sealed record DockerConfigReference(string? Network);
 

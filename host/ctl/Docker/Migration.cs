@@ -25,6 +25,7 @@ internal sealed class Migration(Session session, DockerClient docker, string net
         }
 
         var target = isRollback ? plan.BuiltIn : plan.Ipvland;
+        await new DefinitionCheck(docker, plan).Run(target);
         if (isDryRun)
         {
             var containers = plan.Containers.Select(c =>
@@ -35,7 +36,12 @@ internal sealed class Migration(Session session, DockerClient docker, string net
 
         if (stored is null)
             await plan.Save(docker);
-        return await Move(new(docker, plan, _target.WaitForParent), plan, isRollback);
+        return await Move(
+            new(docker, plan, _target.WaitForParent),
+            plan,
+            isRollback,
+            undoOnFailure: !isRollback || stored is null
+        );
     }
 
     /// <summary>
@@ -61,7 +67,7 @@ internal sealed class Migration(Session session, DockerClient docker, string net
         }
     }
 
-    private async Task<int> Move(MigrationRunner runner, MigrationPlan plan, bool toBuiltIn)
+    private async Task<int> Move(MigrationRunner runner, MigrationPlan plan, bool toBuiltIn, bool undoOnFailure)
     {
         var target = toBuiltIn ? plan.BuiltIn : plan.Ipvland;
         try
@@ -80,8 +86,8 @@ internal sealed class Migration(Session session, DockerClient docker, string net
         catch (MigrationException e)
         {
             var exitCode = session.ReportError(e.Error);
-            if (!toBuiltIn && e.Error is NodeCallError)
-                return Math.Max(exitCode, await Move(runner, plan, toBuiltIn: true));
+            if (undoOnFailure && e.Error is NodeCallError)
+                return Math.Max(exitCode, await Move(runner, plan, !toBuiltIn, undoOnFailure: false));
             session.WriteNote(
                 "the migration is unfinished, and containers may be disconnected. Run 'ipvlanctl docker migrate "
                     + $"{network}' to resume it, or add --rollback to return to Docker's driver"

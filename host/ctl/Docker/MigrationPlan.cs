@@ -25,8 +25,13 @@ internal sealed record MigrationPlan(
             return null;
         return
             Parse(store.Labels?.GetValueOrDefault(Label) ?? "null")
-                is { BuiltIn: not null, Ipvland: not null, Containers: not null } plan
-            ? plan
+                is { BuiltIn.IPAM: not null, Ipvland.IPAM: not null, Containers: not null } plan
+            // Version 0.10 stored the pools as dockerd reported them.
+            ? plan with
+            {
+                BuiltIn = plan.BuiltIn.Normalize(),
+                Ipvland = plan.Ipvland.Normalize(),
+            }
             : throw MigrationException.Refuse(
                 $"Docker network {store.Name} does not hold a migration plan, but the migration needs its name. "
                     + $"Remove it with 'docker network rm {store.Name}'."

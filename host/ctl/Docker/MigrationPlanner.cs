@@ -1,4 +1,3 @@
-using IpvlanActors.Ctl.Node;
 using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Ctl.Docker;
@@ -35,6 +34,7 @@ internal sealed class MigrationPlanner(DockerClient docker, MigrationTarget targ
         var (builtIn, ipvland) = isRollback
             ? (await PlanRollback(translator), translator.Copy())
             : (translator.Copy(), await PlanMigration(translator, containers));
+        translator.NoteCorrectedPools();
         return translator.Problems.Count > 0
             ? throw MigrationException.Refuse(translator.Problems)
             : (new(builtIn, ipvland, containers, TimeProvider.System.GetUtcNow()), translator.Notes);
@@ -83,16 +83,12 @@ internal sealed class MigrationPlanner(DockerClient docker, MigrationTarget targ
     private async Task ProbeDriver(string name)
     {
         var probe = new DockerNetwork($"ipvland-probe-{Guid.NewGuid():N}", name) { IPAM = new("null", null) };
-        try
+        if (await docker.TryCreateNetwork(probe) is { } reason)
         {
-            await docker.CreateNetwork(probe);
-        }
-        catch (MigrationException e) when (e.Error is NodeCallError { Reasons: [var reason] })
-        {
-            if (reason.Text.Contains(ProbeResponse, StringComparison.Ordinal))
+            if (reason.Contains(ProbeResponse, StringComparison.Ordinal))
                 return;
             throw MigrationException.Refuse(
-                $"Docker cannot use driver {name} ({reason.Text}). Check the setting ipvland.docker.enabled, or "
+                $"Docker cannot use driver {name} ({reason}). Check the setting ipvland.docker.enabled, or "
                     + "specify the driver's name with --driver."
             );
         }

@@ -13,6 +13,8 @@ internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<Doc
 {
     public const string BuiltInDriver = "ipvlan";
 
+    public const string BuiltInIpamDriver = "default";
+
     /// <summary>The driver option that names the ipvland network.</summary>
     public const string NameOption = "network";
 
@@ -36,7 +38,7 @@ internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<Doc
 
     /// <summary>Returns the request that re-creates the network as it is.</summary>
     public DockerNetwork Copy() =>
-        network with
+        network.Normalize() with
         {
             Id = null,
             Scope = null,
@@ -46,17 +48,25 @@ internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<Doc
             Options = (network.Options ?? [])
                 .Where(o => o.Key != NetworkOptions.Parent.Key || o.Value != $"di-{network.Id![..12]}")
                 .ToDictionary(),
-            // Docker 20.10 reports a default IPv6 gateway with its prefix length.
-            IPAM = network.IPAM! with
-            {
-                Config = [.. network.Pools.Select(p => p with { Gateway = p.Gateway?.Split('/')[0] })],
-            },
         };
+
+    public void NoteCorrectedPools() =>
+        Notes.AddRange(
+            from pool in network.Pools
+            let normal = pool.Normalize()
+            from value in new[]
+            {
+                (Flag: "--subnet", Old: pool.Subnet, New: normal.Subnet),
+                (Flag: "--ip-range", Old: pool.IPRange, New: normal.IPRange),
+            }
+            where value.Old != value.New
+            select $"{value.Flag} {value.Old} becomes {value.New}, which has the same addresses"
+        );
 
     public DockerNetwork ToIpvland(string driver, string dockerVersion)
     {
         var source = Copy();
-        if (source.IPAM!.Driver is not ("default" or ""))
+        if (source.IPAM!.Driver is not (BuiltInIpamDriver or ""))
         {
             Problems.Add(
                 $"network {network.Name} uses IPAM driver {source.IPAM.Driver}, and only networks with Docker's "
@@ -117,7 +127,7 @@ internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<Doc
         {
             Driver = BuiltInDriver,
             Options = options,
-            IPAM = new("default", source.IPAM!.Config),
+            IPAM = new(BuiltInIpamDriver, source.IPAM!.Config),
         };
     }
 
@@ -176,10 +186,23 @@ internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<Doc
             );
         }
 
+        // Docker 24 and older check a fixed address only when the container starts. Later versions do so on connect.
+        foreach (var address in endpoint.Addresses.All.Where(a => !IsInPool(a)))
+        {
+            Problems.Add(
+                $"address {address} of container {name} is outside the network's subnets, so Docker could not "
+                    + $"connect it again. Disconnect it with 'docker network disconnect {network.Name} {name}'."
+            );
+        }
+
         if (endpoint.DriverOpts?.ContainsKey(InterfaceNameOption) == true)
             Notes.Add($"container {name} sets {InterfaceNameOption}, which only Docker's own drivers support");
         return new(container.Id, name, container.State.Running, endpoint.ToSettings());
     }
+
+    private bool IsInPool(string address) =>
+        Ip.TryParse(address, out var ip)
+        && network.Pools.Any(p => Prefix.TryParse(p.Subnet, out var s) && s.Contains(ip));
 
     /// <summary>After a power loss, dockerd still lists a stopped container's last addresses, which are free.</summary>
     private DockerEndpoint GetEndpoint(DockerContainer container)

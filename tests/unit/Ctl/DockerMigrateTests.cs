@@ -27,6 +27,8 @@ public sealed class DockerMigrateTests : IAsyncLifetime
         }
     }
 
+    private JsonNode Pool => _docker.Lan["IPAM"]!["Config"]![0]!;
+
     public async Task InitializeAsync()
     {
         _docker = await FakeEngine.Start();
@@ -61,6 +63,7 @@ public sealed class DockerMigrateTests : IAsyncLifetime
 
         Assert.Equal(("planned", 0), ((string?)report["result"], _docker.Changes));
         Assert.Equal(["db", "job", "web"], report["containers"]!.AsArray().Select(c => (string?)c!["name"]));
+        Assert.Single(_docker.Networks);
     }
 
     [Theory]
@@ -135,6 +138,7 @@ public sealed class DockerMigrateTests : IAsyncLifetime
         _docker.Lan["IPAM"]!["Driver"] = "dhcp";
         _docker.Containers[0]["HostConfig"]!["NetworkMode"] = FakeEngine.OriginalId;
         _docker.Add("loop", "restarting", """{"IPAMConfig":{"IPv4Address":"10.1.0.254"}}""");
+        _docker.Add("typo", "exited", """{"IPAMConfig":{"IPv4Address":"10.7.0.1"}}""");
         _node
             .On("GET /v1/cluster", new ClusterStatus("h1", "", []), c => c.ClusterStatus)
             .Refuse("POST /v1/networks/lan/check", 409, new ProblemReason("parent-in-use", "eth0.20 is in L3 mode"));
@@ -149,11 +153,116 @@ public sealed class DockerMigrateTests : IAsyncLifetime
                 "web refers to",
                 "loop is restarting",
                 "the gateway",
+                "typo is outside",
                 "registry",
                 "L3 mode",
             ],
             text => Assert.Contains(text, result.Error, StringComparison.Ordinal)
         );
+    }
+
+    [Theory]
+    [InlineData("10.1.0.1/24", "10.1.0.100/28", "10.1.0.96/28")]
+    [InlineData("10.1.0.0/24", "10.1.0.0/16", "10.1.0.0/24")]
+    public async Task Pool_of_an_older_Docker_is_rewritten_in_both_definitions(string subnet, string range, string kept)
+    {
+        (Pool["Subnet"], Pool["IPRange"]) = (subnet, range);
+        _docker.Rejected = "db";
+
+        var result = await Migrate();
+
+        Assert.Contains($"--ip-range {range} becomes {kept}", result.Error, StringComparison.Ordinal);
+        Assert.Equal($"ipvlan 10.1.0.0/24 {kept}", $"{_docker.Lan["Driver"]} {Pool["Subnet"]} {Pool["IPRange"]}");
+        _docker.Rejected = null;
+        (Pool["Subnet"], Pool["IPRange"]) = (subnet, range);
+        await Migrate();
+        Assert.Equal($"ipvland 10.1.0.0/24 {kept}", $"{_docker.Lan["Driver"]} {Pool["Subnet"]} {Pool["IPRange"]}");
+    }
+
+    [Theory]
+    [InlineData("", "ipvland")]
+    [InlineData("--rollback", "ipvlan")]
+    public async Task Network_that_an_earlier_release_lost_to_host_bits_is_restored(string options, string driver)
+    {
+        _docker.BreakAfter = 5; // The network is removed.
+        await Migrate();
+        _docker.BreakAfter = int.MaxValue;
+        var plan = Assert.Single(_docker.Networks)["Labels"]!["ipvland.migration"]!;
+        plan.ReplaceWith($"{plan}".Replace("10.1.0.0/24", "10.1.0.1/24", StringComparison.Ordinal));
+        _docker.IsInvalid = n => $"{n["IPAM"]}".Contains("10.1.0.1/24", StringComparison.Ordinal);
+
+        Assert.Equal(0, (await Migrate(options)).Code);
+
+        AssertUses(driver);
+    }
+
+    [Theory]
+    [InlineData("", true, "could not create network lan with driver ipvland: rejected by the test.")]
+    [InlineData("", false, "could not restore network lan with driver ipvlan: rejected by the test.")]
+    [InlineData("--dry-run", true, "could not create network lan")]
+    [InlineData("--dry-run", false, "could not restore network lan")]
+    public async Task Definition_that_Docker_rejects_is_refused_before_any_change(
+        string options,
+        bool isNew,
+        string text
+    )
+    {
+        _docker.IsInvalid = n => n["Options"] is JsonObject o && o.ContainsKey("network") == isNew;
+
+        var result = await Migrate(options);
+
+        Assert.Equal((1, "", 0), (result.Code, result.Out, _docker.Changes));
+        Assert.Contains(text, result.Error, StringComparison.Ordinal);
+        AssertUses("ipvlan");
+    }
+
+    [Theory]
+    [InlineData("10.1.0.0/24", null, 1)]
+    [InlineData("10.1.0.0/16", "10.1.0.0/25", 1)]
+    [InlineData("10.1.0.0/24", "10.1.0.0/25", 0)]
+    [InlineData("10.2.0.0/24", null, 0)]
+    public async Task Overlap_that_would_prevent_the_rollback_is_refused(string otherSubnet, string? range, int code)
+    {
+        var other = _docker.Lan.DeepClone().AsObject();
+        (other["Name"], other["Id"], other["IPAM"]!["Config"]![0]!["Subnet"]) = ("other", "other", otherSubnet);
+        _docker.Networks.Add(other);
+        Pool["IPRange"] = range;
+
+        var result = await Migrate("--dry-run");
+
+        Assert.Equal(
+            (code, code == 1),
+            (result.Code, result.Error.Contains("network other", StringComparison.Ordinal))
+        );
+    }
+
+    [Fact]
+    public async Task Trial_network_is_removed_only_if_it_has_the_label()
+    {
+        var trial = new JsonObject
+        {
+            ["Name"] = FakeEngine.Trial,
+            ["Id"] = "trial",
+            ["Driver"] = "null",
+        };
+        _docker.Networks.Add(trial);
+        Assert.Equal((1, 2), ((await Migrate()).Code, _docker.Networks.Count));
+
+        trial["Labels"] = new JsonObject { ["ipvland.migration.check"] = "lan" };
+        await Migrate();
+
+        AssertUses("ipvland");
+    }
+
+    [Fact]
+    public async Task Failed_rollback_of_a_finished_migration_returns_to_ipvland()
+    {
+        await Migrate();
+        (_docker.Rejected, _docker.RejectingDriver) = ("db", "ipvlan");
+
+        Assert.Equal(1, (await Migrate("--rollback")).Code);
+
+        AssertUses("ipvland");
     }
 
     [Fact]

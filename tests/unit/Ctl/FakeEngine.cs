@@ -7,6 +7,7 @@ namespace IpvlanActors.Tests.Unit.Ctl;
 internal sealed class FakeEngine : IAsyncDisposable
 {
     public const string OriginalId = "0123456789abcdef";
+    public const string Trial = "lan-ipvland-check";
 
     private readonly Lock _lock = new();
     private readonly FakeNode _server;
@@ -21,14 +22,20 @@ internal sealed class FakeEngine : IAsyncDisposable
 
     public JsonObject Lan => Networks.Single(n => Text(n, "Name") == "lan");
 
-    /// <summary>The number of changes applied so far.</summary>
+    /// <summary>The number of changes applied so far, without those to trial networks.</summary>
     public int Changes { get; private set; }
 
     /// <summary>The number of changes after which every response is lost.</summary>
     public int BreakAfter { get; set; } = int.MaxValue;
 
-    /// <summary>The container that cannot connect to an ipvland network.</summary>
+    /// <summary>The container that cannot connect.</summary>
     public string? Rejected { get; set; }
+
+    /// <summary>The driver for which <see cref="Rejected"/> applies.</summary>
+    public string RejectingDriver { get; set; } = "ipvland";
+
+    /// <summary>Matches the requests to create a network that fail.</summary>
+    public Predicate<JsonObject> IsInvalid { get; set; } = _ => false;
 
     public static async Task<FakeEngine> Start()
     {
@@ -103,6 +110,8 @@ internal sealed class FakeEngine : IAsyncDisposable
             ["POST", "networks", "lan", "disconnect"] => Apply(
                 GetConnections(Text(Parse(body), "Container")).Remove("lan")
             ),
+            ["DELETE", "networks", var id]
+                when Networks.RemoveAll(n => Text(n, "Id") == id && Text(n, "Name") == Trial) == 1 => (200, "{}"),
             ["DELETE", "networks", var id] => Apply(
                 (id != Text(Networks[0], "Id") || Text(Networks[0], "Name") != "lan" || Active().Count == 0)
                     && Networks.RemoveAll(n => Text(n, "Id") == id) == 1
@@ -130,17 +139,17 @@ internal sealed class FakeEngine : IAsyncDisposable
 
     private (int, string) Create(JsonObject network)
     {
-        if (Networks.Exists(n => Text(n, "Name") == Text(network, "Name")))
+        if (IsInvalid(network) || Networks.Exists(n => Text(n, "Name") == Text(network, "Name")))
             return Apply(false);
         network["Id"] = Guid.NewGuid().ToString("N");
         Networks.Insert(Text(network, "Name") == "lan" ? 0 : Networks.Count, network);
-        return Apply(true);
+        return Text(network, "Name") == Trial ? (200, "{}") : Apply(true);
     }
 
     private (int, string) Connect(JsonObject request)
     {
         var (id, endpoint) = (Text(request, "Container"), request["EndpointConfig"]!.DeepClone());
-        if (GetConnections(id).ContainsKey("lan") || (id == Rejected && Text(Lan, "Driver") == "ipvland"))
+        if (GetConnections(id).ContainsKey("lan") || (id == Rejected && Text(Lan, "Driver") == RejectingDriver))
             return Apply(false);
         GetConnections(id)["lan"] = endpoint;
         if (Active().Contains(id))
