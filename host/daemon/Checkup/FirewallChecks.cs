@@ -15,9 +15,6 @@ internal static class FirewallChecks
 {
     public const string Check = "firewall";
 
-    /// <summary>The chain that Docker reserves for the administrator's rules.</summary>
-    private const string DockerUserChain = "DOCKER-USER";
-
     /// <param name="listRuleset">Returns the output of <c>nft --json list ruleset</c>, or null if it fails.</param>
     /// <param name="machine">The source of the routing table, or null for this machine.</param>
     public static async Task<IReadOnlyList<DoctorFinding>> Run(
@@ -50,29 +47,39 @@ internal static class FirewallChecks
 
     private static IEnumerable<DoctorFinding> Evaluate(NetworkSpec network, LinkName parent, FirewallRuleset ruleset) =>
         from subnet in network.Subnets
-        from chain in ruleset.FindDroppingChains(subnet.Prefix, parent, isPublished: network.HasNat)
-        select network.HasNat && ruleset.IsInputChain(chain)
-            ? WarnOfDroppedPorts(network, subnet.Prefix, chain)
-            : WarnOfDroppedSubnet(network, subnet.Prefix, chain);
+        from drop in ruleset.FindDroppingChains(subnet.Prefix, parent, isPublished: network.HasNat)
+        let onlyPublished = network.HasNat && drop.Hook == "input"
+        let advice = FirewallAdvice.Format(ruleset, drop, subnet.Prefix, onlyPublished)
+        select onlyPublished
+            ? WarnOfDroppedPorts(network, subnet.Prefix, drop.Chain, advice)
+            : WarnOfDroppedSubnet(network, subnet.Prefix, drop.Chain, advice);
 
     /// <summary>Suggests a narrow rule, because accepting the whole subnet would also open unpublished ports.</summary>
-    private static DoctorFinding WarnOfDroppedPorts(NetworkSpec network, Prefix subnet, FirewallChain chain) =>
+    private static DoctorFinding WarnOfDroppedPorts(
+        NetworkSpec network,
+        Prefix subnet,
+        FirewallChain chain,
+        string advice
+    ) =>
         Finding.Warning(
             Check,
             $"the host's firewall ({chain}) also applies to NAT network {network.Name}. It drops connections from "
-                + $"other machines to published ports in {subnet}, unless a rule allows the container's port",
-            $"To allow all published ports, run '{FormatAcceptCommand(chain, subnet, onlyPublished: true)}' and add "
-                + "that rule to the firewall's configuration. Containers on other hosts also need a rule that accepts "
+                + $"other machines to published ports in {subnet} by default",
+            $"To allow all published ports, {advice}. Containers on other hosts also need a rule that accepts "
                 + "their addresses."
         );
 
-    private static DoctorFinding WarnOfDroppedSubnet(NetworkSpec network, Prefix subnet, FirewallChain chain) =>
+    private static DoctorFinding WarnOfDroppedSubnet(
+        NetworkSpec network,
+        Prefix subnet,
+        FirewallChain chain,
+        string advice
+    ) =>
         Finding.Warning(
             Check,
             $"the host's firewall ({chain}) also applies to L3S network {network.Name}. It drops connections from "
-                + $"other machines to {subnet}, unless a rule allows their port or source",
-            $"To allow all of them, run '{FormatAcceptCommand(chain, subnet)}' and add that rule to the "
-                + "firewall's configuration."
+                + $"other machines to {subnet} by default",
+            $"To allow all of them, {advice}."
         );
 
     /// <summary>Checks the forward chains, which translated traffic passes if it does not use the parent.</summary>
@@ -86,27 +93,18 @@ internal static class FirewallChecks
         where network.HasNat
         from uplink in NatChecks.GetDefaultLinks(machine, subnet.Prefix.Family).Take(1)
         where uplink != parent.Value && LinkName.TryParse(uplink, out _)
-        from chain in ruleset.FindDroppingChains(subnet.Prefix, LinkName.Parse(uplink), isForwarded: true)
-        let target = ruleset.JumpsTo(chain, DockerUserChain) ? chain with { Name = DockerUserChain } : chain
+        from drop in ruleset.FindDroppingChains(
+            subnet.Prefix,
+            LinkName.Parse(uplink),
+            isForwarded: true,
+            isPublished: true
+        )
         select Finding.Warning(
             Check,
-            $"the host's firewall ({chain}) drops traffic from {uplink} to {subnet.Prefix} in NAT network "
+            $"the host's firewall ({drop.Chain}) drops traffic from {uplink} to {subnet.Prefix} in NAT network "
                 + $"{network.Name}. The host must forward it, because the parent is {parent}",
-            $"Run '{FormatAcceptCommand(target, subnet.Prefix)}' and add that rule to the firewall's configuration."
+            $"To allow it, {FirewallAdvice.Format(ruleset, drop, subnet.Prefix)}."
         );
-
-    /// <summary>Uses iptables for its own tables, because it cannot list rules that nft added to them.</summary>
-    private static string FormatAcceptCommand(FirewallChain chain, Prefix subnet, bool onlyPublished = false) =>
-        chain
-            is {
-                Family: "ip" or "ip6",
-                Name: "INPUT" or "PREROUTING" or "FORWARD" or DockerUserChain,
-                Table: "filter" or "mangle" or "raw"
-            }
-            ? $"{chain.Family}tables -t {chain.Table} -I {chain.Name} -d {subnet} "
-                + (onlyPublished ? "-m conntrack --ctstate DNAT -j ACCEPT" : "-j ACCEPT")
-            : $"nft insert rule {chain} {(subnet.Family == IpFamily.V4 ? "ip" : "ip6")} daddr {subnet} "
-                + (onlyPublished ? "ct status dnat accept" : "accept");
 
     private static FirewallRuleset? TryParse(string json)
     {

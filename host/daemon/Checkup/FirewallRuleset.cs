@@ -9,6 +9,10 @@ internal readonly record struct FirewallChain(string Family, string Table, strin
     public override string ToString() => $"{Family} {Table} {Name}";
 }
 
+/// <summary>A base chain that drops a connection.</summary>
+/// <param name="Visited">The names of the chains that the connection enters, in order.</param>
+internal sealed record FirewallDrop(FirewallChain Chain, string Hook, IReadOnlyList<string> Visited);
+
 /// <summary>Predicts the verdict of an nftables ruleset on a new incoming connection to a subnet.</summary>
 /// <remarks>
 /// The connection has an input link and a destination, but no particular source, protocol or port. A rule that tests
@@ -23,6 +27,7 @@ internal sealed class FirewallRuleset
     private readonly List<(FirewallChain Chain, string Hook, bool DropsByPolicy)> _baseChains = [];
     private readonly Dictionary<FirewallChain, List<JsonElement>> _rules = [];
     private readonly Dictionary<(string Family, string Table, string Name), JsonElement> _sets = [];
+    private readonly HashSet<(string Family, string Name)> _ownedTables = [];
 
     private enum Verdict
     {
@@ -43,6 +48,8 @@ internal sealed class FirewallRuleset
             var hook = Text(Get(body, "hook"));
             if (kind == "table" && $"{Get(body, "flags")}".Contains("dormant", StringComparison.Ordinal))
                 dormant.Add((family, chain.Name));
+            else if (kind == "table" && HasOwnerFlag(Get(body, "flags")))
+                ruleset._ownedTables.Add((family, chain.Name));
             else if (hook.Length > 0 && !dormant.Contains((family, table)))
                 ruleset._baseChains.Add((chain, hook, Text(Get(body, "policy")) == "drop"));
             else if (kind is "set" or "map")
@@ -57,7 +64,7 @@ internal sealed class FirewallRuleset
     /// <summary>Returns the base chains that drop the connection. Each of them must accept it.</summary>
     /// <param name="isForwarded">Whether the connection arrives on a link other than the network's parent.</param>
     /// <param name="isPublished">Whether the connection is to a published port.</param>
-    public IEnumerable<FirewallChain> FindDroppingChains(
+    public IEnumerable<FirewallDrop> FindDroppingChains(
         Prefix subnet,
         LinkName link,
         bool isForwarded = false,
@@ -66,18 +73,25 @@ internal sealed class FirewallRuleset
         from input in _baseChains
         where isForwarded ? input.Hook == "forward" : input.Hook is "prerouting" or "input"
         where input.Chain.Family == "inet" || input.Chain.Family == GetProtocol(subnet)
-        let verdict = RunChain(input.Chain, new(subnet, link.Value, isPublished), depth: 0)
+        let visited = new List<string>()
+        let verdict = RunChain(input.Chain, new(subnet, link.Value, isPublished), visited, depth: 0)
         where verdict == Verdict.Drop || (verdict == Verdict.Return && input.DropsByPolicy)
-        select input.Chain;
+        select new FirewallDrop(input.Chain, input.Hook, visited);
 
-    public bool IsInputChain(FirewallChain chain) => _baseChains.Exists(c => c.Chain == chain && c.Hook == "input");
+    /// <summary>Returns whether only the process that created the chain's table can change it.</summary>
+    public bool IsOwned(FirewallChain chain) => _ownedTables.Contains((chain.Family, chain.Table));
 
-    /// <summary>Returns whether a rule in the chain jumps to the target.</summary>
-    public bool JumpsTo(FirewallChain chain, string target) =>
-        _rules.GetValueOrDefault(chain, []).SelectMany(Items).Any(s => Text(Get(Get(s, "jump"), "target")) == target);
+    public bool HasRules(FirewallChain chain) => _rules.ContainsKey(chain);
 
-    private Verdict RunChain(FirewallChain chain, Connection connection, int depth)
+    /// <summary>Also matches an unknown value, because nft 1.0.6 prints freed memory instead of a single flag.</summary>
+    private static bool HasOwnerFlag(JsonElement flags) =>
+        flags.ValueKind == JsonValueKind.Array
+            ? Items(flags).Exists(f => Text(f) == "owner")
+            : flags.ValueKind != JsonValueKind.Undefined && Text(flags) is not ("dormant" or "persist");
+
+    private Verdict RunChain(FirewallChain chain, Connection connection, List<string> visited, int depth)
     {
+        visited.Add(chain.Name);
         foreach (var rule in depth > MaxDepth ? [] : _rules.GetValueOrDefault(chain, []))
         {
             var (action, argument) = GetAction(rule, chain, connection);
@@ -90,7 +104,15 @@ internal sealed class FirewallRuleset
                 case "return":
                     return Verdict.Return;
                 case "jump" or "goto":
-                    var verdict = RunChain(chain with { Name = Text(Get(argument, "target")) }, connection, depth + 1);
+                    var verdict = RunChain(
+                        chain with
+                        {
+                            Name = Text(Get(argument, "target")),
+                        },
+                        connection,
+                        visited,
+                        depth + 1
+                    );
                     if (verdict != Verdict.Return || action == "goto")
                         return verdict;
                     break;

@@ -127,6 +127,7 @@ public sealed class DoctorFirewallTests : DoctorTestBase
     [InlineData("wan0", "", "warning", "nft insert rule ip filter input ip daddr 10.1.0.0/16 accept")]
     [InlineData("wan0", "{'jump':{'target':'DOCKER-USER'}}", "warning", "-I DOCKER-USER -d 10.1.0.0/16 -j ACCEPT")]
     [InlineData("wan0", To + Subnet + Accept, "ok", "no nftables chain drops")]
+    [InlineData("wan0", Status + "'dnat'}}," + Accept, "ok", "no nftables chain drops")]
     [InlineData("eth0", "", "ok", "no nftables chain drops")]
     public async Task Forward_chain_affects_a_NAT_network_only_if_the_default_route_avoids_its_parent(
         string uplink,
@@ -146,6 +147,57 @@ public sealed class DoctorFirewallTests : DoctorTestBase
     }
 
     [Theory]
+    [InlineData("'owner'")]
+    [InlineData("['owner','persist']")]
+    [InlineData("'Lester Gooch #5'")]
+    public async Task Advice_for_an_owned_table_has_no_command(string flags)
+    {
+        var findings = await Check(Ruleset("drop").Replace("'flags':[]", $"'flags':{flags}", StringComparison.Ordinal));
+        AssertFinding([findings[0]], "firewall", "warning", "the program that owns table inet filter");
+        Assert.DoesNotContain("nft", findings[0].Advice, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(
+        "filter_IN_work",
+        "--permanent --zone=work --add-rich-rule=\"rule family=ipv4 destination address=10.1"
+    )]
+    [InlineData("filter_IN_policy_x", "'firewall-cmd --permanent --add-rich-rule=")]
+    public async Task Advice_for_firewalld_names_the_zone_that_the_connection_enters(string chain, string text)
+    {
+        var ruleset = Ruleset(
+            "drop",
+            ("input", From + "'eth1'}}," + JumpTo("filter_IN_dmz")),
+            ("input", JumpTo(chain))
+        );
+        var findings = await Check(ruleset.Replace("'filter'", "'firewalld'", StringComparison.Ordinal));
+        AssertFinding([findings[0]], "firewall", "warning", text);
+    }
+
+    [Theory]
+    [InlineData(Drop, "ipvlan_mode=l3s", "'-I ufw-not-local -d 10.1.0.0/16 -j RETURN' before")]
+    [InlineData("{'return':null}", "ipvlan_mode=l3s", "them, run 'ufw allow to 10.1.0.0/16'.")]
+    [InlineData(Drop, Nat, "'-I ufw-before-input -d 10.1.0.0/16 -m conntrack --ctstate DNAT -j ACCEPT' before")]
+    [InlineData(null, "ipvlan_mode=l3s", "run 'nft insert rule")]
+    public async Task Advice_for_ufw_exempts_the_subnet_from_its_check_for_local_addresses(
+        string? notLocal,
+        string option,
+        string text
+    )
+    {
+        (string, string)[] enabled = notLocal is null
+            ? []
+            :
+            [
+                ("ufw-before-input", JumpTo("ufw-not-local")),
+                ("ufw-not-local", notLocal),
+                ("input", JumpTo("ufw-after-input")),
+            ];
+        var findings = await Check(Ruleset("drop", [("input", JumpTo("ufw-before-input")), .. enabled]), option);
+        AssertFinding([findings[0]], "firewall", "warning", text);
+    }
+
+    [Theory]
     [InlineData(null)]
     [InlineData("{'nftables': [")]
     public async Task Unreadable_ruleset_is_reported_as_not_checked(string? output) =>
@@ -161,6 +213,8 @@ public sealed class DoctorFirewallTests : DoctorTestBase
             () => Task.FromResult(ruleset?.Replace('\'', '"')),
             Machine
         );
+
+    private static string JumpTo(string chain) => "{'jump':{'target':'" + chain + "'}}";
 
     private static bool Drops(string ruleset) =>
         FirewallRuleset.Parse(ruleset.Replace('\'', '"')).FindDroppingChains(P("10.1.0.0/16"), Link("eth0")).Any();
