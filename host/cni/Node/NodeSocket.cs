@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using IpvlanActors.Daemon.Http.Contract;
 using Tmds.Linux;
 
 namespace IpvlanActors.Cni.Node;
@@ -21,10 +22,13 @@ internal sealed class NodeSocket(string path, TimeSpan timeout, string caller)
 
     /// <returns>The status, the body, and the Retry-After value in seconds, if present.</returns>
     /// <exception cref="CniException">
-    /// The node is unreachable, or did not respond (<see cref="CniException.IsOutcomeUnknown"/>).
+    /// The request is too large, or the node is unreachable or did not respond
+    /// (<see cref="CniException.IsOutcomeUnknown"/>).
     /// </exception>
     public (int Status, byte[] Body, int? Later) Send(string method, string target, byte[] body)
     {
+        if (RequestLimits.FindExcess(target, body.Length) is { } excess)
+            throw new CniException(CniCode.InvalidConfiguration, $"{excess}. Shorten the network configuration");
         using var socket = Connect();
         try
         {

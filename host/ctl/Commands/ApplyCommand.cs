@@ -4,6 +4,7 @@ using IpvlanActors.Ctl.Line;
 using IpvlanActors.Ctl.Node;
 using IpvlanActors.Ctl.Yaml;
 using IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl.Commands;
 
@@ -11,6 +12,7 @@ namespace IpvlanActors.Ctl.Commands;
 internal sealed class ApplyCommand
 {
     private const int MaxPrintedErrors = 100;
+    private const string Route = "v1/apply";
 
     private readonly Option<string?> _file = Flags.One(
         "--file",
@@ -101,7 +103,7 @@ internal sealed class ApplyCommand
         return [.. remote, .. local.SelectMany(n => n.Validate())];
     }
 
-    private Task<NodeCallResult> Send(Session session, NetworkFile file, bool isDryRun)
+    private async Task<NodeCallResult> Send(Session session, NetworkFile file, bool isDryRun)
     {
         var byExternal = file.Networks.ToLookup(n => n.IsExternal || n.IsIncomplete);
         var request = new ApplyRequest(
@@ -112,7 +114,15 @@ internal sealed class ApplyCommand
             session.Get(_prune)
         );
         var body = JsonSerializer.SerializeToUtf8Bytes(request, ContractJson.Default.ApplyRequest);
-        return session.SendWithProgress(HttpMethod.Post, "v1/apply", body);
+        if (RequestLimits.FindExcess(Route, body.Length) is not { } excess)
+            return await session.SendWithProgress(HttpMethod.Post, Route, body);
+        return new NodeCallError([
+            new(
+                RefusalCodes.RequestInvalid,
+                $"the file's networks are too large with all aliases expanded: {excess}. Split them into several "
+                    + "files, each with its own top-level 'name'."
+            ),
+        ]);
     }
 
     /// <summary>Finds the network and line of a reason, whose text starts with the network's name.</summary>

@@ -4,6 +4,7 @@ using System.Net.ServerSentEvents;
 using System.Net.Sockets;
 using System.Text.Json;
 using IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl.Node;
 
@@ -41,6 +42,8 @@ internal sealed class NodeClient : IDisposable
 
     public async Task<NodeCallResult> Send(HttpMethod method, string path, byte[]? body, CancellationToken cancel)
     {
+        if (CheckSize(path, body) is { } tooLarge)
+            return tooLarge;
         try
         {
             for (var remaining = MaxTotalRetryDelay; ; )
@@ -87,6 +90,8 @@ internal sealed class NodeClient : IDisposable
         CancellationToken cancel
     )
     {
+        if (CheckSize(path, null) is { } tooLarge)
+            return tooLarge;
         try
         {
             using var request = new HttpRequestMessage(HttpMethod.Get, path);
@@ -133,6 +138,11 @@ internal sealed class NodeClient : IDisposable
             return new NodeCallUnreachable(ConnectionErrorFormatter.Format(_socket, error.InnerException));
         }
     }
+
+    private static NodeCallError? CheckSize(string path, byte[]? body) =>
+        RequestLimits.FindExcess(path, body?.Length ?? 0) is { } excess
+            ? new([new(RefusalCodes.RequestInvalid, $"{excess}. Use fewer or shorter arguments.")])
+            : null;
 
     /// <summary>Reads the next event. Catches only read errors, so output errors are not blamed on the node.</summary>
     private static async Task<(bool More, Exception? Broken)> ReadNext(IAsyncEnumerator<SseItem<string>> items)

@@ -12,7 +12,7 @@ namespace IpvlanActors.Daemon.Http;
 /// </summary>
 internal static class ApiServer
 {
-    public const long MaxBodyBytes = 1 << 20;
+    public const long MaxBodyBytes = RequestLimits.MaxBodyBytes;
 
     public static async Task<WebApplication> Start(DaemonContext daemon)
     {

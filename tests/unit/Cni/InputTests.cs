@@ -36,6 +36,24 @@ public class InputTests
     }
 
     [Fact]
+    public async Task Request_over_the_size_limit_is_a_configuration_error()
+    {
+        await using var node = await FakeNode.Start();
+        var result = await CniNode.Run(
+            new()
+            {
+                ["CNI_COMMAND"] = "ADD",
+                ["CNI_CONTAINERID"] = "c1",
+                ["CNI_NETNS"] = "/x",
+                ["CNI_IFNAME"] = "eth0",
+            },
+            $$"""{"cniVersion":"1.0.0","name":"pods","master":"{{new string('x', 2 << 20)}}","socket":"{{node.Socket}}"}"""
+        );
+        Assert.Equal(7, result.Error().Code);
+        Assert.Contains("the limit is 1048576", result.Error().Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Plugin_retries_when_a_busy_node_sends_Retry_After()
     {
         await using var node = await FakeNode.Start();

@@ -319,6 +319,36 @@ public sealed class ApplyTests : IAsyncLifetime
         Assert.Empty(Names);
     }
 
+    [Theory]
+    [InlineData(60, 0, "")]
+    [InlineData(100, 1, "but the limit is 1048576 (1 MiB). Split them into several files")]
+    public async Task Large_file_is_accepted_or_the_request_limit_is_named(int networks, int code, string error)
+    {
+        var labels = string.Concat(Enumerable.Range(0, 15).Select(n => $"  key{n}: {new string('v', 1000)}\n"));
+        var definitions = string.Concat(Enumerable.Range(0, networks).Select(n => $"  net{n}: {{labels: *labels}}\n"));
+
+        var result = await Apply($"x-labels: &labels\n{labels}networks:\n{definitions}", "--dry-run");
+
+        Assert.Equal(code, result.Code);
+        Assert.Contains(error, result.Error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("network create --label a=TEXT web", 2_000_000, "limit is 1048576")]
+    [InlineData("network inspect TEXT", 500_000, "limit is 8172")]
+    [InlineData("network rm TEXT", 8161, "limit is 8172")]
+    [InlineData("network rm TEXT", 8160, "maximum 4096")]
+    public async Task Oversized_request_of_another_command_names_the_limit(string line, int length, string error)
+    {
+        var text = new string('x', length);
+        string[] args = [.. line.Split(' ').Select(a => a.Replace("TEXT", text, StringComparison.Ordinal))];
+
+        var result = await Tool.Run(args, _api.Socket, environment => environment);
+
+        Assert.Equal(1, result.Code);
+        Assert.Contains(error, result.Error, StringComparison.Ordinal);
+    }
+
     private async Task<CtlRunResult> Apply(string text, string flags = "")
     {
         await File.WriteAllTextAsync(_file, text);
