@@ -93,6 +93,7 @@ public static class NodeCommand
         var node = await Composition.Start(settings, () => facts);
         facts = new DaemonContext(node, settings, started, DateTimeOffset.UtcNow);
         facts.Reload = new(facts, config, configFile, data, socket);
+        facts.Reload.ReportMistakes();
         await using var dns = new DnsService(node.Context.ReadModels, settings.Dns, node.System.Log, conditions =>
             facts.Report(nameof(DnsService), conditions)
         );

@@ -8,6 +8,7 @@ using IpvlanActors.Daemon.Logging;
 using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Daemon.Security;
 using IpvlanActors.Runtime.Clustering;
+using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon;
 
@@ -54,6 +55,10 @@ internal sealed class NodeReload(
         }
     }
 
+    /// <summary>Raises a health condition for each mistake in the configuration that is in use.</summary>
+    public void ReportMistakes() =>
+        daemon.Report(HealthCodes.Config, [.. daemon.Settings.Mistakes.Select(m => m.ToCondition())]);
+
     /// <summary>Changes the enrolment files and applies them, without rereading the configuration file.</summary>
     public void UpdateEnrolment(Action change)
     {
@@ -79,8 +84,13 @@ internal sealed class NodeReload(
             var changed = SettingCatalog
                 .All.Where(s => next.GetRaw(s).RawText != _activeConfig.GetRaw(s).RawText)
                 .ToList();
+            // A mistake that is already in use must not block a reload, which may be renewing certificates.
+            var added = changed.Select(s => ConfigMistakes.Find(next.GetRaw(s))).OfType<ConfigMistake>().ToList();
+            if (added.Count > 0)
+                return new([.. added.Select(m => m.ToCondition().Message)], [], []);
             var reloadable = changed.Where(s => CanApply(s, next)).ToList();
-            var config = reloadable.Aggregate(_activeConfig, (values, s) => values.With(next.GetRaw(s)));
+            var pending = changed.Except(reloadable).ToList();
+            var config = pending.Aggregate(next, (values, s) => values.With(_activeConfig.GetRaw(s)));
             var settings = DaemonSettings.Read(config, data, socket);
             var credentials = settings.Tls is { } files ? HostCredentials.Load(files) : null;
 
@@ -92,10 +102,11 @@ internal sealed class NodeReload(
             (daemon.Settings, daemon.Credentials) = (settings, credentials);
             if (credentialsChanged)
                 daemon.Node.System.EventStream.Publish(CredentialsRenewed.Instance);
+            ReportMistakes();
             return new(
                 [],
                 [.. reloadable.Select(s => next.GetRaw(s).ToString()), .. renewed],
-                [.. changed.Except(reloadable).Select(s => s.Name)]
+                [.. pending.Select(s => s.Name)]
             );
         }
         catch (Exception e) when (e is ConfigException or CredentialsException)

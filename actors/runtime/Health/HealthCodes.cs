@@ -8,6 +8,7 @@ public static class HealthCodes
 {
     // This host
     public const string Fenced = "fenced";
+    public const string Config = "config";
     public const string Disk = "disk";
     public const string JournalUnwritable = "journal-unwritable";
     public const string JournalRetention = "journal-retention";

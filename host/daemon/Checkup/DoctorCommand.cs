@@ -66,7 +66,9 @@ internal static class DoctorCommand
                 data,
                 socket: null
             );
-            return await Doctor.RunOfflineChecks(settings);
+            var report = await Doctor.RunOfflineChecks(settings);
+            var mistakes = settings.Mistakes.Select(m => Finding.FromCondition(m.ToCondition()));
+            return report with { Findings = [.. report.Findings, .. mistakes] };
         }
         catch (ConfigException e)
         {

@@ -41,11 +41,12 @@ internal static class ConfigCheck
     public static int Run(string? file, IDictionary environment, TextWriter output, TextWriter error)
     {
         var problems = FindProblems(file, environment);
-        foreach (var problem in problems)
-            error.WriteLine(problem);
-        if (problems.Count > 0)
+        List<string> all = [.. problems, .. FindAcceptedMistakes(file, environment, problems)];
+        all.ForEach(error.WriteLine);
+        if (all.Count > 0)
         {
-            error.WriteLine($"{problems.Count} {(problems.Count == 1 ? "error" : "errors")}: ipvland would not start.");
+            var outcome = problems.Count > 0 ? "not start" : "start, but use such values as written";
+            error.WriteLine($"{all.Count} {(all.Count == 1 ? "error" : "errors")}: ipvland would {outcome}.");
             return InvalidConfigExitCode;
         }
 
@@ -62,7 +63,9 @@ internal static class ConfigCheck
         return 0;
     }
 
-    /// <summary>Finds all errors by resetting each invalid setting to its default and validating again.</summary>
+    /// <summary>
+    /// Finds all errors that prevent startup, by resetting each invalid setting to its default and validating again.
+    /// </summary>
     public static IReadOnlyList<string> FindProblems(string? file, IDictionary environment, string? data = null)
     {
         var problems = new List<string>();
@@ -82,7 +85,14 @@ internal static class ConfigCheck
             var cause = error.Settings.Select(config.GetRaw).FirstOrDefault(v => v.Origin is not null);
             // Skip errors about a setting that this loop reset to its default, since the reset may cause them.
             if (!resetSettings.Overlaps(error.Settings))
-                problems.Add(cause is null ? error.Message : $"{cause.Origin}: {error.Message}");
+            {
+                problems.Add(
+                    cause is null
+                        ? error.Message
+                        : $"{cause.Origin}: {error.Message} {ConfigMistakes.Find(cause)?.Fix}".TrimEnd()
+                );
+            }
+
             if (cause is null)
                 break;
             resetSettings.Add(cause.Setting);
@@ -90,6 +100,31 @@ internal static class ConfigCheck
         }
 
         return problems;
+    }
+
+    /// <summary>Describes the mistakes whose correction is not already part of an error.</summary>
+    private static IEnumerable<string> FindAcceptedMistakes(
+        string? file,
+        IDictionary environment,
+        IReadOnlyList<string> problems
+    )
+    {
+        try
+        {
+            return ConfigMistakes
+                .FindAll(HoconFiles.Load(file, environment, onUnknown: _ => { }))
+                .Where(m =>
+                    !problems.Any(p =>
+                        p.StartsWith($"{m.Value.Origin}: ", StringComparison.Ordinal)
+                        && p.EndsWith(m.Fix, StringComparison.Ordinal)
+                    )
+                )
+                .Select(m => m.ToCondition().Message);
+        }
+        catch (ConfigException)
+        {
+            return []; // The file is unreadable, which is one of the problems.
+        }
     }
 
     private static string? FindCertificateProblem(SettingValues config)

@@ -39,7 +39,7 @@ public static class HoconFiles
         {
             var origin = $"{file}:{entry.Line}";
             if (SettingCatalog.Find(entry.Path) is { } setting)
-                config = config.With(new(setting, entry.Text?.Trim(), [.. entry.Items.Select(i => i.Trim())], origin));
+                config = config.With(ToValue(entry, setting, origin));
             else
                 onUnknown($"{origin}: unknown setting {entry.Path}. {GetHint(entry.Path)}");
         }
@@ -53,9 +53,20 @@ public static class HoconFiles
         }
 
         foreach (var setting in SettingCatalog.All)
-            config = config.With(setting, (environment[setting.Variable] as string)?.Trim(), setting.Variable);
+        {
+            if (environment[setting.Variable] is string text)
+                config = config.With(new(setting, text.Trim(), [], setting.Variable) { HasUnquotedText = true });
+        }
+
         return config;
     }
+
+    private static SettingValue ToValue(FileSetting entry, Setting setting, string origin) =>
+        new(setting, entry.Text?.Trim(), [.. entry.Items.Select(i => i.Trim())], origin)
+        {
+            HasUnquotedText = entry.HasUnquotedText,
+            IsFailedAppend = entry.IsFailedAppend,
+        };
 
     private static IReadOnlyCollection<FileSetting> Read(string file)
     {

@@ -8,7 +8,19 @@ namespace IpvlanActors.Daemon.Config;
 /// <param name="Path">The full dotted name.</param>
 /// <param name="Text">The value, or null for a list.</param>
 /// <param name="Line">The 1-based line on which the value starts.</param>
-internal sealed record FileSetting(string Path, string? Text, IReadOnlyList<string> Items, int Line);
+internal sealed record FileSetting(string Path, string? Text, IReadOnlyList<string> Items, int Line)
+{
+    /// <summary>The previous assignment of the same name, or null.</summary>
+    public FileSetting? Earlier { get; init; }
+
+    public bool HasQuotedText { get; init; }
+
+    /// <inheritdoc cref="SettingValue.HasUnquotedText"/>
+    public bool HasUnquotedText { get; init; }
+
+    /// <inheritdoc cref="SettingValue.IsFailedAppend"/>
+    public bool IsFailedAppend { get; init; }
+}
 
 /// <summary>
 /// Parses HOCON, including JSON, and records the line of each setting. Unlike Akka's parser, it also accepts a comma
@@ -17,13 +29,8 @@ internal sealed record FileSetting(string Path, string? Text, IReadOnlyList<stri
 internal sealed partial class HoconReader
 {
     private const string TripleQuote = "\"\"\"";
-    private const int MaxSubstitutionDepth = 20;
     private const string KeyDelimiters = "=:{}[],+#";
     private const char End = '\0';
-
-    /// <summary>Delimiters that mark a substitution until all settings have been parsed.</summary>
-    private const char SubstitutionStart = '\u0001',
-        SubstitutionEnd = '\u0002';
 
     private readonly string _text;
     private readonly Dictionary<string, FileSetting> _settings = new(StringComparer.Ordinal);
@@ -49,7 +56,7 @@ internal sealed partial class HoconReader
         }
 
         return reader.Peek() == End
-            ? [.. reader._settings.Values.Select(reader.Resolve)]
+            ? new HoconSubstitutions(reader._settings).ResolveAll()
             : throw reader.SyntaxError($"unmatched '{reader.Peek()}'. Remove it, or add the opening bracket");
     }
 
@@ -93,7 +100,7 @@ internal sealed partial class HoconReader
             throw SyntaxError($"{name} has no value. Use '{name} = VALUE'");
         var keyLine = _line;
         SkipWhitespace();
-        var line = _line;
+        var (line, earlier) = (_line, _settings.GetValueOrDefault(name));
         if (line > keyLine && IsEndOfField(path))
         {
             _settings[name] = new(name, "", [], keyLine);
@@ -104,14 +111,20 @@ internal sealed partial class HoconReader
         }
         else if (TryConsume('['))
         {
-            var items = ReadList(name, line);
-            if (isAppend && _settings.TryGetValue(name, out var before))
-                items.InsertRange(0, before.Items);
-            _settings[name] = new(name, null, items, line);
+            var (items, before) = (ReadList(name, line), isAppend ? earlier : null);
+            _settings[name] = new(name, null, [.. before?.Items ?? [], .. items.Select(i => i.Text!)], line)
+            {
+                HasUnquotedText = items.Exists(i => i.HasUnquotedText),
+                IsFailedAppend = before is { Text.Length: > 0 } or { IsFailedAppend: true },
+            };
         }
         else
         {
-            _settings[name] = new(name, ReadValue(name), [], line);
+            _settings[name] = ReadValue(name) with
+            {
+                Earlier = earlier,
+                IsFailedAppend = isAppend && earlier is { Text.Length: > 0 } or { Items.Count: > 0 },
+            };
         }
     }
 
@@ -137,6 +150,8 @@ internal sealed partial class HoconReader
 
     private string ReadKey()
     {
+        if (Peek() == ';')
+            throw SyntaxError("unexpected ';'. Remove it, or start a comment with #");
         var key = new StringBuilder();
         while (true)
         {
@@ -159,9 +174,9 @@ internal sealed partial class HoconReader
         };
     }
 
-    private List<string> ReadList(string name, int openingLine)
+    private List<FileSetting> ReadList(string name, int openingLine)
     {
-        var items = new List<string>();
+        var items = new List<FileSetting>();
         while (true)
         {
             SkipWhitespace(skipCommas: true);
@@ -182,30 +197,35 @@ internal sealed partial class HoconReader
     }
 
     /// <summary>Reads quoted and unquoted text, keeping inner spaces, up to a line end, comma or bracket.</summary>
-    private string ReadValue(string name)
+    private FileSetting ReadValue(string name)
     {
         var (value, trimmedLength) = (new StringBuilder(), 0);
+        var (line, hasQuoted, hasUnquoted, hasSubstitution) = (_line, false, false, false);
         while (true)
         {
             switch (Peek())
             {
                 case '"':
                     value.Append(ReadQuoted());
-                    trimmedLength = value.Length;
+                    (trimmedLength, hasQuoted) = (value.Length, true);
                     break;
                 case End or '\n' or ',' or '}' or ']' or '#':
                 case '/' when IsComment():
-                    return value.ToString(0, trimmedLength);
+                    return new(name, value.ToString(0, trimmedLength), [], line)
+                    {
+                        HasQuotedText = hasQuoted,
+                        HasUnquotedText = hasUnquoted || (hasSubstitution && !hasQuoted),
+                    };
                 case '{' or '[':
                     throw SyntaxError($"unexpected bracket in the value of {name}. Put the value in quotes");
                 case '$' when _text.AsSpan(_position).StartsWith("${"):
                     value.Append(ReadSubstitution());
-                    trimmedLength = value.Length;
+                    (trimmedLength, hasSubstitution) = (value.Length, true);
                     break;
                 default:
                     value.Append(_text[_position++]);
                     if (!char.IsWhiteSpace(value[^1]))
-                        trimmedLength = value.Length;
+                        (trimmedLength, hasUnquoted) = (value.Length, true);
                     break;
             }
         }
@@ -220,37 +240,7 @@ internal sealed partial class HoconReader
         if (name.Length == 0)
             throw SyntaxError("empty substitution. Use ${NAME} with a setting or an environment variable");
         _position = end + 1;
-        return SubstitutionStart + name + SubstitutionEnd;
-    }
-
-    /// <summary>
-    /// Resolves substitutions from the file's settings or the environment. A ? marks one as optional.
-    /// </summary>
-    private FileSetting Resolve(FileSetting setting)
-    {
-        return setting with
-        {
-            Text = setting.Text is null ? null : Substitute(setting.Text, 0),
-            Items = [.. setting.Items.Select(i => Substitute(i, 0))],
-        };
-
-        string Substitute(string text, int depth)
-        {
-            while (text.IndexOf(SubstitutionStart) is >= 0 and var from)
-            {
-                var to = text.IndexOf(SubstitutionEnd, from);
-                var name = text[(from + 1)..to];
-                var found = _settings.GetValueOrDefault(name.TrimStart('?'))?.Text
-                    ?? Environment.GetEnvironmentVariable(name.TrimStart('?'));
-                if (found is null && name[0] != '?')
-                    throw new HoconException($"{setting.Path} refers to {name}, which is not set", setting.Line);
-                if (depth > MaxSubstitutionDepth)
-                    throw new HoconException($"{setting.Path} refers to itself", setting.Line);
-                text = text[..from] + Substitute(found ?? "", depth + 1) + text[(to + 1)..];
-            }
-
-            return text;
-        }
+        return HoconSubstitutions.Mark(name);
     }
 
     private string ReadQuoted()

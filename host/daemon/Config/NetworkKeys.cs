@@ -10,7 +10,10 @@ internal static class NetworkKeys
 {
     private static readonly SettingType<TimeSpan?> OptionalDuration = new("duration, or empty", value =>
         value.AsText().Length == 0 ? null : SettingTypes.Duration.Parse(value)
-    );
+    )
+    {
+        FindMistake = SettingTypes.Duration.FindMistake,
+    };
 
     public static SettingGroup Group { get; } = new("Addresses and routing");
 

@@ -28,6 +28,9 @@ public abstract class Setting(string key, string? defaultText, string descriptio
     /// <summary>Removes secrets from a value before it is displayed. Null if the setting holds no secret.</summary>
     public Func<string, string>? Redact { get; init; }
 
+    /// <inheritdoc cref="SettingType{T}.FindMistake"/>
+    public abstract ConfigMistake? FindMistake(SettingValue value);
+
     public override string ToString() => Name;
 
     internal static string GetVariableName(string key) =>
@@ -41,14 +44,22 @@ public sealed class Setting<T>(string key, SettingType<T> type, string? defaultT
     public SettingType<T> Type => type;
 
     public override string Syntax => type.Syntax;
+
+    public override ConfigMistake? FindMistake(SettingValue value) => type.FindMistake(value);
 }
 
 /// <param name="Syntax">Describes the accepted values for the documentation.</param>
 /// <param name="Parse">Converts a value, or throws <see cref="ConfigException"/> if it is invalid.</param>
 public sealed record SettingType<T>(string Syntax, Func<SettingValue, T> Parse)
 {
+    /// <summary>Returns a mistake that is specific to this type, or null. See <see cref="ConfigMistakes"/>.</summary>
+    public Func<SettingValue, ConfigMistake?> FindMistake { get; init; } = _ => null;
+
     /// <summary>Adds a validation rule.</summary>
     /// <param name="reason">The error text that follows the setting's name and value.</param>
     public SettingType<T> Require(Func<T, bool> isValid, string reason) =>
-        new(Syntax, value => Parse(value) is var parsed && isValid(parsed) ? parsed : throw value.Invalid(reason));
+        this with
+        {
+            Parse = value => Parse(value) is var parsed && isValid(parsed) ? parsed : throw value.Invalid(reason),
+        };
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using System.Net.Sockets;
 using System.Text;
 using Akka.Configuration.Hocon;
 using IpvlanActors.Domain.Deciding;
@@ -24,9 +25,13 @@ internal static class SettingTypes
     public static SettingType<IPAddress> Address { get; } =
         new("IP address", value =>
             IPAddress.TryParse(value.AsText(), out var address) ? address : throw value.Invalid("is not an IP address.")
-        );
+        )
+        {
+            FindMistake = FindAddressMistake,
+        };
 
-    public static SettingType<TimeSpan> Duration { get; } = new("duration", ParseDuration);
+    public static SettingType<TimeSpan> Duration { get; } =
+        new("duration", ParseDuration) { FindMistake = FindMissingUnit };
 
     public static SettingType<bool> Boolean { get; } =
         new("true or false", value => ParseBoolean(value, "true or false"));
@@ -79,7 +84,10 @@ internal static class SettingTypes
     /// <summary>Also accepts an empty value, which is parsed as null.</summary>
     public static SettingType<T?> Optional<T>(SettingType<T> type)
         where T : class =>
-        new($"{type.Syntax}, or empty", value => value.AsText().Length == 0 ? null : type.Parse(value));
+        new($"{type.Syntax}, or empty", value => value.AsText().Length == 0 ? null : type.Parse(value))
+        {
+            FindMistake = type.FindMistake,
+        };
 
     private static bool ParseBoolean(SettingValue value, string syntax) =>
         BooleanText.Parse(value.AsText()) ?? throw value.Invalid($"must be {syntax}.");
@@ -97,6 +105,26 @@ internal static class SettingTypes
             throw value.Invalid("must be a duration, such as 30s, 500ms or 5m.");
         }
     }
+
+    private static ConfigMistake? FindMissingUnit(SettingValue value) =>
+        double.TryParse(value.Text, CultureInfo.InvariantCulture, out var number) && number > 0
+            ? new(
+                value,
+                "has no unit, so it means milliseconds",
+                $"Write {ConfigMistakes.FormatAssignment(value, $"{number}s")} for seconds, or {number}ms to keep it."
+            )
+            : null;
+
+    /// <summary>Finds what .NET silently accepts: fewer than four parts, octal parts, and a port after brackets.</summary>
+    private static ConfigMistake? FindAddressMistake(SettingValue value) =>
+        IPAddress.TryParse(value.Text, out var address)
+        && (
+            address.AddressFamily == AddressFamily.InterNetwork
+                ? $"{address}" != value.Text
+                : value.Text.Contains("]:", StringComparison.Ordinal)
+        )
+            ? new(value, $"is read as {address}", "Write the full address, without leading zeros or a port.")
+            : null;
 
     private static string ParseSocketPath(SettingValue value)
     {

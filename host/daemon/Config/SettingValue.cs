@@ -7,6 +7,12 @@ public sealed record SettingValue(Setting Setting, string? Text, IReadOnlyList<s
 {
     private const string HoconNull = "null";
 
+    /// <summary>Whether text comes from a variable or from outside double quotes, where it may be meant as syntax.</summary>
+    public bool HasUnquotedText { get; init; }
+
+    /// <summary>Whether <c>+=</c> replaced the earlier value, because one of the two is not a list.</summary>
+    public bool IsFailedAppend { get; init; }
+
     /// <summary>The text, or the items separated by commas. Includes any secrets.</summary>
     public string RawText => Text ?? string.Join(", ", Items);
 
