@@ -11,7 +11,7 @@ internal static class FirewallAdvice
     /// <summary>The chain that Docker reserves for the administrator's rules.</summary>
     private const string DockerUserChain = "DOCKER-USER";
 
-    /// <summary>The chain in which ufw drops IPv4 packets for other addresses, before it applies the user's rules.</summary>
+    /// <summary>The chain in which ufw drops IPv4 packets for other addresses, before the user's rules.</summary>
     private const string UfwNotLocalChain = "ufw-not-local";
 
     private const string FirewalldZonePrefix = "filter_IN_";
@@ -36,15 +36,16 @@ internal static class FirewallAdvice
         if (drop.Visited.Contains(before.Name) && ruleset.HasRules(before))
             return FormatForUfw(drop, subnet, onlyPublished, ufw);
         var target = drop.Visited.Contains(DockerUserChain) ? chain with { Name = DockerUserChain } : chain;
-        return $"run '{FormatCommand(target, subnet, onlyPublished)}' and add that rule to the firewall's configuration";
+        var command = FormatCommand(target, subnet, onlyPublished);
+        return $"run '{command}' and add that rule to the firewall's configuration";
     }
 
     private static string FormatForFirewalld(FirewallDrop drop, Prefix subnet, bool onlyPublished)
     {
         if (onlyPublished || drop.Hook != "input")
         {
-            return $"accept that traffic to {subnet} in firewalld. 'firewall-cmd --list-all-policies' shows its policies, and "
-                + "StrictForwardPorts in firewalld.conf blocks ports that other programs publish";
+            return $"accept that traffic to {subnet} in firewalld. 'firewall-cmd --list-all-policies' shows its "
+                + "policies, and StrictForwardPorts in firewalld.conf blocks ports that other programs publish";
         }
 
         // The first such chain belongs to the zone. Without --zone, firewall-cmd uses the default zone.
@@ -82,7 +83,8 @@ internal static class FirewallAdvice
                 Name: "INPUT" or "PREROUTING" or "FORWARD" or DockerUserChain,
                 Table: "filter" or "mangle" or "raw"
             }
-            ? $"{chain.Family}tables -t {chain.Table} -I {chain.Name} -d {subnet} {(onlyPublished ? PublishedMatch : "")}-j ACCEPT"
+            ? $"{chain.Family}tables -t {chain.Table} -I {chain.Name} -d {subnet} "
+                + $"{(onlyPublished ? PublishedMatch : "")}-j ACCEPT"
             : $"nft insert rule {chain} {(subnet.Family == IpFamily.V4 ? "ip" : "ip6")} daddr {subnet} "
                 + (onlyPublished ? "ct status dnat accept" : "accept");
 }

@@ -83,7 +83,7 @@ internal sealed class FirewallRuleset
 
     public bool HasRules(FirewallChain chain) => _rules.ContainsKey(chain);
 
-    /// <summary>Also matches an unknown value, because nft 1.0.6 prints freed memory instead of a single flag.</summary>
+    /// <summary>Also matches an unknown value, because nft 1.0.6 prints other text instead of a single flag.</summary>
     private static bool HasOwnerFlag(JsonElement flags) =>
         flags.ValueKind == JsonValueKind.Array
             ? Items(flags).Exists(f => Text(f) == "owner")

@@ -115,7 +115,7 @@ internal static class SettingTypes
             )
             : null;
 
-    /// <summary>Finds what .NET silently accepts: fewer than four parts, octal parts, and a port after brackets.</summary>
+    /// <summary>Finds forms that .NET accepts silently: missing parts, octal parts, and a port.</summary>
     private static ConfigMistake? FindAddressMistake(SettingValue value) =>
         IPAddress.TryParse(value.Text, out var address)
         && (

@@ -7,7 +7,7 @@ public sealed record SettingValue(Setting Setting, string? Text, IReadOnlyList<s
 {
     private const string HoconNull = "null";
 
-    /// <summary>Whether text comes from a variable or from outside double quotes, where it may be meant as syntax.</summary>
+    /// <summary>Whether some text is from a variable or outside double quotes, and so may be meant as syntax.</summary>
     public bool HasUnquotedText { get; init; }
 
     /// <summary>Whether <c>+=</c> replaced the earlier value, because one of the two is not a list.</summary>

@@ -39,6 +39,7 @@ public class InputTests
     public async Task Request_over_the_size_limit_is_a_configuration_error()
     {
         await using var node = await FakeNode.Start();
+        var parent = new string('x', 2 << 20);
         var result = await CniNode.Run(
             new()
             {
@@ -47,7 +48,7 @@ public class InputTests
                 ["CNI_NETNS"] = "/x",
                 ["CNI_IFNAME"] = "eth0",
             },
-            $$"""{"cniVersion":"1.0.0","name":"pods","master":"{{new string('x', 2 << 20)}}","socket":"{{node.Socket}}"}"""
+            $$"""{"cniVersion":"1.0.0","name":"pods","master":"{{parent}}","socket":"{{node.Socket}}"}"""
         );
         Assert.Equal(7, result.Error().Code);
         Assert.Contains("the limit is 1048576", result.Error().Text, StringComparison.Ordinal);
