@@ -44,7 +44,7 @@ spec:
       terminationGracePeriodSeconds: 20
       initContainers:
         - name: install-cni
-          image: &image ipvland:0.10.0
+          image: &image ipvland:0.11.0
           args: [install-cni, --networks, /networks]
           securityContext:
             readOnlyRootFilesystem: true

@@ -59,12 +59,13 @@ upgrade_in_order() {
 registry_first() { upgrade_in_order "${HOSTS[@]}"; }
 registry_last() { upgrade_in_order "${HOSTS[@]:1}" h1; }
 
-# Checks the section "Roll back" in host/manual/releases.md.
+# Checks the sections "Roll back" in host/manual/releases.md.
 rollback() {
   local host
   start_previous_release
   for host in "${HOSTS[@]}"; do ctl "$host" journal backup "$DATA/$host.db"; done
   roll_back_after_ordinary_use
+  [[ $OLD_VERSION = 0.9.* ]] || return 0
   fail_to_roll_back_after_promotion
   roll_back_to_backups
 }

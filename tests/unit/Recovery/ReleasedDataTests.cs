@@ -13,7 +13,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Recovery;
 
 /// <summary>
-/// Tests registry recovery from journals that earlier releases wrote on three hosts. The registry ran on h1.
+/// Tests registry recovery from journals that earlier releases wrote on three hosts.
 /// </summary>
 public sealed class ReleasedDataTests : IDisposable
 {
@@ -22,20 +22,27 @@ public sealed class ReleasedDataTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Theory]
-    [InlineData("463c514", true)]
-    [InlineData("463c514", false)]
-    [InlineData("6b6c329", true)]
-    [InlineData("6b6c329", false)]
-    public void Registry_recovery_rebuilds_every_network_and_block_owner(string release, bool areHostsUpgraded)
+    [InlineData("463c514", 1, true)]
+    [InlineData("463c514", 1, false)]
+    [InlineData("6b6c329", 1, true)]
+    [InlineData("6b6c329", 1, false)]
+    [InlineData("89b80de", 2, true)]
+    public void Registry_recovery_rebuilds_every_network_and_block_owner(
+        string release,
+        int registryHost,
+        bool areHostsUpgraded
+    )
     {
         var journals = Enumerable.Range(1, 3).Select(n => Unpack($"{release}-h{n}.db")).ToList();
         Assert.Empty(journals.SelectMany(j => JournalCheck.Run(j).Checks).SelectMany(c => c.Problems));
-        var stored = StoredJournal.ReadRegistry(journals[0]);
+        var stored = StoredJournal.ReadRegistry(journals[registryHost - 1]);
         var reports = journals.ConvertAll(j => Report(j, areHostsUpgraded));
-        var now = new Stamp(DateTimeOffset.UnixEpoch, reports[0].Host);
+        var now = new Stamp(DateTimeOffset.UnixEpoch, reports[registryHost - 1].Host);
         Assert.True(Owners(stored).Count > 20);
 
-        foreach (var registry in new[] { stored, RegistrySnapshot.Empty })
+        // A registry without data starts with the cluster ID that its host has recorded, if any.
+        var empty = RegistrySnapshot.Empty.Apply(new ClusterFounded(now, reports[0].Catalogue.Cluster, 0));
+        foreach (var registry in new[] { stored, empty })
         {
             var result = RegistryMerge.Run(
                 now,
@@ -50,6 +57,20 @@ public sealed class ReleasedDataTests : IDisposable
             Assert.Equal(Owners(stored), Owners(result.After));
             Assert.All(reports, r => Assert.True(result.After.Version > r.Catalogue.Version));
         }
+    }
+
+    /// <summary>The expected values are those that the release itself reported for these journals.</summary>
+    [Theory]
+    [InlineData("89b80de-h1.db", 6442, "@host k1 k10 k12 k12b k15 k8 k9")]
+    [InlineData("89b80de-h2.db", 114, "k11 k16 k2 k4 k5")]
+    public void Every_event_is_readable_and_every_endpoint_is_restored(string name, int events, string endpoints)
+    {
+        var journal = Unpack(name);
+
+        Assert.Equal(events, JournalReader.Read(journal).Count());
+        Assert.Empty(JournalCheck.Run(journal).Checks.SelectMany(c => c.Problems));
+        var names = HostJournal.LoadView(journal).Endpoints.Values.Select(e => e.Name);
+        Assert.Equal(endpoints, string.Join(' ', names.Order(StringComparer.Ordinal)));
     }
 
     /// <summary>Builds the state a host sends for registry recovery, round-tripped through the wire format.</summary>

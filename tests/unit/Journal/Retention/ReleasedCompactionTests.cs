@@ -26,6 +26,7 @@ public sealed class ReleasedCompactionTests : IDisposable
     [Theory]
     [InlineData("463c514")]
     [InlineData("6b6c329")]
+    [InlineData("89b80de")]
     public async Task File_shrinks_and_keeps_its_identity_and_state(string release)
     {
         Extract(release);
@@ -35,8 +36,10 @@ public sealed class ReleasedCompactionTests : IDisposable
             ReadRegistry()
         );
 
+        // Only journals that were created before version 0.10 need a rebuild to return their space.
+        var needsRebuild = Query("PRAGMA auto_vacuum") is 0L;
         var limited = await Compaction.Run(Journal, maxRebuildBytes: 0);
-        Assert.True(limited.ReusableBytes > limited.BytesBefore / 2);
+        Assert.Equal(needsRebuild, limited.ReusableBytes > limited.BytesBefore / 2);
         var report = await Compaction.Run(Journal);
 
         Assert.Equal(report.BytesAfter, new FileInfo(Journal).Length);
