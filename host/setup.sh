@@ -6,6 +6,9 @@ RID=linux-$(uname -m | sed 's/x86_64/x64/; s/aarch64/arm64/') # .NET's name for 
 LAB_KERNEL=tests/lab/uml/umlab.sh
 # what a lab kernel needs for tunnels between racks; others load it by themselves
 TUNNEL_MODULES="sch_ingress cls_flower cls_matchall act_gact act_mirred act_tunnel_key"
+# The modules for NAT and published ports, and for the iptables rules of Docker and firewalls.
+NAT_MODULES="nft_chain_nat nft_nat nft_masq nft_redir nft_ct nft_fib_inet nft_reject_inet nf_conntrack_netlink nft_compat"
+NAT_MODULES+=" xt_nat xt_MASQUERADE xt_addrtype xt_conntrack xt_tcpudp xt_comment xt_mark xt_multiport"
 
 say() { echo "$*"; }
 
@@ -114,6 +117,18 @@ need_lab_kernel() {
   need_packages gcc:cc libc6-dev:/usr/include/stdio.h
   (need_packages patchelf:patchelf && quietly "Failed to install the User-Mode Linux kernel from the next Debian release" tests/lab/uml/install.sh) ||
     { say "Falling back to this release's slower kernel" && need_packages user-mode-linux:linux.uml; }
+}
+
+# Succeeds if the lab kernel translates a packet's destination and source.
+lab_kernel_has_nat() {
+  $LAB_KERNEL -t 120 -M "$NAT_MODULES" -- sh -ec '
+    ip link set lo up
+    ip route add default dev lo
+    nft "table inet probe {
+      chain out { type nat hook output priority 0; fib daddr type != local dnat ip to 127.0.0.1; }
+      chain post { type nat hook postrouting priority 0; masquerade; }
+    }"
+    ping -c 1 -W 30 192.0.2.1' > /dev/null 2>&1
 }
 
 # Whether the running kernel makes ipvlan links, tried in a network namespace of its own that vanishes with the command.
