@@ -9,13 +9,7 @@ namespace IpvlanActors.Tests.Lab.Dns;
 internal sealed class DnsFactAttribute : FactAttribute
 {
     public DnsFactAttribute(params string[] programs) =>
-        Skip = Machine.SkipReason
-            ?? (
-                programs.Concat([DnsTools.DigProgram, DnsTools.Dnsmasq]).FirstOrDefault(p => !File.Exists(p))
-                    is { } missing
-                    ? $"{missing} not found. Run 'tests/run lab --full', which installs it."
-                    : null
-            );
+        Skip = Machine.GetSkipReason([.. programs, DnsTools.DigProgram, DnsTools.Dnsmasq]);
 }
 
 /// <summary>Runs real DNS clients and servers in the lab's namespaces.</summary>

@@ -10,12 +10,17 @@ namespace IpvlanActors.Tests.Lab.Docker;
 /// A real dockerd in a host's namespace, with a dedicated containerd that survives dockerd restarts. Data is on tmpfs,
 /// and the only image, <c>alpine</c>, is actually busybox. Concurrent instances share only the plugin directory.
 /// </summary>
+/// <remarks>The programs are found on the PATH, where tests/run puts those of Debian 13 first.</remarks>
 public sealed class Dockerd(Netns host) : IAsyncDisposable
 {
-    public const string Program = "/usr/sbin/dockerd";
-    public const string Containerd = "/usr/bin/containerd";
-    public const string Client = "/usr/bin/docker";
-    public const string Compose = "/usr/bin/docker-compose";
+    public const string Program = "dockerd";
+    public const string Containerd = "containerd";
+    public const string Client = "docker";
+    public const string Compose = "docker-compose";
+
+    /// <summary>The dockerd of this machine's distribution, which is 20.10 on Debian 12.</summary>
+    public const string InstalledProgram = "/usr/sbin/dockerd";
+
     public static readonly string[] Programs = [Program, Containerd, Client, Compose];
 
     private const int LogTailLines = 40;
@@ -33,12 +38,12 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
     /// <summary>Whether dockerd creates its bridge and iptables rules. That requires a kernel with NAT.</summary>
     public bool HasFirewall { get; init; }
 
-    public async Task Start(string options = "")
+    public async Task Start(string options = "", string program = Program)
     {
         if (_containerd is null)
             await Prepare();
         _process = Launch(
-            Program,
+            program,
             [
                 .. HasFirewall ? Array.Empty<string>() : ["--iptables=false", "--ip6tables=false", "--bridge=none"],
                 "--storage-driver=overlay2",

@@ -47,13 +47,17 @@ internal static class Machine
     public static string? SkipReason => Reason.Value;
 
     /// <summary>The reason to skip Docker tests, or null if they can run.</summary>
-    public static string? DockerSkipReason =>
-        SkipReason
-        ?? (
-            Docker.Dockerd.Programs.FirstOrDefault(p => !File.Exists(p)) is { } missing
-                ? $"{missing} not found. Run 'tests/run' or 'apt-get install docker.io docker-compose busybox-static'."
-                : null
-        );
+    public static string? DockerSkipReason => GetSkipReason(Docker.Dockerd.Programs);
+
+    /// <summary>Returns the reason to skip a lab test that needs programs, or null if it can run.</summary>
+    /// <param name="programs">Absolute paths, or names to find on the PATH.</param>
+    public static string? GetSkipReason(params string[] programs)
+    {
+        var folders = Environment.GetEnvironmentVariable("PATH")?.Split(':') ?? ["/"];
+        var missing = Array.Find(programs, p => !folders.Any(f => File.Exists(Path.Combine(f, p))));
+        return SkipReason
+            ?? (missing is null ? null : $"{missing} not found. Run 'tests/run lab --full', which installs it.");
+    }
 
     /// <summary>
     /// Returns a timeout scaled for this machine. <paramref name="seconds"/> is the worst case on a busy normal
