@@ -16,15 +16,19 @@ build_managed() {
   DOTNET_gcConcurrent=0 quietly "Failed to build $project" dotnet build "$project" -c Release -v quiet
 }
 
-build_native() {
-  host/build --faults
-  if [ "$MODE" = full ] || [ "$MODE" = native ]; then
-    quietly "Failed to build tests/native" dotnet publish tests/native -c Release -r "$RID" -o out/native -v quiet
-  fi
+build_faults() { host/build --faults; }
+build_shipped() { host/build; }
+
+# prepare_lab: installs the Docker programs and, unless the tests use the running kernel, the lab kernel.
+prepare_lab() {
+  need_docker_programs
+  uses_lab_kernels || return 0
+  need_lab_kernel
+  (quietly "Failed to build the lab kernel's NAT modules" tests/lab/uml/install.sh --nat) || true
 }
 
 prepare_test_systems() {
   need_lab_kernel
-  tests/runtimes/prepare
+  prepare_lab
   tests/upgrade/previous > /dev/null
 }

@@ -1,55 +1,76 @@
-# Sourced by tests/run. Runs the suites that only 'tests/run full' includes.
-# shellcheck shell=bash
+# Sourced by tests/run. Runs the phases of 'tests/run full' one at a time, and records each result for the current
+# commit, so that an interrupted or failed run can be resumed.
+# shellcheck shell=bash disable=SC2153 # results.sh defines the totals
 
-FULL_MINUTES=5
-
-kernel_has_macvlan() {
-  unshare --net sh -c 'ip link add v0 type veth peer name v1 && ip link add link v0 name m0 type macvlan' 2> /dev/null
+# Prints the commit, followed by a checksum of the uncommitted changes if there are any.
+describe_source() {
+  local commit changes
+  commit=$(git rev-parse --short=12 HEAD) || fail "'tests/run full' requires a git checkout."
+  changes=$(git diff --binary HEAD && git ls-files -z --others --exclude-standard | xargs -0r sha256sum)
+  echo "$commit${changes:+-$(sha256sum <<< "$changes" | cut -c-8)}"
 }
 
-has_kubernetes() {
-  [ -x "${KUBERNETES:-${XDG_CACHE_HOME:-$HOME/.cache}/ipvland/kubernetes/bin}/kubelet" ] ||
-    command -v micromamba > /dev/null
+# check_phase_names PHASE...
+check_phase_names() {
+  local name
+  for name; do
+    [[ " ${FULL_PHASES[*]}" = *" $name:"* ]] || fail "tests/run full: unknown phase '$name'. Use: ${FULL_PHASES[*]%:*}."
+  done
 }
 
-run_full_suites() {
-  run_suite lint-selftest 1 single_test tests/lint/selftest
-  run_suite runtimes 1 tests/runtimes/run --built
-  if [ "$(uname -m)" = x86_64 ]; then
-    run_nat
-  else
-    skip_suite nat "the emulated kernel requires an x86-64 host"
-  fi
-  run_soak $FULL_MINUTES
-  if kernel_has_ipvlan || kernel_has_macvlan; then
-    run_rounds $FULL_MINUTES
-    run_suite load-soak 1 single_test env IPVLAND_AS_BUILT=1 tests/bench/run soak $FULL_MINUTES
-  else
-    skip_suite rounds "the running kernel supports neither ipvlan nor macvlan"
-    skip_suite load-soak "the running kernel supports neither ipvlan nor macvlan"
-  fi
-
-  if [ -x /usr/sbin/dockerd ]; then
-    run_suite docker-plugin 1 single_test host/docker-plugin/build
-    # The managed plugin writes to /var/lib/ipvland, so keep it off the real machine.
-    IPVLAND_LAB=uml run_lab docker-long Docker.Long
-  else
-    skip_suite docker-long "dockerd is not installed"
-  fi
-
-  # Without --built, these scripts rebuild out/bin as it is shipped, without fault injection.
-  run_suite package 1 single_test tests/package/run
-  run_suite image 1 single_test tests/package/image --built
-  if has_kubernetes; then
-    run_suite kubernetes 1 single_test tests/package/kubernetes
-    if [ "$(uname -m)" = x86_64 ]; then
-      run_suite services 1 single_test tests/package/services/run --built
+# print_full_status: prints the recorded result of each phase. Fails unless every phase passed or was skipped.
+print_full_status() {
+  local phase outcome passed failed skipped seconds code=0
+  say "Results in $RESULTS:"
+  for phase in "${FULL_PHASES[@]%:*}"; do
+    if read -r outcome passed failed skipped seconds 2> /dev/null < "$RESULTS/$phase"; then
+      printf '  %-16s %-8s %5d s  (%d passed, %d failed, %d skipped)\n' \
+        "$phase" "$outcome" "$seconds" "$passed" "$failed" "$skipped"
+      [ "$outcome" != failed ] || code=1
     else
-      skip_suite services "the emulated kernel requires an x86-64 host"
+      printf '  %-16s not run\n' "$phase"
+      code=1
     fi
-    [ -n "${MULTUS:-}" ] || skip_suite multus "set MULTUS to the path of a Multus binary"
-  else
-    skip_suite kubernetes "install micromamba, or set KUBERNETES to a directory with the Kubernetes binaries"
-  fi
-  run_suite arm64 1 tests/package/arm64
+  done
+  return $code
+}
+
+# reuse_result PHASE: adds the phase's results to the totals if it has passed before, and fails otherwise.
+reuse_result() {
+  local outcome passed skipped
+  read -r outcome passed _ skipped _ 2> /dev/null < "$RESULTS/$1" && [ "$outcome" = passed ] || return
+  say "== $1: passed earlier"
+  PASSED=$((PASSED + passed)) SKIPPED=$((SKIPPED + skipped))
+}
+
+# run_and_record PHASE
+run_and_record() {
+  local passed=$PASSED failed=$FAILED skipped=$SKIPPED started=$SECONDS outcome=passed
+  rm -f "$RESULTS/$1"{,.log}
+  "phase_$1"
+  passed=$((PASSED - passed)) failed=$((FAILED - failed)) skipped=$((SKIPPED - skipped))
+  ((passed > 0)) || outcome=skipped
+  ((failed == 0)) || outcome=failed
+  [ ! -e "$RUN_DIRECTORY/$1.log" ] || cp "$RUN_DIRECTORY/$1.log" "$RESULTS/$1.log"
+  echo "$outcome $passed $failed $skipped $((SECONDS - started))" > "$RESULTS/$1"
+}
+
+# run_full [PHASE...]: runs the named phases, or all that have not passed yet.
+run_full() {
+  local entry phase build built=none
+  mkdir -p "$RESULTS"
+  for entry in "${FULL_PHASES[@]}"; do
+    phase=${entry%:*} build=${entry#*:}
+    if [ $# = 0 ]; then
+      ! reuse_result "$phase" || continue
+    elif [[ " $* " != *" $phase "* ]]; then
+      continue
+    fi
+    if [ "$build" != "$built" ]; then
+      timed "$build-build" "build_$build" || { record_failure "$build-build: the build failed"; break; }
+      built=$build
+    fi
+    run_and_record "$phase"
+  done
+  print_full_status || true
 }

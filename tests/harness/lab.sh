@@ -3,10 +3,16 @@
 
 LAB_PROGRAM=tests/lab/bin/Release/net10.0/IpvlanActors.Tests.Lab.dll
 # Partitions and Docker's container names need act_pedit and act_csum. Bandwidth limits need sch_tbf and act_police.
-LAB_MODULES="$TUNNEL_MODULES act_pedit act_csum sch_tbf act_police"
+# Tunnels over IPv6 need cls_bpf.
+# shellcheck disable=SC2153 # defined in host/setup.sh
+LAB_MODULES="$TUNNEL_MODULES $NAT_MODULES act_pedit act_csum sch_tbf act_police cls_bpf"
+SYSTEM_PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:$PATH
+LAB_PATH=$DOCKER_PROGRAMS:$SYSTEM_PATH
 # Lab tests mostly wait, so two kernels share each CPU. At most two CPUs are used, to limit memory use.
 mapfile -t LAB_CPUS < <(taskset -cp $$ | sed 's/.*: //' | tr ',' '\n' |
   awk -F- '{ for (i = $1; i <= ($2 == "" ? $1 : $2); i++) print i }' | head -n 2)
+
+uses_lab_kernels() { [ "${IPVLAND_LAB:-}" = uml ] || ! kernel_has_ipvlan; }
 
 # wait_for_all PID...: fails if any of the processes fails.
 wait_for_all() {
@@ -17,7 +23,7 @@ wait_for_all() {
 
 # boot_lab_kernels COUNT LOGS [ARGUMENT...]: the kernels divide the test classes among themselves.
 boot_lab_kernels() {
-  local count=$1 logs=$2 number name pids=() environment=(-e "IPVLAND_LAB_RESULTS=$2")
+  local count=$1 logs=$2 number name pids=() environment=(-e "IPVLAND_LAB_RESULTS=$2" -e "PATH=$LAB_PATH")
   for name in IPVLAND_{SEED,STEPS,HOSTS,SCHEDULE,SOAK_MINUTES}; do
     [ -z "${!name:-}" ] || environment+=(-e "$name=${!name}")
   done
@@ -39,21 +45,22 @@ run_lab() {
   local logs=$PWD/out/$1 kernels=${IPVLAND_LAB_KERNELS:-$((2 * ${#LAB_CPUS[@]}))}
   rm -rf "$logs"
   mkdir -p "$logs"
-  if [ "${IPVLAND_LAB:-}" != uml ] && kernel_has_ipvlan; then
-    run_suite "$1" 1 env IPVLAND_LAB_RESULTS="$logs" dotnet $LAB_PROGRAM "${@:2}"
-  else
-    need_lab_kernel
+  prepare_lab
+  if uses_lab_kernels; then
     run_suite "$1" "$kernels" boot_lab_kernels "$kernels" "$logs" "${@:2}"
+  else
+    run_suite "$1" 1 env IPVLAND_LAB_RESULTS="$logs" PATH="$LAB_PATH" dotnet $LAB_PROGRAM "${@:2}"
   fi
 }
 
-# run_nat [NAME...]: runs the NAT tests under QEMU, because User-Mode Linux has no NAT.
+# run_nat [NAME...]: runs the NAT tests under QEMU, in Debian's unmodified kernel.
 run_nat() {
   local logs=$PWD/out/nat
   rm -rf "$logs"
   mkdir -p "$logs"
+  need_docker_programs
   run_suite nat 1 tests/lab/vm/vmlab.sh -t "${IPVLAND_LAB_SECONDS:-3600}" -b "$logs" -e "IPVLAND_LAB_RESULTS=$logs" \
-    -- dotnet $LAB_PROGRAM --full "${@:-Lab.Nat.}"
+    -e "PATH=$LAB_PATH" -- dotnet $LAB_PROGRAM --full "${@:-Lab.Nat.}"
 }
 
 # run_soak MINUTES: the time limit includes an extra hour for the last schedule to finish.

@@ -12,7 +12,7 @@ namespace IpvlanActors.Tests;
 
 /// <summary>
 /// Runs this assembly's xunit tests in one process, because the standard test hosts take three times as long to start
-/// under User-Mode Linux. Usage: <c>dotnet X.dll [--full] [--parallel N] [--shared DIR] [part of a test name]...</c>.
+/// under User-Mode Linux. Usage: <c>dotnet X.dll [OPTION...] [part of a test name]...</c>.
 /// Prints failures and skip reasons, then <c>N passed, N failed, N skipped</c>. Exits with 0 if at least one test
 /// passed and none failed. The options and the <c>run</c> trait are described in tests/README.md.
 /// </summary>
@@ -24,7 +24,9 @@ internal static class Runner
     {
         if (Arguments.Parse(args) is not { } arguments)
         {
-            Console.Error.WriteLine("Invalid option. Usage: [--full] [--parallel N] [--shared DIR] [NAME...]");
+            Console.Error.WriteLine(
+                "Invalid option. Usage: [--full] [--parallel N] [--shared DIR] [--without NAME] [NAME...]"
+            );
             return 2;
         }
 
@@ -110,6 +112,8 @@ internal static class Runner
 
     private sealed record Arguments(string[] Names, int Parallelism, bool Full = false, string? SharedDirectory = null)
     {
+        private string[] ExcludedNames { get; init; } = [];
+
         /// <summary>Parses the command line, or returns null if an option is invalid.</summary>
         public static Arguments? Parse(string[] args) =>
             args switch
@@ -125,7 +129,11 @@ internal static class Runner
                 {
                     SharedDirectory = Path.GetFullPath(path),
                 },
-                ["--parallel" or "--shared", ..] => null,
+                ["--without", var name, .. var rest] when Parse(rest) is { } parsed => parsed with
+                {
+                    ExcludedNames = [name, .. parsed.ExcludedNames],
+                },
+                ["--parallel" or "--shared" or "--without", ..] => null,
                 [var name, .. var rest] when Parse(rest) is { } parsed => parsed with
                 {
                     Names = [name, .. parsed.Names],
@@ -134,9 +142,15 @@ internal static class Runner
             };
 
         public bool Selects(ITestCase test) =>
-            Names.Length > 0
-                ? Names.Any(name => test.DisplayName.Contains(name, StringComparison.OrdinalIgnoreCase))
-                : !HasRunTrait(test, "by name") && (Full || !HasRunTrait(test, "full"));
+            !MatchesAny(test, ExcludedNames)
+            && (
+                Names.Length > 0
+                    ? MatchesAny(test, Names)
+                    : !HasRunTrait(test, "by name") && (Full || !HasRunTrait(test, "full"))
+            );
+
+        private static bool MatchesAny(ITestCase test, string[] names) =>
+            names.Any(name => test.DisplayName.Contains(name, StringComparison.OrdinalIgnoreCase));
 
         private static int DefaultParallelism() =>
             TestAssembly.GetCustomAttribute<CollectionBehaviorAttribute>() switch

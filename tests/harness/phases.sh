@@ -1,0 +1,106 @@
+# Sourced by tests/run. Defines the phases of a test run: phase_NAME runs one, and adds its results to the totals.
+# shellcheck shell=bash
+
+FULL_MINUTES=5
+
+# The phases of a full run, in order. Each names the build of out/bin that it needs, so that out/bin is built twice: with
+# fault injection, and then as it is shipped.
+# shellcheck disable=SC2034 # used by full.sh
+FULL_PHASES=(
+  {format,lint,lint-selftest,unit,web}:none
+  {native,missing-modules,lab,docker-20,nat,e2e,upgrade,upgrade-oldest,soak,rounds,load-soak}:faults
+  {runtimes,docker-long,package,image,kubernetes,services,arm64}:shipped
+)
+
+run_managed() {
+  run_suite "$1" 1 dotnet "tests/$1/bin/Release/net10.0/IpvlanActors.Tests.${1^}.dll" "${@:2}"
+}
+
+check_format() {
+  quietly "Failed to install CSharpier" dotnet tool restore
+  dotnet csharpier check . || fail "Run 'dotnet csharpier format .' and commit the changes."
+}
+
+# The can_* functions succeed if this machine can run PHASE. Otherwise they record that it was skipped.
+can_emulate() {
+  [ "$(uname -m)" = x86_64 ] || { skip_suite "$1" "the emulated kernel requires an x86-64 host"; false; }
+}
+
+can_create_links() {
+  kernel_has_ipvlan ||
+    unshare --net sh -c 'ip link add v0 type veth peer name v1 && ip link add link v0 name m0 type macvlan' 2> /dev/null ||
+    { skip_suite "$1" "the running kernel supports neither ipvlan nor macvlan"; false; }
+}
+
+can_run_kubernetes() {
+  [ -x "${KUBERNETES:-${XDG_CACHE_HOME:-$HOME/.cache}/ipvland/kubernetes/bin}/kubelet" ] ||
+    command -v micromamba > /dev/null ||
+    { skip_suite "$1" "install micromamba, or set KUBERNETES to a directory with the Kubernetes binaries"; false; }
+}
+
+phase_format() { run_suite format 1 single_test check_format; }
+phase_lint() { run_suite lint 1 single_test tests/lint/run; }
+phase_lint-selftest() { run_suite lint-selftest 1 single_test tests/lint/selftest; }
+phase_unit() { run_managed unit "${FULL[@]}" "$@"; }
+phase_web() { run_managed web "${FULL[@]}" "$@"; }
+phase_lab() { run_lab lab "${FULL[@]}" "$@"; }
+phase_nat() { ! can_emulate nat || run_nat "$@"; }
+phase_e2e() { run_suite e2e 1 single_test "${E2E[@]}"; }
+phase_upgrade() { run_suite upgrade 1 tests/upgrade/run --built "${FULL[@]}" "$@"; }
+phase_runtimes() { run_suite runtimes 1 tests/runtimes/run --built "$@"; }
+phase_soak() { run_soak "${1:-$FULL_MINUTES}"; }
+phase_rounds() { ! can_create_links rounds || run_rounds "${1:-$FULL_MINUTES}"; }
+phase_package() { run_suite package 1 single_test tests/package/run --built; }
+phase_image() { run_suite image 1 single_test tests/package/image --built; }
+phase_arm64() { run_suite arm64 1 tests/package/arm64; }
+
+E2E=(tests/package/hosts --built tests/package/recovery)
+
+phase_native() {
+  quietly "Failed to build tests/native" dotnet publish tests/native -c Release -r "$RID" -o out/native -v quiet
+  run_suite native 1 out/native/IpvlanActors.Tests.Native "$@"
+}
+
+# This test needs a kernel that lacks a module, so it is skipped in lab kernels.
+phase_missing-modules() {
+  if kernel_has_ipvlan; then
+    skip_suite missing-modules "the running kernel lacks no module"
+  else
+    run_suite missing-modules 1 dotnet "$LAB_PROGRAM" Probe_suggests_modprobe
+  fi
+}
+
+phase_docker-20() {
+  if [[ $(/usr/sbin/dockerd --version 2>&1) = *" 20.10."* ]]; then
+    LAB_PATH=$SYSTEM_PATH run_lab docker-20 --without Docker.Long Docker
+  else
+    skip_suite docker-20 "Docker 20.10 is available only on Debian 12"
+  fi
+}
+
+phase_upgrade-oldest() {
+  run_suite upgrade-oldest 1 env --unset IPVLAND_PREVIOUS IPVLAND_RELEASE="$(tail -n 1 tests/upgrade/releases)" \
+    tests/upgrade/run --built --full
+}
+
+phase_load-soak() {
+  ! can_create_links load-soak ||
+    run_suite load-soak 1 single_test env IPVLAND_AS_BUILT=1 tests/bench/run soak $FULL_MINUTES
+}
+
+phase_docker-long() {
+  host/docker-plugin/build --built || { record_failure "docker-long: the managed plugin was not built"; return; }
+  # The managed plugin writes to /var/lib/ipvland, so keep it off the real machine.
+  IPVLAND_LAB=uml run_lab docker-long Docker.Long
+}
+
+phase_kubernetes() {
+  can_run_kubernetes kubernetes || return 0
+  run_suite kubernetes 1 single_test tests/package/kubernetes --built
+  [ -n "${MULTUS:-}" ] || skip_suite multus "set MULTUS to the path of a Multus binary"
+}
+
+phase_services() {
+  ! { can_run_kubernetes services && can_emulate services; } ||
+    run_suite services 1 single_test tests/package/services/run --built
+}

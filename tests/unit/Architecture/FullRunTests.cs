@@ -1,0 +1,62 @@
+using System.Diagnostics;
+using IpvlanActors.Tests.Unit.Support;
+using Xunit;
+
+namespace IpvlanActors.Tests.Unit.Architecture;
+
+/// <summary>Tests how <c>tests/run full</c> resumes, in a new repository with phases that only report a result.</summary>
+public sealed class FullRunTests : IDisposable
+{
+    private const string Harness = """
+        set -euo pipefail
+        . "$0/host/setup.sh"; . "$0/tests/harness/results.sh"; . "$0/tests/harness/full.sh"
+        FULL_PHASES=(one:none two:faults three:shipped) RESULTS=out/$(describe_source)
+        build_faults() { echo "ran faults"; }
+        build_shipped() { echo "ran shipped"; }
+        phase_one() { echo "ran one"; run_suite one 1 single_test true; }
+        phase_two() { echo "ran two"; run_suite two 1 single_test test -e out/fixed; }
+        phase_three() { echo "ran three"; run_suite three 1 single_test true; }
+        check_phase_names "$@"
+        run_full "$@"
+        print_summary
+        """;
+
+    private const string Commit = "git -c user.name=test -c user.email=test@example.org commit -qam change";
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("ipvland-full-").FullName;
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [Fact]
+    public async Task Run_repeats_only_failed_and_named_phases_until_the_source_changes()
+    {
+        await Run($"git init -q; echo out > .gitignore; git add .; {Commit}");
+        Assert.Equal((1, "one faults two shipped three", "2 passed, 1 failed, 0 skipped"), await Run(Harness));
+
+        await Run("touch out/fixed");
+        Assert.Equal((0, "faults two", "3 passed, 0 failed, 0 skipped"), await Run(Harness));
+        Assert.Equal((0, "shipped three", "1 passed, 0 failed, 0 skipped"), await Run(Harness, "three"));
+        Assert.Equal((1, "", ""), await Run(Harness, "four"));
+
+        foreach (var change in (string[])["echo a > file", "echo b > file", $"git add .; {Commit}"])
+        {
+            await Run(change);
+            Assert.Equal("one faults two shipped three", (await Run(Harness)).Steps);
+        }
+    }
+
+    private async Task<(int Code, string Steps, string LastLine)> Run(string script, params string[] arguments)
+    {
+        var start = new ProcessStartInfo("bash", ["-c", script, Repository.Root, .. arguments])
+        {
+            WorkingDirectory = _folder,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
+        using var process = Process.Start(start)!;
+        var lines = (await process.StandardOutput.ReadToEndAsync()).TrimEnd().Split('\n');
+        await process.WaitForExitAsync();
+        var steps = lines.Where(line => line.StartsWith("ran ", StringComparison.Ordinal)).Select(line => line[4..]);
+        return (process.ExitCode, string.Join(' ', steps), lines[^1]);
+    }
+}
