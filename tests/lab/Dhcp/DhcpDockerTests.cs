@@ -5,7 +5,6 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Dhcp;
 
 /// <summary>Tests <c>addresses=dhcp</c> with real Docker and dnsmasq.</summary>
-[Trait("run", "full")]
 public sealed class DhcpDockerTests(DockerHostFixture fixture) : DockerHostTestBase(fixture)
 {
     [DhcpDockerFact]
@@ -37,6 +36,7 @@ public sealed class DhcpDockerTests(DockerHostFixture fixture) : DockerHostTestB
     }
 
     [DhcpDockerFact]
+    [Trait("run", "full")]
     public async Task Auto_created_dual_stack_network_works_across_a_dockerd_restart()
     {
         await using var server = new DhcpLan(Router);
@@ -55,6 +55,7 @@ public sealed class DhcpDockerTests(DockerHostFixture fixture) : DockerHostTestB
     }
 
     [DhcpDockerFact]
+    [Trait("run", "full")]
     public async Task Errors_name_the_IPAM_driver_to_use_or_the_missing_server()
     {
         const string Create = "network create -d ipvland -o parent=eth0 -o addresses=dhcp";

@@ -6,10 +6,10 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Dhcp;
 
 /// <summary>Tests <c>addresses=dhcp</c> with real Podman, the CNI plugin's binary and dnsmasq.</summary>
-[Trait("run", "full")]
 public sealed class DhcpPluginTests(SingleHostFixture fixture) : DhcpTestBase(fixture)
 {
     [NetavarkFact(DhcpLan.Dnsmasq)]
+    [Trait("run", "full")]
     public async Task Podman_example_applies_the_lease_and_keeps_it_across_a_restart_and_a_reload()
     {
         await Server.StartDnsmasq(DhcpRuntimeExamples.ServerOptions);

@@ -6,7 +6,6 @@ using static IpvlanActors.Tests.Lab.Dns.DnsTools;
 namespace IpvlanActors.Tests.Lab.Dns;
 
 /// <summary>Tests names through Docker's embedded resolver, with the manual's --dns options.</summary>
-[Trait("run", "full")]
 public sealed class DockerDnsTests() : TwoDockerHostsTestBase(autoCreate: true)
 {
     private const string Run = $"run --net shop --dns {Local} --dns 10.7.0.1";

@@ -5,7 +5,6 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Docker;
 
 /// <summary>Runs the manual's two-host Compose example verbatim.</summary>
-[Trait("run", "full")]
 public sealed partial class ComposeTests() : TwoDockerHostsTestBase(autoCreate: true)
 {
     [DockerFact]

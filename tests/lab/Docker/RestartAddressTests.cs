@@ -3,7 +3,6 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Docker;
 
-[Trait("run", "full")]
 public sealed class RestartAddressTests() : TwoDockerHostsTestBase(autoCreate: false)
 {
     [DockerFact]

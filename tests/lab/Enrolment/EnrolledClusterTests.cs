@@ -6,7 +6,6 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Enrolment;
 
-[Trait("run", "full")]
 public sealed class EnrolledClusterTests : EnrolmentTestBase
 {
     [KernelFact]
@@ -26,6 +25,7 @@ public sealed class EnrolledClusterTests : EnrolmentTestBase
     }
 
     [KernelFact]
+    [Trait("run", "full")]
     public async Task Hosts_find_each_other_through_any_one_of_them_after_all_addresses_change()
     {
         await StartCluster(3);
@@ -56,6 +56,7 @@ public sealed class EnrolledClusterTests : EnrolmentTestBase
     }
 
     [KernelFact]
+    [Trait("run", "full")]
     public async Task Promoted_host_gets_the_CA_key_from_the_standby_and_readmits_the_wiped_first_host()
     {
         await StartCluster(3);
@@ -73,6 +74,7 @@ public sealed class EnrolledClusterTests : EnrolmentTestBase
     }
 
     [KernelFact]
+    [Trait("run", "full")]
     public async Task Backup_restores_the_CA_after_both_holders_are_lost()
     {
         await StartCluster(3);
@@ -96,6 +98,7 @@ public sealed class EnrolledClusterTests : EnrolmentTestBase
     }
 
     [KernelFact]
+    [Trait("run", "full")]
     public async Task Certificates_renew_automatically_unless_they_expired_on_a_host_without_the_CA_key()
     {
         await StartCluster(3);
@@ -118,6 +121,7 @@ public sealed class EnrolledClusterTests : EnrolmentTestBase
     }
 
     [KernelFact]
+    [Trait("run", "full")]
     public async Task Remaining_host_becomes_the_standby_when_the_standby_leaves()
     {
         await StartCluster(3);
@@ -126,6 +130,7 @@ public sealed class EnrolledClusterTests : EnrolmentTestBase
     }
 
     [KernelFact]
+    [Trait("run", "full")]
     public async Task Fixed_address_is_available_after_its_block_owner_leaves_a_borrower_behind()
     {
         await StartCluster(3);

@@ -5,7 +5,6 @@ using static IpvlanActors.Tests.Lab.Nat.AddressEcho;
 namespace IpvlanActors.Tests.Lab.Nat;
 
 /// <summary>Tests <c>nat=on</c> with a dockerd that has its default bridge and iptables rules.</summary>
-[Trait("run", "full")]
 public sealed class NatDockerTests(NatHostFixture fixture) : IClassFixture<NatHostFixture>, IAsyncLifetime
 {
     public Task InitializeAsync() => fixture.Docker.Start();
@@ -32,6 +31,7 @@ public sealed class NatDockerTests(NatHostFixture fixture) : IClassFixture<NatHo
     }
 
     [NatFact]
+    [Trait("run", "full")]
     public async Task VLAN_parent_works_once_the_rule_that_doctor_suggests_is_added()
     {
         const string Rule = "iptables -t filter -I DOCKER-USER -d 10.6.0.0/24 -j ACCEPT";

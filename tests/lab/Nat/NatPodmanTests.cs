@@ -6,7 +6,6 @@ using static IpvlanActors.Tests.Lab.Nat.AddressEcho;
 namespace IpvlanActors.Tests.Lab.Nat;
 
 /// <summary>Publishes ports with real Podman, through netavark and through its CNI backend.</summary>
-[Trait("run", "full")]
 public sealed class NatPodmanTests(NatHostFixture fixture) : IClassFixture<NatHostFixture>
 {
     [NatNetavarkFact]
@@ -32,6 +31,7 @@ public sealed class NatPodmanTests(NatHostFixture fixture) : IClassFixture<NatHo
     }
 
     [NatCniFact]
+    [Trait("run", "full")]
     public async Task CNI_runtime_publishes_its_port_mappings_until_the_container_is_removed()
     {
         using var podman = new CniPodman();

@@ -10,7 +10,6 @@ public sealed class NatRackFixture : TwoRackFixture
     protected override string? SkipReason => NatFactAttribute.SkipReason;
 }
 
-[Trait("run", "full")]
 public sealed class NatRackTests(NatRackFixture racks) : IClassFixture<NatRackFixture>
 {
     [NatFact]
@@ -32,6 +31,7 @@ public sealed class NatRackTests(NatRackFixture racks) : IClassFixture<NatRackFi
     }
 
     [NatFact]
+    [Trait("run", "full")]
     public async Task Docker_container_fetches_a_page_serves_a_port_and_reaches_another_rack()
     {
         await racks.H1.CreateNetwork("--subnet 10.8.0.0/24 -o parent=eth0 -o nat=on shop");

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Nat;
 
-/// <summary>A test that is skipped unless the kernel supports NAT. 'tests/run nat' boots such a kernel.</summary>
+/// <summary>A test that is skipped unless the kernel supports NAT.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class NatFactAttribute : FactAttribute
 {

@@ -3,7 +3,6 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Nat;
 
-[Trait("run", "full")]
 public sealed class NatSystemdTests
 {
     private const string TestScript = """
@@ -26,8 +25,8 @@ public sealed class NatSystemdTests
     private sealed class SystemdNatFactAttribute : FactAttribute
     {
         public SystemdNatFactAttribute() =>
-            Skip = Environment.GetEnvironmentVariable("VMLAB") is null
-                ? "needs the emulated kernel. Run 'tests/run nat'."
-                : SystemdScript.SkipReason;
+            Skip = (Environment.GetEnvironmentVariable("VMLAB") ?? Environment.GetEnvironmentVariable("UMLAB")) is null
+                ? "needs a lab kernel. Run 'tests/run nat'."
+                : NatFactAttribute.SkipReason ?? SystemdScript.SkipReason;
     }
 }

@@ -8,7 +8,6 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Nat;
 
 /// <summary>Tests the nftables table and conntrack against the real nft and kernel, without ipvlan.</summary>
-[Trait("run", "full")]
 public sealed class NatTableTests : IDisposable
 {
     private static readonly NatRules Rules = new(

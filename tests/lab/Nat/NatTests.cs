@@ -6,7 +6,6 @@ using static IpvlanActors.Tests.Lab.Nat.AddressEcho;
 namespace IpvlanActors.Tests.Lab.Nat;
 
 /// <summary>Tests <c>nat=on</c> with the daemon on one host. Each test has its own subnets and host ports.</summary>
-[Trait("run", "full")]
 public sealed class NatTests(NatHostFixture fixture) : IClassFixture<NatHostFixture>
 {
     private const string Web = "/run/netns/web";
@@ -51,6 +50,7 @@ public sealed class NatTests(NatHostFixture fixture) : IClassFixture<NatHostFixt
     }
 
     [NatFact]
+    [Trait("run", "full")]
     public async Task UDP_client_that_keeps_sending_reaches_the_next_owner_of_a_port()
     {
         const string Port = "192.168.1.250:8053";
@@ -67,6 +67,7 @@ public sealed class NatTests(NatHostFixture fixture) : IClassFixture<NatHostFixt
     }
 
     [NatFact]
+    [Trait("run", "full")]
     public async Task VLAN_parent_uses_the_hosts_default_route_once_forwarding_is_on()
     {
         await Host.CreateNetwork("--subnet 10.6.0.0/24 --subnet fd06::/64 -o parent=eth0.20 -o nat=on vlan_net");

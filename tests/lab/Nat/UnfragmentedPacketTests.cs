@@ -7,11 +7,7 @@ using Route = IpvlanActors.Domain.Kernel.Route;
 
 namespace IpvlanActors.Tests.Lab.Nat;
 
-/// <summary>
-/// Tests the filter for IPv4 packets without the DF flag in tunnels over IPv6. It runs with the NAT tests, because only
-/// their kernel has cls_bpf.
-/// </summary>
-[Trait("run", "full")]
+/// <summary>Tests the filter for IPv4 packets without the DF flag in tunnels over IPv6.</summary>
 public sealed class UnfragmentedPacketTests : IDisposable
 {
     private const Needs Features = Needs.Tunnels | Needs.Ipvlan | Needs.BpfFilters;
@@ -37,6 +33,7 @@ public sealed class UnfragmentedPacketTests : IDisposable
     }
 
     [KernelFact(Features)]
+    [Trait("run", "full")]
     public void Filter_follows_the_hosts_and_is_repaired_and_removed()
     {
         foreach (var hosts in new[] { 210, 2 })

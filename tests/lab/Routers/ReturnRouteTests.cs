@@ -5,7 +5,6 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Routers;
 
 /// <summary>Tests the findings of <c>doctor</c> about the path between containers and the router.</summary>
-[Trait("run", "full")]
 public sealed class ReturnRouteTests(SingleHostFixture fixture) : SingleHostTestBase(fixture)
 {
     [LabFact]
@@ -39,6 +38,7 @@ public sealed class ReturnRouteTests(SingleHostFixture fixture) : SingleHostTest
     }
 
     [LabFact]
+    [Trait("run", "full")]
     public async Task Doctor_reports_a_host_filter_that_drops_L3S_traffic_in_either_direction()
     {
         await Router.Ip("route add 10.62.0.0/16 via 192.168.1.250");

@@ -5,7 +5,6 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Slaac;
 
 /// <summary>Tests <c>addresses6=slaac</c> with a real dockerd, which moves the link and disables IPv6 on it.</summary>
-[Trait("run", "full")]
 public sealed class SlaacDockerTests(DockerHostFixture fixture) : DockerHostTestBase(fixture)
 {
     [DnsFact(Dockerd.Program, Dockerd.Client, Dockerd.Compose, Dockerd.Containerd)]

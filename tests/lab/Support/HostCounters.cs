@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
+using System.Text;
 using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Support;
@@ -13,7 +14,14 @@ internal static class HostCounters
     private const int WebPort = 7440;
 
     /// <summary>Returns the number of completed reconciliations from the daemon's metrics.</summary>
-    public static async Task<long> CountReconciliations(this LabHost host)
+    public static async Task<long> CountReconciliations(this LabHost host) =>
+        (await host.ReadWebPage("/metrics"))
+            .Split('\n')
+            .Where(line => line.StartsWith("ipvland_reconcile_duration_seconds_count", StringComparison.Ordinal))
+            .Sum(line => ParseColumn(line, 1));
+
+    /// <summary>Returns the headers and body of a successful response from the daemon's web port.</summary>
+    public static async Task<string> ReadWebPage(this LabHost host, string path)
     {
         using var timeout = new CancellationTokenSource(Machine.ScaleTimeout(10));
         using var client = host.Namespace.Enter(() => new TcpClient(AddressFamily.InterNetwork));
@@ -23,17 +31,14 @@ internal static class HostCounters
         }
         catch (SocketException e)
         {
-            throw new LabException($"Failed to connect to the metrics port: {e.Message}", e);
+            throw new LabException($"Failed to connect to the web port: {e.Message}", e);
         }
 
-        var request = "GET /metrics HTTP/1.0\r\nHost: localhost\r\n\r\n"u8.ToArray();
+        var request = Encoding.ASCII.GetBytes($"GET {path} HTTP/1.0\r\nHost: localhost\r\n\r\n");
         await client.GetStream().WriteAsync(request, timeout.Token);
         using var response = new StreamReader(client.GetStream());
         Assert.Equal("HTTP/1.1 200 OK", await response.ReadLineAsync(timeout.Token));
-        return (await response.ReadToEndAsync(timeout.Token))
-            .Split('\n')
-            .Where(line => line.StartsWith("ipvland_reconcile_duration_seconds_count", StringComparison.Ordinal))
-            .Sum(line => ParseColumn(line, 1));
+        return await response.ReadToEndAsync(timeout.Token);
     }
 
     /// <summary>

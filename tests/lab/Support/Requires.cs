@@ -16,7 +16,7 @@ public enum Needs
     /// <summary>The tc filters and actions that redirect packets into a tunnel.</summary>
     Tunnels = 8,
 
-    /// <summary>tc filters with a classic BPF program, which User-Mode Linux lacks.</summary>
+    /// <summary>tc filters with a classic BPF program.</summary>
     BpfFilters = 16,
 }
 
@@ -54,7 +54,7 @@ public static class Requires
             || (required.HasFlag(Needs.Dummy) && !available.Dummy);
         return missing ? $"needs {required}: {string.Join(" ", available.Problems)}"
             : required.HasFlag(Needs.Tunnels) && !CanTunnel.Value ? "needs a kernel with cls_flower and act_tunnel_key"
-            : required.HasFlag(Needs.BpfFilters) && !HasBpfFilters.Value ? "needs cls_bpf. Run 'tests/run nat'."
+            : required.HasFlag(Needs.BpfFilters) && !HasBpfFilters.Value ? "needs a kernel with cls_bpf"
             : null;
     }
 

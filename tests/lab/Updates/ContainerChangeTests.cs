@@ -4,7 +4,6 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Updates;
 
 /// <summary>Tests changes that containers and other programs make to links that ipvland uses.</summary>
-[Trait("run", "full")]
 public class ContainerChangeTests(SingleHostFixture fixture) : SingleHostTestBase(fixture)
 {
     [LabFact]
@@ -36,6 +35,7 @@ public class ContainerChangeTests(SingleHostFixture fixture) : SingleHostTestBas
     }
 
     [LabFact]
+    [Trait("run", "full")]
     public async Task Container_keeps_its_routes_and_mtu_when_the_parent_flaps_and_changes_its_mtu()
     {
         await Host.Namespace.Ip("link add link eth0 name eth0.140 up type vlan id 140");
