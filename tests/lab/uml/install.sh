@@ -24,7 +24,7 @@ trap 'rm -rf "$WORK"' EXIT
 mkdir -p "$WORK"/{state/lists/partial,cache/archives/partial,files}
 
 # apt with lists of its own, so that nothing of the machine's changes, and the signatures are checked all the same
-MIRROR=$(apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' | grep -v security | head -1)
+MIRROR=$(apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' | grep -v security | sed -n 1p)
 KEYS=/usr/share/keyrings/debian-archive-keyring.gpg
 echo "deb [signed-by=$KEYS] ${MIRROR:-http://deb.debian.org/debian/} $SUITE main" > "$WORK/sources.list"
 APT=(apt-get -qq -o Dir::State="$WORK/state" -o Dir::State::status=/dev/null -o Dir::Cache="$WORK/cache"
