@@ -41,6 +41,8 @@ install_debian_packages() {
     ! may_select 'dhcp|lease' || optional+=(dnsmasq-base:/usr/sbin/dnsmasq)
     [[ "${FULL[*]} ${ARGUMENTS[*]}" != *--full* ]] || ! may_select 'dhcp|lease|kea' ||
       optional+=(kea-dhcp4-server:/usr/sbin/kea-dhcp4 bind9-dnsutils:/usr/bin/dig)
+    [[ "${FULL[*]} ${ARGUMENTS[*]}" != *--full* ]] || ! may_select firewall ||
+      optional+=(ufw:/usr/sbin/ufw firewalld:/usr/sbin/firewalld dbus-daemon:dbus-daemon)
     ! may_select 'rout|bgp' || optional+=(bird2:/usr/sbin/bird frr:/usr/lib/frr/bgpd)
     ! may_select wireguard || optional+=(wireguard-go:wireguard-go wireguard-tools:wg)
   fi
