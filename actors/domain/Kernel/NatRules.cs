@@ -20,6 +20,19 @@ public sealed record NatRules(
     public static NatRules Unknown { get; } = new([], [], []);
 
     /// <summary>
+    /// The UDP port of the cluster's tunnels, or null on a standalone host. Masqueraded packets must not reach it,
+    /// because tunnels trust the host's address. It is closed for every destination: a tunnel listens on all addresses
+    /// of its host, which other hosts do not know, and a host can join while this daemon is stopped.
+    /// </summary>
+    public ushort? TunnelPort { get; init; }
+
+    /// <summary>
+    /// The parent of each IPv6 subnet that uses NAT. The table keeps their traffic to <see cref="Routed"/> on that
+    /// link, because the policy rules that confine other IPv6 subnets would also confine translated traffic.
+    /// </summary>
+    public ImmutableArray<(Prefix Subnet, LinkName Parent)> Confined { get; init; } = [];
+
+    /// <summary>
     /// Returns whether a connection is untranslated although these rules apply to it. The kernel evaluates NAT rules
     /// only for the first packet, so a flow that began without them stays broken for as long as it keeps sending.
     /// </summary>
@@ -41,6 +54,8 @@ public sealed record NatRules(
 
     public bool Equals(NatRules? other) =>
         other is not null
+        && TunnelPort == other.TunnelPort
+        && Confined.SequenceEqual(other.Confined)
         && Sources.SequenceEqual(other.Sources)
         && Routed.SequenceEqual(other.Routed)
         && Forwards.SequenceEqual(other.Forwards);

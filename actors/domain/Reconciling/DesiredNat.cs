@@ -15,7 +15,7 @@ public static class DesiredNat
 {
     /// <param name="leaving">Endpoints that the journal still shows as joined, but whose ports must be closed.</param>
     /// <returns>The rules, or null if no network on this host uses NAT.</returns>
-    public static NatRules? GetRules(HostView view, IReadOnlySet<EndpointId>? leaving = null)
+    public static NatRules? GetRules(HostView view, Fabric? fabric = null, IReadOnlySet<EndpointId>? leaving = null)
     {
         var sources = GetSubnets(GetNetworks(view));
         if (sources.IsEmpty)
@@ -27,7 +27,17 @@ public static class DesiredNat
             .OrderBy(e => e.Created)
             .SelectMany(GetForwards);
         // L2 subnets are masqueraded too, because the machines on them have no route back to L3S containers.
-        return new(sources, GetSubnets(view.Networks.Values.Where(n => n.Spec is { IsRouted: true })), [.. forwards]);
+        return new(sources, GetSubnets(view.Networks.Values.Where(n => n.Spec is { IsRouted: true })), [.. forwards])
+        {
+            TunnelPort = fabric?.LocalVtep?.Port,
+            Confined =
+            [
+                .. GetNetworks(view)
+                    .SelectMany(n => n.Spec!.Subnets, (n, subnet) => (subnet.Prefix, n.Parent!.Name))
+                    .Where(s => s.Prefix.Family == IpFamily.V6)
+                    .OrderBy(s => s.Prefix.First),
+            ],
+        };
     }
 
     /// <summary>Returns whether the rules masquerade a connection between these addresses.</summary>

@@ -70,5 +70,5 @@ internal sealed class NatRequests(NodeContext node, NetlinkWorkerPool netlink, I
         node.View.Current.Endpoints.GetValueOrDefault(endpoint) is { Spec.Published: not null };
 
     private Task<OpsApplied> SetTable(IReadOnlySet<EndpointId> leaving) =>
-        netlink.Apply([new SetNat(DesiredNat.GetRules(node.View.Current, leaving))]);
+        netlink.Apply([new SetNat(DesiredNat.GetRules(node.View.Current, node.Fabric, leaving))]);
 }

@@ -71,7 +71,7 @@ internal sealed class ReconcileRun(
                 .. desired.Slaves.Where(s => !leaving.Contains(s.Endpoint) && stale?.Contains(s.Endpoint) != true),
             ],
             Routes = node.Announcements.Apply(desired.Routes),
-            Nat = desired.Nat is null ? null : DesiredNat.GetRules(view, leaving),
+            Nat = desired.Nat is null ? null : DesiredNat.GetRules(view, node.Fabric, leaving),
             Configured = links.Configured,
             EndpointsToRepair = desired.EndpointsToRepair.Union(_repairs),
         };

@@ -29,6 +29,11 @@ internal static class NftRuleset
         [
             Add("chain", new() { ["name"] = "ports" }),
             Add("chain", new() { ["name"] = "mark_translated" }),
+            Add("chain", new() { ["name"] = "confine" }),
+            // Precedes destination NAT, which gives replies to the host's own clients a loopback destination.
+            BaseChain("protect_loopback", "filter", "output", -300),
+            // Precedes source NAT. Unlike a NAT chain, it also sees the packets of connections that already exist.
+            BaseChain("isolate", "filter", "postrouting", 99),
             BaseChain("prerouting", "nat", "prerouting", -100),
             BaseChain("output", "nat", "output", -100),
             BaseChain("reroute", "route", "output", -150),
@@ -47,8 +52,20 @@ internal static class NftRuleset
             Rule("mark_translated", Match(Key("ct", "direction"), "original"), Mark()),
             Rule("mark_translated", IsForwardedPort(), Mark()),
             Rule("mark_translated", IsLocal("=="), Mark()),
+            Rule("confine", Match(Key("ct", "direction"), "reply"), Statement("return")),
+            Rule("confine", IsForwardedPort(), Statement("return")),
+            Rule("confine", IsLocal("=="), Statement("return")),
             .. ForFamily(rules, IpFamily.V4),
             .. ForFamily(rules, IpFamily.V6),
+            Rule(
+                "isolate",
+                Match(Address(IpFamily.V6, "saddr"), "@sources6"),
+                Match(Address(IpFamily.V6, "daddr"), "@routed6"),
+                Jump("confine")
+            ),
+            .. rules.Confined.Select(c => Confine(c.Subnet, c.Parent)),
+            ProtectLoopback(Loopback4),
+            ProtectLoopback(Loopback6),
             MasqueradeLocalClient(IpFamily.V4, Value(Loopback4)),
             .. rules.Forwards.Select(Forward),
         ];
@@ -63,11 +80,32 @@ internal static class NftRuleset
             Rule("reroute", [.. IsOutbound(), Jump("mark_translated")]),
             Rule("postrouting", [.. IsOutbound(), IsLocal("!="), Statement("masquerade")]),
             MasqueradeLocalClient(family, $"@{routed}"),
+            .. rules.TunnelPort is { } port ? [ProtectTunnels(port)] : Array.Empty<JsonNode>(),
         ];
+
+        JsonNode ProtectTunnels(ushort port) =>
+            Rule("isolate", [Match(Payload("udp", "dport"), port), .. IsOutbound(), IsLocal("!="), Statement("drop")]);
 
         JsonNode[] IsOutbound() =>
             [Match(Address(family, "saddr"), $"@{sources}"), Match(Address(family, "daddr"), $"@{routed}", "!=")];
     }
+
+    /// <summary>Drops containers' packets for a loopback address, which the host would route like its own.</summary>
+    private static JsonObject ProtectLoopback(Prefix loopback) =>
+        Rule(
+            "protect_loopback",
+            Match(Address(loopback.Family, "daddr"), Value(loopback)),
+            IsLocal("!=", "saddr"),
+            Statement("drop")
+        );
+
+    private static JsonObject Confine(Prefix subnet, LinkName parent) =>
+        Rule(
+            "confine",
+            Match(Address(subnet.Family, "saddr"), Value(subnet)),
+            Match(Key("meta", "oifname"), parent.Value, "!="),
+            Statement("drop")
+        );
 
     /// <summary>
     /// Hides a client that the container would reply to directly. Such a reply would bypass the host, and so keep the
@@ -153,8 +191,8 @@ internal static class NftRuleset
 
     private static JsonObject IsForwardedPort() => Match(Key("ct", "status"), "dnat", "in");
 
-    private static JsonObject IsLocal(string op) =>
-        Match(Statement("fib", new() { ["result"] = "type", ["flags"] = "daddr" }), "local", op);
+    private static JsonObject IsLocal(string op, string address = "daddr") =>
+        Match(Statement("fib", new() { ["result"] = "type", ["flags"] = address }), "local", op);
 
     private static JsonObject Jump(string chain) => Statement("jump", new() { ["target"] = chain });
 
