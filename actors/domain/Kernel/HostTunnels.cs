@@ -22,6 +22,12 @@ public sealed record HostTunnels(
     /// </summary>
     public bool NeedsRepair { get; init; }
 
+    /// <summary>
+    /// The destinations that each link may send into the tunnels. The receiver selects the parent by destination, so a
+    /// parent that sends only to its own networks reaches only their parent on the other host, whatever its name.
+    /// </summary>
+    public ImmutableHashSet<TunnelDestination> Destinations { get; init; } = [];
+
     /// <summary>Whether IPv4 fragments pass through <see cref="Ownership.TunnelFragmenter"/>.</summary>
     public bool HasFragmenter => Self.Address.IsV6;
 
@@ -43,8 +49,20 @@ public sealed record HostTunnels(
         ImmutableHashSet<TunnelHop> hops = [.. routes.Select(TunnelHop.FromRoute).OfType<TunnelHop>()];
         if (hops.IsEmpty)
             return null;
+        var parents = hops.Select(h => h.Link).ToHashSet();
+        List<TunnelDestination> destinations =
+        [
+            .. subnets.Where(s => parents.Contains(s.Parent)).Select(s => new TunnelDestination(s.Parent, s.Subnet)),
+        ];
         if (hasInnerAddresses)
         {
+            destinations.AddRange(
+                parents.Append(Ownership.TunnelBridge).Select(l => new TunnelDestination(l, TunnelHop.InnerAddresses))
+            );
+
+            // Packets from the fragmenter link return through the bridge. They were checked on their way there.
+            if (self.Address.IsV6)
+                destinations.Add(new(Ownership.TunnelBridge, PolicyRule.AnySource(IpFamily.V4)));
             hops = hops.Union(hops.Select(h => TunnelHop.ToInnerAddress(h.Host)));
             subnets = subnets.Append(
                 (Prefix.Create(self.InnerAddress, self.InnerAddress.BitWidth), Ownership.TunnelBridge)
@@ -53,8 +71,20 @@ public sealed record HostTunnels(
 
         // Two IPv6 hosts can hash to the same gateway address. Keep the host with the lower address.
         hops = [.. hops.OrderBy(h => h.Host).DistinctBy(h => (h.Link, h.Gateway))];
-        return new(self, hops, subnets.DistinctBy(s => s.Subnet).ToImmutableDictionary(s => s.Subnet, s => s.Parent));
+        return new(self, hops, subnets.DistinctBy(s => s.Subnet).ToImmutableDictionary(s => s.Subnet, s => s.Parent))
+        {
+            Destinations = [.. destinations],
+        };
     }
+
+    /// <summary>Also lets the link of each route send to the route's destination.</summary>
+    public HostTunnels WithDestinations(IEnumerable<Route> routes) =>
+        this with
+        {
+            Destinations = Destinations.Union(
+                routes.Select(r => new TunnelDestination(r.Device!.Value, r.Destination))
+            ),
+        };
 
     /// <summary>Also delivers packets for the host's own addresses on the parents that tunnelled routes use.</summary>
     public HostTunnels WithHostAddresses(ObservedKernel kernel)
@@ -74,10 +104,18 @@ public sealed record HostTunnels(
         && Self == other.Self
         && NeedsRepair == other.NeedsRepair
         && Hops.SetEquals(other.Hops)
+        && Destinations.SetEquals(other.Destinations)
         && Subnets.Count == other.Subnets.Count
         && Subnets.All(s => other.Subnets.TryGetValue(s.Key, out var parent) && parent == s.Value);
 
     public override int GetHashCode() => HashCode.Combine(Self, Hops.Count, Subnets.Count);
+}
+
+/// <summary>Permits packets from a link to enter the tunnels if their destination is in the prefix.</summary>
+public readonly record struct TunnelDestination(LinkName Link, Prefix Prefix)
+{
+    /// <summary>Whether only ICMPv6 is permitted. Parents use the hosts' inner addresses only for probes.</summary>
+    public bool IsProbeOnly => Prefix == TunnelHop.InnerAddresses && Link != Ownership.TunnelBridge;
 }
 
 /// <summary>A host's VXLAN tunnel endpoint (VTEP).</summary>
@@ -97,6 +135,10 @@ public readonly record struct TunnelHop(LinkName Link, Ip Gateway, Ip Host)
     private const ulong LinkLocalPrefix = 0xFE80_0000_0000_0000;
 
     private const ulong IsatapMarker = 0x0000_5EFE_0000_0000;
+
+    /// <summary>The prefix of all hosts' addresses inside the tunnels.</summary>
+    public static Prefix InnerAddresses { get; } =
+        Prefix.Create(Ip.FromBits(LinkLocalPrefix, IsatapMarker, IpFamily.V6), 96);
 
     /// <summary>Returns the hop to a host's own address inside the tunnel.</summary>
     public static TunnelHop ToInnerAddress(Ip host) => new(Ownership.TunnelBridge, GetGateway(host, IpFamily.V6), host);

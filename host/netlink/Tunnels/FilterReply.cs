@@ -22,6 +22,9 @@ internal sealed record FilterReply(Filter Filter, Ip? Sender, Prefix? Destinatio
     /// <summary>The instructions of a classic BPF filter in hexadecimal, or an empty string.</summary>
     public string Program { get; init; } = "";
 
+    /// <summary>The name of the input link that it matches, or null if it has none or that link was deleted.</summary>
+    public string? InputLink { get; init; }
+
     /// <summary>Reads a link's ingress or egress filters in all chains.</summary>
     public static List<FilterReply> Read(NetlinkSocket socket, int link, uint parent) =>
         socket.Dump<FilterReply>(
@@ -53,6 +56,7 @@ internal sealed record FilterReply(Filter Filter, Ip? Sender, Prefix? Destinatio
         filter = new(Filter.FromHeader(header, chain), found.Sender, found.Subnet, found.Target)
         {
             Mac = found.Mac,
+            InputLink = found.InputLink,
             Program = found.Program ?? "",
         };
         return header.tcm_handle != 0;
@@ -70,6 +74,8 @@ internal sealed record FilterReply(Filter Filter, Ip? Sender, Prefix? Destinatio
         public ulong Mac { get; private set; }
 
         public string? Program { get; private set; }
+
+        public string? InputLink { get; private set; }
 
         public readonly Prefix? Subnet =>
             _destination is { } address && _mask is { } mask
@@ -104,6 +110,9 @@ internal sealed record FilterReply(Filter Filter, Ip? Sender, Prefix? Destinatio
                         break;
                     case TCA_FLOWER_KEY_ETH_DST:
                         Mac = NeighbourMessages.ReadMac(option.Value);
+                        break;
+                    case TCA_FLOWER_INDEV:
+                        InputLink = option.Text;
                         break;
                     case TCA_FLOWER_ACT:
                         ParseActions(option.Nested);

@@ -9,8 +9,9 @@ using static IpvlanActors.Netlink.Uapi.TrafficControl;
 namespace IpvlanActors.Netlink.Tunnels;
 
 /// <summary>
-/// The tc filters on the VXLAN link. An egress filter sets the tunnel destination. Incoming traffic is accepted from
-/// known hosts (chain 0) and redirected to the destination network's parent (chain 1). Everything else is dropped.
+/// The tc filters on the VXLAN link. An egress filter sets the tunnel destination and passes the packet on to
+/// <see cref="TunnelGuard"/>. Incoming traffic is accepted from known hosts (chain 0) and redirected to the destination
+/// network's parent (chain 1). Everything else is dropped.
 /// </summary>
 internal static class TunnelFilters
 {
@@ -19,17 +20,20 @@ internal static class TunnelFilters
     /// </summary>
     private const uint Vni = Ownership.RouteProtocol;
 
+    public const byte Icmpv6 = 58;
+
     private const ushort MatchPriority = 1;
     private const ushort ErrorPriority = 7;
     private const ushort DropPriority = 9;
 
     private const byte Icmp = 1;
-    private const byte Icmpv6 = 58;
     private const byte DestinationUnreachable = 3;
     private const byte PacketTooBig = 2;
 
     public static Filter ToHost(int tunnel, Ip host) =>
         new(tunnel, Filter.Egress, 0, MatchPriority, ETH_P_ALL, TunnelHop.GetHostNumber(host));
+
+    public static bool IsToHost(in Filter filter) => filter is { Parent: Filter.Egress, Priority: MatchPriority };
 
     public static Filter FromHost(int tunnel, Ip host) =>
         new(tunnel, Filter.Ingress, 0, MatchPriority, ETH_P_ALL, TunnelHop.GetHostNumber(host));
@@ -72,7 +76,7 @@ internal static class TunnelFilters
             ref writer,
             "tunnel_key",
             TCA_TUNNEL_KEY_PARMS,
-            new tc_tunnel_key { action = TC_ACT_PIPE, t_action = TCA_TUNNEL_KEY_ACT_SET }
+            new tc_tunnel_key { action = TC_ACT_UNSPEC, t_action = TCA_TUNNEL_KEY_ACT_SET }
         );
         writer.Address(host.IsV4 ? TCA_TUNNEL_KEY_ENC_IPV4_SRC : TCA_TUNNEL_KEY_ENC_IPV6_SRC, self.Address);
         writer.Address(host.IsV4 ? TCA_TUNNEL_KEY_ENC_IPV4_DST : TCA_TUNNEL_KEY_ENC_IPV6_DST, host);
@@ -105,13 +109,7 @@ internal static class TunnelFilters
         var filter = ToSubnet(tunnel, subnet);
         var options = FilterMessages.Begin(ref writer, sequence, filter, "flower");
         MatchProtocol(ref writer, filter);
-        Match(
-            ref writer,
-            subnet.Family == IpFamily.V4
-                ? (TCA_FLOWER_KEY_IPV4_DST, TCA_FLOWER_KEY_IPV4_DST_MASK)
-                : (TCA_FLOWER_KEY_IPV6_DST, TCA_FLOWER_KEY_IPV6_DST_MASK),
-            subnet
-        );
+        MatchDestination(ref writer, subnet);
         Redirect(ref writer, TCA_INGRESS_REDIR, parent);
         FilterMessages.End(ref writer, options);
     }
@@ -141,9 +139,18 @@ internal static class TunnelFilters
     public static void MatchProtocol(ref NetlinkWriter writer, in Filter filter) =>
         writer.U16(TCA_FLOWER_KEY_ETH_TYPE, BinaryPrimitives.ReverseEndianness(filter.Protocol));
 
-    public static void AddDefaultDrop(ref NetlinkWriter writer, uint sequence, int tunnel, uint chain)
+    public static void MatchDestination(ref NetlinkWriter writer, Prefix prefix) =>
+        Match(
+            ref writer,
+            prefix.Family == IpFamily.V4
+                ? (TCA_FLOWER_KEY_IPV4_DST, TCA_FLOWER_KEY_IPV4_DST_MASK)
+                : (TCA_FLOWER_KEY_IPV6_DST, TCA_FLOWER_KEY_IPV6_DST_MASK),
+            prefix
+        );
+
+    public static void AddDrop(ref NetlinkWriter writer, uint sequence, in Filter filter)
     {
-        var options = FilterMessages.Begin(ref writer, sequence, DefaultDrop(tunnel, chain), "matchall");
+        var options = FilterMessages.Begin(ref writer, sequence, filter, "matchall");
         WriteVerdict(ref writer, TCA_MATCHALL_ACT, TC_ACT_SHOT);
         FilterMessages.End(ref writer, options);
     }

@@ -54,6 +54,8 @@ internal sealed class TunnelOps(NetlinkConnection connection, HostLinks links)
             AssignInnerAddress(actual.Bridge, desired.Self);
         AddSubnetFilters(subnets, actual);
         ReconcileErrorFilters(subnets, actual);
+        var destinations = desired.Destinations.Where(d => connection.IndexOf(d.Link) != 0).ToHashSet();
+        actual.Guards.ForEach(guard => guard.Reconcile(destinations, _requests));
         AddHostFilters(hosts, desired.Self, actual);
         ReconcileNextHops(desired, actual);
 
@@ -108,10 +110,20 @@ internal sealed class TunnelOps(NetlinkConnection connection, HostLinks links)
             );
         }
 
-        foreach (var host in hosts.Where(h => !actual.Receivers.Contains(TunnelHop.GetHostNumber(h))))
+        var isComplete = true;
+        foreach (
+            var host in hosts.Where(h => actual.IsOutdated || !actual.Receivers.Contains(TunnelHop.GetHostNumber(h)))
+        )
         {
-            _requests.TryExecute($"failed to create the tunnel to {host}", (ref writer, sequence) =>
+            isComplete &= _requests.TryExecute($"failed to create the tunnel to {host}", (ref writer, sequence) =>
                 TunnelFilters.AddToHost(ref writer, sequence, actual.Link, self, host)
+            );
+        }
+
+        if (actual.IsOutdated && isComplete)
+        {
+            _requests.TryExecute("failed to update the alias of the tunnel link", (ref writer, sequence) =>
+                TunnelLink.Activate(ref writer, sequence, actual.Link, self)
             );
         }
     }
@@ -170,10 +182,10 @@ internal sealed class TunnelOps(NetlinkConnection connection, HostLinks links)
             FilterMessages.AddQdisc(ref writer, sequence, link, "clsact")
         );
         _requests.TryExecute("failed to add the default drop filter", (ref writer, sequence) =>
-            TunnelFilters.AddDefaultDrop(ref writer, sequence, link, 0)
+            TunnelFilters.AddDrop(ref writer, sequence, TunnelFilters.DefaultDrop(link, 0))
         );
         _requests.TryExecute("failed to add the default drop filter", (ref writer, sequence) =>
-            TunnelFilters.AddDefaultDrop(ref writer, sequence, link, 1)
+            TunnelFilters.AddDrop(ref writer, sequence, TunnelFilters.DefaultDrop(link, 1))
         );
         foreach (var index in new[] { bridge, link })
         {

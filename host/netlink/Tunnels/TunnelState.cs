@@ -26,6 +26,18 @@ internal sealed record TunnelState(
     HashSet<TunnelNeighbour> Neighbours
 )
 {
+    /// <summary>
+    /// The last word of the tunnel link's alias. Versions 0.10 and older do not recognize such an alias, so after a
+    /// rollback they re-create the links, which removes the guards that they could not maintain.
+    /// </summary>
+    private const string Guarded = "guarded";
+
+    /// <summary>Whether the link's egress filters are from version 0.10 or older, and bypass its guard.</summary>
+    public bool IsOutdated { get; private init; }
+
+    /// <summary>The guards of the tunnel link and the fragmenter link, if these exist.</summary>
+    public List<TunnelGuard> Guards { get; } = [];
+
     /// <summary>The link that refragments IPv4 packets, or null if there is none.</summary>
     public ObservedLink? Fragmenter { get; private init; }
 
@@ -53,6 +65,7 @@ internal sealed record TunnelState(
         {
             Fragmenter = Find(socket, Ownership.TunnelFragmenter),
             SupportsBpf = supportsBpf,
+            IsOutdated = link?.Alias.EndsWith(Guarded, StringComparison.Ordinal) == false,
             LacksInnerAddress =
                 bridge is { Up: true }
                 && !KernelTables.Addresses(socket, bridge.Index).Exists(a => a.Address.Address == self?.InnerAddress),
@@ -108,17 +121,21 @@ internal sealed record TunnelState(
                 .ToImmutableDictionary(s => s.Subnet, s => s.Parent!.Value)
         )
         {
+            Destinations = [.. Guards.SelectMany(g => g.Destinations)],
             NeedsRepair = NeedsRepair(),
         };
     }
 
     /// <summary>Returns the alias that marks the link as fully configured.</summary>
     public static string FormatAlias(TunnelEndpoint self) =>
-        string.Create(CultureInfo.InvariantCulture, $"{Ownership.TunnelAlias} {self.Address} {self.Port}");
+        string.Create(CultureInfo.InvariantCulture, $"{Ownership.TunnelAlias} {self.Address} {self.Port} {Guarded}");
 
     private void ReadEgressFilters(NetlinkSocket socket)
     {
         var qdiscs = socket.Dump<QdiscReply>("tc qdisc show", TbfMessages.Dump, TbfMessages.TryParse);
+        var guarded = new[] { Link, Fragmenter?.Index ?? 0 }
+            .Where(index => index != 0)
+            .ToDictionary(index => index, index => new TunnelGuard(index, HasQdisc: false, []));
         foreach (var qdisc in qdiscs.Where(q => q.IsIngress))
         {
             if (!qdisc.IsClsact)
@@ -127,10 +144,14 @@ internal sealed record TunnelState(
             // Ingress qdiscs are read too, because versions 0.9 and older left their filter there.
             var egress = FilterReply.Read(socket, qdisc.LinkIndex, Filter.Egress);
             if (qdisc.LinkIndex == Link)
-                Receivers.UnionWith(egress.Select(f => f.Filter.Handle));
+                Receivers.UnionWith(egress.Where(f => TunnelFilters.IsToHost(f.Filter)).Select(f => f.Filter.Handle));
+            if (guarded.ContainsKey(qdisc.LinkIndex))
+                guarded[qdisc.LinkIndex] = new(qdisc.LinkIndex, HasQdisc: true, egress);
             else if (ParentFilters.From(egress) is { IsEmpty: false } ours)
                 Parents[qdisc.LinkIndex] = ours;
         }
+
+        Guards.AddRange(guarded.Values);
     }
 
     private bool NeedsRepair()
@@ -138,7 +159,10 @@ internal sealed record TunnelState(
         var redirects = Parents.Values.SelectMany(p => p.Redirects).Select(r => (r.Key, r.Value)).ToHashSet();
         var errorFilters = ErrorFilters.Select(f => (f.Key, f.Value)).ToHashSet();
         var unfragmented = Parents.Values.SelectMany(p => p.Unfragmented).ToHashSet();
+        var destinations = Guards.SelectMany(g => g.Destinations).ToHashSet();
         return LacksInnerAddress
+            || IsOutdated
+            || !Guards.TrueForAll(g => g.PermitsOnly(destinations))
             || (Self is { Address.IsV6: true } && Fragmenter is not { Up: true })
             || Parents.Values.Any(p => p.NeedsMarker)
             || !redirects.SetEquals(Neighbours.SelectMany(n => GetRedirects(n.Link, n.Number)))
@@ -156,7 +180,7 @@ internal sealed record TunnelState(
 
     private static TunnelEndpoint? ParseLocalEndpoint(ObservedLink? link) =>
         link is { Kind: "vxlan", Up: true }
-        && link.Alias.Split(' ') is [Ownership.TunnelAlias, var address, var port]
+        && link.Alias.Split(' ') is [Ownership.TunnelAlias, var address, var port, .. [] or [Guarded]]
         && Ip.TryParse(address, out var ip)
         && ushort.TryParse(port, CultureInfo.InvariantCulture, out var number)
             ? new(ip, number)

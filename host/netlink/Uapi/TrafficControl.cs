@@ -47,6 +47,7 @@ internal static class TrafficControl
     public const ushort TCA_ACT_KIND = 1;
     public const ushort TCA_ACT_OPTIONS = 2;
     public const int TC_ACT_UNSPEC = -1;
+    public const int TC_ACT_OK = 0;
     public const int TC_ACT_SHOT = 2;
     public const int TC_ACT_PIPE = 3;
     public const int TC_ACT_STOLEN = 4;
@@ -72,6 +73,7 @@ internal static class TrafficControl
     public const ushort TCA_TUNNEL_KEY_NO_CSUM = 10;
     public const int TCA_TUNNEL_KEY_ACT_SET = 1;
 
+    public const ushort TCA_FLOWER_INDEV = 2;
     public const ushort TCA_FLOWER_ACT = 3;
     public const ushort TCA_FLOWER_KEY_ETH_DST = 4;
     public const ushort TCA_FLOWER_KEY_ETH_DST_MASK = 5;

@@ -80,6 +80,27 @@ public sealed class TunnelTests : IDisposable
     }
 
     [KernelFact(Needs.Tunnels)]
+    public async Task Tunnel_link_of_an_older_version_gets_its_guard_without_being_re_created()
+    {
+        var desired = CreateTunnels("10.2.0.3");
+        _host.ApplyChecked(new SetTunnels(desired));
+        _host.Tc("filter del dev ipvland-tunnel egress");
+        _host.Tc(
+            "filter add dev ipvland-tunnel egress pref 1 handle 0x0a020003 flower skip_hw dst_mac 4a:76:0a:02:00:03 "
+                + "action tunnel_key set src_ip 10.0.0.1 dst_ip 10.2.0.3 id 213 dst_port 4055 nocsum pipe"
+        );
+        string[] setAlias = ["ip", "link", "set", "ipvland-tunnel", "alias", "ipvland:tunnel 10.0.0.1 4055"];
+        (await Support.Shell.Run("nsenter", [$"--net={_host.Path}", .. setAlias])).EnsureSuccess();
+        Assert.Equal(desired with { NeedsRepair = true, Destinations = [] }, _host.Kernel.Observe([]).Tunnels);
+
+        var link = _host.Kernel.Find(Ownership.TunnelLink)!.Index;
+        _host.ApplyChecked(new SetTunnels(desired));
+        Assert.Equal(desired, _host.Kernel.Observe([]).Tunnels);
+        Assert.Equal(link, _host.Kernel.Find(Ownership.TunnelLink)!.Index);
+        Assert.DoesNotContain("pipe", _host.Tc("filter show dev ipvland-tunnel egress"), StringComparison.Ordinal);
+    }
+
+    [KernelFact(Needs.Tunnels)]
     public void Real_machine_with_the_tunnel_MAC_prefix_keeps_its_frames_and_its_neighbour_entry()
     {
         _host.Ip("neigh add 10.0.0.50 lladdr 4a:76:12:34:56:78 dev eth0 nud permanent");
@@ -160,6 +181,9 @@ public sealed class TunnelTests : IDisposable
     [InlineData("tc", "qdisc del dev eth0 clsact")]
     [InlineData("tc", "qdisc del dev ipvland-tunnel clsact")]
     [InlineData("tc", "filter del dev ipvland-tunnel egress pref 1")]
+    [InlineData("tc", "filter del dev ipvland-tunnel egress pref 2")]
+    [InlineData("tc", "filter del dev ipvland-tunnel egress pref 9")]
+    [InlineData("tc", "filter add dev ipvland-tunnel egress pref 2 protocol ip flower action pass")]
     [InlineData("tc", "filter del dev ipvland-tunnel ingress pref 1")]
     [InlineData("tc", "filter del dev ipvland-tunnel ingress pref 1 chain 1")]
     [InlineData("tc", "filter del dev ipvland-tunnel ingress pref 9")]

@@ -16,6 +16,24 @@ public sealed class HostTunnelsTests
         Assert.Equal([first, "2001:db8::1"], GetTunnelHosts("2001:db8::1", first));
     }
 
+    [Fact]
+    public void Parent_may_send_only_to_its_own_subnets_and_probe_the_hosts()
+    {
+        var (eth0, vlan, unused) = (LinkName.Parse("eth0"), LinkName.Parse("eth0.20"), LinkName.Parse("eth1"));
+        var (first, second, host) = (Prefix.Parse("10.1.0.0/16"), Prefix.Parse("10.2.0.0/16"), Ip.Parse("192.0.2.3"));
+        var tunnels = HostTunnels.Create(
+            new(Ip.Parse("198.51.100.1"), 4055),
+            [Route.ViaTunnel(first, host, eth0), Route.ViaTunnel(second, host, vlan)],
+            [(first, eth0), (second, vlan), (Prefix.Parse("10.3.0.0/16"), unused)],
+            hasInnerAddresses: true
+        )!;
+        Assert.Equal(
+            [new(eth0, first), new(vlan, second), new(Ownership.TunnelBridge, TunnelHop.InnerAddresses)],
+            tunnels.Destinations.Where(d => !d.IsProbeOnly).OrderBy(d => d.Link)
+        );
+        Assert.Equal([eth0, vlan], tunnels.Destinations.Where(d => d.IsProbeOnly).Select(d => d.Link).Order());
+    }
+
     private static IEnumerable<string> GetTunnelHosts(params string[] hosts) =>
         HostTunnels
             .Create(

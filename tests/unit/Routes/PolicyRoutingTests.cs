@@ -80,6 +80,27 @@ public sealed class PolicyRoutingTests
     }
 
     [Fact]
+    public void Parent_may_send_to_a_remote_host_only_at_the_address_that_it_advertises()
+    {
+        var before = GetDesired(new(), OldHost).Tunnels!.Destinations;
+        var after = GetDesired(new(), NewHost with { NextHop = I("10.2.7.3") }).Tunnels!.Destinations;
+        Assert.Equal([new(Link("eth0"), P("10.2.7.3/32"))], after.Except(before));
+        Assert.DoesNotContain(after, d => d.Prefix.Contains(I("10.2.0.3")));
+    }
+
+    [Fact]
+    public void NAT_table_closes_the_configured_tunnel_port_and_confines_IPv6_to_the_parent()
+    {
+        var view = new RouteScene("parent=eth0 nat=on").View;
+        var standalone = DesiredNat.GetRules(view, Fabric.None)!;
+        var clustered = DesiredNat.GetRules(view, new(BetweenRacks.Off, new(I("10.0.0.1"), 4789)))!;
+        Assert.Null(standalone.TunnelPort);
+        Assert.Equal((ushort)4789, clustered.TunnelPort);
+        Assert.NotEqual(standalone, clustered);
+        Assert.Equal((P("2001:db8::/64"), Link("eth0")), Assert.Single(clustered.Confined));
+    }
+
+    [Fact]
     public void Isolated_network_rejects_all_IPv6_until_it_is_removed()
     {
         var (scene, parent) = (new RouteScene("ipvlan_mode=l3"), Ownership.DummyName(Network('1')));
