@@ -15,9 +15,7 @@ public static class PolicyRouting
     /// <summary>The largest packet that fits into a tunnel on every IPv6 path: 1280 less 70 bytes of headers.</summary>
     private const uint FragmentMtu = 1210;
 
-    /// <summary>
-    /// Returns the desired state with the policy rules, the routes of their tables, and tunnels that admit these routes.
-    /// </summary>
+    /// <summary>Returns the desired state with the policy rules, their routes and tunnels that admit them.</summary>
     /// <param name="hostRoutes">The tunnelled routes to the addresses of other hosts.</param>
     public static DesiredKernel AddTo(
         DesiredKernel desired,
