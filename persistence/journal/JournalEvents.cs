@@ -87,6 +87,7 @@ public static class JournalEvents
         Map("AddressAllocated", Schema.AddressAllocated.Parser, (AddressAllocated e) => e.ToProto(), p => p.ToDomain()),
         Map("AddressReleased", Schema.AddressReleased.Parser, (AddressReleased e) => e.ToProto(), p => p.ToDomain()),
         Map("LeaseRenewed", Schema.LeaseRenewed.Parser, (LeaseRenewed e) => e.ToProto(), p => p.ToDomain()),
+        Map("LeaseRegained", Schema.LeaseRegained.Parser, (LeaseRegained e) => e.ToProto(), p => p.ToDomain()),
         Map("LeaseLost", Schema.LeaseLost.Parser, (LeaseLost e) => e.ToProto(), p => p.ToDomain()),
         Map("BlockSurrendered", Schema.BlockSurrendered.Parser, (BlockSurrendered e) => e.ToProto(), p => p.ToDomain()),
         Map("BlockLost", Schema.BlockLost.Parser, (BlockLost e) => e.ToProto(), p => p.ToDomain()),
@@ -115,6 +116,12 @@ public static class JournalEvents
             "EndpointAutoconfigured",
             Schema.EndpointAutoconfigured.Parser,
             (EndpointAutoconfigured e) => e.ToProto(),
+            p => p.ToDomain()
+        ),
+        Map(
+            "EndpointReaddressed",
+            Schema.EndpointReaddressed.Parser,
+            (EndpointReaddressed e) => e.ToProto(),
             p => p.ToDomain()
         ),
         Map("EndpointLeft", Schema.EndpointLeft.Parser, (EndpointLeft e) => e.ToProto(), p => p.ToDomain()),

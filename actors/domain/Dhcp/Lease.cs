@@ -10,6 +10,17 @@ public sealed record Lease(DhcpIdentity Client, InterfaceAddress Address, LeaseO
 {
     /// <summary>Why the address may no longer be used, or null while the lease is valid.</summary>
     public string? Loss { get; init; }
+
+    /// <summary>The address, or null if the lease is lost.</summary>
+    [JsonIgnore]
+    public InterfaceAddress? ValidAddress => Loss is null ? Address : null;
+
+    /// <summary>Creates a lost lease that records only the client and the address to ask for.</summary>
+    public static Lease CreatePending(DhcpIdentity client, Ip address, string reason, DateTimeOffset now) =>
+        new(client, new(address, address.BitWidth), new([], null, [], []), new(Ip.Parse("0.0.0.0"), "", now, now, now))
+        {
+            Loss = reason,
+        };
 }
 
 /// <summary>The part of a lease that each renewal replaces.</summary>
@@ -34,7 +45,7 @@ public sealed record LeaseTerm(
         };
 }
 
-/// <summary>The settings that came with a lease. They stay fixed until the endpoint is removed.</summary>
+/// <summary>The settings that came with a lease. A renewal does not change them.</summary>
 /// <param name="Routes">The routes, including the default route. An on-link route has the next hop 0.0.0.0.</param>
 /// <param name="Mtu">The MTU, or null if the server sent none that the link can use.</param>
 public sealed record LeaseOptions(

@@ -52,6 +52,14 @@ public sealed class LeaseAcquisition(
     /// <summary>The address to ask for first, which the container had before.</summary>
     public Ip? Preferred { get; init; }
 
+    /// <summary>Selects the usable offers that may be requested.</summary>
+    public Func<Ip, bool> IsWanted { get; init; } = _ => true;
+
+    /// <summary>The last usable offer that <see cref="IsWanted"/> rejected, or null if there was none.</summary>
+    public Ip? Unwanted { get; private set; }
+
+    public DhcpIdentity Client => client;
+
     /// <summary>
     /// The latest time until which to wait for the confirmation of an offer. A server that has made an offer gets
     /// another <see cref="Timeout"/> within this limit, because it may be serving other hosts first.
@@ -141,7 +149,15 @@ public sealed class LeaseAcquisition(
     /// </summary>
     private void ReceiveOffer(DhcpReply offer, DateTimeOffset now)
     {
-        if (FindProblem(offer) is not { } problem)
+        var problem = FindProblem(offer);
+        if (problem is null && !IsWanted(offer.Address))
+        {
+            (Unwanted, Failure) = (offer.Address, $"server {offer.Server} offered {offer.Address}");
+            _deadline = Min(_deadline, now + FirstRetry); // A second server may have the wanted address.
+            return;
+        }
+
+        if (problem is null)
         {
             (_offer, _requestedAt, _sendAt, _sent) = (offer, now, now, 0);
             Failure =

@@ -45,4 +45,11 @@ public static class LeaseSchedule
         var next = last.AddTicks(Math.Max((end - last).Ticks / 2, minimum));
         return next < end ? next : end;
     }
+
+    /// <summary>
+    /// Returns the pause after failed attempts to get a new lease. It doubles up to 16 s while no server responds. It
+    /// grows further if one does, because a declined offer makes the server withhold that address.
+    /// </summary>
+    public static TimeSpan GetBackoff(int failures, bool isUnanswered) =>
+        TimeSpan.FromSeconds(1 << Math.Clamp(failures - 1, 0, isUnanswered ? 4 : 8));
 }

@@ -76,6 +76,9 @@ public sealed record NameEndpoint(Stamp Stamp, EndpointNames Names) : EndpointCo
 public sealed record AutoconfigureEndpoint(Stamp Stamp, Sandbox Sandbox, SlaacAddresses? Addresses)
     : EndpointCommand(Stamp);
 
+/// <summary>Records that a lease was lost or regained. Sent after the link has been changed.</summary>
+public sealed record ReaddressEndpoint(Stamp Stamp, Lease Lease) : EndpointCommand(Stamp);
+
 public sealed record FailJoin(Stamp Stamp, string Reason) : EndpointCommand(Stamp);
 
 /// <summary>Records that the endpoint was disconnected from its container. Sent after its link is deleted.</summary>

@@ -72,6 +72,19 @@ public sealed record EndpointState(
     /// <summary>The allocated addresses, followed by those from <see cref="Slaac"/>.</summary>
     [JsonIgnore]
     public IEnumerable<InterfaceAddress> AllAddresses => Addresses.Concat(Slaac?.All ?? []);
+
+    /// <summary>Returns whether the endpoint has an IPv4 address exactly if its lease is valid.</summary>
+    public bool Reflects(Lease lease) => Addresses.Any(a => a.Address.IsV4) == (lease.Loss is null);
+
+    /// <summary>Returns the state that the endpoint will have once it reflects its lease, if it has one.</summary>
+    public EndpointState With(Lease? lease) =>
+        lease is null || Reflects(lease) ? this : With(lease.ValidAddress, lease.Options);
+
+    internal EndpointState With(InterfaceAddress? leased, LeaseOptions options)
+    {
+        var others = Addresses.RemoveAll(a => a.Address.IsV4);
+        return this with { Addresses = leased is { } address ? others.Insert(0, address) : others, Lease = options };
+    }
 }
 
 public enum EndpointStage : byte
@@ -162,6 +175,10 @@ public sealed class EndpointDecider : IDecider<EndpointCommand, EndpointEvent, E
                 new EndpointAutoconfigured(c.Stamp, c.Addresses)
             ),
 
+            (ReaddressEndpoint c, _) => state.Exists && !state.Reflects(c.Lease)
+                ? Accept(new EndpointReaddressed(c.Stamp, c.Lease.ValidAddress, c.Lease.Options))
+                : Accept(),
+
             (FailJoin c, EndpointStage.Joined) => Accept(new EndpointJoinFailed(c.Stamp, c.Reason)),
             (LeaveEndpoint c, EndpointStage.Joined) => Accept(new EndpointLeft(c.Stamp, c.Reason)),
             (RemoveEndpoint c, EndpointStage.Joined) => Accept(
@@ -220,6 +237,7 @@ public sealed class EndpointDecider : IDecider<EndpointCommand, EndpointEvent, E
                 Slaac = state.Sandbox == e.Sandbox ? state.Slaac : null,
             },
             EndpointAutoconfigured e => state with { Slaac = e.Addresses },
+            EndpointReaddressed e => state.With(e.Address, e.Lease),
             EndpointJoinFailed e => state with { Stage = EndpointStage.Failed, Reason = e.Reason, Slaac = null },
             EndpointLeft e => state with
             {
@@ -248,7 +266,9 @@ public sealed class EndpointDecider : IDecider<EndpointCommand, EndpointEvent, E
     {
         foreach (var route in c.Spec.Routes?.All ?? [])
         {
-            if (route.Kind == RouteKind.Unicast && !c.Addresses.Any(a => a.Address.Family == route.Destination.Family))
+            var family = route.Destination.Family;
+            var isLeased = family == IpFamily.V4 && c.Lease is not null;
+            if (route.Kind == RouteKind.Unicast && !isLeased && !c.Addresses.Any(a => a.Address.Family == family))
                 return route;
         }
 

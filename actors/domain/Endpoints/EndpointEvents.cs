@@ -93,6 +93,14 @@ public sealed record EndpointHandedOver(Stamp Stamp, Sandbox Sandbox, LinkName L
 /// <param name="Addresses">All current addresses, or null if there are none.</param>
 public sealed record EndpointAutoconfigured(Stamp Stamp, SlaacAddresses? Addresses) : EndpointEvent(Stamp);
 
+/// <summary>
+/// The endpoint lost or regained its leased address. Persisted after the link is changed, so that an interrupted change
+/// is repeated.
+/// </summary>
+/// <param name="Address">The leased address, or null if the endpoint has none now.</param>
+public sealed record EndpointReaddressed(Stamp Stamp, InterfaceAddress? Address, LeaseOptions Lease)
+    : EndpointEvent(Stamp);
+
 /// <summary>The kernel failed to set up the endpoint's link, and the attempt was rolled back.</summary>
 public sealed record EndpointJoinFailed(Stamp Stamp, string Reason) : EndpointEvent(Stamp);
 
@@ -117,7 +125,7 @@ public enum LeaveReason : byte
     /// <summary>The namespace and its link disappeared because the container exited or the machine rebooted.</summary>
     SandboxGone = 2,
 
-    /// <summary>The endpoint lost an address, because the registry revoked it or its DHCP lease ended.</summary>
+    /// <summary>The endpoint lost an address, because the registry revoked it.</summary>
     Fenced = 3,
 
     /// <summary>The container runtime no longer knows the endpoint.</summary>

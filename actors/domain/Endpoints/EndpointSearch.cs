@@ -53,7 +53,10 @@ public sealed record EndpointSearch(string Text, DateTimeOffset? At = null, int 
     public bool MayMatch(EndpointEvent @event)
     {
         if (Address is not null)
-            return @event is EndpointCreated or EndpointAutoconfigured && !(At < @event.Stamp.At);
+        {
+            return @event is EndpointCreated or EndpointAutoconfigured or EndpointReaddressed
+                && !(At < @event.Stamp.At);
+        }
         return Id is not null || EndpointRecord.GetAllNames([@event]).Contains(Text, StringComparer.OrdinalIgnoreCase);
     }
 
@@ -62,13 +65,14 @@ public sealed record EndpointSearch(string Text, DateTimeOffset? At = null, int 
     {
         if (EndpointRecord.Create(events) is not { } record || At < record.From || At > record.Until)
             return null;
+        record = AddressHistory.KeepFixedAddresses(record, events);
         if (Address is { } address && !record.Addresses.Contains(address))
-            return SlaacHistory.FindPeriod(record, events, address, At);
+            return AddressHistory.FindPeriod(record, events, address, At);
         var isMatch =
             Address is not null
             || HasId(record)
             || EndpointRecord.GetAllNames(events).Contains(Text, StringComparer.OrdinalIgnoreCase);
-        return isMatch ? SlaacHistory.AddAddresses(record, events, At) : null;
+        return isMatch ? AddressHistory.AddAddresses(record, events, At) : null;
     }
 
     private bool ResemblesAddress =>

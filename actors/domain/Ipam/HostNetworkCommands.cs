@@ -109,6 +109,9 @@ public sealed record RenewLease(Stamp Stamp, Lease Lease, LeaseTerm Term) : Host
 /// <summary>Records that a lease has ended. Has no effect if the lease has changed in the meantime.</summary>
 public sealed record LoseLease(Stamp Stamp, Lease Lease, string Reason) : HostNetworkCommand(Stamp);
 
+/// <summary>Replaces a lost lease. Has no effect if the endpoint is gone or another one has the address.</summary>
+public sealed record RegainLease(Stamp Stamp, EndpointId Endpoint, Lease Lease) : HostNetworkCommand(Stamp);
+
 /// <summary>Cancels a reservation. Has no effect if an endpoint holds the address.</summary>
 public sealed record ReleaseReservation(Stamp Stamp, Ip Address) : HostNetworkCommand(Stamp);
 

@@ -60,6 +60,7 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
             (AllocateAddresses c, _) => Allocate(c, state),
             (RenewLease c, _) => LeaseRules.Renew(c, state),
             (LoseLease c, _) => LeaseRules.Lose(c, state),
+            (RegainLease c, _) => LeaseRules.Regain(c, state),
             (ReleaseAddresses c, _) => state.Holders.TryGetValue(c.Endpoint, out var holder)
                 ? Accept([
                     .. holder.Addresses.Select(
@@ -141,6 +142,7 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
             AddressReleased e => ApplyReleased(state, e).Remember(e.Address, e.Identity, e.Endpoint, e.Stamp.At),
             LeaseRenewed e => LeaseRules.Evolve(state, e.Endpoint, lease => lease with { Term = e.Term }),
             LeaseLost e => LeaseRules.Evolve(state, e.Endpoint, lease => lease with { Loss = e.Reason }),
+            LeaseRegained e => LeaseRules.Evolve(state, e.Endpoint, _ => e.Lease),
             BlockSurrendered e => AdvanceEpoch(state, e.Epoch).WithoutBlock(e.Block),
             BlockLost e => ApplyBlockLost(AdvanceEpoch(state, e.Epoch), e),
             NetworkBound e => state with { Binding = new(e.Key, e.IsMaker) },

@@ -63,8 +63,11 @@ public sealed record AddressAllocated(
 public sealed record LeaseRenewed(Stamp Stamp, Ip Address, EndpointId Endpoint, LeaseTerm Term)
     : HostNetworkEvent(Stamp);
 
-/// <summary>An endpoint's DHCP lease expired or was refused, so the endpoint loses its link.</summary>
+/// <summary>An endpoint's DHCP lease expired or was refused, so its address may no longer be used.</summary>
 public sealed record LeaseLost(Stamp Stamp, Ip Address, EndpointId Endpoint, string Reason) : HostNetworkEvent(Stamp);
+
+/// <summary>A new DHCP lease replaced an endpoint's lost one. Its address may differ.</summary>
+public sealed record LeaseRegained(Stamp Stamp, EndpointId Endpoint, Lease Lease) : HostNetworkEvent(Stamp);
 
 public sealed record AddressReleased(Stamp Stamp, Ip Address, EndpointId Endpoint) : HostNetworkEvent(Stamp)
 {

@@ -87,9 +87,11 @@ public sealed record HostNetworkState(
         return true;
     }
 
-    /// <summary>Returns whether the endpoint may use its addresses. A lost lease may now be another's.</summary>
+    /// <summary>Returns whether the endpoint may have a link. Losing a lease removes only the leased address.</summary>
     public bool Owns(EndpointState endpoint) =>
-        Owns(endpoint.Addresses) && (endpoint.Lease is null || GetLease(endpoint.Endpoint) is { Loss: null });
+        endpoint.Lease is null
+            ? Owns(endpoint.Addresses)
+            : GetLease(endpoint.Endpoint) is not null && Owns(endpoint.Addresses.RemoveAll(a => a.Address.IsV4));
 
     /// <summary>Returns an endpoint's lease, even if it is lost, or null if it has none.</summary>
     public Lease? GetLease(EndpointId endpoint) => Holders.GetValueOrDefault(endpoint)?.Lease;
@@ -300,6 +302,13 @@ public sealed record AddressHolder(string Name, ImmutableArray<Ip> Addresses)
         {
             Addresses = Addresses.Add(address),
             Lease = lease ?? Lease,
+        };
+
+    internal AddressHolder With(Lease lease) =>
+        this with
+        {
+            Addresses = Addresses.Insert(0, lease.Address.Address),
+            Lease = lease,
         };
 
     internal AddressHolder Without(Ip address) =>

@@ -1,10 +1,11 @@
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Dhcp;
+using IpvlanActors.Domain.Endpoints;
 
 namespace IpvlanActors.Domain.Ipam;
 
-/// <summary>Decides how endpoints get, keep and lose their leases on a network with <c>addresses=dhcp</c>.</summary>
+/// <summary>Decides how endpoints get, lose and regain leases on a network with <c>addresses=dhcp</c>.</summary>
 public static class LeaseRules
 {
     /// <summary>Returns whether the command creates a holder that needs a new lease.</summary>
@@ -16,7 +17,7 @@ public static class LeaseRules
 
     /// <summary>
     /// Returns the identity for a new lease. It follows the container, unless the container is unknown or already has a
-    /// lease on this parent.
+    /// lease on this parent. A lost lease counts, because its identity is used to request the next one.
     /// </summary>
     /// <param name="parent">The parent's name and MAC address.</param>
     /// <param name="networks">All networks on this host.</param>
@@ -35,10 +36,24 @@ public static class LeaseRules
         var stable = c.Identity is null ? null : DhcpIdentity.Create(parent, c.Identity, name);
         return
             stable is null
-            || networks.SelectMany(n => n.GetLeases()).Any(l => l.Lease.Client.ClientId == stable.ClientId)
+            || networks.SelectMany(n => n.Holders.Values).Any(h => h.Lease?.Client.ClientId == stable.ClientId)
             ? DhcpIdentity.Create(parent, c.Endpoint.Value, name)
             : stable;
     }
+
+    /// <summary>
+    /// Returns whether a new lease may have another address. Docker, Kubernetes and other CNI runtimes keep directing
+    /// traffic to the address that they were given when the container started.
+    /// </summary>
+    public static bool CanChangeAddress(EndpointState endpoint) =>
+        endpoint is { IsOfRuntime: false, Names.Runtime: "" or EndpointNames.Podman };
+
+    /// <summary>
+    /// Returns whether a container that had a lease before is joined without one if no server responds. Podman starts
+    /// its containers only once at boot, and has no daemon through which ipvland could start them later.
+    /// </summary>
+    public static bool CanJoinWithoutLease(AllocateAddresses c) =>
+        c.Identity?.StartsWith(EndpointNames.Podman + "/", StringComparison.Ordinal) == true;
 
     /// <summary>Chooses a leased address if the request needs one, and otherwise an address from a block.</summary>
     internal static (Ip? Address, Lease? Lease, Refusal? Refusal) ChooseAddress(
@@ -84,8 +99,8 @@ public static class LeaseRules
         holder?.Lease is { Loss: { } loss } lease
             ? new(
                 RefusalCodes.LeaseFailed,
-                $"endpoint {holder.Name} lost its lease of {lease.Address.Address}: {loss}. Remove the endpoint and "
-                    + "join again to get a new lease."
+                $"endpoint {holder.Name} lost its lease of {lease.Address.Address}: {loss}. Retry once it has a new "
+                    + "lease, or remove the endpoint and join again."
             )
             : null;
 
@@ -101,9 +116,14 @@ public static class LeaseRules
             ? Outcome.Accept<HostNetworkEvent>([new LeaseLost(c.Stamp, c.Lease.Address.Address, endpoint, c.Reason)])
             : Outcome.Accept<HostNetworkEvent>([]);
 
+    internal static Decision<HostNetworkEvent> Regain(RegainLease c, HostNetworkState state) =>
+        state.GetLease(c.Endpoint) is { Loss: not null } && state.FindHolder(c.Lease.Address.Address) is null
+            ? Outcome.Accept<HostNetworkEvent>([new LeaseRegained(c.Stamp, c.Endpoint, c.Lease)])
+            : Outcome.Accept<HostNetworkEvent>([]);
+
     internal static HostNetworkState Evolve(HostNetworkState state, EndpointId endpoint, Func<Lease, Lease> change) =>
         state.Holders.GetValueOrDefault(endpoint) is { Lease: { } lease } holder
-            ? state.WithHolder(endpoint, holder with { Lease = change(lease) })
+            ? state.WithHolder(endpoint, holder.Without(lease.Address.Address).With(change(lease)))
             : state;
 
     private static EndpointId? FindCurrent(Lease lease, HostNetworkState state) =>

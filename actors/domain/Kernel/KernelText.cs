@@ -19,7 +19,9 @@ public static class KernelText
             RepairSlave o => $"ip{NetnsOption(o.Slave.Sandbox)} link set {o.Slave.Name} up",
             UpdateSlave o => string.Join(
                 "; ",
-                o.Routes.Select(r => AddRoute(r, o.Slave.Sandbox))
+                o.RemovedAddresses.Select(a => DeleteAddress(o.Slave, a))
+                    .Concat(o.AddedAddresses.Select(a => AddAddress(o.Slave, a)))
+                    .Concat(o.Routes.Select(r => AddRoute(r, o.Slave.Sandbox)))
                     .Concat(o.Mtu is { } mtu ? [SetMtu(o.Slave, mtu)] : [])
             ),
             CreateRuntimeLink o => AddRuntimeLink(o.Slave),
@@ -66,6 +68,9 @@ public static class KernelText
 
     public static string AddAddress(Slave slave, InterfaceAddress address) =>
         $"ip{NetnsOption(slave.Sandbox)} addr add {address} dev {slave.Name}{(address.Address.IsV6 ? " nodad" : "")}";
+
+    public static string DeleteAddress(Slave slave, InterfaceAddress address) =>
+        $"ip{NetnsOption(slave.Sandbox)} addr del {address} dev {slave.Name}";
 
     public static string SlaveUp(Slave slave) => $"ip{NetnsOption(slave.Sandbox)} link set {slave.Name} up";
 

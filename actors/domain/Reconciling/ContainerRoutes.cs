@@ -15,7 +15,10 @@ namespace IpvlanActors.Domain.Reconciling;
 public static class ContainerRoutes
 {
     /// <summary>Returns an endpoint's routes based on its own state alone.</summary>
-    public static ImmutableArray<Route> ForEndpoint(EndpointState endpoint, NetworkSpec spec)
+    public static ImmutableArray<Route> ForEndpoint(EndpointState endpoint, NetworkSpec spec) =>
+        LeaseRoutes.KeepUsable(GetOwnRoutes(endpoint, spec), endpoint);
+
+    private static ImmutableArray<Route> GetOwnRoutes(EndpointState endpoint, NetworkSpec spec)
     {
         if (endpoint.IsHandedOver)
             return LeaseRoutes.For(spec, endpoint, custom: null, endpoint.HasDefault);
@@ -134,7 +137,8 @@ public static class ContainerRoutes
             others |= JoinedBefore(other, endpoint) ? families : families & ~other.OtherDefaults;
         }
 
-        return [.. GetDefaultRoutes(endpoint, view).Where(r => IsInFamilies(r, endpoint.OtherDefaults & ~others))];
+        var inherited = GetDefaultRoutes(endpoint, view).Where(r => IsInFamilies(r, endpoint.OtherDefaults & ~others));
+        return LeaseRoutes.KeepUsable([.. inherited], endpoint);
     }
 
     private static IEnumerable<EndpointState> GetSiblings(EndpointState endpoint, HostView view) =>

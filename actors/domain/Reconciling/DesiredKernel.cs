@@ -71,22 +71,24 @@ public sealed record DesiredKernel(
     /// <summary>Returns an endpoint's desired link, or null if it has none or its network is not attached.</summary>
     public static Slave? GetSlave(EndpointState endpoint, HostView view) =>
         view.Networks.TryGetValue(endpoint.Network, out var network)
-        && GetSlave(ContainerRoutes.ApplyDefaultPrecedence(endpoint, view), network) is { } slave
+        && endpoint.With(network.GetLease(endpoint.Endpoint)) is var leased
+        && GetSlave(ContainerRoutes.ApplyDefaultPrecedence(leased, view), network) is { } slave
             ? slave with
             {
-                InheritedRoutes = ContainerRoutes.GetInheritedRoutes(endpoint, view),
+                InheritedRoutes = ContainerRoutes.GetInheritedRoutes(leased, view),
                 DisplacedRoutes = ContainerRoutes.GetDisplacedRoutes(endpoint, view),
             }
             : null;
 
     /// <summary>
     /// Returns an endpoint's desired link, if any. It has none if its block was revoked, because the address may have
-    /// been reassigned.
+    /// been reassigned. While its lease is lost, the link has no IPv4 address or routes.
     /// </summary>
     public static Slave? GetSlave(EndpointState endpoint, HostNetworkState network) =>
         endpoint is { IsJoined: true, IsHandedOver: false, Sandbox: { } sandbox }
         && network is { Spec: { } spec, Parent: { } parent }
         && network.Owns(endpoint)
+        && endpoint.With(network.GetLease(endpoint.Endpoint)) is var leased
             ? new(
                 network.Network,
                 endpoint.Endpoint,
@@ -95,9 +97,9 @@ public sealed record DesiredKernel(
                 endpoint.Parent ?? parent.Name,
                 spec.Mode,
                 spec.Flag,
-                endpoint.GetMtu(spec),
-                sandbox.IsHost ? HostEndpoint.WithHostPrefixLength(endpoint.Addresses) : endpoint.Addresses,
-                sandbox.IsHost ? [] : ContainerRoutes.ForEndpoint(endpoint, spec)
+                leased.GetMtu(spec),
+                sandbox.IsHost ? HostEndpoint.WithHostPrefixLength(leased.Addresses) : leased.Addresses,
+                sandbox.IsHost ? [] : ContainerRoutes.ForEndpoint(leased, spec)
             )
             {
                 IsParentInSandbox = endpoint.Parent is not null,

@@ -9,6 +9,15 @@ namespace IpvlanActors.Domain.Reconciling;
 /// <summary>Adds the routes of an endpoint's DHCP lease, if it has one, to those of its network.</summary>
 internal static class LeaseRoutes
 {
+    /// <summary>
+    /// Omits the IPv4 routes of an endpoint that has lost its lease. The container's other endpoints do not inherit its
+    /// default route, which would then be in the way when the lease is regained.
+    /// </summary>
+    public static ImmutableArray<Route> KeepUsable(ImmutableArray<Route> routes, EndpointState endpoint) =>
+        endpoint.Lease is null || endpoint.Addresses.Any(a => a.Address.IsV4)
+            ? routes
+            : routes.RemoveAll(r => r.Destination.Family == IpFamily.V4);
+
     /// <param name="custom">Routes that replace the lease's. Their default next hop is the lease's gateway.</param>
     public static ImmutableArray<Route> For(
         NetworkSpec spec,

@@ -91,6 +91,9 @@ internal sealed class EndpointActor : EntityActor<EndpointDecider, EndpointComma
             case RecordSlaac request:
                 Start(_operations.RecordSlaac(request));
                 break;
+            case Readdress request:
+                Start(_operations.Readdress(request.Lease));
+                break;
 
             case Leave leave:
                 Start(_operations.Leave(LeaveReason.Asked, leave.Caller));

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Runtime.Kernel;
@@ -22,6 +23,8 @@ internal sealed class EndpointLink(EndpointId endpoint, IActorRef reconciler)
     /// <summary>Creates the link in the host namespace, for a container runtime to move into the sandbox.</summary>
     public Task<KernelFault?> CreateForRuntime(RuntimeLink link, Sandbox sandbox, bool fresh) =>
         Ask(new PrepareRuntimeLink(link, sandbox, fresh));
+
+    public Task<KernelFault?> Readdress(EndpointState joined, Lease lease) => Ask(new ReaddressLink(joined, lease));
 
     public Task<KernelFault?> Delete(EndpointState joined) =>
         Ask(new UnplugEndpoint(joined.Network, endpoint, joined.Sandbox!, joined.IsHandedOver));

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Reconciling;
@@ -89,6 +90,20 @@ internal sealed class EndpointOperations(
 
     public async ActorTask<EndpointOutcome> RecordSlaac(RecordSlaac request) =>
         new(await endpoint.Execute(new AutoconfigureEndpoint(node.Now(), request.Sandbox, request.Addresses)));
+
+    /// <summary>Changes the link first, so that the journal shows whether the change must be repeated.</summary>
+    public async ActorTask<EndpointOutcome> Readdress(Lease lease)
+    {
+        if (
+            endpoint.State.IsJoined
+            && await endpoint.WaitFor(link.Readdress(endpoint.State, lease)) is { Class: not FaultClass.NotFound } fault
+        )
+        {
+            return new(KernelRefusal.FromFault(fault));
+        }
+
+        return new(await endpoint.Execute(new ReaddressEndpoint(node.Now(), lease)));
+    }
 
     public async ActorTask<EndpointOutcome> Adopt(ImmutableArray<EndpointCommand> commands)
     {

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
 
@@ -53,6 +54,11 @@ public sealed record SetNames(NetworkId Network, EndpointId Endpoint, EndpointNa
 public sealed record RecordSlaac(NetworkId Network, EndpointId Endpoint, Sandbox Sandbox, SlaacAddresses? Addresses)
     : AuditedNetworkRequest<EndpointState>(Network),
         IEndpointMessage;
+
+/// <summary>Applies a lost or regained DHCP lease to the endpoint and its link.</summary>
+public sealed record Readdress(NetworkId Network, EndpointId Endpoint, Lease Lease)
+    : IEndpointMessage,
+        IRequest<EndpointState>;
 
 /// <summary>Removes an endpoint that no longer exists in its container runtime.</summary>
 public sealed record Forget(NetworkId Network, EndpointId Endpoint)

@@ -9,7 +9,7 @@ using IpvlanActors.Runtime.Telemetry;
 namespace IpvlanActors.Runtime.Kernel;
 
 /// <summary>
-/// Creates and deletes individual endpoint links without a full scan. Runs inside <see cref="ReconcilerActor"/>, which
+/// Creates, changes and deletes individual links without a full scan. Runs inside <see cref="ReconcilerActor"/>, which
 /// receives a <see cref="SlaveHandled"/> for each completed request.
 /// </summary>
 internal sealed class LinkRequests(NodeContext node, NetlinkWorkerPool netlink, IActorRef reconciler)
@@ -63,6 +63,9 @@ internal sealed class LinkRequests(NodeContext node, NetlinkWorkerPool netlink, 
         Track(unplug.Endpoint, replyTo, State.Nat.Withdraw(unplug.Endpoint, _leaving, deletion));
     }
 
+    public void Readdress(ReaddressLink request, IActorRef replyTo) =>
+        Track(request.Endpoint.Endpoint, replyTo, Readdress(request));
+
     /// <returns>True if the link was or is being deleted, so the reconciler must re-create it.</returns>
     public bool CancelDelete(EndpointId endpoint) => _leaving.Remove(endpoint);
 
@@ -114,6 +117,29 @@ internal sealed class LinkRequests(NodeContext node, NetlinkWorkerPool netlink, 
         if (!IsJoined(slave)) // the caller gave up while the link was being created
             await netlink.Unplug([new UnplugSlave(slave.Network, slave.Endpoint, slave.Sandbox)]);
         return applied;
+    }
+
+    private async Task<OpsApplied> Readdress(ReaddressLink request)
+    {
+        var (endpoint, lease) = request;
+        var (sandbox, fault) = (endpoint.Sandbox, (KernelFault?)null);
+        if (endpoint.IsHandedOver && await netlink.Identify(sandbox!.Path) is var found)
+            (sandbox, fault) = (found.Sandbox, found.Fault);
+        if (sandbox is null) // The container may be running, with a namespace path that the daemon cannot see.
+            return new([], [fault! with { Class = FaultClass.Transient }]);
+        var update = LeasedLinks.GetUpdate(endpoint, lease, await netlink.ReadSandbox(sandbox), node.View.Current);
+        if (update is null)
+            return new([], []);
+
+        // Add the routes separately. One that another link provides is no failure, but must not hide one.
+        var applied = await netlink.Apply([
+            update with
+            {
+                Routes = [],
+            },
+            .. update.Routes.Select(route => new UpdateSlave(update.Slave, null, [route])),
+        ]);
+        return new([], [.. applied.Faults.Where((f, n) => n == 0 || f?.Class != FaultClass.Exists)]);
     }
 
     private async Task<OpsApplied> CreateOrRepair(Slave slave)

@@ -102,6 +102,9 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
             case UnplugEndpoint unplug:
                 _links.Delete(unplug, Sender);
                 break;
+            case ReaddressLink readdress:
+                _links.Readdress(readdress, Sender);
+                break;
             case CancelUnplug keep:
                 if (_links.CancelDelete(keep.Endpoint))
                     ScheduleRun(withSandboxes: true); // the run waits for any deletion in progress

@@ -2,6 +2,8 @@ using System.Collections.Immutable;
 using System.Diagnostics;
 using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Dhcp;
+using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
 
@@ -41,6 +43,12 @@ public sealed record CancelUnplug(EndpointId Endpoint) : IKernelRequest;
 /// </summary>
 /// <param name="Fresh">True if the link cannot exist yet. Otherwise both namespaces are checked first.</param>
 public sealed record PrepareRuntimeLink(RuntimeLink Slave, Sandbox Sandbox, bool Fresh) : IKernelRequest;
+
+/// <summary>
+/// Removes a lost lease's address from a joined endpoint's link, or adds a valid lease's address and routes. The reply
+/// is <see cref="SlaveHandled"/>.
+/// </summary>
+public sealed record ReaddressLink(EndpointState Endpoint, Lease Lease) : IKernelRequest;
 
 public sealed record SlaveHandled(EndpointId Endpoint, KernelFault? Fault) : INoSerializationVerificationNeeded;
 

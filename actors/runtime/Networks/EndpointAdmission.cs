@@ -52,6 +52,9 @@ internal sealed class EndpointAdmission(
             );
         }
 
+        var lease = network.State.GetLease(holder.Value);
+        if (lease is { Loss: not null }) // See LeaseRules.CanJoinWithoutLease.
+            allocated = allocated.Remove(lease.Address);
         var command = new JoinEndpoint(
             node.Now(join.Caller),
             holder.Value,
@@ -64,7 +67,7 @@ internal sealed class EndpointAdmission(
         {
             Spec = join.Spec,
             Names = join.Names,
-            Lease = network.State.GetLease(holder.Value)?.Options,
+            Lease = lease?.Options,
             Parent = placement.Value.Parent,
             OtherDefaults = placement.Value.OtherDefaults,
         };

@@ -37,6 +37,8 @@ internal sealed class HostNetworkActor
     private readonly BlockReserve _reserve;
 
     private readonly LeaseKeeper _leases;
+    private readonly LeaseFailureMonitor _leaseFailures;
+    private readonly LeaseRecovery _leaseRecovery;
     private readonly AddressRelease _release;
     private readonly AddressHandover _handover;
 
@@ -64,7 +66,9 @@ internal sealed class HostNetworkActor
         _handover = new(this, node, services, _ownership, deadHolders);
         var reclaimer = new AddressReclaimer(this, node, claims, _ownership, deadHolders, _hostAccess);
         var dhcp = new DhcpClient(services.Netlink, node.Clock);
-        _leases = new(this, node, dhcp, _endpoints);
+        (_leases, _leaseFailures) = (new(this, node, dhcp), new(this, node));
+        var leaseAllocator = new LeaseAllocator(this, node, dhcp, _leases, _leaseFailures, deadHolders);
+        _leaseRecovery = new(this, node, services, _leases, leaseAllocator);
         var addresses = new AddressAllocator(
             this,
             node,
@@ -75,7 +79,7 @@ internal sealed class HostNetworkActor
             reclaimer,
             _hostAccess,
             _lan,
-            new(this, node, dhcp, _leases, deadHolders)
+            leaseAllocator
         );
         _admission = new(this, node, services, addresses);
         _reservations = new(this, node, addresses);
@@ -120,6 +124,8 @@ internal sealed class HostNetworkActor
             _ownership.Invalidate(); // The block may have been revoked while it was being claimed.
         _hostAccess.OnEventPersisted(@event);
         _leases.OnEventPersisted(@event);
+        if (@event is NetworkDetached)
+            _leaseFailures.Clear();
     }
 
     protected override void OnFault() => _hasFailed = true;
@@ -130,6 +136,7 @@ internal sealed class HostNetworkActor
     protected override void PostStop()
     {
         base.PostStop();
+        _leaseFailures.Clear(); // Its record is not journaled, so the next instance could not end the condition.
         if (_hasFailed)
             _services.Reconciler.Tell(new Reconcile(WithSandboxes: false));
     }
@@ -143,6 +150,8 @@ internal sealed class HostNetworkActor
                 break;
             case LeaseKeeper.CheckDue:
                 _leases.Check();
+                _leaseRecovery.Check();
+                _leaseFailures.Check();
                 break;
 
             case Attach attach:

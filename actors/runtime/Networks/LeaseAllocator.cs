@@ -1,23 +1,26 @@
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Dhcp;
+using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Runtime.EventSourcing;
+using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>
-/// Obtains the lease for an allocation on a network with <c>addresses=dhcp</c>. It handles one allocation at a time,
-/// because dnsmasq offers the same address to concurrent clients that share a MAC address.
+/// Obtains and journals new leases on a network with <c>addresses=dhcp</c>. It requests one at a time, because dnsmasq
+/// offers the same address to concurrent clients that share a MAC address.
 /// </summary>
 internal sealed class LeaseAllocator(
     IHostNetwork network,
     NodeContext node,
     DhcpClient client,
     LeaseKeeper keeper,
+    LeaseFailureMonitor failures,
     DeadHolders deadHolders
 )
 {
@@ -27,7 +30,9 @@ internal sealed class LeaseAllocator(
     private const int MinIpv6Mtu = 1280;
 
     private ActorTask<bool>? _last;
-    private long _leasedAt;
+
+    /// <summary>The earliest time from which the timeout of a queued join is measured.</summary>
+    private long _timeoutStart;
 
     /// <param name="checkCanAllocate">Returns why this host may not allocate now, or null if it may.</param>
     /// <param name="allocate">Journals the lease together with any IPv6 address.</param>
@@ -46,10 +51,7 @@ internal sealed class LeaseAllocator(
         if (FindPreviousAddress(first) is { } address)
             await deadHolders.RemoveIfDead(network.PendingState.FindHolder(address));
 
-        var (previous, turn) = (_last, new ActorTask<bool>());
-        _last = turn;
-        if (previous is not null)
-            await previous;
+        var turn = await WaitForTurn();
 
         // A suspended host may not know all its containers. It could obtain the lease of one, and then release it.
         var result =
@@ -60,64 +62,116 @@ internal sealed class LeaseAllocator(
         return result;
     }
 
+    /// <summary>Makes one attempt to replace a lost lease, and asks for the same address.</summary>
+    public async ActorTask<LeaseAttempt> Regain(EndpointState endpoint, Lease lost)
+    {
+        var turn = await WaitForTurn();
+        var (address, canChange) = (lost.Address.Address, LeaseRules.CanChangeAddress(endpoint));
+        var attempt = await Acquire(new(_ => lost.Client, address, a => canChange || a == address));
+        if (attempt.Lease is { } lease)
+            OnGranted(lease, await network.Execute(new RegainLease(node.Now(), endpoint.Endpoint, lease)));
+        _timeoutStart = node.Clock.GetTimestamp(); // The server may be ignoring only this client.
+        turn.SetResult(true);
+        return attempt;
+    }
+
+    /// <summary>Waits for all earlier requests. The caller must complete the result when it has finished.</summary>
+    private async ActorTask<ActorTask<bool>> WaitForTurn()
+    {
+        var (previous, turn) = (_last, new ActorTask<bool>());
+        _last = turn;
+        if (previous is not null)
+            await previous;
+        return turn;
+    }
+
     private async ActorTask<Result<EndpointId>> AllocateWithLease(
         Func<AllocateAddresses> createCommand,
         Func<Func<AllocateAddresses>, ActorTask<Result<EndpointId>>> allocate,
         long requestedAt
     )
     {
-        var acquired = await Acquire(createCommand(), requestedAt);
-        if (acquired.Refusal is { } refusal)
-            return refusal;
-
-        var lease = acquired.Value;
-        _leasedAt = node.Clock.GetTimestamp();
-        var result = await allocate(() => createCommand() with { Lease = lease });
-        if (!RefusalCodes.HasStopped(result.Refusal?.Code)) // Otherwise the journal may have the lease.
-            keeper.ReleaseIfUnused(lease);
-        return result;
-    }
-
-    private async ActorTask<Result<Lease>> Acquire(AllocateAddresses command, long requestedAt)
-    {
-        if (network.PendingState is not { Spec: { } spec, Parent.Name: var parent })
+        if (!network.PendingState.IsAttached)
             return AddressAllocator.NotAttached;
+        var (command, waited) = (createCommand(), node.Clock.GetElapsedTime(requestedAt));
+        var prefix = LeaseConditions.GetFailurePrefix(network.PendingState);
+        if (waited > MaxWait)
+            return new Refusal(RefusalCodes.Busy, $"{prefix}too many joins are waiting for a lease. Retry shortly.");
 
         // Time in the queue counts against the timeout only while the server grants nothing.
-        var timeout = LeaseAcquisition.Timeout - node.Clock.GetElapsedTime(Math.Max(requestedAt, _leasedAt));
-        if (node.Clock.GetElapsedTime(requestedAt) > MaxWait)
+        var timeout = LeaseAcquisition.Timeout - node.Clock.GetElapsedTime(Math.Max(requestedAt, _timeoutStart));
+        var (previous, networks) = (FindPreviousAddress(command), node.View.Current.Networks.Values);
+        var query = new Query(parent => LeaseRules.ChooseIdentity(command, parent, networks), previous, _ => true);
+        var attempt = await Acquire(
+            query with
+            {
+                Timeout = timeout,
+                ConfirmationLimit = MaxWait + LeaseAcquisition.Timeout - waited,
+            }
+        );
+        if (attempt.Lease is { } lease)
         {
-            return new Refusal(
-                RefusalCodes.Busy,
-                $"too many joins are waiting for a lease on {parent}. Retry shortly."
-            );
+            var result = await allocate(() => createCommand() with { Lease = lease });
+            OnGranted(lease, result.Refusal);
+            return result;
         }
 
-        var preferred =
-            FindPreviousAddress(command) is { } a && network.PendingState.FindHolder(a) is null ? a : (Ip?)null;
+        if (
+            attempt is { IsUnanswered: true, Client: { } identity }
+            && previous is { } address
+            && network.PendingState.FindHolder(address) is null
+            && LeaseRules.CanJoinWithoutLease(command)
+        )
+        {
+            const string Reason = "no server responded when the container started";
+            var pending = Lease.CreatePending(identity, address, Reason, node.Clock.GetUtcNow());
+            return await allocate(() => createCommand() with { Lease = pending });
+        }
 
-        // Read these together. An identifier must not count as free before its release is among those awaited.
-        var (releases, networks) = (keeper.Releases, node.View.Current.Networks);
+        var (error, probe) = ($"{prefix}{attempt.Failure}.", query with { IsWanted = _ => false });
+        failures.Report(error, attempt.IsUnanswered, () => Acquire(probe));
+        return new Refusal(RefusalCodes.LeaseFailed, error);
+    }
+
+    /// <param name="refusal">The result of journaling the lease.</param>
+    private void OnGranted(Lease lease, Refusal? refusal)
+    {
+        _timeoutStart = node.Clock.GetTimestamp();
+        failures.Clear();
+        if (!RefusalCodes.HasStopped(refusal?.Code)) // Otherwise the journal may have the lease.
+            keeper.ReleaseIfUnused(lease);
+    }
+
+    private async ActorTask<LeaseAttempt> Acquire(Query query)
+    {
+        if (network.PendingState is not { Spec: { } spec, Parent.Name: var parent })
+            return new(null, "the network is not attached on this host");
+        var preferred = query.Previous is { } a && network.PendingState.FindHolder(a) is null ? a : (Ip?)null;
+
+        // Read this with the query's networks. An identifier must not count as free before its release is awaited.
+        var releases = keeper.Releases;
         var setback = keeper.FollowClock();
-        var exchange = await network.WaitFor(Exchange(), e =>
-            Fail($"{e.Message}. Run 'ipvlanctl doctor' to check the parent")
-        );
+        var exchange = await network.WaitFor(Exchange(), e => new(RefusalCodes.LeaseFailed, e.Message));
         if (exchange.Refusal is { } failure)
-            return failure;
+            return new(null, $"{failure.Text}. Run 'ipvlanctl doctor' to check the parent") { IsUnanswered = true };
 
         var (acquisition, link) = exchange.Value;
-        return acquisition.Lease is { } lease
-            ? lease with
-            {
-                Options = Restrict(lease.Options, spec, link),
-                Term = lease.Term.MoveBack(keeper.FollowClock() - setback),
-            }
-            : Fail(
-                acquisition.Failure
-                    ?? $"no DHCP server responded within {LeaseAcquisition.Timeout.TotalSeconds} s. "
-                        + $"{LeaseAcquisition.SlowServerAdvice}, or check that a server on that segment is running "
-                        + "and has free addresses"
-            );
+        if (acquisition.Lease is { } lease)
+        {
+            var term = lease.Term.MoveBack(keeper.FollowClock() - setback);
+            return new(lease with { Options = Restrict(lease.Options, spec, link), Term = term }, null);
+        }
+
+        var silence =
+            $"no DHCP server responded within {LeaseAcquisition.Timeout.TotalSeconds} s. "
+            + $"{LeaseAcquisition.SlowServerAdvice}, or check that a server on that segment is running and has free "
+            + "addresses";
+        return new(null, acquisition.Failure ?? silence)
+        {
+            IsUnanswered = acquisition.Failure is null,
+            Client = acquisition.Client,
+            Offered = acquisition.Unwanted,
+        };
 
         async Task<(LeaseAcquisition, ObservedLink)> Exchange()
         {
@@ -127,19 +181,17 @@ internal sealed class LeaseAllocator(
 
         LeaseAcquisition Create(IDhcpChannel channel, DateTimeOffset now) =>
             new(
-                LeaseRules.ChooseIdentity(command, $"{parent} {channel.Link.Mac}", networks.Values),
+                query.Identify($"{parent} {channel.Link.Mac}"),
                 DhcpClient.NewTransaction(),
                 now,
-                now + timeout,
+                now + query.Timeout,
                 address => DescribeHolder(address, channel)
             )
             {
                 Preferred = preferred,
-                ConfirmationLimit = now + MaxWait + LeaseAcquisition.Timeout - node.Clock.GetElapsedTime(requestedAt),
+                IsWanted = query.IsWanted,
+                ConfirmationLimit = now + query.ConfirmationLimit,
             };
-
-        Refusal Fail(string reason) =>
-            new(RefusalCodes.LeaseFailed, $"cannot get a DHCP lease on {parent} for network {spec.Name}: {reason}.");
     }
 
     private Ip? FindPreviousAddress(AllocateAddresses command) =>
@@ -171,5 +223,14 @@ internal sealed class LeaseAllocator(
             Routes = options.Routes.RemoveAll(r => hasNoGateway && r.Destination.IsDefault),
             Mtu = options.Mtu > parent.Mtu || (hasIpv6 && options.Mtu < MinIpv6Mtu) ? null : options.Mtu,
         };
+    }
+
+    /// <param name="Identify">Returns the client's identity for the parent's name and MAC address.</param>
+    /// <param name="Previous">The address that the container had before, or null.</param>
+    private sealed record Query(Func<string, DhcpIdentity> Identify, Ip? Previous, Func<Ip, bool> IsWanted)
+    {
+        public TimeSpan Timeout { get; init; } = LeaseAcquisition.Timeout;
+
+        public TimeSpan ConfirmationLimit { get; init; } = MaxWait;
     }
 }

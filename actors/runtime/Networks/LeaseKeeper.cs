@@ -2,18 +2,18 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
 using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.Networks;
 
-/// <summary>Renews and releases a network's DHCP leases, and disconnects the endpoints that lose theirs.</summary>
-internal sealed class LeaseKeeper(IHostNetwork network, NodeContext node, DhcpClient client, EndpointActors endpoints)
+/// <summary>Renews, ends and releases DHCP leases. <see cref="LeaseRecovery"/> replaces lost ones.</summary>
+internal sealed class LeaseKeeper(IHostNetwork network, NodeContext node, DhcpClient client)
 {
     /// <summary>Limits the burst of requests when many leases are due, as after a restart.</summary>
     private const int MaxBatchSize = 64;
@@ -21,10 +21,13 @@ internal sealed class LeaseKeeper(IHostNetwork network, NodeContext node, DhcpCl
     /// <summary>The longest time for which a step of the system clock or a new host address goes unnoticed.</summary>
     private static readonly TimeSpan MaxCheckInterval = TimeSpan.FromSeconds(10);
 
+    /// <summary>The pause after a renewal that could not be sent. Such an attempt puts no load on the server.</summary>
+    private static readonly TimeSpan ParentRetryInterval = TimeSpan.FromSeconds(2);
+
     private static readonly TimeSpan TimerMargin = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>When the last unanswered attempt to renew each lease began.</summary>
-    private readonly Dictionary<Lease, DateTimeOffset> _failedAt = [];
+    /// <summary>The last failed attempt to renew each lease.</summary>
+    private readonly Dictionary<Lease, FailedRenewal> _failures = [];
 
     private readonly ClockSetback _clockSetback = new(node.Clock);
     private TimeSpan _totalSetback;
@@ -70,11 +73,19 @@ internal sealed class LeaseKeeper(IHostNetwork network, NodeContext node, DhcpCl
             );
         }
 
+        if (@event is LeaseRegained regained)
+        {
+            network.Log.Info(
+                "endpoint {Endpoint} has a new lease of {Address}",
+                regained.Endpoint,
+                regained.Lease.Address
+            );
+        }
         RequestCheck();
     }
 
     /// <summary>
-    /// Returns a lease to its server, unless it has expired or its address is in use. After an older journal is
+    /// Returns a lease to its server, unless it has ended or its address is in use. After an older journal is
     /// restored, a container that is missing from it may have the same address under the same client identifier.
     /// </summary>
     public void ReleaseIfUnused(Lease lease)
@@ -83,6 +94,7 @@ internal sealed class LeaseKeeper(IHostNetwork network, NodeContext node, DhcpCl
             network.PendingState.FindHolder(lease.Address.Address) is null
             && !node.ReadModels.Kernel.Current.Orphans.Addresses.ContainsKey(lease.Address.Address)
             && network.State.Parent is { } parent
+            && lease.Loss is null
             && node.Clock.GetUtcNow() < lease.Term.ExpiresAt
         )
         {
@@ -111,19 +123,21 @@ internal sealed class LeaseKeeper(IHostNetwork network, NodeContext node, DhcpCl
         var now = node.Clock.GetUtcNow();
         var own = GetHostAddresses();
         var leases = network.PendingState.GetLeases().ToList();
-        foreach (var ended in _failedAt.Keys.Except(leases.Select(l => l.Lease)).ToList())
-            _failedAt.Remove(ended);
+        foreach (var ended in _failures.Keys.Except(leases.Select(l => l.Lease)).ToList())
+            _failures.Remove(ended);
 
         var due = new List<LeaseRenewal>();
         var next = now + MaxCheckInterval;
         foreach (var (endpoint, lease) in leases)
         {
-            DateTimeOffset? failedAt = _failedAt.TryGetValue(lease, out var time) ? time : null;
-            var attempt = LeaseSchedule.GetNextAttempt(lease.Term, failedAt);
+            var failure = _failures.GetValueOrDefault(lease);
+            var attempt = LeaseSchedule.GetNextAttempt(lease.Term, failure?.Start);
+            if (failure is { ParentProblem: not null } && failure.Start + ParentRetryInterval < attempt)
+                attempt = failure.Start + ParentRetryInterval;
             if (own.Contains(lease.Address.Address))
                 _ = network.Execute(new LoseLease(node.Now(), lease, "this host now has the same address"));
-            else if (LeaseSchedule.HasEnded(lease.Term, failedAt, now))
-                _ = network.Execute(new LoseLease(node.Now(), lease, "it expired because no server renewed it"));
+            else if (LeaseSchedule.HasEnded(lease.Term, failure?.Start, now))
+                _ = network.Execute(new LoseLease(node.Now(), lease, $"it expired because {failure!.Cause}"));
             else if (attempt <= now && !_isRenewing && due.Count < MaxBatchSize)
                 due.Add(new(lease, IsJoined(endpoint), DhcpClient.NewTransaction(), now));
 
@@ -134,7 +148,7 @@ internal sealed class LeaseKeeper(IHostNetwork network, NodeContext node, DhcpCl
 
         if (due.Count > 0)
             _ = Renew([.. due]);
-        DisconnectAndReport();
+        Report();
         if (!network.PendingState.Holders.IsEmpty)
             network.Timers.StartSingleTimer(CheckDue.Instance, CheckDue.Instance, next - now + TimerMargin);
     }
@@ -142,13 +156,13 @@ internal sealed class LeaseKeeper(IHostNetwork network, NodeContext node, DhcpCl
     private async ActorTask Renew(ImmutableArray<LeaseRenewal> renewals)
     {
         _isRenewing = true;
-        var sent = await network.WaitFor(
-            client.Renew(network.PendingState.Parent!.Name, renewals),
-            NetworkServices.KernelFailure
-        );
+        var parent = network.PendingState.Parent!.Name;
+        var sent = await network.WaitFor(client.Renew(parent, renewals), e => new(RefusalCodes.LeaseFailed, e.Message));
         _isRenewing = false;
-        if (sent.Refusal is { } failure)
-            network.Log.Warning("failed to renew DHCP leases: {Reason}", failure.Text);
+        var hasNoCarrier = node.ReadModels.Kernel.Current.Observed.Link(parent) is { Up: true, Running: false };
+        var problem = sent.Refusal?.Text ?? (hasNoCarrier ? $"{parent} has no carrier" : null);
+        if (problem is not null && !_failures.Values.Any(f => f.ParentProblem == problem))
+            network.Log.Warning("failed to renew DHCP leases: {Reason}", problem);
         foreach (var renewal in renewals)
         {
             if (renewal.Term is { } term)
@@ -156,28 +170,26 @@ internal sealed class LeaseKeeper(IHostNetwork network, NodeContext node, DhcpCl
             else if (renewal.Loss is { } loss)
                 _ = network.Execute(new LoseLease(node.Now(), renewal.Lease, loss));
             else
-                _failedAt[renewal.Lease] = renewal.Start;
+                _failures[renewal.Lease] = new(renewal.Start, problem);
         }
 
         RequestCheck();
     }
 
-    private void DisconnectAndReport()
-    {
-        var conditions = ImmutableArray.CreateBuilder<HealthCondition>();
-        foreach (var (endpoint, holder) in network.State.Holders.OrderBy(h => h.Key))
-        {
-            if (holder.Lease is not { } lease || (lease.Loss is null && !_failedAt.ContainsKey(lease)))
-                continue;
-            if (lease.Loss is not null && IsJoined(endpoint))
-                endpoints.Tell(endpoint, new FenceEndpoint(network.Id, endpoint), ActorRefs.Nobody);
-            var name = node.View.Current.Endpoints.GetValueOrDefault(endpoint)?.Names.GetDisplayName(holder.Name);
-            var networkName = NetworkNames.GetDisplayName(network.Id, network.State.Spec!.Name, node.ReadModels);
-            conditions.Add(LeaseConditions.Create(name ?? holder.Name, networkName, lease));
-        }
-
-        node.ReadModels.Reported.Set($"{HealthCodes.LeaseLost} {network.Id}", conditions.DrainToImmutable());
-    }
+    private void Report() =>
+        node.ReadModels.Reported.Set(
+            $"{HealthCodes.LeaseUnrenewed} {network.Id}",
+            [
+                .. from held in network.State.GetLeases()
+                where _failures.ContainsKey(held.Lease)
+                orderby held.Endpoint
+                select LeaseConditions.Unrenewed(
+                    LeaseConditions.DescribeHolder(held.Endpoint, network.State, node.ReadModels),
+                    held.Lease,
+                    _failures[held.Lease].ParentProblem
+                ),
+            ]
+        );
 
     private async Task Release(Task earlier, LinkName parent, Lease lease, ILoggingAdapter log)
     {
@@ -204,11 +216,17 @@ internal sealed class LeaseKeeper(IHostNetwork network, NodeContext node, DhcpCl
         node.View.Current.Endpoints.GetValueOrDefault(endpoint)?.IsJoined == true;
 
     /// <summary>Requests one check for a whole batch of events.</summary>
-    private void RequestCheck()
+    public void RequestCheck()
     {
         if (!_isCheckRequested)
             network.Self.Tell(CheckDue.Instance);
         _isCheckRequested = true;
+    }
+
+    /// <param name="ParentProblem">Why the request could not reach any server, or null if it was sent.</param>
+    private sealed record FailedRenewal(DateTimeOffset Start, string? ParentProblem)
+    {
+        public string Cause => ParentProblem ?? "no server renewed it";
     }
 
     /// <summary>Schedules a call to <see cref="Check"/>.</summary>

@@ -164,7 +164,9 @@ internal sealed class NetavarkPlugin
             // Podman ignores --dns once a plugin returns servers, and dns=on depends on that option.
             var dns = joined.Lease is { } lease && (container.UsesLeaseDns ?? !network.Value.HasDns) ? lease : null;
             CniResultWriter.Write(_environment.Output, json => PodmanContainer.Write(json, joined, dns));
-            if (container.PortMappings.Length > 0 && request.Publish is null)
+            if (joined.Lease is { State: "lost" })
+                Warn($"no DHCP server responded in {joined.Network}. The container gets its address later");
+            else if (container.PortMappings.Length > 0 && request.Publish is null)
                 WarnAboutPortMappings(container, joined);
         }
         catch (CniException e) when (!e.IsNodeUnreachable)

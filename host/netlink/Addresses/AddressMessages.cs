@@ -27,6 +27,21 @@ internal static class AddressMessages
         writer.End();
     }
 
+    public static void Delete(ref NetlinkWriter writer, uint sequence, int index, InterfaceAddress address)
+    {
+        writer.Begin(Rtnetlink.RTM_DELADDR, 0, sequence);
+        writer.Header(
+            new ifaddrmsg
+            {
+                ifa_family = (byte)address.Address.Family,
+                ifa_prefixlen = (byte)address.PrefixLength,
+                ifa_index = (uint)index,
+            }
+        );
+        writer.Address(IfAddr.IFA_LOCAL, address.Address);
+        writer.End();
+    }
+
     /// <param name="index">The link to filter by (needs NETLINK_GET_STRICT_CHK), or 0 for all links.</param>
     public static void Dump(ref NetlinkWriter writer, uint sequence, int index)
     {

@@ -103,6 +103,8 @@ internal sealed class SlaveMaintainer(NetlinkConnection connection)
         var steps = new SlaveSteps(slave, found.Link.Index, socket);
         if (op.Mtu is { } mtu)
             steps.Change(new(Mtu: mtu), KernelText.SetMtu(slave, mtu));
+        steps.Delete(op.RemovedAddresses);
+        steps.Add(op.AddedAddresses);
         steps.Add(op.Routes);
         return steps.Run();
     }

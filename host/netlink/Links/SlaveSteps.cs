@@ -53,6 +53,17 @@ internal sealed class SlaveSteps(Slave slave, int index, NetlinkSocket socket)
         }
     }
 
+    public void Delete(IEnumerable<InterfaceAddress> addresses)
+    {
+        foreach (var address in addresses)
+        {
+            Add(
+                (ref writer, sequence) => AddressMessages.Delete(ref writer, sequence, index, address),
+                KernelText.DeleteAddress(slave, address)
+            );
+        }
+    }
+
     public void Add(IEnumerable<Route> routes)
     {
         foreach (var route in routes)

@@ -176,6 +176,14 @@ internal static class EventRules
             (AddressAllocated { Lease: not null } e, _) => state.FindHolder(e.Address) is { } other
                 ? [$"{e.Address} is leased twice, to endpoints {other} and {e.Endpoint}"]
                 : [],
+            (LeaseRegained e, _) when state.GetLease(e.Endpoint)?.Loss is null =>
+            [
+                $"endpoint {e.Endpoint} had not lost a lease",
+            ],
+            (LeaseRegained e, _) when state.FindHolder(e.Lease.Address.Address) is { } other =>
+            [
+                $"{e.Lease.Address.Address} is leased twice, to endpoints {other} and {e.Endpoint}",
+            ],
             (AddressAllocated e, _) => ValidateAllocation(state, e),
             (AddressReleased e, _) => state.Holders.TryGetValue(e.Endpoint, out var holder)
             && holder.Addresses.Contains(e.Address)

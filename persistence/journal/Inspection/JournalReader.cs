@@ -30,6 +30,7 @@ public sealed record JournalEntry(JournalRow Row, object? Event, string? DecodeE
             AddressReleased e => e.Endpoint,
             LeaseRenewed e => e.Endpoint,
             LeaseLost e => e.Endpoint,
+            LeaseRegained e => e.Endpoint,
             _ => PersistenceIds.IsEndpoint(Row.PersistenceId, out var endpoint) ? endpoint : null,
         };
 }

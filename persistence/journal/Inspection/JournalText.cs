@@ -134,10 +134,14 @@ public static class JournalText
             NetworkUpdateApplied e => $"revision {e.Spec.Revision}, parent {Format(e.Parent)}: {Format(e.Spec)}",
             ParentLinkCreated e => $"parent link {Format(e.Link)} is managed by ipvland",
             BlockReceived e => $"{e.Block} assigned to this host, epoch {e.Epoch}",
+            AddressAllocated { Lease.Loss: { } loss } e =>
+                $"no lease of {e.Address} yet for {e.EndpointName} ({e.Endpoint.Short}): {loss}",
             AddressAllocated { Lease.Term: var term } e => $"{e.Address} to {e.EndpointName} ({e.Endpoint.Short}), "
                 + $"leased from {term.Server} until {FormatTime(term.ExpiresAt)}",
             LeaseRenewed e => $"{e.Address} of endpoint {e.Endpoint.Short} until {FormatTime(e.Term.ExpiresAt)}",
             LeaseLost e => $"{e.Address} of endpoint {e.Endpoint.Short}: {e.Reason}",
+            LeaseRegained e => $"{e.Lease.Address.Address} to endpoint {e.Endpoint.Short}, leased from "
+                + $"{e.Lease.Term.Server} until {FormatTime(e.Lease.Term.ExpiresAt)}",
             AddressAllocated e => $"{e.Address} to {e.EndpointName} ({e.Endpoint.Short}), {Format(e.Kind)}",
             AddressReleased e => $"{e.Address} by endpoint {e.Endpoint.Short}",
             BlockSurrendered e => $"{e.Block} released by this host, epoch {e.Epoch}",
@@ -175,6 +179,7 @@ public static class JournalText
                 + $"{e.Sandbox.Path}{(e.HasDefault ? ", with the default route" : "")} (kernel boot "
                 + $"{e.Sandbox.BootId})",
             EndpointAutoconfigured e => $"SLAAC addresses: {e.Addresses?.ToString() ?? "none"}",
+            EndpointReaddressed e => $"leased address: {e.Address?.ToString() ?? "none"}",
             EndpointJoinFailed e => e.Reason,
             EndpointLeft e => e.Reason switch
             {

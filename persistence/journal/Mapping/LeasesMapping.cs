@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Dhcp;
+using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
 using static IpvlanActors.Journal.Mapping.ValuesMapping;
@@ -30,6 +31,28 @@ internal static class LeasesMapping
 
     public static LeaseLost ToDomain(this Schema.LeaseLost p) =>
         new(p.Stamp.ToDomain(), p.Address.ToIp(), p.Endpoint.ToEndpointId(), p.Reason);
+
+    public static Schema.LeaseRegained ToProto(this LeaseRegained e) =>
+        new()
+        {
+            Stamp = e.Stamp.ToProto(),
+            Endpoint = e.Endpoint.ToBytes(),
+            Lease = e.Lease.ToProto(),
+        };
+
+    public static LeaseRegained ToDomain(this Schema.LeaseRegained p) =>
+        new(p.Stamp.ToDomain(), p.Endpoint.ToEndpointId(), Require(p.Lease, "lease").ToDomain());
+
+    public static Schema.EndpointReaddressed ToProto(this EndpointReaddressed e) =>
+        new()
+        {
+            Stamp = e.Stamp.ToProto(),
+            Address = e.Address?.ToProto(),
+            Lease = e.Lease.ToProto(),
+        };
+
+    public static EndpointReaddressed ToDomain(this Schema.EndpointReaddressed p) =>
+        new(p.Stamp.ToDomain(), p.Address?.ToDomain(), Require(p.Lease, "lease").ToDomain());
 
     public static Schema.Lease ToProto(this Lease lease) =>
         new()

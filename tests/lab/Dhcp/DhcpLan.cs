@@ -22,6 +22,9 @@ internal sealed class DhcpLan(Netns router) : IAsyncDisposable
     /// <summary>The server's lease file.</summary>
     public string Leases => Read("leases");
 
+    /// <summary>Whether dnsmasq renews a lease that it has no record of. Otherwise it refuses.</summary>
+    public bool IsAuthoritative { get; set; } = true;
+
     public static string? GetSkipReason(string program) =>
         Machine.SkipReason
         ?? (File.Exists(program) ? null : $"{program} not found. Run 'tests/run lab --full', which installs it.");
@@ -39,7 +42,7 @@ internal sealed class DhcpLan(Netns router) : IAsyncDisposable
                 "--interface=eth0",
                 "--bind-interfaces",
                 "--no-ping",
-                "--dhcp-authoritative",
+                .. IsAuthoritative ? (string[])["--dhcp-authoritative"] : [],
                 "--dhcp-range=192.168.1.100,192.168.1.199,1h",
                 $"--dhcp-leasefile={_folder}/leases",
                 $"--log-facility={_folder}/log",
@@ -102,6 +105,13 @@ internal sealed class DhcpLan(Netns router) : IAsyncDisposable
         server.Dispose();
         foreach (var file in Directory.GetFiles(_folder, "*pid"))
             File.Delete(file);
+    }
+
+    /// <summary>Stops the server and deletes its leases, as the reboot of many routers does.</summary>
+    public async Task ForgetLeases()
+    {
+        await Stop();
+        File.Delete($"{_folder}/leases");
     }
 
     public async ValueTask DisposeAsync()

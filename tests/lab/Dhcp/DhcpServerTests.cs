@@ -34,34 +34,6 @@ public sealed class DhcpServerTests(SingleHostFixture fixture) : DhcpTestBase(fi
     }
 
     [DhcpFact(DhcpLan.Kea)]
-    public async Task Container_is_disconnected_when_its_lease_expires()
-    {
-        await Server.StartKea(""" "valid-lifetime": 20 """);
-        await CreateNetwork();
-        var container = await Host.RunContainer("lan");
-
-        await Server.Stop();
-
-        await AssertLeaseLost(container, "expired");
-    }
-
-    [DhcpFact]
-    public async Task Container_is_disconnected_when_the_server_refuses_a_renewal()
-    {
-        await Server.StartDnsmasq(FrequentRenewals);
-        await CreateNetwork();
-        var container = await Host.RunContainer("lan");
-        var id = (await GetLease(container)).ClientId;
-
-        // A renewal that found no server would not be retried for a long time.
-        await Host.Daemon.Stop();
-        await Server.StartDnsmasq($"--dhcp-host=id:{id},192.168.1.60");
-        await Host.Daemon.Start();
-
-        await AssertLeaseLost(container, "refused to renew it");
-    }
-
-    [DhcpFact(DhcpLan.Kea)]
     public async Task Lease_that_expired_while_the_daemon_was_stopped_is_requested_again()
     {
         await Server.StartKea(""" "valid-lifetime": 8 """);

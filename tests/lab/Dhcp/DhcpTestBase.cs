@@ -56,31 +56,4 @@ public abstract class DhcpTestBase(SingleHostFixture fixture) : IClassFixture<Si
         Assert.DoesNotContain(await Host.Ctl.Endpoints(), e => e.Name == container.Name);
         Assert.Equal(["lo"], (await container.Snapshot()).Links.Select(l => l.Name));
     }
-
-    /// <summary>Asserts that the container is disconnected and that the loss is reported with its reason.</summary>
-    protected async Task AssertLeaseLost(Container container, string reason)
-    {
-        await Eventually.Holds(
-            async () => Assert.Equal("left", (await Host.Ctl.Endpoint(container.Name)).State),
-            60,
-            Host
-        );
-        Assert.Equal(["lo"], (await container.Snapshot()).Links.Select(l => l.Name));
-        Assert.Contains(reason, (await GetLease(container)).Reason, StringComparison.Ordinal);
-        Assert.Matches($"LeaseLost .*{reason}", await Host.Ctl.RunChecked("events"));
-        await Eventually.Holds(
-            async () => Assert.Matches($"is lost.*{reason}", (await Host.Ctl.Run("status")).Out),
-            10,
-            Host
-        );
-
-        var again = await Host.Ctl.Run(LabHost.JoinCommand(container, "lan"));
-        Assert.Contains("lost its lease", again.Err, StringComparison.Ordinal);
-        await Host.RemoveContainer(container);
-        await Eventually.Holds(
-            async () => Assert.DoesNotMatch("is lost", (await Host.Ctl.Run("status")).Out),
-            10,
-            Host
-        );
-    }
 }

@@ -276,6 +276,7 @@ internal static class Any
             new LeaseRenewed(s, a, e, Dhcp.DhcpSamples.Sample.Term)
         ),
         Gen.Select(Stamp, Address, Endpoint, HostNetworkEvent (s, a, e) => new LeaseLost(s, a, e, "expired")),
+        Gen.Select(Stamp, Endpoint, HostNetworkEvent (s, e) => new LeaseRegained(s, e, Dhcp.DhcpSamples.Sample)),
         Gen.Select(Stamp, Spec, HostNetworkEvent (s, spec) =>
             new NetworkUpdateApplied(s, spec, ParentLink.Given(Link("eth0")))
         ),
@@ -317,6 +318,7 @@ internal static class Any
             new EndpointHandedOver(s, sandbox, i, d)
         ),
         Gen.Select(Stamp, Addresses, EndpointEvent (s, a) => new EndpointAutoconfigured(s, new(a, []))),
+        Stamp.Select(EndpointEvent (s) => new EndpointReaddressed(s, null, Dhcp.DhcpSamples.Sample.Options)),
         Stamp.Select(EndpointEvent (s) => new EndpointJoinFailed(s, "File exists")),
         Stamp.Select(EndpointEvent (s) => new EndpointLeft(s, LeaveReason.Asked)),
         Stamp.Select(EndpointEvent (s) => new EndpointRemoved(s))

@@ -111,7 +111,7 @@ public class DhcpNetworkTests
     }
 
     [Fact]
-    public void Lost_lease_has_no_link_even_after_another_endpoint_leases_its_address()
+    public void Lost_lease_gives_its_link_no_address_even_after_another_endpoint_leases_its_address()
     {
         Allocate('1');
         Assert.Equal(1400, DesiredKernel.GetSlave(Joined(Sample), _scene.State)!.Mtu);
@@ -120,7 +120,10 @@ public class DhcpNetworkTests
         Assert.Empty(_scene.Execute(new RenewLease(At(), Sample, Sample.Term with { ExpiresAt = After(999) })));
         Allocate('2');
 
-        Assert.Null(DesiredKernel.GetSlave(Joined(Sample), _scene.State));
+        var slave = DesiredKernel.GetSlave(Joined(Sample), _scene.State)!;
+        Assert.Empty(slave.Addresses);
+        Assert.Empty(slave.Routes);
+        Assert.Empty(_scene.Execute(new RegainLease(At(), Endpoint('1'), Sample)));
         Refused(RefusalCodes.LeaseFailed, _scene.TryAllocate('1'), "it expired");
         var restored = _scene.State.ToProto().ToDomain();
         Assert.Equal(_scene.State.GetLease(Endpoint('1')), restored.GetLease(Endpoint('1')));

@@ -62,16 +62,18 @@ public sealed class LeaseKeeperTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Lost_lease_loses_its_link_and_host_route_and_is_not_released_for_its_successor()
+    public async Task Lost_lease_loses_its_host_route_and_is_not_released_for_its_successor()
     {
         await CreateNetwork(("host_access", "true"));
-        var lost = await Join("c1");
+        var join = TestNode.BuildJoin("lan", _host.Container("c1")) with { Names = new() { Runtime = "cni" } };
+        var lost = (await _node.AssertSuccess<EndpointReply>(join)).Endpoint;
         await Eventually.True(HasHostRoute, "the host has a route to the container");
-        (_host.Dhcp.Refused, _clock.WallOffset) = (FirstAddress, PastRenewalTime);
+        (_host.Dhcp.Refused, _host.Dhcp.Substitute) = (FirstAddress, "192.168.1.200");
+        _clock.WallOffset = PastRenewalTime;
 
         await Join("c2");
 
-        await Eventually.True(() => !_node.View.Endpoints[lost.Endpoint].IsJoined, "the endpoint is disconnected");
+        await Eventually.True(() => _node.View.Endpoints[lost.Endpoint].Addresses.IsEmpty, "the address is removed");
         await Eventually.True(() => !HasHostRoute(), "the host route is removed");
         Assert.DoesNotContain(HostEndpoint.Routes(Network), r => r.Destination.Contains(lost.Addresses[0].Address));
 

@@ -253,6 +253,9 @@ internal static partial class EventSamples
             new([InterfaceAddress.Parse("fd09::1/64")], [InterfaceAddress.Parse("fe80::1/64")])
         ),
         new EndpointAutoconfigured(At, null),
+        new LeaseRegained(At, Endpoint, Dhcp.DhcpSamples.Sample),
+        new EndpointReaddressed(At, Dhcp.DhcpSamples.Sample.Address, Dhcp.DhcpSamples.Sample.Options),
+        new EndpointReaddressed(At, null, Dhcp.DhcpSamples.Sample.Options),
     ];
 
     private static VlanId Vlan(int number) =>

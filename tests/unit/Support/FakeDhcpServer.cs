@@ -20,28 +20,46 @@ internal sealed class FakeDhcpServer
         ThirdOptionOffset = 310;
 
     private readonly Dictionary<uint, string> _offers = [];
+    private volatile string? _refusedClient;
 
     /// <summary>The last byte of the next new address.</summary>
     public int NextHost { get; set; } = 100;
 
-    /// <summary>An address for which requests are refused, or null if there is none.</summary>
+    /// <summary>An address whose renewal is refused, or null if there is none.</summary>
     public string? Refused { get; set; }
+
+    /// <summary>The address to offer to a client whose renewal was refused, or null to treat it like others.</summary>
+    public string? Substitute { get; set; }
+
+    public bool IsSilent { get; set; }
+
+    /// <summary>The addresses that were acknowledged, including renewals.</summary>
+    public ConcurrentQueue<string> Granted { get; } = [];
 
     public ConcurrentQueue<string> Released { get; } = [];
 
     /// <summary>Returns the reply to a client's frame, or null if there is none.</summary>
     public byte[]? Respond(byte[] frame)
     {
+        if (IsSilent)
+            return null;
         var transaction = BinaryPrimitives.ReadUInt32BigEndian(frame.AsSpan(TransactionOffset));
         var isRequested = frame[ThirdOptionOffset] == (byte)DhcpOption.RequestedAddress;
         var offset = isRequested ? ThirdOptionOffset + 2 : ClientAddressOffset;
         var address = Ip.FromNetworkBytes(frame.AsSpan(offset, 4)).ToString();
+        var client = Convert.ToHexString(frame.AsSpan((TypeOffset + 1)..ThirdOptionOffset));
         switch ((DhcpMessageType)frame[TypeOffset])
         {
+            case DhcpMessageType.Discover when client == _refusedClient && Substitute is { } substitute:
+                return Reply(DhcpMessageType.Offer, substitute);
             case DhcpMessageType.Discover:
                 return Reply(DhcpMessageType.Offer, isRequested ? address : ChooseAddress(transaction));
+            case DhcpMessageType.Request when address == Refused && !isRequested:
+                _refusedClient = client;
+                return Reply(DhcpMessageType.Nak, address);
             case DhcpMessageType.Request:
-                return Reply(address == Refused ? DhcpMessageType.Nak : DhcpMessageType.Ack, address);
+                Granted.Enqueue(address);
+                return Reply(DhcpMessageType.Ack, address);
             case DhcpMessageType.Release:
                 Released.Enqueue(address);
                 return null;

@@ -45,6 +45,9 @@ public sealed partial class FakeKernel
         if (sandbox.Links.Find(l => l.Alias == slave.Alias) is not { } link)
             return Errno.Fault(Errno.ENODEV, KernelText.Format(op));
         link.Mtu = op.Mtu ?? link.Mtu;
+        if (link.Addresses.RemoveAll(op.RemovedAddresses.Contains) > 0 && !link.Addresses.Exists(a => a.Address.IsV4))
+            sandbox.Routes.RemoveAll(r => r.Device == link.Name && r.Destination.Family == IpFamily.V4);
+        link.Addresses.AddRange(op.AddedAddresses);
         KernelFault? fault = null;
         foreach (var route in op.Routes.Select(r => r with { Device = link.Name }))
         {
