@@ -113,6 +113,19 @@ internal sealed class DockerApi : IDisposable
         return [.. containers.Select(c => (c.Key, GetString(c.Value!, "Name"), GetString(c.Value!, "EndpointID")))];
     }
 
+    /// <summary>Returns the IDs of a network's containers that have run before and are stopped.</summary>
+    /// <exception cref="HttpRequestException">dockerd is unreachable or rejected the request.</exception>
+    public async Task<IReadOnlyList<string>> ListExited(string network)
+    {
+        var filters = Uri.EscapeDataString($$"""{"status":["exited"],"network":["{{network}}"]}""");
+        var list = await Find(await GetVersionedPath($"/containers/json?all=1&filters={filters}"));
+        return [.. (list?.AsArray() ?? []).Select(c => GetString(c!, "Id"))];
+    }
+
+    /// <exception cref="HttpRequestException">The request failed. Includes dockerd's error message.</exception>
+    public Task Start(string container) =>
+        Send(HttpMethod.Post, $"/containers/{Uri.EscapeDataString(container)}/start", null);
+
     /// <summary>
     /// Returns a container's details, or null if it does not exist. It skips version negotiation, because the container
     /// may be about to exit. The fields that ipvland reads are the same in all versions.

@@ -34,6 +34,7 @@ internal sealed class DockerReconciler : IAsyncDisposable
     private readonly DockerVersion _version;
     private readonly DockerNetworkMirror? _networks;
     private readonly DockerBindingRestorer _bindingRestorer;
+    private readonly DockerStartRetrier _starts;
     private readonly ILoggingAdapter _log;
     private readonly CancellationTokenSource _stop = new();
     private readonly MissingItemTracker<EndpointId> _endpoints = new(MissingGracePeriod);
@@ -55,6 +56,7 @@ internal sealed class DockerReconciler : IAsyncDisposable
     {
         (_commands, _models, _api, _version, _networks, _log) = (commands, models, api, version, networks, log);
         _bindingRestorer = new(commands, models, api, driver, log);
+        _starts = new(models, api, log);
         _ = Run();
     }
 
@@ -87,7 +89,7 @@ internal sealed class DockerReconciler : IAsyncDisposable
         {
             while (await timer.WaitForNextTickAsync(_stop.Token))
             {
-                var needsSync = _bindingRestorer.NeedsSync || _networks?.NeedsSync == true;
+                var needsSync = _starts.DetectChange() || _bindingRestorer.NeedsSync || _networks?.NeedsSync == true;
                 if (TimeProvider.System.GetTimestamp() < Volatile.Read(ref _nextPoll) && !needsSync)
                     continue;
                 Volatile.Write(ref _nextPoll, long.MaxValue);
@@ -114,6 +116,7 @@ internal sealed class DockerReconciler : IAsyncDisposable
             await ReleaseMissing();
             if (_networks is not null)
                 await _networks.Synchronize();
+            await _starts.Retry(_stop.Token);
             _lastError = "";
         }
         catch (Exception e)

@@ -1,0 +1,86 @@
+using System.Text.Json.Nodes;
+using Akka.Event;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Health;
+
+namespace IpvlanActors.Daemon.Docker;
+
+/// <summary>
+/// Starts the containers that have a restart policy but failed to start for lack of a DHCP lease. dockerd applies the
+/// policy when a container exits and once at boot, and never retries a start that failed.
+/// </summary>
+/// <remarks>
+/// dockerd stores the error of a failed start with the container until the next start. That record identifies the
+/// containers, so none is started that a user has stopped, and a restart of ipvland loses nothing.
+/// </remarks>
+internal sealed class DockerStartRetrier(ReadModels models, DockerApi api, ILoggingAdapter log)
+{
+    private const string Source = "docker starts";
+
+    private HashSet<NetworkId> _failing = [];
+
+    /// <summary>Returns whether leases have begun or ceased to fail in a network since the last call.</summary>
+    public bool DetectChange()
+    {
+        var previous = _failing;
+        _failing = [.. GetNetworks().Select(n => n.Network).Where(n => LeaseConditions.IsFailing(n, models))];
+        return !_failing.SetEquals(previous);
+    }
+
+    /// <summary>Starts the waiting containers, or reports them if their network's leases are still failing.</summary>
+    /// <exception cref="HttpRequestException">dockerd is unreachable or rejected a query.</exception>
+    public async Task Retry(CancellationToken stop)
+    {
+        var (conditions, starts) = (new List<HealthCondition>(), new List<Task>());
+        foreach (var network in GetNetworks())
+        {
+            var isFailing = LeaseConditions.IsFailing(network.Network, models);
+            foreach (var id in await api.ListExited(network.Binding!.Key))
+            {
+                if (await api.InspectContainer(id) is not { } container || !IsWaiting(container, network))
+                    continue;
+                var name = GetString(container["Name"]).TrimStart('/');
+                if (isFailing)
+                    conditions.Add(CreateCondition(name));
+                else
+                    starts.Add(Start(id, name));
+            }
+        }
+
+        models.Reported.Set(Source, [.. conditions]);
+        await Task.WhenAll(starts).WaitAsync(stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    internal static bool IsWaiting(JsonNode container, HostNetworkState network) =>
+        GetString(container["HostConfig"]?["RestartPolicy"]?["Name"]) is not ("" or "no")
+        && GetString(container["State"]?["Status"]) == "exited"
+        && GetString(container["State"]?["Error"])
+            .Contains(LeaseConditions.GetFailurePrefix(network), StringComparison.Ordinal);
+
+    private IEnumerable<HostNetworkState> GetNetworks() =>
+        models.View.Current.Networks.Values.Where(n => n is { Spec.UsesDhcp: true, Binding: not null });
+
+    private async Task Start(string id, string name)
+    {
+        try
+        {
+            await api.Start(id);
+            log.Info("started container {Container}, which was waiting for a DHCP lease", name);
+        }
+        catch (Exception e) when (e is HttpRequestException or TaskCanceledException)
+        {
+            log.Warning("failed to start container {Container}: {Cause}", name, e.Message);
+        }
+    }
+
+    private static HealthCondition CreateCondition(string name) =>
+        HealthCondition.Warning(
+            HealthCodes.LeaseFailed,
+            $"container {name} is stopped because it got no DHCP lease",
+            $"ipvland starts it when leases are available. To prevent that, run 'docker update --restart=no {name}'."
+        );
+
+    private static string GetString(JsonNode? node) => node?.GetValue<string>() ?? "";
+}

@@ -1,0 +1,34 @@
+using System.Text.Json.Nodes;
+using IpvlanActors.Daemon.Docker;
+using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Runtime.Health;
+using Xunit;
+
+namespace IpvlanActors.Tests.Unit.Docker;
+
+public class DockerStartRetrierTests
+{
+    [Theory]
+    [InlineData("always", "exited", true, true)]
+    [InlineData("unless-stopped", "exited", true, true)]
+    [InlineData("no", "exited", true, false)]
+    [InlineData("always", "created", true, false)]
+    [InlineData("always", "exited", false, false)]
+    public void Only_a_container_with_a_policy_whose_restart_lacked_a_lease_is_started(
+        string policy,
+        string status,
+        bool lackedLease,
+        bool expected
+    )
+    {
+        var network = HostNetworkDecider.Initial;
+        var cause = lackedLease ? LeaseConditions.GetFailurePrefix(network) : "";
+        var container = new JsonObject
+        {
+            ["HostConfig"] = new JsonObject { ["RestartPolicy"] = new JsonObject { ["Name"] = policy } },
+            ["State"] = new JsonObject { ["Status"] = status, ["Error"] = $"failed to create endpoint: {cause}" },
+        };
+
+        Assert.Equal(expected, DockerStartRetrier.IsWaiting(container, network));
+    }
+}
