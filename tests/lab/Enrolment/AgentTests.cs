@@ -3,7 +3,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Enrolment;
 
-/// <summary>Tests a cluster that is large enough to have agents: h1 to h7 are members, and h8 and h9 are agents.</summary>
+/// <summary>Tests a cluster with agents: h1 to h7 are members, and h8 and h9 are agents.</summary>
 [Trait("run", "first")]
 public sealed class AgentTests : EnrolmentTestBase
 {

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Architecture;
 
-/// <summary>Tests how <c>tests/run full</c> resumes, in a new repository with phases that only report a result.</summary>
+/// <summary>Tests how <c>tests/run full</c> resumes, in a new repository with trivial phases.</summary>
 public sealed class FullRunTests : IDisposable
 {
     private const string Harness = """
