@@ -4,103 +4,187 @@ using IpvlanActors.Domain.Addressing;
 namespace IpvlanActors.Domain.Dhcp;
 
 /// <summary>
-/// Holds back an exchange's DISCOVER until it cannot take over the host's own lease. ISC dhcpd gives an unknown client
-/// any lease that has its hardware address and no client identifier, and records the client's identifier in that lease
-/// with the offer. It then refuses the host's next renewal. The DISCOVER is safe once a server has reserved another
-/// address for the identifier, or has shown that it does not match the host's lease by hardware address.
+/// Holds back an acquisition's DISCOVER until it cannot end the host's own lease. If that lease has no client
+/// identifier, servers match it with any client that has the parent's hardware address:
+/// <list type="bullet">
+/// <item>
+/// ISC dhcpd records the client's identifier in it with the offer, and then refuses the host's renewal. A DISCOVER is
+/// safe once the server has set aside another address for that identifier.
+/// </item>
+/// <item>
+/// dnsmasq offers the host's address, which the acquisition rejects. But if the endpoint has a reservation, it offers
+/// that address, and deletes the host's lease with the REQUEST. A test client without a reservation detects this.
+/// </item>
+/// </list>
 /// </summary>
-public sealed class HostLeaseGuard(IDhcpExchange exchange, ImmutableArray<Ip> hostAddresses) : IDhcpExchange
+/// <param name="mac">The parent's MAC address.</param>
+public sealed class HostLeaseGuard(LeaseAcquisition acquisition, string mac, ImmutableArray<Ip> hostAddresses)
+    : IDhcpExchange
 {
+    private const string Advice = "make the host's own DHCP client send a client identifier, as with 'dhclient -i'";
+
     /// <summary>Longer than the 3 s for which dnsmasq pings an address before it offers it.</summary>
-    private static readonly TimeSpan FallbackDelay = TimeSpan.FromSeconds(3.5);
+    private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(3.5);
 
-    private static readonly TimeSpan FallbackInterval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(2);
 
-    /// <summary>The exchange's latest DISCOVER, or null if it has sent none.</summary>
+    private readonly DhcpIdentity _testClient = DhcpIdentity.Create(mac, "test", "");
+
+    /// <summary>The acquisition's latest DISCOVER, or null if it has sent none.</summary>
     private DhcpRequest? _discover;
 
-    /// <summary>The form of the message that is due at <see cref="_sendAt"/>.</summary>
-    private DhcpSender _next;
+    /// <summary>The step whose message is due at <see cref="_sendAt"/>.</summary>
+    private Step _step;
 
     private DateTimeOffset _sendAt = DateTimeOffset.MaxValue;
 
+    /// <summary>When to skip a test that the server ignores, as one that serves only known clients does.</summary>
+    private DateTimeOffset _testEndsAt;
+
     /// <summary>The address to ask for, so that the server does not set aside a second one.</summary>
-    private Ip? _reserved;
+    private Ip? _setAside;
 
-    /// <summary>Why the DISCOVER is held back although a server responds, with advice, or null.</summary>
-    public string? Failure { get; private set; }
+    private Ip? _testAddress;
 
-    public DateTimeOffset NextPoll => exchange.NextPoll < _sendAt ? exchange.NextPoll : _sendAt;
+    private enum Step
+    {
+        /// <summary>The acquisition's own DISCOVER.</summary>
+        Discover,
 
-    private bool IsSafe => _next == DhcpSender.Endpoint;
+        /// <summary>Has an address set aside. It is repeated during the next two steps.</summary>
+        SetAside,
 
-    public bool IsFinished(DateTimeOffset now) => exchange.IsFinished(now);
+        /// <summary>If <see cref="SetAside"/> is ignored, asks whether the host's lease has no identifier.</summary>
+        Anonymous,
+
+        /// <summary>If it may have none, tries another way to have an address set aside.</summary>
+        SetAsideOtherwise,
+
+        /// <summary>Asks for the same address as the test client, which gets it unless it is reserved.</summary>
+        TestReservation,
+
+        /// <summary>Asks whether the server matches the test client with the host's lease.</summary>
+        TestMatch,
+
+        /// <summary>Repeats <see cref="SetAside"/>, because the test client may have taken the address.</summary>
+        TakeBack,
+    }
+
+    public DateTimeOffset NextPoll => acquisition.NextPoll < _sendAt ? acquisition.NextPoll : _sendAt;
+
+    private bool IsTesting => _step is Step.TestReservation or Step.TestMatch;
+
+    private bool NeedsAddress => _step is Step.Anonymous or Step.SetAsideOtherwise;
+
+    public bool IsFinished(DateTimeOffset now) => acquisition.IsFinished(now);
 
     public DhcpRequest? Poll(DateTimeOffset now)
     {
-        if (exchange.Poll(now) is { } request)
+        if (acquisition.Poll(now) is { } request)
         {
             if (request.Type != DhcpMessageType.Discover)
                 return request;
             if (request.Transaction != _discover?.Transaction)
-                (_next, _sendAt, _reserved) = (DhcpSender.Anonymous, now + FallbackDelay, null);
+                (_step, _sendAt, _setAside) = (Step.Anonymous, now + StepTimeout, null);
             _discover = request;
-            if (!IsSafe)
-                return CreateDiscover(DhcpSender.OtherHardwareType);
+            if (NeedsAddress)
+                return CreateMessage(Step.SetAside);
         }
         else if (now < _sendAt || IsFinished(now))
         {
             return null;
         }
 
-        _sendAt = IsSafe ? DateTimeOffset.MaxValue : now + FallbackInterval;
-        return CreateDiscover(_next);
+        if (IsTesting && now >= _testEndsAt)
+            _step = Step.TakeBack;
+        _sendAt =
+            IsTesting ? _testEndsAt
+            : NeedsAddress ? now + RetryInterval
+            : DateTimeOffset.MaxValue;
+        return CreateMessage(_step);
     }
 
     public void Receive(DhcpReply reply, DateTimeOffset now)
     {
-        if (_discover is null || IsSafe)
+        if (_step == Step.Discover)
         {
             if (reply.Transaction == _discover?.Transaction)
-                _reserved = null; // If the exchange rejects this offer, its retry must not ask for the same address.
-            exchange.Receive(reply, now);
+                _setAside = null; // If the acquisition rejects this offer, its retry must not ask for the same address.
+            acquisition.Receive(reply, now);
         }
-        else if (reply.Type == DhcpMessageType.Offer)
+        else if (reply.Type == DhcpMessageType.Offer && !IsFinished(now))
         {
-            ReceiveOffer(reply, now);
+            if (NeedsAddress && reply.Transaction == GetTransaction(Step.SetAside))
+                ReceiveOffer(Step.SetAside, reply, now);
+            else if (reply.Transaction == GetTransaction(_step))
+                ReceiveOffer(_step, reply, now);
         }
     }
 
-    private void ReceiveOffer(DhcpReply offer, DateTimeOffset now)
+    private void ReceiveOffer(Step step, DhcpReply offer, DateTimeOffset now)
     {
         var isHosts = hostAddresses.Contains(offer.Address);
-        if (IsReplyTo(DhcpSender.OtherHardwareType) || IsReplyTo(DhcpSender.OtherHardwareAddress))
+        var match = $"server {offer.Server} offers {offer.Address}, which belongs to this host, to its MAC address";
+        if (_step == Step.SetAsideOtherwise)
+            acquisition.ReportFailure(null);
+        (_step, _sendAt, _testEndsAt) = (Step.Discover, now, now + StepTimeout);
+        switch (step)
         {
-            (_next, _sendAt, _reserved, Failure) = (DhcpSender.Endpoint, now, isHosts ? null : offer.Address, null);
-        }
-        else if (IsReplyTo(DhcpSender.Anonymous) && _next == DhcpSender.Anonymous)
-        {
-            (_next, _sendAt) = (isHosts ? DhcpSender.OtherHardwareAddress : DhcpSender.Endpoint, now);
-            Failure = isHosts
-                ? $"server {offer.Server} offers {offer.Address}, which belongs to this host, to the parent's MAC "
-                    + "address and makes no offer to a new client. A request could end the host's lease, so none was "
-                    + "sent. Check that the server has free addresses and accepts unknown clients, or make the host's "
-                    + "own DHCP client send a client identifier, as with 'dhclient -i'"
-                : null;
-        }
+            case Step.SetAside or Step.SetAsideOtherwise:
+                _setAside = isHosts ? null : offer.Address;
+                if (step == Step.SetAside && !isHosts && IsInHostSubnet(offer, now))
+                    _step = Step.TestReservation;
+                acquisition.ExtendDeadline(now);
+                break;
+            case Step.Anonymous when isHosts:
+                _step = Step.SetAsideOtherwise;
+                acquisition.ReportFailure(
+                    $"{match} and makes no offer to a new client. A request could end the host's lease, so none was "
+                        + $"sent. Check that the server has free addresses and accepts unknown clients, or {Advice}"
+                );
+                break;
+            case Step.TestReservation when offer.Address == _setAside:
+                _step = Step.TakeBack;
+                break;
 
-        bool IsReplyTo(DhcpSender sender) => offer.Transaction == GetTransaction(sender);
+            // A host with a reservation of its own gets its address again, whatever happens to its lease.
+            case Step.TestReservation when !isHosts:
+                (_step, _testAddress) = (Step.TestMatch, offer.Address);
+                break;
+            case Step.TestMatch when isHosts:
+                acquisition.Abort(
+                    $"{match}. A request would end the host's lease, so none was sent. Make the server match clients "
+                        + $"by identifier, and {Advice}",
+                    now
+                );
+                break;
+        }
     }
 
-    /// <summary>An anonymous DISCOVER asks for no address, which the server could prefer to the host's.</summary>
-    private DhcpRequest CreateDiscover(DhcpSender sender) =>
+    private bool IsInHostSubnet(DhcpReply offer, DateTimeOffset now) =>
+        LeaseReader.FindDefect(offer) is null
+        && hostAddresses.Any(LeaseReader.Read(offer, _testClient, now).Address.Prefix.Contains);
+
+    private DhcpRequest CreateMessage(Step step) =>
         _discover! with
         {
-            Sender = sender,
-            Transaction = GetTransaction(sender),
-            RequestedAddress = sender == DhcpSender.Anonymous ? null : _reserved ?? _discover.RequestedAddress,
+            Transaction = GetTransaction(step),
+            Client = step is Step.TestReservation or Step.TestMatch ? _testClient : _discover.Client,
+            Sender = step switch
+            {
+                Step.SetAside or Step.TestReservation or Step.TakeBack => DhcpSender.OtherHardwareType,
+                Step.Anonymous => DhcpSender.Anonymous,
+                Step.SetAsideOtherwise => DhcpSender.OtherHardwareAddress,
+                _ => DhcpSender.Endpoint,
+            },
+            RequestedAddress = step switch
+            {
+                Step.Anonymous => null, // The server could prefer a requested address to the host's.
+                Step.TestMatch => _testAddress,
+                _ => _setAside ?? _discover.RequestedAddress,
+            },
         };
 
-    /// <summary>Each form has its own ID, so that the exchange never requests an offer for another form.</summary>
-    private uint GetTransaction(DhcpSender sender) => _discover!.Transaction ^ ((uint)sender << 30);
+    /// <summary>Each step has its own ID, so that the acquisition never requests an offer for another step.</summary>
+    private uint GetTransaction(Step step) => _discover!.Transaction ^ ((uint)step << 29);
 }

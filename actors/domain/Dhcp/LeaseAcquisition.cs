@@ -58,6 +58,12 @@ public sealed class LeaseAcquisition(
     /// <summary>The last usable offer that <see cref="IsWanted"/> rejected, or null if there was none.</summary>
     public Ip? Unwanted { get; private set; }
 
+    /// <summary>
+    /// Describes the endpoint of a static network that has an address, or returns null. It has no lease to harm, so
+    /// its address is declined like that of any other device.
+    /// </summary>
+    public Func<Ip, string?> FindStaticUser { get; init; } = _ => null;
+
     public DhcpIdentity Client => client;
 
     /// <summary>
@@ -137,11 +143,22 @@ public sealed class LeaseAcquisition(
         };
         Restart(
             $"server {server} assigned {address}, which {device} already uses. Exclude that address from the server's "
-                + "range, or set address_probe=off if the device is an ARP proxy",
+                + (
+                    FindStaticUser(address) is null
+                        ? "range, or set address_probe=off if the device is an ARP proxy"
+                        : "range"
+                ),
             now
         );
         return decline;
     }
+
+    /// <summary>Gives a server that has responded another <see cref="Timeout"/>, as after an offer.</summary>
+    internal void ExtendDeadline(DateTimeOffset now) => _deadline = Min(now + Timeout, ConfirmationLimit);
+
+    internal void ReportFailure(string? failure) => Failure = failure;
+
+    internal void Abort(string failure, DateTimeOffset now) => (Failure, _deadline) = (failure, now);
 
     /// <summary>
     /// Accepts the first usable offer. An unusable one is neither requested nor declined: if the server identifies
@@ -175,7 +192,7 @@ public sealed class LeaseAcquisition(
     {
         if (LeaseReader.FindDefect(reply) is { } defect)
             return $"server {reply.Server} offered {reply.Address}, but {defect}. Correct the server's configuration";
-        return findHolder(reply.Address) is { } holder
+        return FindStaticUser(reply.Address) is null && findHolder(reply.Address) is { } holder
             ? $"server {reply.Server} offered {reply.Address}, which belongs to {holder}. The server probably ignores "
                 + "client identifiers, and all endpoints share the parent's MAC address. Make the server match "
                 + "clients by identifier, and make the host's own DHCP client send one"

@@ -117,6 +117,12 @@ public sealed record HostView(
     public NetworkSpec? FindParentConflict(ParentLink parent, NetworkId network, NetworkSpec spec) =>
         Parents.FindConflict(parent.Name.Value, network, spec);
 
+    /// <summary>Returns the attached networks on a network's parent, including itself.</summary>
+    public IEnumerable<HostNetworkState> GetNetworksOnParent(HostNetworkState network) =>
+        network is { Spec: { } spec, Parent: { Made: not ParentKind.Container } parent }
+            ? Parents.GetNetworks(parent.Name.Value, spec).Where(Networks.ContainsKey).Select(id => Networks[id])
+            : [];
+
     /// <summary>Updates an endpoint's state.</summary>
     public HostView With(EndpointId endpoint, EndpointState state, int events = 1)
     {

@@ -49,6 +49,10 @@ public sealed class ParentUsageIndex
         return null;
     }
 
+    /// <summary>Returns the networks on the parent that have the same mode and flag as the given one.</summary>
+    public IEnumerable<NetworkId> GetNetworks(string parent, NetworkSpec spec) =>
+        GetNetworks(Use.Create(parent, spec)).Keys;
+
     /// <summary>Formats the error message for a mode or flag conflict on a parent.</summary>
     public static string FormatConflict(NetworkSpec spec, string parent, NetworkSpec other) =>
         $"parent {parent} is in use by network {other.Name} in mode {FormatMode(other)}, but network {spec.Name} "

@@ -47,6 +47,7 @@ public static class HealthCodes
     public const string LeaseFailed = "lease-failed";
     public const string LeaseLost = "lease-lost";
     public const string LeaseUnrenewed = "lease-unrenewed";
+    public const string LeaseOverlap = "lease-overlap";
     public const string BlockLost = "block-lost";
     public const string AddressInUse = "address-in-use";
     public const string AddressConflict = "address-conflict";

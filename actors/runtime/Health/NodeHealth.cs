@@ -12,6 +12,7 @@ public static class NodeHealth
             .Concat(ClusterConditions.Evaluate(models))
             .Concat(NetworkConditions.Evaluate(models))
             .Concat(LanConditions.Evaluate(models))
+            .Concat(LeaseOverlapConditions.Evaluate(models))
             .Concat(RouteConditions.Evaluate(models))
             .OrderByDescending(c => c.Severity)
             .ThenByDescending(c => c.Code is HealthCodes.Fenced or HealthCodes.Cluster);

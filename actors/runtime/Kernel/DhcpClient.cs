@@ -22,7 +22,7 @@ internal sealed class DhcpClient(NetlinkWorkerPool kernel, TimeProvider clock)
 {
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Shorter than any retry interval, so that the first retry also goes to the servers on this host.</summary>
+    /// <summary>Shorter than any retry interval, so that every retry also goes to servers on this host.</summary>
     private static readonly TimeSpan LocalSearchDelay = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Whether a server on this host has responded and was still there for the last message.</summary>
@@ -45,13 +45,14 @@ internal sealed class DhcpClient(NetlinkWorkerPool kernel, TimeProvider clock)
         var acquisition = create(channel, now());
         while (true)
         {
-            var guard = new HostLeaseGuard(acquisition, channel.HostAddresses);
-            await Run(channel, [guard], now);
-            if (guard.Failure is { } failure)
-                throw new IOException(failure);
+            await Run(channel, [new HostLeaseGuard(acquisition, channel.Link.Mac, channel.HostAddresses)], now);
             if (acquisition.Unconfirmed is { } abandoned)
                 Send(channel, DhcpRequest.CreateRelease(abandoned, NewTransaction()));
-            if (!probes || acquisition.Lease is not { } lease || await FindUser(parent, lease) is not { } device)
+            if (acquisition.Lease is not { } lease)
+                return (acquisition, channel.Link);
+            var device = acquisition.FindStaticUser(lease.Address.Address)
+                ?? (probes ? await FindUser(parent, lease) : null);
+            if (device is null)
                 return (acquisition, channel.Link);
             Send(channel, acquisition.Decline(device, now()));
         }

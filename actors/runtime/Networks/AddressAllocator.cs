@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Routes;
@@ -48,6 +49,8 @@ internal sealed class AddressAllocator(
         while (network.PendingState.IsAttached)
         {
             var command = lan.ExcludeOccupied(hostAccess.Restrict(Prepare(createCommand, retry)));
+            if (!isAdoption)
+                command = ExcludeLeased(command);
             var isNew = !network.PendingState.Holders.ContainsKey(command.Endpoint);
             if (isNew && CheckCanAllocate() is { } suspended)
                 return suspended;
@@ -109,6 +112,14 @@ internal sealed class AddressAllocator(
             Held = node.ReadModels.Kernel.Current.Orphans.GetAddressesExcept(command.Endpoint),
         };
     }
+
+    private AllocateAddresses ExcludeLeased(AllocateAddresses command) =>
+        LeaseOverlapRules.ExcludeLeased(
+            command,
+            network.PendingState,
+            node.View.Current,
+            node.ReadModels.Directory.Current
+        );
 
     private Refusal? CheckCanAllocate() =>
         node.ReadModels.Fence ?? node.ReadModels.Kernel.Current.ScanRefusal ?? CheckNotRemoved() ?? CheckUpToDate();

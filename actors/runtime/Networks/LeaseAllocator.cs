@@ -2,6 +2,7 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
@@ -190,12 +191,21 @@ internal sealed class LeaseAllocator(
             {
                 Preferred = preferred,
                 IsWanted = query.IsWanted,
+                FindStaticUser = address => FindStaticUser(address, channel),
                 ConfirmationLimit = now + query.ConfirmationLimit,
             };
     }
 
     private Ip? FindPreviousAddress(AllocateAddresses command) =>
         network.PendingState.Remembered.GetAddresses(command.Identity) is [{ IsV4: true } address, ..] ? address : null;
+
+    /// <summary>Runs outside the actor. A <c>host_access</c> address counts as the host's.</summary>
+    private string? FindStaticUser(Ip address, IDhcpChannel channel) =>
+        node.View.Current is var view
+        && !channel.HostAddresses.Contains(address)
+        && view.Networks.GetValueOrDefault(network.Id) is { } leased
+            ? LeaseOverlapRules.FindStaticUser(address, leased, view, node.ReadModels.Directory.Current)
+            : null;
 
     /// <summary>Describes the user of an address, or returns null. Runs outside the actor.</summary>
     private string? DescribeHolder(Ip address, IDhcpChannel channel)

@@ -17,7 +17,7 @@ internal sealed class LocalDhcpServers(NetlinkConnection connection, ObservedLin
 {
     private const int ServerPort = 67;
 
-    /// <summary>Lets a batch of renewals share one search, while a retry finds a server that has just started.</summary>
+    /// <summary>Lets a batch of renewals share one search, while a retry finds a new server.</summary>
     private const int SearchLifetimeMilliseconds = 500;
 
     private static readonly string[] SocketTables = ["/proc/thread-self/net/udp", "/proc/thread-self/net/udp6"];

@@ -20,6 +20,16 @@ public sealed class HostLeaseTests(SingleHostFixture fixture) : DhcpTestBase(fix
 
     [DhcpFact(DhcpLan.Dhcpd)]
     [Trait("run", "full")]
+    public async Task Host_keeps_its_lease_when_dhcpd_pings_each_address()
+    {
+        await Server.StartDhcpd();
+        await AssertHostGetsItsAddress(NoIdentifier, "-r", HostAddress); // The host would respond to the ping.
+        await Server.StartDhcpd("ping-check true;");
+        await AssertJoinsLeaveHostLease(NoIdentifier);
+    }
+
+    [DhcpFact(DhcpLan.Dhcpd)]
+    [Trait("run", "full")]
     public async Task Host_keeps_its_lease_when_the_server_ignores_the_other_hardware_type()
     {
         await Server.StartDhcpd("""class "ring" { match if substring(hardware, 0, 1) = 06; ignore booting; }""");
@@ -59,6 +69,36 @@ public sealed class HostLeaseTests(SingleHostFixture fixture) : DhcpTestBase(fix
         await AssertJoinFails("belongs to this host.*make the host's own DHCP client send one");
 
         Assert.Equal(leases, Server.Leases);
+    }
+
+    [DhcpFact]
+    public async Task Dnsmasq_reservation_is_requested_only_if_the_hosts_lease_has_an_identifier()
+    {
+        await Server.StartDnsmasq($"--dhcp-range={HostAddress},{HostAddress},1h", "--dhcp-host=web,192.168.1.50");
+        await CreateNetwork();
+        await AssertHostGetsItsAddress(NoIdentifier, "-r", HostAddress);
+        var join = $"endpoint join lan --netns {(await Host.NewContainer()).Namespace.Path} --name web";
+
+        var refused = await Host.Ctl.Run(join);
+
+        await AssertHostGetsItsAddress(NoIdentifier);
+        Assert.Matches("would end the host's lease.*dhclient -i", refused.Err);
+        await AssertHostGetsItsAddress();
+        await Host.Ctl.RunChecked(join);
+        Assert.Equal(["192.168.1.50/24"], (await Host.Ctl.Endpoint("web")).Addresses);
+        await AssertHostGetsItsAddress();
+    }
+
+    [DhcpFact]
+    [Trait("run", "full")]
+    public async Task Server_that_ignores_the_test_client_grants_a_reservation()
+    {
+        await Server.StartDnsmasq("--dhcp-ignore=tag:!known", "--dhcp-host=web,192.168.1.50");
+        await CreateNetwork();
+
+        await Host.Ctl.RunChecked($"endpoint join lan --netns {(await Host.NewContainer()).Namespace.Path} --name web");
+
+        Assert.Equal(["192.168.1.50/24"], (await Host.Ctl.Endpoint("web")).Addresses);
     }
 
     private async Task AssertJoinsLeaveHostLease(params string[] options)

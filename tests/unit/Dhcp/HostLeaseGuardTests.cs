@@ -11,17 +11,21 @@ namespace IpvlanActors.Tests.Unit.Dhcp;
 /// <summary>Tests which messages precede a DISCOVER, with simulated time.</summary>
 public class HostLeaseGuardTests
 {
-    private const string HostAddress = "192.168.1.250";
+    private const string HostAddress = "192.168.2.250";
+    private const string InHostSubnet = "192.168.2.50";
     private const string Taken = "192.168.1.66";
     private const string Mac = "00:11:22:33:44:55";
 
-    private readonly HostLeaseGuard _guard = new(
-        new LeaseAcquisition(WebClient, Transaction, Noon, After(9), a => a == I(Taken) ? "endpoint db" : null)
-        {
-            Preferred = I("192.168.1.7"),
-        },
-        [I(HostAddress)]
-    );
+    private readonly LeaseAcquisition _acquisition = new(WebClient, Transaction, Noon, After(9), a =>
+        a == I(Taken) ? "endpoint db" : null
+    )
+    {
+        Preferred = I("192.168.1.7"),
+    };
+
+    private readonly HostLeaseGuard _guard;
+
+    public HostLeaseGuardTests() => _guard = new(_acquisition, Mac, [I(HostAddress)]);
 
     [Fact]
     public void Discover_follows_an_offer_to_the_other_hardware_type_and_asks_for_its_address()
@@ -43,7 +47,7 @@ public class HostLeaseGuardTests
     public void Silent_LAN_never_gets_the_discover()
     {
         Assert.Equal([OtherHardwareType, Anonymous], PollUntilFinished(0).Distinct());
-        Assert.Null(_guard.Failure);
+        Assert.Null(_acquisition.Failure);
     }
 
     [Fact]
@@ -62,7 +66,7 @@ public class HostLeaseGuardTests
         Respond(anonymous, 4); // Another server's offer does not make this one harmless.
 
         Assert.Equal([OtherHardwareAddress, OtherHardwareType], PollUntilFinished(4).Distinct());
-        Assert.Matches($"{HostAddress}.*dhclient -i", _guard.Failure);
+        Assert.Matches($"{HostAddress}.*dhclient -i", _acquisition.Failure);
     }
 
     [Fact]
@@ -73,7 +77,7 @@ public class HostLeaseGuardTests
         Respond(Poll(4, OtherHardwareAddress), 4);
 
         Poll(4, DhcpSender.Endpoint);
-        Assert.Null(_guard.Failure);
+        Assert.Null(_acquisition.Failure);
     }
 
     [Fact]
@@ -96,6 +100,53 @@ public class HostLeaseGuardTests
         Assert.Null(Poll(1, DhcpSender.Endpoint).RequestedAddress);
     }
 
+    [Fact]
+    public void Server_that_sets_an_address_aside_gets_more_time()
+    {
+        Respond(Poll(0, OtherHardwareType), 3);
+
+        Assert.False(_guard.IsFinished(After(11)));
+        Assert.True(_guard.IsFinished(After(12)));
+    }
+
+    [Fact]
+    public void Address_that_the_test_client_also_gets_is_taken_back_before_the_discover()
+    {
+        Respond(PollTest(), 0, InHostSubnet);
+
+        var again = Poll(0, OtherHardwareType);
+        Assert.Equal((WebClient, I(InHostSubnet)), (again.Client, again.RequestedAddress));
+        Respond(again, 0, InHostSubnet);
+        Assert.Equal(WebClient, Poll(0, DhcpSender.Endpoint).Client);
+    }
+
+    [Theory]
+    [InlineData(HostAddress, true)]
+    [InlineData("192.168.2.100", false)]
+    public void Reservation_is_refused_only_if_the_test_client_matches_the_hosts_lease(string offer, bool isRefused)
+    {
+        Respond(PollTest(), 0, "192.168.2.100");
+        var match = Poll(0, DhcpSender.Endpoint);
+        Assert.NotEqual(WebClient, match.Client);
+
+        Respond(match, 0, offer);
+
+        Assert.Equal(isRefused ? null : WebClient, _guard.Poll(Noon)?.Client);
+        Assert.Equal(isRefused, _acquisition.Failure?.Contains("dhclient -i", StringComparison.Ordinal) ?? false);
+    }
+
+    [Fact]
+    public void Test_that_the_server_ignores_is_skipped()
+    {
+        var test = PollTest();
+        Assert.Equal(test.Client, Poll(1, OtherHardwareType).Client);
+        Assert.Equal(test.Client, Poll(3, OtherHardwareType).Client);
+
+        Respond(Poll(3.5, OtherHardwareType), 3.5, InHostSubnet);
+
+        Assert.Equal(WebClient, Poll(3.5, DhcpSender.Endpoint).Client);
+    }
+
     [Theory]
     [InlineData(DhcpSender.Endpoint, 1, true, true)]
     [InlineData(OtherHardwareType, 6, true, true)]
@@ -112,7 +163,7 @@ public class HostLeaseGuardTests
 
         Assert.Equal(Hex("001122334455"), frame[6..12]);
         Assert.Equal(type, frame[43]);
-        Assert.Equal(hasParentAddress, frame[70..76].SequenceEqual(frame[6..12]));
+        Assert.Equal(hasParentAddress, frame.AsSpan(70, 6).SequenceEqual(frame.AsSpan(6, 6)));
         Assert.Equal(hasIdentifier, frame.AsSpan().IndexOf(Hex("3d03ff0102")) > 0);
     }
 
@@ -122,6 +173,17 @@ public class HostLeaseGuardTests
         var request = _guard.Poll(After(seconds));
         Assert.Equal(expected, request?.Sender);
         return request!;
+    }
+
+    private DhcpRequest PollTest()
+    {
+        Respond(Poll(0, OtherHardwareType), 0, InHostSubnet);
+        var test = Poll(0, OtherHardwareType);
+        Assert.Equal(
+            (true, "", I(InHostSubnet)),
+            (test.Client != WebClient, test.Client.HostName, test.RequestedAddress)
+        );
+        return test;
     }
 
     private DhcpRequest PollAnonymous()
