@@ -38,7 +38,7 @@ install_debian_packages() {
     ! may_select 'dns|slaac' || optional+=(bind9-dnsutils:/usr/bin/dig dnsmasq-base:/usr/sbin/dnsmasq)
     [[ "${FULL[*]} ${ARGUMENTS[*]}" != *--full* ]] || ! may_select dns ||
       optional+=(unbound:/usr/sbin/unbound musl-tools:/usr/bin/musl-gcc)
-    ! may_select 'dhcp|lease' || optional+=(dnsmasq-base:/usr/sbin/dnsmasq)
+    ! may_select 'dhcp|lease' || optional+=(dnsmasq-base:/usr/sbin/dnsmasq isc-dhcp-server:/usr/sbin/dhcpd)
     [[ "${FULL[*]} ${ARGUMENTS[*]}" != *--full* ]] || ! may_select 'dhcp|lease|kea' ||
       optional+=(kea-dhcp4-server:/usr/sbin/kea-dhcp4 bind9-dnsutils:/usr/bin/dig)
     [[ "${FULL[*]} ${ARGUMENTS[*]}" != *--full* ]] || ! may_select firewall ||
