@@ -235,6 +235,7 @@ internal static class Any
             HostNetworkCommand (s) => new RenewLease(s, Dhcp.DhcpSamples.Sample, Dhcp.DhcpSamples.Sample.Term)
         ),
         Stamp.Select(HostNetworkCommand (s) => new LoseLease(s, Dhcp.DhcpSamples.Sample, "expired")),
+        Gen.Select(Stamp, Endpoint, HostNetworkCommand (s, e) => new RegainLease(s, e, Dhcp.DhcpSamples.Sample)),
         Gen.Select(Stamp, Address, HostNetworkCommand (s, a) => new ReleaseReservation(s, a)),
         Gen.Select(Stamp, OneOf("a", "b"), HostNetworkCommand (s, k) => new BindNetwork(s, k, true)),
         Stamp.Select(HostNetworkCommand (s) => new UnbindNetwork(s)),
@@ -301,6 +302,7 @@ internal static class Any
         Gen.Select(Stamp, Sandbox, Addresses, EndpointCommand (s, sandbox, a) =>
             new AutoconfigureEndpoint(s, sandbox, new(a, []))
         ),
+        Stamp.Select(EndpointCommand (s) => new ReaddressEndpoint(s, Dhcp.DhcpSamples.Sample)),
         Stamp.Select(EndpointCommand (s) => new FailJoin(s, "File exists")),
         Stamp.Select(EndpointCommand (s) => new LeaveEndpoint(s, LeaveReason.Asked)),
         Gen.Select(Stamp, OneOf("web", "db"), EndpointCommand (s, name) =>
