@@ -185,6 +185,9 @@ public sealed record ReadModels(HostViewStore View)
     /// <summary>The devices on the LAN that use an address of one of this host's endpoints.</summary>
     public Latest<ImmutableDictionary<NetworkId, ImmutableArray<ProbeReply>>> LanConflicts { get; } = new([]);
 
+    /// <summary>The unallocated addresses that local containers added to their links, when last searched.</summary>
+    public Latest<ImmutableDictionary<NetworkId, AddressSearchResult>> AddedAddresses { get; } = new([]);
+
     /// <summary>Address probes that could not run and have not succeeded since.</summary>
     public Latest<ImmutableDictionary<(NetworkId Network, IpFamily Family), ProbeFailure>> ProbeFailures { get; } =
         new([]);

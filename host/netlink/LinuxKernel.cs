@@ -151,6 +151,9 @@ public sealed class LinuxKernel : IKernel
         return _creator.AsMacvlan ? [] : [.. new ParentInspector(_connection).FindCompetingLinks(unproven)];
     }
 
+    public ImmutableArray<LinkAddress> FindAddresses(AddressSearch search) =>
+        [.. new LinkAddressFinder(_connection).Find(search)];
+
     public (Sandbox? Sandbox, KernelFault? Fault) ResolveSandbox(string path)
     {
         try

@@ -126,6 +126,8 @@ internal sealed partial record NodeParts
         public ImmutableArray<ParentObstacle> FindObstacles(IReadOnlyCollection<LinkName> parents) =>
             kernel.FindObstacles(parents);
 
+        public ImmutableArray<LinkAddress> FindAddresses(AddressSearch search) => kernel.FindAddresses(search);
+
         public NatRules? ReadNat() => kernel.ReadNat();
 
         public IDisposable? WatchNat(Action onChanged) => kernel.WatchNat(onChanged);

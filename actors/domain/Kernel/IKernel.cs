@@ -46,6 +46,9 @@ public interface IKernel : IDisposable
     /// <summary>Searches all namespaces for links that keep these host links from being ipvlan parents.</summary>
     ImmutableArray<ParentObstacle> FindObstacles(IReadOnlyCollection<LinkName> parents) => [];
 
+    /// <summary>Finds addresses that the kernel would refuse for another ipvlan link on the same parent.</summary>
+    ImmutableArray<LinkAddress> FindAddresses(AddressSearch search) => [];
+
     /// <summary>Resolves a path to the namespace it currently refers to, or returns a fault.</summary>
     (Sandbox? Sandbox, KernelFault? Fault) ResolveSandbox(string path);
 

@@ -73,8 +73,9 @@ internal sealed class CommandDispatcherActor : UntypedActor
         _removeEndpoint = new(node, services.Reconciler, backend);
         _checkEndpoint = new(node, kernel, expected, details);
         _repairEndpoint = new(node, services, details);
-        _handOverEndpoint = new(node, backend, ports);
-        _reserveAddress = new(node, backend, subnets);
+        var added = new AddedAddresses(node, kernel);
+        _handOverEndpoint = new(node, backend, ports, added);
+        _reserveAddress = new(node, backend, subnets, added);
         _cluster = new(node, backend, services.Registry);
         _promote = new(node, services.Registry);
         _merge = new(node, services.Registry);

@@ -4,13 +4,19 @@ using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Runtime.Endpoints;
+using IpvlanActors.Runtime.Networks;
 
 namespace IpvlanActors.Runtime.Commands;
 
 /// <summary>
 /// Serves container runtimes that create an endpoint and then move its link into the container themselves.
 /// </summary>
-internal sealed class HandOverEndpointHandler(NodeContext node, CommandBackend backend, PortAdmission ports)
+internal sealed class HandOverEndpointHandler(
+    NodeContext node,
+    CommandBackend backend,
+    PortAdmission ports,
+    AddedAddresses added
+)
 {
     public async Task<Result<EndpointReply>> Handle(CreateEndpointCommand command)
     {
@@ -20,7 +26,10 @@ internal sealed class HandOverEndpointHandler(NodeContext node, CommandBackend b
         var (create, refusals) = EndpointRequestReader.Read(command, id);
         if (create is null)
             return new Refused(refusals);
-        return ports.CheckNetwork(create.Published, id) is { } refusal ? refusal : await backend.AskEndpoint(create);
+        if (ports.CheckNetwork(create.Published, id) is { } refusal)
+            return refusal;
+        await added.SearchIfUnreserved(create);
+        return await backend.AskEndpoint(create);
     }
 
     public async Task<Result<HandOverReply>> Handle(HandOverEndpointCommand command)

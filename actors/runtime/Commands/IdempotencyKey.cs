@@ -31,6 +31,9 @@ internal readonly record struct IdempotencyKey(string Key, string Request)
     public static IdempotencyKey Create(string key, string request) =>
         new(HashPrefix(key, KeyDigits), HashPrefix(request, RequestDigits));
 
+    /// <summary>Returns the key that an ID contains, from which an ID for another attempt can be generated.</summary>
+    public static IdempotencyKey Of(string id) => new(id[..KeyDigits], id.Substring(KeyDigits, RequestDigits));
+
     public Guid NewId() =>
         Guid.ParseExact(Key + Request + Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(RandomBytes)), "N");
 

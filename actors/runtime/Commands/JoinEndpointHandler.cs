@@ -3,6 +3,7 @@ using System.Diagnostics;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Runtime.Kernel;
+using IpvlanActors.Runtime.Networks;
 
 namespace IpvlanActors.Runtime.Commands;
 
@@ -25,6 +26,8 @@ internal sealed class JoinEndpointHandler(
     /// network depend on those of its first.
     /// </summary>
     private readonly KeyedLock<ulong> _joins = new();
+
+    private readonly AddedAddresses _added = new(node, kernel);
 
     public Task<Result<EndpointReply>> Handle(JoinEndpointCommand command, ActivityContext trace) =>
         Handle(command, EndpointId.From(Guid.NewGuid()), trace);
@@ -63,7 +66,11 @@ internal sealed class JoinEndpointHandler(
             return refusal!;
 
         join = join with { Sandbox = sandbox, LinkPrefixes = linkPrefixes, Trace = trace };
-        var result = await ports.Run(join, () => _joins.Run(sandbox.Inode, () => backend.AskEndpoint(join)));
+        var result = await ports.Run(join, () =>
+            _joins.Run(sandbox.Inode, () =>
+                _added.Join(join, backend.AskEndpoint, () => IdempotencyKey.Of(id.Value).NewId())
+            )
+        );
         return result.Refused is null ? await details.AddTo(result.Value) : result;
     }
 }

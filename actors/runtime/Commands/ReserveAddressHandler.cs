@@ -6,7 +6,12 @@ namespace IpvlanActors.Runtime.Commands;
 /// Serves container runtimes that request a subnet before creating a network, and an address before creating an
 /// endpoint.
 /// </summary>
-internal sealed class ReserveAddressHandler(NodeContext node, CommandBackend backend, DefaultSubnets subnets)
+internal sealed class ReserveAddressHandler(
+    NodeContext node,
+    CommandBackend backend,
+    DefaultSubnets subnets,
+    AddedAddresses added
+)
 {
     public async Task<Result<SubnetReply>> Handle(ChooseSubnetCommand command)
     {
@@ -19,6 +24,7 @@ internal sealed class ReserveAddressHandler(NodeContext node, CommandBackend bac
         var (id, notFound) = ReferenceResolver.ResolveNetwork(command.Network, node.ReadModels);
         if (notFound is not null)
             return notFound;
+        await added.Search(id);
         var reserved = await backend.AskNetwork(
             new Reserve(id, command.Family, command.RequestedAddress) { Identity = command.Identity }
         );

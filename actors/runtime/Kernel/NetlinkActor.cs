@@ -44,6 +44,11 @@ public sealed record FindObstacle(LinkName Parent) : INoSerializationVerificatio
 
 public sealed record ObstacleFound(ParentObstacle? Obstacle) : INoSerializationVerificationNeeded;
 
+/// <summary>Searches ipvlan links for addresses. The reply is <see cref="AddressesFound"/>.</summary>
+public sealed record FindAddresses(AddressSearch Search) : INoSerializationVerificationNeeded;
+
+public sealed record AddressesFound(ImmutableArray<LinkAddress> Addresses) : INoSerializationVerificationNeeded;
+
 /// <summary>Reads a single container namespace. The reply is <see cref="ObservedSandbox"/>.</summary>
 public sealed record ObserveOneSandbox(Sandbox Sandbox) : INoSerializationVerificationNeeded;
 
@@ -133,6 +138,9 @@ public sealed class NetlinkActor(Func<IKernel> openKernel) : UntypedActor
                 break;
             case FindObstacle query:
                 Sender.Tell(Read(() => new ObstacleFound(_kernel.FindObstacles([query.Parent]).FirstOrDefault())));
+                break;
+            case FindAddresses query:
+                Sender.Tell(Read(() => new AddressesFound(_kernel.FindAddresses(query.Search))));
                 break;
             case ObserveOneSandbox query:
                 ApplyPending();

@@ -118,6 +118,10 @@ public sealed class NetlinkWorkerPool(IActorRef requestWorker, ImmutableArray<IA
     public Task<AddressProbeResult> ProbeAddresses(AddressProbeRequest request) =>
         NextDeleteWorker().Ask<AddressProbeResult>(request, ProbeTimeout);
 
+    /// <summary>Searches containers for addresses. It runs on a deletion worker, so that joins do not wait.</summary>
+    public Task<AddressesFound> FindAddresses(AddressSearch search) =>
+        NextDeleteWorker().Ask<AddressesFound>(new FindAddresses(search), ProbeTimeout);
+
     public async Task<IDhcpChannel> OpenDhcp(LinkName parent) =>
         (await NextDeleteWorker().Ask<DhcpChannelOpened>(new OpenDhcpChannel(parent), RequestTimeout)).Channel;
 

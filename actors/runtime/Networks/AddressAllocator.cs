@@ -109,7 +109,9 @@ internal sealed class AddressAllocator(
             Lendable = retry.Lendable,
             Conflicts = conflicts,
             OtherHosts = node.ReadModels.OtherHosts.Current,
-            Held = node.ReadModels.Kernel.Current.Orphans.GetAddressesExcept(command.Endpoint),
+            Held = AddedAddresses
+                .GetHolders(node.ReadModels, network.Id, command.Endpoint)
+                .SetItems(node.ReadModels.Kernel.Current.Orphans.GetAddressesExcept(command.Endpoint)),
         };
     }
 

@@ -163,7 +163,8 @@ internal sealed class HostAccess(IHostNetwork network, NodeContext node, Network
             host.Sandbox,
             Ownership.HostSlaveName(network.Id)
         );
-        return await self.Request(join, NetworkServices.KernelTimeout);
+        var added = new AddedAddresses(node, services.Netlink);
+        return await added.Join(join, attempt => self.Request(attempt, NetworkServices.KernelTimeout), Guid.NewGuid);
     }
 
     /// <summary>Reports a failure, or clears it if the text is empty. The change is retried periodically.</summary>

@@ -191,7 +191,7 @@ internal sealed class LeaseAllocator(
             {
                 Preferred = preferred,
                 IsWanted = query.IsWanted,
-                FindStaticUser = address => FindStaticUser(address, channel),
+                FindStaticUser = address => FindStaticUser(address, channel) ?? FindAdder(address, channel),
                 ConfirmationLimit = now + query.ConfirmationLimit,
             };
     }
@@ -205,6 +205,13 @@ internal sealed class LeaseAllocator(
         && !channel.HostAddresses.Contains(address)
         && view.Networks.GetValueOrDefault(network.Id) is { } leased
             ? LeaseOverlapRules.FindStaticUser(address, leased, view, node.ReadModels.Directory.Current)
+            : null;
+
+    /// <summary>Describes a container that added an address without leasing it. Runs outside the actor.</summary>
+    private string? FindAdder(Ip address, IDhcpChannel channel) =>
+        AddedAddresses.GetHolders(node.ReadModels, network.Id).ContainsKey(address)
+        && DescribeHolder(address, channel) is null
+            ? "a container on this host"
             : null;
 
     /// <summary>Describes the user of an address, or returns null. Runs outside the actor.</summary>

@@ -291,8 +291,9 @@ internal sealed class NetworkDriver(
     /// driver must have chosen it.
     /// </summary>
     private static string GetIpamConflictAdvice(string network) =>
-        "The address was chosen by Docker's default IPAM driver, which is unaware of other hosts. Create the Docker "
-        + $"network with '--ipam-driver ipvland --ipam-opt network={network}', or pass a free address with --ip.";
+        "The address was chosen by Docker's default IPAM driver, which is unaware of other hosts and of addresses that "
+        + $"containers add. Create the Docker network with '--ipam-driver ipvland --ipam-opt network={network}', or "
+        + "pass a free address with --ip.";
 
     private async Task<JsonObject> DeleteEndpoint(EndpointCall call)
     {

@@ -185,6 +185,16 @@ internal static class LinkRequests
         writer.End();
     }
 
+    /// <param name="nsid">The ID of the link's namespace, or null for that of the socket.</param>
+    public static void Get(ref NetlinkWriter writer, uint sequence, int index, int? nsid)
+    {
+        Begin(ref writer, Rtnetlink.RTM_GETLINK, 0, sequence, Header(index));
+        writer.U32(IfLink.IFLA_EXT_MASK, IfLink.RTEXT_FILTER_SKIP_STATS);
+        if (nsid is { } target)
+            writer.U32(IfLink.IFLA_TARGET_NETNSID, (uint)target);
+        writer.End();
+    }
+
     public static void Dump(ref NetlinkWriter writer, uint sequence)
     {
         Begin(ref writer, Rtnetlink.RTM_GETLINK, Nl.NLM_F_DUMP, sequence, Header(0));

@@ -3,7 +3,6 @@ using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Netlink.Namespaces;
 using IpvlanActors.Netlink.Sockets;
-using IpvlanActors.Netlink.Uapi;
 using IpvlanActors.Netlink.Wire;
 
 namespace IpvlanActors.Netlink.Links;
@@ -109,14 +108,7 @@ internal sealed class ParentModeGuard(NetlinkConnection connection)
     /// <param name="Nsid">The ID of the link's namespace, or null if the link is on the host.</param>
     private sealed record Witness(int? Nsid, int Index, string Alias)
     {
-        public void WriteQuery(ref NetlinkWriter writer, uint sequence)
-        {
-            writer.Begin(Rtnetlink.RTM_GETLINK, 0, sequence);
-            writer.Header(new ifinfomsg { ifi_index = Index });
-            writer.U32(IfLink.IFLA_EXT_MASK, IfLink.RTEXT_FILTER_SKIP_STATS);
-            if (Nsid is { } nsid)
-                writer.U32(IfLink.IFLA_TARGET_NETNSID, (uint)nsid);
-            writer.End();
-        }
+        public void WriteQuery(ref NetlinkWriter writer, uint sequence) =>
+            LinkRequests.Get(ref writer, sequence, Index, Nsid);
     }
 }

@@ -65,6 +65,13 @@ internal static class NsidMessages
         writer.End();
     }
 
+    public static void Dump(ref NetlinkWriter writer, uint sequence)
+    {
+        writer.Begin(NetNs.RTM_GETNSID, Nl.NLM_F_DUMP, sequence);
+        writer.Header(new rtgenmsg { rtgen_family = Rtnetlink.AF_UNSPEC });
+        writer.End();
+    }
+
     /// <summary>Requests any free ID for a namespace.</summary>
     public static void Assign(ref NetlinkWriter writer, uint sequence, int namespaceFd)
     {

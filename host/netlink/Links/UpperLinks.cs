@@ -21,9 +21,8 @@ internal sealed class UpperLinks(NetlinkConnection connection)
                 yield return (link, netns);
         }
 
-        foreach (
-            var link in KernelTables.Links(connection.Host).Where(l => l.ParentNamespace is null && isMatch(l.Link))
-        )
+        var local = KernelTables.Links(connection.Host).Where(l => l.ParentNamespace is null && isMatch(l.Link));
+        foreach (var link in local)
             yield return (link.Link, null);
     }
 

@@ -8,6 +8,7 @@ internal static class IfAddr
     public const ushort IFA_ADDRESS = 1;
     public const ushort IFA_LOCAL = 2;
     public const ushort IFA_BROADCAST = 4;
+    public const ushort IFA_TARGET_NETNSID = 10;
 
     /// <summary>A secondary IPv4 address or, as IFA_F_TEMPORARY, an IPv6 privacy address.</summary>
     public const byte IFA_F_SECONDARY = 0x1;

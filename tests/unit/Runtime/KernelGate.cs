@@ -93,6 +93,8 @@ internal sealed class KernelGate(FakeKernel kernel)
         public ForeignLink? FindModeConflict(LinkName parent, IpvlanMode mode, IpvlanFlag flag) =>
             kernel.FindModeConflict(parent, mode, flag);
 
+        public ImmutableArray<LinkAddress> FindAddresses(AddressSearch search) => kernel.FindAddresses(search);
+
         public KernelFeatures Probe() => kernel.Probe();
 
         public IDisposable Watch(Action<KernelChanges> onChanged) => kernel.Watch(onChanged);

@@ -45,6 +45,29 @@ public sealed partial class FakeKernel
         }
     }
 
+    /// <summary>The number of calls to <see cref="FindAddresses"/>.</summary>
+    public int AddressSearches { get; private set; }
+
+    /// <summary>Simulates a process in the container changing the addresses of its only ipvlan link.</summary>
+    public void ChangeSandboxAddresses(string path, Action<List<InterfaceAddress>> change) =>
+        ApplyExternalChange(() => change(_sandboxes[path].Links.Single(l => l.Kind == "ipvlan").Addresses));
+
+    public ImmutableArray<LinkAddress> FindAddresses(AddressSearch search)
+    {
+        lock (_lock)
+        {
+            AddressSearches++;
+            var parent = search.Parent is { } name ? Find(name) : null;
+            return
+            [
+                .. from link in parent is null ? [] : GetSlaves(parent.Index)
+                from address in link.Addresses
+                where search.IsWanted(address.Address)
+                select new LinkAddress(address.Address, link.Observed()),
+            ];
+        }
+    }
+
     public async Task<ImmutableArray<ProbeReply>> ProbeAddresses(
         LinkName link,
         IpvlanMode mode,
