@@ -109,6 +109,7 @@ public class RouterTests(TwoHostFixture pair) : IClassFixture<TwoHostFixture>, I
         await StartBgp(pair.H1, "bird");
 
         await AssertReachable(client, c1);
+        await pair.H1.Namespace.Ip("addr del 10.20.0.1/24 dev eth0.20"); // ipvland keeps a VLAN link that is in use.
     }
 
     private async Task<Container> JoinOnH2()
