@@ -141,7 +141,7 @@ public sealed class FakeKernelTests : IDisposable
     /// Returns a fault's operation and errno, without the kernel's extended message, which may differ.
     /// </summary>
     private static string NormalizeFault(KernelFault? fault) =>
-        fault is null ? "" : string.Join(": ", fault.Text.Split(": ")[..2]);
+        fault is null ? "" : string.Join(": ", fault.Text.Split(": ").Take(2));
 
     private static string DescribeState(IKernel kernel, Sandbox[] sandboxes)
     {

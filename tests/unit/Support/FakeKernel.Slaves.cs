@@ -19,8 +19,8 @@ public sealed partial class FakeKernel
             return Errno.Fault(Errno.ENODEV, operation, KernelText.ParentNotFound(slave));
         }
 
-        if (parent.IsLoopback)
-            return Errno.Fault(Errno.EINVAL, operation);
+        if (parent.IsLoopback && ParentObstacle.Find(parent.Observed(), new([], [], [], [])) is { } obstacle)
+            return Errno.Fault(Errno.EINVAL, operation) with { Text = obstacle.ToRefusal().Text };
         if (sandbox.Links.Exists(l => l.Name == slave.TemporaryName))
             return Errno.Fault(Errno.EEXIST, operation);
         if (sandbox.Links.Exists(l => l.Name == slave.Name))
