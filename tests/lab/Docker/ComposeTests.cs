@@ -27,8 +27,8 @@ public sealed partial class ComposeTests() : TwoDockerHostsTestBase(autoCreate: 
 
         await Compose(0, "exec -T web ping -c 1 -W 5 db");
         await Eventually.Holds(() => Compose(1, "exec -T worker ping -c 1 -W 5 db"), 20, [.. Hosts]);
-        await Compose(0, "down");
-        await Compose(1, "down");
+        await Compose(0, "down --timeout 0");
+        await Compose(1, "down --timeout 0");
     }
 
     private async Task Compose(int host, string arguments) =>

@@ -3,23 +3,21 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Docker;
 
-public sealed class RestartAddressTests() : TwoDockerHostsTestBase(autoCreate: false)
+public sealed class RestartAddressTests(DockerHostFixture fixture) : DockerHostTestBase(fixture)
 {
     [DockerFact]
     public async Task Container_keeps_its_address_when_it_is_restarted_or_recreated()
     {
-        await WaitForCluster();
-        var docker = Dockers[0];
-        await docker.RunChecked(
+        await Docker.RunChecked(
             "network create -d ipvland --ipam-driver ipvland --subnet=10.7.0.0/24 -o parent=eth0 -o ipvlan_mode=l3 net"
         );
         var (first, web) = (await Run("first"), await Run("web"));
-        await docker.RunChecked("rm -f first");
+        await Docker.RunChecked("rm -f first");
 
-        await docker.RunChecked("restart -t 0 web");
+        await Docker.RunChecked("restart -t 0 web");
         Assert.Equal(web, await GetAddress("web"));
 
-        await docker.RunChecked("rm -f web");
+        await Docker.RunChecked("rm -f web");
         Assert.DoesNotContain(await Run("other"), (string[])[first, web]);
         Assert.Equal(first, await Run("first"));
         Assert.Equal(web, await Run("web"));
@@ -27,16 +25,16 @@ public sealed class RestartAddressTests() : TwoDockerHostsTestBase(autoCreate: f
         // Starting separately gives ipvland time to receive the event by which it recognises the container.
         async Task<string> Run(string name)
         {
-            await docker.RunChecked($"create --net=net --name={name} -i alpine /bin/sh");
-            await docker.RunChecked($"start {name}");
+            await Docker.RunChecked($"create --net=net --name={name} -i alpine /bin/sh");
+            await Docker.RunChecked($"start {name}");
             await Eventually.Holds(
-                async () => (await Hosts[0].Ctl.Run($"endpoint inspect {name}")).EnsureSuccess(),
+                async () => (await Host.Ctl.Run($"endpoint inspect {name}")).EnsureSuccess(),
                 20,
-                [.. Hosts]
+                Host
             );
             return await GetAddress(name);
         }
 
-        async Task<string> GetAddress(string name) => (await docker.Snapshot(name)).Link("eth0").GlobalAddresses[0];
+        async Task<string> GetAddress(string name) => (await Docker.Snapshot(name)).Link("eth0").GlobalAddresses[0];
     }
 }
