@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using static IpvlanActors.Runtime.HealthCondition;
 
@@ -110,10 +111,14 @@ internal static class ClusterConditions
         foreach (var member in cluster.Members.Where(m => !m.Reachable))
         {
             var name = NodeProblems.GetMemberName(member, models);
+            var revoked = models.Catalogue.Current.Revoked.Keys.FirstOrDefault(r => HostNames.Match(r, name));
             yield return Error(
                 HealthCodes.HostUnreachable,
                 $"host {name} at {member.Address} is unreachable. Its routes are kept while its next hops respond",
-                $"Check that host. If it is permanently gone, run 'ipvlanctl cluster forget {name}'."
+                revoked is null
+                    ? $"Check that host. If it is permanently gone, run 'ipvlanctl cluster forget {name}'."
+                    : $"Its access is revoked. Run 'ipvlanctl cluster forget {name}' to remove it, or 'ipvlanctl "
+                        + $"access allow {revoked}' to readmit it."
             );
         }
     }

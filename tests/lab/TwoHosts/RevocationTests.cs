@@ -37,6 +37,11 @@ public sealed class RevocationTests : IDisposable
             seconds: 10,
             first
         );
+        await Eventually.Holds(
+            async () => Assert.Matches("Its access is revoked", string.Concat((await first.Ctl.Status()).Problems)),
+            seconds: 30,
+            first
+        );
         await first.Ctl.RunChecked("access allow H2.example.com");
         Assert.Empty((await first.Ctl.RunChecked("access ls -q")).Trim());
     }
