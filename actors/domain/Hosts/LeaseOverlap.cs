@@ -4,6 +4,7 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Hosts;
 
@@ -29,7 +30,8 @@ public static class LeaseOverlapRules
         AllocateAddresses c,
         HostNetworkState network,
         HostView view,
-        EndpointDirectory directory
+        EndpointDirectory directory,
+        Catalogue catalogue
     )
     {
         if (network.Spec is not { UsesDhcp: false } || GetCounterparts(network, view) is not [_, ..] leased)
@@ -39,7 +41,7 @@ public static class LeaseOverlapRules
             var held = c.Held;
             foreach (var address in accepted.Events.OfType<AddressAllocated>().Select(e => e.Address))
             {
-                if (address.IsV4 && FindUser(address, leased, view, directory) is { } user)
+                if (address.IsV4 && FindUser(address, leased, view, directory, catalogue) is { } user)
                     held = held.SetItem(address, $"{user}, which leases it from a DHCP server");
             }
 
@@ -56,8 +58,9 @@ public static class LeaseOverlapRules
         Ip address,
         HostNetworkState leased,
         HostView view,
-        EndpointDirectory directory
-    ) => FindUser(address, GetCounterparts(leased, view), view, directory);
+        EndpointDirectory directory,
+        Catalogue catalogue
+    ) => FindUser(address, GetCounterparts(leased, view), view, directory, catalogue);
 
     public static IEnumerable<LeaseOverlap> FindOverlaps(HostView view) =>
         from leased in view.Networks.Values
@@ -85,7 +88,8 @@ public static class LeaseOverlapRules
         Ip address,
         List<HostNetworkState> networks,
         HostView view,
-        EndpointDirectory directory
+        EndpointDirectory directory,
+        Catalogue catalogue
     )
     {
         var remote = directory.FindByAddress(address).Where(e => e.Host != view.Host.Id);
@@ -94,7 +98,10 @@ public static class LeaseOverlapRules
             if (network.FindHolder(address) is { } holder)
                 return $"endpoint {network.Holders[holder].Name} of network {network.Spec!.Name}";
             if (remote.FirstOrDefault(e => e.Network == network.Network) is { } entry)
-                return $"endpoint {entry.DisplayName} of network {network.Spec!.Name} on host {entry.Host}";
+            {
+                var host = catalogue.HostName(entry.Host);
+                return $"endpoint {entry.DisplayName} of network {network.Spec!.Name} on host {host}";
+            }
         }
 
         return null;

@@ -120,7 +120,8 @@ internal sealed class AddressAllocator(
             command,
             network.PendingState,
             node.View.Current,
-            node.ReadModels.Directory.Current
+            node.ReadModels.Directory.Current,
+            node.ReadModels.Catalogue.Current
         );
 
     private Refusal? CheckCanAllocate() =>

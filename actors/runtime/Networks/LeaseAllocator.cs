@@ -204,7 +204,13 @@ internal sealed class LeaseAllocator(
         node.View.Current is var view
         && !channel.HostAddresses.Contains(address)
         && view.Networks.GetValueOrDefault(network.Id) is { } leased
-            ? LeaseOverlapRules.FindStaticUser(address, leased, view, node.ReadModels.Directory.Current)
+            ? LeaseOverlapRules.FindStaticUser(
+                address,
+                leased,
+                view,
+                node.ReadModels.Directory.Current,
+                node.ReadModels.Catalogue.Current
+            )
             : null;
 
     /// <summary>Describes a container that added an address without leasing it. Runs outside the actor.</summary>

@@ -3,6 +3,7 @@ using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Registry;
 using IpvlanActors.Tests.Unit.Endpoints;
 using IpvlanActors.Tests.Unit.Networks;
 using Xunit;
@@ -29,6 +30,11 @@ public class LeaseOverlapTests
         DirectoryScene.Entry(HostB, 2, "192.168.1.9")
     );
 
+    private static readonly Catalogue Catalogue = Catalogue.Empty with
+    {
+        Hosts = Catalogue.Empty.Hosts.SetItem(HostB, new("h2", 1)),
+    };
+
     private readonly HostNetworkState _leased;
 
     public LeaseOverlapTests()
@@ -52,7 +58,7 @@ public class LeaseOverlapTests
 
     [Theory]
     [InlineData("192.168.1.100", "endpoint web-1 of network lan, which leases it")]
-    [InlineData("192.168.1.101", "of network lan on host")]
+    [InlineData("192.168.1.101", "of network lan on host h2")]
     public void Request_for_a_leased_address_is_refused(string address, string expected)
     {
         var scene = CreateStatic(Overlapping);
@@ -67,11 +73,11 @@ public class LeaseOverlapTests
         scene.Allocate('3', "192.168.1.105");
 
         Assert.Equal("endpoint web-3 of network n", Find("192.168.1.105"));
-        Assert.Contains("of network n on host", Find("192.168.1.9"), StringComparison.Ordinal);
+        Assert.Contains("of network n on host h2", Find("192.168.1.9"), StringComparison.Ordinal);
         Assert.Null(Find("192.168.1.100") ?? Find("192.168.1.101"));
 
         string? Find(string address) =>
-            LeaseOverlapRules.FindStaticUser(I(address), _leased, CreateView(scene), Directory);
+            LeaseOverlapRules.FindStaticUser(I(address), _leased, CreateView(scene), Directory, Catalogue);
     }
 
     [Theory]
@@ -92,5 +98,11 @@ public class LeaseOverlapTests
         HostView.Empty.With(Network('1'), scene.State).With(Network('2'), _leased);
 
     private AllocateAddresses Exclude(HostNetworkScene scene, string address) =>
-        LeaseOverlapRules.ExcludeLeased(scene.CreateRequest('3', address), scene.State, CreateView(scene), Directory);
+        LeaseOverlapRules.ExcludeLeased(
+            scene.CreateRequest('3', address),
+            scene.State,
+            CreateView(scene),
+            Directory,
+            Catalogue
+        );
 }
