@@ -29,11 +29,13 @@ internal sealed class DockerStartRetrier(ReadModels models, DockerApi api, ILogg
         return !_failing.SetEquals(previous);
     }
 
-    /// <summary>Starts the waiting containers, or reports them if their network's leases are still failing.</summary>
+    /// <summary>
+    /// Reports the waiting containers until they run, and starts them unless their network's leases are still failing.
+    /// </summary>
     /// <exception cref="HttpRequestException">dockerd is unreachable or rejected a query.</exception>
     public async Task Retry(CancellationToken stop)
     {
-        var (conditions, starts) = (new List<HealthCondition>(), new List<Task>());
+        var waiting = new Dictionary<string, Task<bool>>();
         foreach (var network in GetNetworks())
         {
             var isFailing = LeaseConditions.IsFailing(network.Network, models);
@@ -42,15 +44,16 @@ internal sealed class DockerStartRetrier(ReadModels models, DockerApi api, ILogg
                 if (await api.InspectContainer(id) is not { } container || !IsWaiting(container, network))
                     continue;
                 var name = GetString(container["Name"]).TrimStart('/');
-                if (isFailing)
-                    conditions.Add(CreateCondition(name));
-                else
-                    starts.Add(Start(id, name));
+                if (!waiting.ContainsKey(name))
+                    waiting[name] = isFailing ? Task.FromResult(false) : Start(id, name);
             }
         }
 
-        models.Reported.Set(Source, [.. conditions]);
-        await Task.WhenAll(starts).WaitAsync(stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        models.Reported.Set(Source, [.. waiting.Keys.Select(CreateCondition)]);
+        Task starts = Task.WhenAll(waiting.Values);
+        await starts.WaitAsync(stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var stopped = waiting.Where(w => w.Value is not { IsCompletedSuccessfully: true, Result: true });
+        models.Reported.Set(Source, [.. stopped.Select(w => CreateCondition(w.Key))]);
     }
 
     internal static bool IsWaiting(JsonNode container, HostNetworkState network) =>
@@ -62,16 +65,19 @@ internal sealed class DockerStartRetrier(ReadModels models, DockerApi api, ILogg
     private IEnumerable<HostNetworkState> GetNetworks() =>
         models.View.Current.Networks.Values.Where(n => n is { Spec.UsesDhcp: true, Binding: not null });
 
-    private async Task Start(string id, string name)
+    /// <summary>Returns whether the container was started.</summary>
+    private async Task<bool> Start(string id, string name)
     {
         try
         {
             await api.Start(id);
             log.Info("started container {Container}, which was waiting for a DHCP lease", name);
+            return true;
         }
         catch (Exception e) when (e is HttpRequestException or TaskCanceledException)
         {
             log.Warning("failed to start container {Container}: {Cause}", name, e.Message);
+            return false;
         }
     }
 

@@ -64,6 +64,27 @@ public sealed class DockerLeaseRecoveryTests(DockerHostFixture fixture) : Docker
         await Host.WaitForHealthyLeases();
     }
 
+    [DockerLeaseFact]
+    [Trait("run", "full")]
+    public async Task Restarted_daemon_reports_a_waiting_container_while_it_tries_to_start_it()
+    {
+        await using var server = new DhcpLan(Router);
+        await server.StartDnsmasq(DhcpRuntimeExamples.ServerOptions);
+        await Docker.RunChecked(CreateNetwork);
+        await RunContainer("web", "always");
+        await server.Stop();
+        await Docker.Stop();
+        await Docker.Start();
+
+        await Host.Daemon.Kill();
+        await Host.Daemon.Start();
+
+        await Host.WaitForStatus("(?s)^(?!.*cannot get a DHCP lease).*container web is stopped");
+        await server.StartDnsmasq(DhcpRuntimeExamples.ServerOptions);
+        await Host.WaitForHealthyLeases();
+        Assert.Equal("web", await Docker.RunChecked("ps --format {{.Names}}"));
+    }
+
     private Task<string> RunContainer(string name, string policy) =>
         Docker.RunChecked(
             $"run -d --name {name} --restart={policy} --stop-signal KILL "
