@@ -55,14 +55,16 @@ run_lab() {
   fi
 }
 
-# run_nat [NAME...]: runs the NAT tests under QEMU, in Debian's unmodified kernel.
+# run_nat [NAME...]: runs the NAT and isolation tests under QEMU, in Debian's unmodified kernel.
 run_nat() {
   local logs=$PWD/out/nat
+  # The real ufw and firewalld would take ten minutes there.
+  [ $# != 0 ] || set -- --without Advice_for_ufw --without Advice_for_firewalld Lab.Nat. Lab.Isolation.
   rm -rf "$logs"
   mkdir -p "$logs"
   need_docker_programs
   run_suite nat 1 tests/lab/vm/vmlab.sh -t "${IPVLAND_LAB_SECONDS:-3600}" -b "$logs" -e "IPVLAND_LAB_RESULTS=$logs" \
-    -e "PATH=$LAB_PATH" -- dotnet $LAB_PROGRAM --full "${@:-Lab.Nat.}"
+    -e "PATH=$LAB_PATH" -- dotnet $LAB_PROGRAM "$@"
 }
 
 # run_soak MINUTES: the time limit includes an extra hour for the last schedule to finish.
