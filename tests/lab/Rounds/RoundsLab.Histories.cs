@@ -110,6 +110,8 @@ internal sealed partial class RoundsLab
     /// <summary>Performs the steps that the manual requires of an operator after this round's data loss.</summary>
     private async Task Repair(Round round)
     {
+        if (Running.Where(m => !round.Affects(m.Number, Act.Lose, Act.Replace)).ToList() is [var survivor])
+            await Eventually.Holds(() => FormClusterIfAdvised(survivor), CommandSeconds);
         if (_database is not null || Running.Any(m => round.KeepsNetworks(m.Number)))
             return;
 
@@ -137,6 +139,16 @@ internal sealed partial class RoundsLab
 
         foreach (var network in _networks.Keys)
             await Create(Running.First(), network);
+    }
+
+    /// <summary>Hosts that lost their data have no vote, so a lone survivor has no quorum after a restart.</summary>
+    private static async Task FormClusterIfAdvised(LabMachine survivor)
+    {
+        var cluster = await survivor.Ctl.Cluster();
+        if (cluster.Problem.Contains("'ipvlanctl cluster form'", StringComparison.Ordinal))
+            await survivor.Ctl.RunChecked("cluster form");
+        else
+            Assert.Contains(cluster.Members, member => member.Status == "Up");
     }
 
     private Task StopClients()
