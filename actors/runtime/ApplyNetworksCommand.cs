@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Registry;
-
 namespace IpvlanActors.Runtime;
 
 /// <summary>

@@ -1,12 +1,11 @@
 using System.Diagnostics;
-using Akka.Actor;
 
 namespace IpvlanActors.Runtime;
 
 /// <summary>
 /// Wraps a command with the caller's trace context, identity and cancellation. The reply is that of the command.
 /// </summary>
-public record CommandEnvelope(INodeCommand Command, ActivityContext Parent) : INoSerializationVerificationNeeded
+public record CommandEnvelope(INodeCommand Command, ActivityContext Parent)
 {
     /// <summary>Cancelled when the caller stops waiting. A command that has already started continues.</summary>
     public CancellationToken Cancellation { get; init; }

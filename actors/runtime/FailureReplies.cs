@@ -1,6 +1,3 @@
-using Akka.Actor;
-using IpvlanActors.Domain.Deciding;
-
 namespace IpvlanActors.Runtime;
 
 /// <summary>Indicates that a request will never receive a reply, and carries the reason.</summary>

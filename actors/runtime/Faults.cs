@@ -1,7 +1,3 @@
-using Akka.Actor;
-using Akka.Event;
-using IpvlanActors.Domain.Deciding;
-
 namespace IpvlanActors.Runtime;
 
 /// <summary>

@@ -1,6 +1,3 @@
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Endpoints;
-
 namespace IpvlanActors.Runtime;
 
 /// <summary>

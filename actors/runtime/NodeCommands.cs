@@ -1,9 +1,3 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Networks;
-
 namespace IpvlanActors.Runtime;
 
 /// <summary>A request to a node from any API or service.</summary>

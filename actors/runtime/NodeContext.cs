@@ -1,10 +1,5 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Reconciling;
-using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Runtime;
 

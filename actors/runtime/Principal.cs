@@ -1,6 +1,4 @@
-using System.Collections.Immutable;
 using System.IO.Enumeration;
-using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Runtime;
 
@@ -60,4 +58,17 @@ public sealed record Principal(string Name)
         other is not null && Name == other.Name && Role == other.Role && Networks.SequenceEqual(other.Networks);
 
     public override int GetHashCode() => Name.GetHashCode(StringComparison.Ordinal);
+}
+
+/// <summary>The rights of an API caller. Each role includes the rights of the roles before it.</summary>
+public enum CallerRole : byte
+{
+    /// <summary>Reads everything and changes nothing.</summary>
+    Reader,
+
+    /// <summary>Manages networks and endpoints.</summary>
+    Client,
+
+    /// <summary>Administers the node and the cluster.</summary>
+    Admin,
 }

@@ -1,7 +1,3 @@
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Kernel;
-
 namespace IpvlanActors.Runtime;
 
 /// <summary>Records an endpoint's current SLAAC addresses, unless it has left the namespace. Idempotent.</summary>

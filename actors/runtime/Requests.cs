@@ -1,6 +1,3 @@
-using Akka.Actor;
-using IpvlanActors.Domain.Deciding;
-
 namespace IpvlanActors.Runtime;
 
 /// <summary>An actor message whose reply is a <typeparamref name="TReply"/> or a refusal.</summary>

@@ -1,6 +1,3 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Deciding;
-
 namespace IpvlanActors.Runtime;
 
 /// <summary>The non-generic base of request results, for code that only needs to know success or failure.</summary>

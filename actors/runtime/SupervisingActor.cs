@@ -1,8 +1,4 @@
-using System.Collections.Immutable;
 using System.Diagnostics;
-using Akka.Actor;
-using Akka.Event;
-using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Runtime;
 
@@ -111,7 +107,7 @@ internal sealed class SupervisingActor(Supervised supervised) : UntypedActor, IW
         if (_backOff == TimeSpan.Zero)
             Start();
         else
-            Timers.StartSingleTimer(RestartChild.Instance, RestartChild.Instance, _backOff);
+            Timers.StartSingleTimer(new RestartChild(), new RestartChild(), _backOff);
         _backOff =
             _backOff == TimeSpan.Zero ? MinBackOff
             : _backOff * 2 < MaxBackOff ? _backOff * 2
@@ -139,8 +135,5 @@ internal sealed class SupervisingActor(Supervised supervised) : UntypedActor, IW
             FailureReplies.Tell(sender, supervised.ToReply(supervised.RestartingRefusal));
     }
 
-    private sealed class RestartChild : INoSerializationVerificationNeeded
-    {
-        public static readonly RestartChild Instance = new();
-    }
+    private sealed record RestartChild;
 }

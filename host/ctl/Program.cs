@@ -1,6 +1,5 @@
 using System.Runtime.Versioning;
 using IpvlanActors.Ctl;
-using IpvlanActors.Ctl.Line;
 
 [assembly: SupportedOSPlatform("linux")]
 

@@ -1,12 +1,8 @@
-using System.CommandLine;
 using System.Diagnostics;
 using System.Net.ServerSentEvents;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using IpvlanActors.Ctl.Line;
 using IpvlanActors.Ctl.Node;
-using IpvlanActors.Ctl.Output;
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl;

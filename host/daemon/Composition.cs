@@ -9,22 +9,20 @@ using Akka.DistributedData;
 using IpvlanActors.Client;
 using IpvlanActors.Client.Remoting;
 using IpvlanActors.Daemon.Config;
-using IpvlanActors.Daemon.Enrolment;
+using IpvlanActors.Daemon.Health.Probes;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Daemon.Logging;
 using IpvlanActors.Daemon.Machine;
-using IpvlanActors.Daemon.Probe;
 using IpvlanActors.Daemon.Security;
-using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Daemon.Services.Enrolment;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal;
 using IpvlanActors.Netlink;
 using IpvlanActors.Netlink.Tracing;
-using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Hosting;
 using IpvlanActors.Runtime.Kernel;
-using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Runtime.Routes;
 using IpvlanActors.Sqlite;
 
@@ -104,7 +102,7 @@ public static class Composition
         };
         new TraceCollector(context, new PathInspector()).Register();
         var node = system.ActorOf(Props.Create<NodeActor>(context, machine), "node");
-        var ready = await node.Ask<NodeReady>(StartNode.Instance, TimeSpan.FromMinutes(2));
+        var ready = await node.Ask<NodeReady>(new StartNode(), TimeSpan.FromMinutes(2));
         return new(system, context, ready.Commands, ready.Incarnation);
     }
 

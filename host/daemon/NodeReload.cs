@@ -1,13 +1,13 @@
 using System.Globalization;
 using System.Security.Cryptography.X509Certificates;
-using Akka.Event;
 using IpvlanActors.Client.Security;
+using IpvlanActors.Daemon.Cli;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Logging;
 using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Daemon.Security;
-using IpvlanActors.Runtime.Clustering;
+using IpvlanActors.Runtime.Clustering.Connection;
 using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon;
@@ -101,7 +101,7 @@ internal sealed class NodeReload(
             var credentialsChanged = credentials is not null && !credentials.IsSameAs(daemon.Credentials);
             (daemon.Settings, daemon.Credentials) = (settings, credentials);
             if (credentialsChanged)
-                daemon.Node.System.EventStream.Publish(CredentialsRenewed.Instance);
+                daemon.Node.System.EventStream.Publish(new CredentialsRenewed());
             ReportMistakes();
             return new(
                 [],

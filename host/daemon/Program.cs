@@ -1,14 +1,10 @@
 using System.CommandLine;
 using System.CommandLine.Invocation;
 using System.Runtime.Versioning;
-using IpvlanActors.Daemon;
-using IpvlanActors.Daemon.Checkup;
-using IpvlanActors.Daemon.Cni;
+using IpvlanActors.Daemon.Cli;
 using IpvlanActors.Daemon.Config;
-using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Daemon.Logging;
 using IpvlanActors.Daemon.Machine;
-using IpvlanActors.Daemon.Security;
 
 [assembly: SupportedOSPlatform("linux")]
 

@@ -1,7 +1,5 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Netlink.Changes;
 using IpvlanActors.Netlink.Dhcp;
@@ -11,7 +9,6 @@ using IpvlanActors.Netlink.Nat;
 using IpvlanActors.Netlink.Neighbours;
 using IpvlanActors.Netlink.Occupancy;
 using IpvlanActors.Netlink.Routes;
-using IpvlanActors.Netlink.Sockets;
 using IpvlanActors.Netlink.Tunnels;
 
 namespace IpvlanActors.Netlink;

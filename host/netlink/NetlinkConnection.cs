@@ -1,10 +1,7 @@
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Netlink.Addresses;
 using IpvlanActors.Netlink.Links;
 using IpvlanActors.Netlink.Namespaces;
 using IpvlanActors.Netlink.Routes;
-using IpvlanActors.Netlink.Sockets;
 
 namespace IpvlanActors.Netlink;
 

@@ -1,8 +1,4 @@
 using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Journal.Retention;
 using IpvlanActors.Sqlite;
@@ -106,4 +102,14 @@ public static class HostJournal
     private static HostView Replay(IEnumerable<JournalRow> rows, HostView view) =>
         rows.Where(r => r.SerializerId == JournalSerializer.Id)
             .Aggregate(view, (next, row) => next.Apply(row.PersistenceId, JournalReader.Decode(row)));
+}
+
+/// <summary>Thrown when a past state is requested whose events have been compacted.</summary>
+public sealed class HistoryCompactedException : Exception
+{
+    internal HistoryCompactedException(string persistenceId, long requested, long first)
+        : base(
+            $"cannot replay {persistenceId} to event {requested}: its events before {first} were compacted. "
+                + $"Specify {first} or later, or read an older backup."
+        ) { }
 }

@@ -1,11 +1,6 @@
 using System.Collections.Frozen;
 using System.Collections.Immutable;
 using Google.Protobuf;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal.Mapping;
 
 namespace IpvlanActors.Journal;
@@ -212,4 +207,19 @@ public static class JournalEvents
 
     /// <summary>The stored format of one event type.</summary>
     private sealed record EventCodec(string Manifest, Type Type, Func<object, byte[]> Write, Func<byte[], object> Read);
+}
+
+/// <summary>
+/// Thrown for a row that is corrupt or was written by a newer version. Such rows are never skipped, because a node that
+/// missed an event could allocate an address twice.
+/// </summary>
+public sealed class UnreadableEventException : Exception
+{
+    internal UnreadableEventException(string manifest, string reason, Exception? cause = null)
+        : base($"Failed to read event '{manifest}': {reason}.", cause) => Manifest = manifest;
+
+    internal UnreadableEventException(string location, UnreadableEventException cause)
+        : base($"{location}: {cause.Message}", cause) => Manifest = cause.Manifest;
+
+    public string Manifest { get; }
 }

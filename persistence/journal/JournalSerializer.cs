@@ -2,10 +2,6 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Serialization;
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Journal;
 

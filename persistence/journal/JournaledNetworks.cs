@@ -1,7 +1,4 @@
 using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Registry;
 using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Journal;

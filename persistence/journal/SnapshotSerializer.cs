@@ -1,8 +1,6 @@
 using Akka.Actor;
 using Akka.Serialization;
 using Google.Protobuf;
-using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal.Mapping;
 
 namespace IpvlanActors.Journal;

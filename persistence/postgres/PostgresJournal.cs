@@ -107,7 +107,7 @@ public sealed class PostgresJournal : AsyncWriteJournal, IWithTimers
     protected override void PreStart()
     {
         if (_termPersistenceId.Length > 0)
-            Self.Tell(CheckHealth.Instance);
+            Self.Tell(new CheckHealth());
         base.PreStart();
     }
 
@@ -116,17 +116,15 @@ public sealed class PostgresJournal : AsyncWriteJournal, IWithTimers
         if (message is HealthChecked)
         {
             Timers.StartSingleTimer(
-                CheckHealth.Instance,
-                CheckHealth.Instance,
+                new CheckHealth(),
+                new CheckHealth(),
                 _database.Health.IsUnavailable ? OutageCheckInterval : HealthCheckInterval
             );
         }
 
         if (message is not CheckHealth)
             return message is HealthChecked;
-        _ = _writer
-            .CheckHealth()
-            .PipeTo(Self, success: () => HealthChecked.Instance, failure: _ => HealthChecked.Instance);
+        _ = _writer.CheckHealth().PipeTo(Self, success: () => new HealthChecked(), failure: _ => new HealthChecked());
         return true;
     }
 
@@ -167,13 +165,7 @@ public sealed class PostgresJournal : AsyncWriteJournal, IWithTimers
     /// <param name="After">The last stored sequence number before the gap.</param>
     private readonly record struct Gap(long After, long To);
 
-    private sealed class HealthChecked : INoSerializationVerificationNeeded
-    {
-        public static readonly HealthChecked Instance = new();
-    }
+    private sealed record HealthChecked;
 
-    private sealed class CheckHealth : INoSerializationVerificationNeeded
-    {
-        public static readonly CheckHealth Instance = new();
-    }
+    private sealed record CheckHealth;
 }

@@ -154,3 +154,21 @@ public sealed class SqliteDatabase : IDisposable
         public int RefCount { get; set; }
     }
 }
+
+/// <summary>Write counters since the file was opened. Rows per commit measures the effect of group commit.</summary>
+public readonly record struct SqliteCounters(long Commits, long Rows, long Failures);
+
+/// <summary>
+/// Thrown when another process is writing to the database file. Two writers would use conflicting sequence numbers.
+/// </summary>
+public sealed class DatabaseInUseException : IOException
+{
+    public DatabaseInUseException(string path, string lockPath, Exception cause)
+        : base(
+            $"Journal {path} is in use by another process (lock file {lockPath}). Stop that process or specify a "
+                + "different file.",
+            cause
+        ) => Path = path;
+
+    public string Path { get; }
+}

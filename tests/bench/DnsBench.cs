@@ -4,14 +4,14 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using Akka.Event;
-using IpvlanActors.Daemon.Dns;
+using IpvlanActors.Daemon.Services.Dns;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.State;
 
 namespace IpvlanActors.Tests.Bench;
 

@@ -11,8 +11,8 @@ using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Domain.Routes;
-using IpvlanActors.Runtime.Protocol;
-using IpvlanActors.Runtime.Protocol.Mapping;
+using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Clustering.Protocol.Mapping;
 
 namespace IpvlanActors.Tests.Bench;
 

@@ -1,8 +1,4 @@
-using System.Collections.Immutable;
 using System.Globalization;
-using Akka.Event;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;

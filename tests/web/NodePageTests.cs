@@ -1,6 +1,6 @@
 using System.Net;
 using IpvlanActors.Daemon;
-using IpvlanActors.Daemon.Journal;
+using IpvlanActors.Daemon.Services.Retention;
 using IpvlanActors.Runtime;
 using IpvlanActors.Tests.Unit.Runtime;
 using IpvlanActors.Tests.Web.Support;

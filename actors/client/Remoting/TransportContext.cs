@@ -1,7 +1,9 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
+using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Event;
+using IpvlanActors.Client.Security;
 
 namespace IpvlanActors.Client.Remoting;
 
@@ -76,4 +78,15 @@ internal sealed class TransportContext
         _lastProblems[peer] = reason;
         return true;
     }
+}
+
+/// <summary>Gives <see cref="SocketTransport"/> the revocation list, and the clock for certificate expiry.</summary>
+internal sealed class AccessSetup : Setup
+{
+    public Func<PeerCertificate, bool> IsRevoked { get; init; } = static _ => false;
+
+    /// <summary>Whether the list of revoked certificates is available. Until it is, API clients are ignored.</summary>
+    public Func<bool> HasRevocationList { get; init; } = static () => true;
+
+    public TimeProvider Clock { get; init; } = TimeProvider.System;
 }

@@ -1,6 +1,3 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-
 namespace IpvlanActors.Domain.Clustering;
 
 /// <summary>The local information that a host uses to decide whether to join or form a cluster.</summary>

@@ -1,6 +1,3 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-
 namespace IpvlanActors.Domain.Clustering;
 
 /// <summary>The cluster status that a host sends to hosts that it does not currently see as members.</summary>

@@ -1,6 +1,3 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Deciding;
-
 namespace IpvlanActors.Domain.Clustering;
 
 /// <summary>Decides whether the registry can be moved to this host.</summary>
@@ -57,4 +54,16 @@ public sealed record PromotionCheck
         };
 
     private static Refusal Refuse(string code, string cause) => new(code, $"cannot move the registry here: {cause}");
+}
+
+/// <summary>An operator's decision to run the registry on a host, overriding the configuration files.</summary>
+/// <param name="Term">The registry's new generation number. It exceeds every generation known to the host.</param>
+public sealed record Promotion(HostId Host, long Term)
+{
+    /// <summary>
+    /// Returns whether this registry move overrides another. The host ID breaks ties, so that all hosts agree.
+    /// </summary>
+    /// <param name="other">Null for a registry that was placed by configuration.</param>
+    public bool Supersedes(Promotion? other) =>
+        other is null || Term > other.Term || (Term == other.Term && Host.CompareTo(other.Host) < 0);
 }

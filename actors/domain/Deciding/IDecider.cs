@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-
 namespace IpvlanActors.Domain.Deciding;
 
 /// <summary>
@@ -39,4 +37,13 @@ public static class Outcome
 
     public static Decision<TEvent> Refuse<TEvent>(string code, string text) =>
         new Decision<TEvent>.Refused(new(code, text));
+}
+
+/// <summary>
+/// The reason a request was rejected. <paramref name="Code"/> is stable (see <see cref="RefusalCodes"/>).
+/// <paramref name="Text"/> is a human-readable message that names the input, the violated rule and the fix.
+/// </summary>
+public sealed record Refusal(string Code, string Text)
+{
+    public override string ToString() => $"{Text} [{Code}]";
 }

@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Addressing;
-
 namespace IpvlanActors.Domain.Deciding;
 
 /// <summary>The persistence IDs of all journals. Like event names, they must never change.</summary>

@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Addressing;
 using static System.Buffers.Binary.BinaryPrimitives;
 using static IpvlanActors.Domain.Dhcp.DhcpLayout;
 

@@ -1,6 +1,4 @@
-using System.Collections.Immutable;
 using System.Text.Json.Serialization;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Domain.Dhcp;

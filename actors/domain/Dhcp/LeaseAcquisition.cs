@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Addressing;
-
 namespace IpvlanActors.Domain.Dhcp;
 
 /// <summary>An exchange with DHCP servers. The caller supplies the time and sends and receives the messages.</summary>

@@ -1,7 +1,5 @@
-using System.Collections.Immutable;
 using System.Numerics;
 using System.Text;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Kernel;
 using static System.Buffers.Binary.BinaryPrimitives;
 

@@ -1,6 +1,3 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-
 namespace IpvlanActors.Domain.Endpoints;
 
 /// <summary>Adds the addresses that change during an endpoint's life, from SLAAC or DHCP, to search results.</summary>

@@ -1,6 +1,3 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-
 namespace IpvlanActors.Domain.Endpoints;
 
 /// <summary>An endpoint as its host publishes it to the cluster.</summary>

@@ -1,7 +1,5 @@
 using System.Buffers;
-using System.Collections.Immutable;
 using System.Text;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Feeds;
 
 namespace IpvlanActors.Domain.Endpoints;

@@ -1,6 +1,3 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-
 namespace IpvlanActors.Domain.Endpoints;
 
 /// <summary>An address that joined endpoints have on several hosts.</summary>

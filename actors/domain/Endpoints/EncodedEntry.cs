@@ -1,5 +1,4 @@
 using System.Text;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Feeds;
 using static IpvlanActors.Domain.Endpoints.DirectoryItems;
 

@@ -1,8 +1,5 @@
-using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Text.Json.Serialization;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;

@@ -1,6 +1,4 @@
-using System.Collections.Immutable;
 using System.Text;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Feeds;
 
 namespace IpvlanActors.Domain.Endpoints;

@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Deciding;
-
 namespace IpvlanActors.Domain.Endpoints;
 
 /// <summary>Validates <see cref="EndpointNames"/>.</summary>

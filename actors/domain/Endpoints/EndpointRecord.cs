@@ -1,7 +1,3 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-
 namespace IpvlanActors.Domain.Endpoints;
 
 /// <summary>Summarizes the period in which a current or former endpoint held its addresses.</summary>

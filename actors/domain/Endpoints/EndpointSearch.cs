@@ -1,7 +1,3 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-
 namespace IpvlanActors.Domain.Endpoints;
 
 /// <summary>Selects the current and former endpoints that have an address or a name.</summary>

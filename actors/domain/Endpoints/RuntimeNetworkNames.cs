@@ -1,6 +1,3 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-
 namespace IpvlanActors.Domain.Endpoints;
 
 /// <summary>The name that the container runtime of one host uses for a network.</summary>

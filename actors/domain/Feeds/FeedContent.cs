@@ -1,4 +1,4 @@
-using System.Collections.Immutable;
+using System.Buffers.Binary;
 using System.Security.Cryptography;
 
 namespace IpvlanActors.Domain.Feeds;
@@ -59,5 +59,25 @@ public sealed class FeedContent
         var changes = ImmutableArray.CreateBuilder<FeedChange>();
         FeedNode.CollectDifferences(_root, other._root, changes);
         return changes.ToImmutable();
+    }
+}
+
+/// <summary>Enumerates the items of one bucket without copying them.</summary>
+/// <param name="items">The length-prefixed keys and values, as <see cref="FeedLeaf"/> stores them.</param>
+internal struct BucketReader(ReadOnlyMemory<byte> items)
+{
+    public bool TryRead(out ReadOnlyMemory<byte> key, out ReadOnlyMemory<byte> value)
+    {
+        var hasItem = !items.IsEmpty;
+        key = hasItem ? Read() : default;
+        value = hasItem ? Read() : default;
+        return hasItem;
+    }
+
+    private ReadOnlyMemory<byte> Read()
+    {
+        var data = items.Slice(sizeof(int), BinaryPrimitives.ReadInt32BigEndian(items.Span));
+        items = items[(sizeof(int) + data.Length)..];
+        return data;
     }
 }

@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-
 namespace IpvlanActors.Domain.Feeds;
 
 /// <summary>Identifies a replicated data set (feed), such as <c>catalogue</c> or <c>routes/HOSTID</c>.</summary>

@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-
 namespace IpvlanActors.Domain.Feeds;
 
 /// <summary>The result of applying a delta.</summary>

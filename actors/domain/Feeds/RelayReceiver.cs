@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Addressing;
-
 namespace IpvlanActors.Domain.Feeds;
 
 /// <summary>Holds a copy of the feeds of one <see cref="RelaySender"/>.</summary>

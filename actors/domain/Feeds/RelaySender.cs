@@ -1,6 +1,3 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-
 namespace IpvlanActors.Domain.Feeds;
 
 /// <summary>Changes to any number of feeds. A batch without parts is a heartbeat.</summary>

@@ -1,8 +1,5 @@
-using System.Collections.Immutable;
 using System.Diagnostics;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Clustering;
-using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Domain.Hosts;
 

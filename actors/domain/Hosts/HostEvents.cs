@@ -1,6 +1,4 @@
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Clustering;
-using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Domain.Hosts;
 

@@ -1,6 +1,3 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-
 namespace IpvlanActors.Domain.Ipam;
 
 /// <param name="Identity">The container that last had the address. See <c>ContainerIdentity</c>.</param>

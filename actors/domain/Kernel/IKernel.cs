@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Kernel;
@@ -135,4 +133,48 @@ public sealed record KernelFeatures(bool Ipvlan, bool Vlan, bool Dummy, Immutabl
 {
     /// <summary>Why the socket for <see cref="IKernel.ProbeAddresses"/> cannot be opened, or null if it can.</summary>
     public string? PacketSocketFailure { get; init; }
+}
+
+/// <summary>
+/// A search for addresses on a parent's ipvlan links. It always covers the namespaces into which a link was moved from
+/// the host, such as those of Docker's containers.
+/// </summary>
+/// <param name="Parent">The host link, or null for parents that are in the same container as their links.</param>
+/// <param name="IsWanted">Selects the addresses to report. Runs on a netlink worker.</param>
+/// <param name="Sandboxes">Further namespaces to search. Enumerated on a netlink worker.</param>
+public sealed record AddressSearch(LinkName? Parent, Func<Ip, bool> IsWanted, IEnumerable<Sandbox> Sandboxes)
+{
+    /// <summary>Whether to search every visible namespace as well, which requires listing all processes.</summary>
+    public bool IsExhaustive { get; init; }
+}
+
+/// <summary>An address and the ipvlan link that has it.</summary>
+public sealed record LinkAddress(Ip Address, ObservedLink Link);
+
+/// <param name="At">The monotonic timestamp of the search.</param>
+public sealed record AddressSearchResult(ImmutableArray<LinkAddress> Addresses, long At);
+
+/// <summary>
+/// Another program's ipvlan link. The kernel keeps one mode and flag per parent, and each new link overwrites them for
+/// all existing links, so a link with other values would cut this one off.
+/// </summary>
+/// <param name="Namespace">The path of the link's network namespace, or null if the link is on the host.</param>
+public sealed record ForeignLink(LinkName Name, string? Namespace, IpvlanMode Mode, IpvlanFlag Flag)
+{
+    /// <summary>Explains why a link with the requested mode and flag cannot be created on the parent.</summary>
+    public string DescribeConflict(LinkName parent, IpvlanMode mode, IpvlanFlag flag)
+    {
+        var location = Namespace is null ? "on the host" : $"in {Namespace}";
+        return $"parent {parent} is in use by another program's ipvlan link {Name} {location} in mode "
+            + $"{Format(Mode)}/{Format(Flag)}, but the network requires {Format(mode)}/{Format(flag)}. The kernel "
+            + "allows only one mode and flag per parent, so that link would be switched too. Use '-o "
+            + $"ipvlan_mode={Format(Mode)} -o ipvlan_flag={Format(Flag)}', use a different parent, or remove that "
+            + "link.";
+    }
+
+    /// <summary>Returns the fault for a link that was not created. It has no errno: no request was sent.</summary>
+    public KernelFault ToFault(LinkName parent, IpvlanMode mode, IpvlanFlag flag) =>
+        new(FaultClass.Busy, 0, DescribeConflict(parent, mode, flag));
+
+    private static string Format(Enum value) => value.ToString().ToLowerInvariant();
 }

@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Addressing;
-
 namespace IpvlanActors.Domain.Kernel;
 
 /// <summary>A next hop to a peer: its address and the local link it is on.</summary>

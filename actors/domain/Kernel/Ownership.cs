@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using IpvlanActors.Domain.Addressing;
 
 namespace IpvlanActors.Domain.Kernel;
 

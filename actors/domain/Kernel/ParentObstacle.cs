@@ -1,6 +1,3 @@
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-
 namespace IpvlanActors.Domain.Kernel;
 
 /// <summary>A reason why the kernel refuses every ipvlan link on a parent.</summary>

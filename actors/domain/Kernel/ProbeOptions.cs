@@ -1,6 +1,3 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-
 namespace IpvlanActors.Domain.Kernel;
 
 /// <summary>Options for <see cref="IKernel.ProbeAddresses"/>.</summary>

@@ -1,6 +1,4 @@
-using System.Collections.Immutable;
 using System.Globalization;
-using IpvlanActors.Domain.Addressing;
 
 namespace IpvlanActors.Domain.Kernel;
 

@@ -1,8 +1,6 @@
 using System.Buffers.Binary;
-using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Text;
-using IpvlanActors.Domain.Addressing;
 
 namespace IpvlanActors.Domain.Kernel;
 

@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Kernel;
@@ -54,4 +52,42 @@ public sealed record Slave(
 
     /// <summary>IPv6 is off on a link that gets no IPv6 address, as in Docker's sandboxes.</summary>
     public bool HasIpv6 => Slaac is not null || Addresses.Any(a => a.Address.IsV6);
+}
+
+/// <summary>
+/// A network namespace that an endpoint joined, identified by inode and boot ID because paths and PIDs are reused.
+/// Inodes are also reused once a namespace is destroyed, so a match by inode alone must be confirmed by the link's
+/// alias.
+/// </summary>
+/// <param name="Path">
+/// The namespace's path, such as <c>/run/netns/x</c>, <c>/proc/PID/ns/net</c>, <c>/run/docker/netns/x</c>.
+/// </param>
+/// <param name="Inode">st_ino of the namespace (nsfs).</param>
+/// <param name="BootId">/proc/sys/kernel/random/boot_id when the namespace was created.</param>
+public sealed record Sandbox(string Path, ulong Inode, string BootId)
+{
+    /// <summary>The namespace that ipvland is in.</summary>
+    public const string HostPath = "/proc/self/ns/net";
+
+    public bool IsHost => Path == HostPath;
+}
+
+/// <summary>
+/// An endpoint's link that a container runtime moves from the host namespace into the container, configures, and later
+/// moves back. Its alias identifies it in either namespace.
+/// </summary>
+/// <param name="Parent">A link of the host's own namespace.</param>
+/// <param name="Mtu">The MTU, or null to inherit the parent's.</param>
+public sealed record RuntimeLink(
+    NetworkId Network,
+    EndpointId Endpoint,
+    LinkName Parent,
+    IpvlanMode Mode,
+    IpvlanFlag Flag,
+    int? Mtu
+)
+{
+    public string Alias => Ownership.SlaveAlias(Network, Endpoint);
+
+    public LinkName Name => Ownership.TemporaryName(Endpoint);
 }

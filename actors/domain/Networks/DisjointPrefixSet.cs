@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Addressing;
-
 namespace IpvlanActors.Domain.Networks;
 
 /// <summary>An insertion-ordered set of disjoint prefixes, indexed for containment queries.</summary>

@@ -1,7 +1,3 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-
 namespace IpvlanActors.Domain.Networks;
 
 /// <summary>Parses the <c>host_address</c> option, a comma-separated list of <c>IP</c> or <c>IP@HOST</c>.</summary>

@@ -1,6 +1,3 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Deciding;
-
 namespace IpvlanActors.Domain.Networks;
 
 /// <summary>Validates network options individually and in combination.</summary>
@@ -90,4 +87,108 @@ internal static class NetworkOptionRules
 
     private static Refusal RefuseCombination(string option, string reason) =>
         new(RefusalCodes.OptionInvalid, $"invalid option {option}: {reason}. Remove one of the two options.");
+}
+
+/// <summary>Validates <c>addresses=dhcp</c> against the rest of a network's definition.</summary>
+internal static class DhcpOptionRules
+{
+    public static IEnumerable<Refusal> Check(NetworkRequest request, ParentChoice parents)
+    {
+        var options = request.Options;
+        if (!LanAddressing.IsUsed(options, IpFamily.V4))
+            yield break;
+        if (NetworkOptions.Nat.GetValue(options) == "on")
+            yield return Refuse("nat=on requires L3S mode, and DHCP requires L2. Remove one of the two options");
+        else if (NetworkOptions.Mode.GetValue(options) != "l2")
+            yield return Refuse($"it requires L2 mode, not {NetworkOptions.Mode.Format(options)}. Omit the mode");
+
+        if (request.Internal)
+            yield return Refuse("an --internal network cannot reach a DHCP server. Remove one of the two options");
+        else if (parents.InContainer)
+            yield return Refuse("the host cannot send on a parent in a container. Remove the parent_in option");
+        else if (parents.IsNone)
+            yield return Refuse("a network without a parent cannot reach a DHCP server. Add '-o parent=auto'");
+
+        if (!request.Ipv4)
+            yield return Refuse("DHCP assigns IPv4 addresses. Remove --ipv4=false");
+
+        // Older hosts ignore the option, and would allocate the server's addresses from such a subnet.
+        foreach (var subnet in request.Subnets.Where(s => Prefix.TryParse(s, out var p) && p.Family == IpFamily.V4))
+            yield return Refuse($"the DHCP server determines the IPv4 subnet. Remove --subnet {subnet}");
+        if (NetworkOptions.BlockSize.GetRawValue(options) is not null)
+            yield return Refuse("leased addresses are not allocated in blocks. Remove the block_size option");
+    }
+
+    private static Refusal Refuse(string reason) =>
+        new(RefusalCodes.OptionInvalid, $"invalid option addresses=dhcp: {reason}.");
+}
+
+/// <summary>Validates <c>nat=on</c> against the rest of a network's definition.</summary>
+internal static class NatOptionRules
+{
+    public static IEnumerable<Refusal> Check(NetworkRequest request, ParentChoice parents)
+    {
+        var options = request.Options;
+        if (NetworkOptions.Nat.GetValue(options) != "on")
+            yield break;
+        if (NetworkOptions.Mode.GetValue(options) != "l3s")
+        {
+            yield return Refuse(
+                $"with {NetworkOptions.Mode.Format(options)}, replies bypass the host's netfilter rules. Set "
+                    + "ipvlan_mode=l3s, or omit the mode"
+            );
+        }
+
+        if (NetworkOptions.Flag.GetValue(options) != "bridge")
+        {
+            yield return Refuse(
+                $"with {NetworkOptions.Flag.Format(options)}, the host cannot forward traffic to its containers. "
+                    + "Remove the ipvlan_flag option"
+            );
+        }
+
+        if (request.Internal)
+            yield return Refuse("an --internal network has no outbound traffic. Remove one of the two options");
+        else if (parents.InContainer)
+            yield return Refuse("with parent_in=container, traffic bypasses the host. Remove one of the two options");
+        else if (parents.IsNone)
+            yield return Refuse("a network without a parent has no outbound traffic. Add '-o parent=auto'");
+        if (NetworkOptions.HostAccess.IsEnabled(options))
+            yield return Refuse("NAT already connects the host to its containers. Remove the host_access option");
+    }
+
+    private static Refusal Refuse(string reason) =>
+        new(RefusalCodes.OptionInvalid, $"invalid option nat=on: {reason}.");
+}
+
+/// <summary>Validates <c>addresses6=slaac</c> against the rest of a network's definition.</summary>
+internal static class SlaacOptionRules
+{
+    public static IEnumerable<Refusal> Check(NetworkRequest request, ParentChoice parents)
+    {
+        var options = request.Options;
+        if (!LanAddressing.IsUsed(options, IpFamily.V6))
+            yield break;
+        if (NetworkOptions.Nat.GetValue(options) == "on")
+            yield return Refuse("nat=on requires L3S mode, and SLAAC requires L2. Remove one of the two options");
+        else if (NetworkOptions.Mode.GetValue(options) != "l2")
+            yield return Refuse($"it requires L2 mode, not {NetworkOptions.Mode.Format(options)}. Omit the mode");
+
+        if (request.Internal)
+            yield return Refuse("an --internal network has no router. Remove one of the two options");
+        else if (parents.IsNone && !parents.InContainer)
+            yield return Refuse("a network without a parent has no router. Add '-o parent=auto'");
+
+        if (!request.Ipv4)
+            yield return Refuse("IPv6-only networks require a static subnet. Remove --ipv4=false");
+        foreach (var subnet in request.Subnets.Where(s => Prefix.TryParse(s, out var p) && p.Family == IpFamily.V6))
+            yield return Refuse($"the router determines the IPv6 prefixes. Remove subnet {subnet} and omit --ipv6");
+        if (NetworkOptions.BlockSize6.GetRawValue(options) is not null)
+            yield return Refuse("these addresses are not allocated in blocks. Remove the block_size6 option");
+        if (NetworkOptions.Mtu.GetNumber(options) is < NetworkSpecReader.MinIpv6Mtu and var mtu)
+            yield return Refuse($"mtu={mtu} is too small for IPv6. Set it to at least {NetworkSpecReader.MinIpv6Mtu}");
+    }
+
+    private static Refusal Refuse(string reason) =>
+        new(RefusalCodes.OptionInvalid, $"invalid option addresses6=slaac: {reason}.");
 }

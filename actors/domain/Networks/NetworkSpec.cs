@@ -1,6 +1,4 @@
-using System.Collections.Immutable;
 using System.Text.Json.Serialization;
-using IpvlanActors.Domain.Addressing;
 
 namespace IpvlanActors.Domain.Networks;
 

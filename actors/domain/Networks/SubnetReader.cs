@@ -1,7 +1,3 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-
 namespace IpvlanActors.Domain.Networks;
 
 /// <summary>

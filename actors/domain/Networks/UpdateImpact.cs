@@ -1,6 +1,3 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-
 namespace IpvlanActors.Domain.Networks;
 
 /// <summary>The addresses that must be unused on one host before a network update can proceed.</summary>

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Domain.Reconciling;

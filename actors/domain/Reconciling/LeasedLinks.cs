@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;

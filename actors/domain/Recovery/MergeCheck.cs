@@ -1,6 +1,4 @@
-using System.Collections.Immutable;
 using IpvlanActors.Domain.Clustering;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Recovery;

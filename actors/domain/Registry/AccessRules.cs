@@ -1,6 +1,3 @@
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-
 namespace IpvlanActors.Domain.Registry;
 
 /// <summary>Decides which revocations a command records or lifts.</summary>

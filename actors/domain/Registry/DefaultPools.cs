@@ -1,8 +1,6 @@
-using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Security.Cryptography;
-using IpvlanActors.Domain.Addressing;
 
 namespace IpvlanActors.Domain.Registry;
 

@@ -1,6 +1,3 @@
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-
 namespace IpvlanActors.Domain.Registry;
 
 /// <summary>Decides which join tokens exist and which hosts may obtain a certificate with them.</summary>

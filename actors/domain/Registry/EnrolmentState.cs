@@ -1,6 +1,3 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-
 namespace IpvlanActors.Domain.Registry;
 
 /// <summary>The registry's join tokens, and the key that last enrolled under each host name.</summary>

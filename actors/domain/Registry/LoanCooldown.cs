@@ -1,6 +1,3 @@
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-
 namespace IpvlanActors.Domain.Registry;
 
 /// <summary>Delays the reuse of an address whose borrower was forgotten and may still be using it.</summary>

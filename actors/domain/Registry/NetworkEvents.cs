@@ -1,6 +1,4 @@
 using System.Text.Json.Serialization;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Registry;

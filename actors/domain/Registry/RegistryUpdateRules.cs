@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Registry;

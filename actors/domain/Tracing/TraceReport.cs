@@ -1,6 +1,3 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-
 namespace IpvlanActors.Domain.Tracing;
 
 /// <summary>A container or a plain address at one end of a trace.</summary>

@@ -1,10 +1,6 @@
 using System.Diagnostics;
-using Akka.Actor;
-using Akka.Event;
 using IpvlanActors.Client.Messages;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Clustering.Protocol;
 using Wire = IpvlanActors.Client.Wire;
 
 namespace IpvlanActors.Runtime.Clients;

@@ -1,7 +1,5 @@
-using System.Collections.Immutable;
 using Google.Protobuf.Collections;
 using IpvlanActors.Client.Messages;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Runtime.Watching;
 using Wire = IpvlanActors.Client.Wire;
 

@@ -1,6 +1,4 @@
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Runtime.Watching;
 using Wire = IpvlanActors.Client.Wire;
 
@@ -238,4 +236,23 @@ internal static class ClientReplies
             EndpointId = c.Endpoint?.Value ?? "",
             AskedBy = c.Caller,
         };
+}
+
+internal static class ClientLeases
+{
+    public static Wire.Lease? ToProto(Lease? lease) =>
+        lease is null
+            ? null
+            : new()
+            {
+                State = LeaseSchedule.Describe(lease, TimeProvider.System.GetUtcNow()),
+                Reason = lease.Loss ?? "",
+                Server = lease.Term.Server.ToString(),
+                ClientId = lease.Client.ClientId,
+                HostName = lease.Client.HostName,
+                RenewsMs = lease.Term.RenewAt.ToUnixTimeMilliseconds(),
+                ExpiresMs = lease.Term.ExpiresAt.ToUnixTimeMilliseconds(),
+                DnsServers = { lease.Options.DnsServers.Select(a => a.ToString()) },
+                SearchDomains = { lease.Options.SearchDomains },
+            };
 }

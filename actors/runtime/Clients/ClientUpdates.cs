@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Networks;
 using Wire = IpvlanActors.Client.Wire;
 
 namespace IpvlanActors.Runtime.Clients;

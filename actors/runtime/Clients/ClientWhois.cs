@@ -1,6 +1,5 @@
 using IpvlanActors.Client.Messages;
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Runtime.Watching;
+using IpvlanActors.Runtime.Directory;
 using Wire = IpvlanActors.Client.Wire;
 
 namespace IpvlanActors.Runtime.Clients;

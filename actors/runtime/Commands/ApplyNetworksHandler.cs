@@ -1,14 +1,7 @@
-using System.Collections.Immutable;
 using System.Diagnostics;
-using Akka.Event;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Reconciling;
-using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Networks;
 
 namespace IpvlanActors.Runtime.Commands;

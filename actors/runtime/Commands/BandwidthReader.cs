@@ -1,7 +1,3 @@
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Networks;
-
 namespace IpvlanActors.Runtime.Commands;
 
 /// <summary>Validates an endpoint's requested rate limits and fills in default burst sizes.</summary>

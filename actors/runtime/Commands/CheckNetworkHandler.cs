@@ -1,8 +1,4 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.Commands;

@@ -1,10 +1,7 @@
 using System.Diagnostics;
-using Akka.Actor;
 using Akka.Cluster;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Runtime.Membership;
-using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Clustering.Membership;
+using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.Commands;
 
@@ -77,12 +74,12 @@ internal sealed class ClusterHandler(NodeContext node, CommandBackend backend, I
             );
         }
 
-        cluster.Tell(EndMembership.Instance);
+        cluster.Tell(new EndMembership());
         return new HostReply(node.Host, node.HostName);
     }
 
     public async Task<Result<HostReply>> FormCluster() =>
-        await cluster.Ask<bool>(FormMembership.Instance, FormTimeout)
+        await cluster.Ask<bool>(new FormMembership(), FormTimeout)
             ? new HostReply(node.Host, node.HostName)
             : new Refusal(
                 RefusalCodes.HostAlive,

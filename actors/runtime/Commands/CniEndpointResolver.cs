@@ -1,7 +1,3 @@
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Networks;
-
 namespace IpvlanActors.Runtime.Commands;
 
 /// <summary>

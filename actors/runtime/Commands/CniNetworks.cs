@@ -1,8 +1,5 @@
 using System.Collections.Concurrent;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Runtime.Networks;
 
 namespace IpvlanActors.Runtime.Commands;

@@ -1,5 +1,4 @@
-using IpvlanActors.Runtime.Load;
-using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.Commands;
 

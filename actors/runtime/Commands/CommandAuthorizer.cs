@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Runtime.Commands;

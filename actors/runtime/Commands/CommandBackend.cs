@@ -1,10 +1,6 @@
-using Akka.Actor;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.Networks;
-using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Commands;
 
@@ -27,7 +23,7 @@ internal sealed class CommandBackend(NodeContext node, IActorRef networks, IActo
     public Task<Result<T>> AskRegistry<T>(IRegistryRequest<T> request)
         where T : IClusterMessage => Ask(registry, request);
 
-    public Task<Result<Done>> DetachAll() => Ask(networks, LeaveAll.Instance);
+    public Task<Result<Done>> DetachAll() => Ask(networks, new LeaveAll());
 
     /// <summary>Sets up a cluster network on this host. Returns the error, or null on success.</summary>
     public async Task<Refusal?> Attach(NetworkGranted network) =>

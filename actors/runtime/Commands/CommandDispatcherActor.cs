@@ -1,10 +1,7 @@
-using System.Collections.Immutable;
 using System.Diagnostics;
-using Akka.Actor;
-using Akka.Event;
-using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Networks;
-using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Networks.Lan;
 using IpvlanActors.Runtime.Telemetry;
 using IpvlanActors.Runtime.Watching;
 

@@ -1,7 +1,3 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Runtime.Commands;

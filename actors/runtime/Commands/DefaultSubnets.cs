@@ -1,7 +1,3 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.Commands;

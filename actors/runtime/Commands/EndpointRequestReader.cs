@@ -1,9 +1,4 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Runtime.Networks;
 
 namespace IpvlanActors.Runtime.Commands;

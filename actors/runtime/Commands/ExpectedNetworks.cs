@@ -1,6 +1,4 @@
 using System.Collections.Concurrent;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Runtime.Commands;
 

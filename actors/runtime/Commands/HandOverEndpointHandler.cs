@@ -1,10 +1,6 @@
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Runtime.Endpoints;
-using IpvlanActors.Runtime.Networks;
+using IpvlanActors.Runtime.Networks.Lan;
 
 namespace IpvlanActors.Runtime.Commands;
 

@@ -1,9 +1,6 @@
-using System.Collections.Immutable;
 using System.Diagnostics;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Runtime.Kernel;
-using IpvlanActors.Runtime.Networks;
+using IpvlanActors.Runtime.Networks.Lan;
 
 namespace IpvlanActors.Runtime.Commands;
 

@@ -1,10 +1,8 @@
 using System.Diagnostics;
 using System.Net;
-using Akka.Actor;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Recovery;
-using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime.Clustering;
+using IpvlanActors.Runtime.Clustering.Connection;
+using IpvlanActors.Runtime.Clustering.Merge;
 
 namespace IpvlanActors.Runtime.Commands;
 

@@ -1,7 +1,4 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Networks;
-using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Runtime.Commands;

@@ -1,8 +1,5 @@
-using System.Collections.Immutable;
 using System.Diagnostics;
-using Akka.Actor;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Runtime.Clustering;
+using IpvlanActors.Runtime.Clustering.Connection;
 
 namespace IpvlanActors.Runtime.Commands;
 

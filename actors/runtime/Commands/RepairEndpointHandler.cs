@@ -1,6 +1,3 @@
-using Akka.Actor;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.Networks;

@@ -1,4 +1,5 @@
 using IpvlanActors.Runtime.Networks;
+using IpvlanActors.Runtime.Networks.Lan;
 
 namespace IpvlanActors.Runtime.Commands;
 

@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.Commands;

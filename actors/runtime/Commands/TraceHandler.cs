@@ -1,8 +1,5 @@
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Tracing;
-using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Runtime.Commands;

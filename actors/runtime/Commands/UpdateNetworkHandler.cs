@@ -1,9 +1,6 @@
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Networks;
+using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Networks;
-using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Commands;
 

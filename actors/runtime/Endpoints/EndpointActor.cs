@@ -1,10 +1,5 @@
-using System.Collections.Immutable;
-using Akka.Actor;
-using Akka.Event;
+using System.Diagnostics;
 using Akka.Persistence;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Runtime.EventSourcing;
 
 namespace IpvlanActors.Runtime.Endpoints;
@@ -150,10 +145,29 @@ internal sealed class EndpointActor : EntityActor<EndpointDecider, EndpointComma
     private void Warn(string message) =>
         Log.Warning("endpoint {Endpoint} ({Name}): {What}", _endpoint, State.Name, message);
 
-    internal sealed record Passivate(EndpointId Endpoint) : INoSerializationVerificationNeeded;
+    internal sealed record Passivate(EndpointId Endpoint);
 
-    internal sealed class Stop : INoSerializationVerificationNeeded
-    {
-        public static readonly Stop Instance = new();
-    }
+    internal sealed record Stop;
 }
+
+/// <summary>A request for an endpoint whose addresses are already allocated.</summary>
+internal abstract record AdmittedEndpoint(EndpointId Endpoint);
+
+/// <summary>Joins the endpoint, creating it if necessary.</summary>
+internal sealed record JoinWithAddresses(JoinEndpoint Command) : AdmittedEndpoint(Command.Endpoint)
+{
+    public ActivityContext Trace { get; init; }
+}
+
+/// <summary>Creates the endpoint if it does not exist.</summary>
+internal sealed record CreateWithAddresses(CreateEndpoint Command) : AdmittedEndpoint(Command.Endpoint);
+
+/// <summary>Records an existing container link that the journal lacks. The commands re-create its endpoint.</summary>
+internal sealed record AdoptWithAddresses(EndpointId Endpoint, ImmutableArray<EndpointCommand> Commands)
+    : AdmittedEndpoint(Endpoint);
+
+/// <summary>
+/// Notifies the network that the endpoint was removed. The network releases the addresses, then passes the result to
+/// the sender.
+/// </summary>
+internal sealed record EndpointEnded(EndpointId Endpoint, Result<EndpointState> Result);

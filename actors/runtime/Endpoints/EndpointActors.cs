@@ -1,5 +1,3 @@
-using Akka.Actor;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Runtime.EventSourcing;
 
@@ -39,7 +37,7 @@ internal sealed class EndpointActors(
     public void Stop(EndpointId endpoint)
     {
         if (_stopping.TryAdd(endpoint, []))
-            context.Child(endpoint.Value).Tell(EndpointActor.Stop.Instance);
+            context.Child(endpoint.Value).Tell(new EndpointActor.Stop());
     }
 
     /// <returns>True if the stop was requested, or false if the actor failed.</returns>

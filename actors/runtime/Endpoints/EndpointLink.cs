@@ -1,9 +1,5 @@
 using System.Diagnostics;
-using Akka.Actor;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Dhcp;
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.Endpoints;

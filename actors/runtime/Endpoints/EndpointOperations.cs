@@ -1,9 +1,5 @@
-using System.Collections.Immutable;
 using System.Diagnostics;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Dhcp;
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Telemetry;

@@ -1,14 +1,9 @@
-using Akka.Actor;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Dhcp;
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Runtime.Endpoints;
 
 /// <summary>A message for the local actor of one network.</summary>
-public interface INetworkMessage : INoSerializationVerificationNeeded
+public interface INetworkMessage
 {
     NetworkId Network { get; }
 }

@@ -1,6 +1,3 @@
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Kernel;
-
 namespace IpvlanActors.Runtime.Endpoints;
 
 /// <summary>Maps a kernel error on an endpoint's link to an error for the caller.</summary>

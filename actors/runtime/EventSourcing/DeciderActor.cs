@@ -1,8 +1,5 @@
 using System.Diagnostics;
-using Akka.Actor;
-using Akka.Event;
 using Akka.Persistence;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime.Telemetry;
 
 namespace IpvlanActors.Runtime.EventSourcing;

@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Deciding;
-
 namespace IpvlanActors.Runtime.EventSourcing;
 
 /// <summary>The errors returned to pending callers after a failed write.</summary>

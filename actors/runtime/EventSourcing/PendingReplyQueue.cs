@@ -1,7 +1,3 @@
-using System.Collections.Immutable;
-using Akka.Actor;
-using IpvlanActors.Domain.Deciding;
-
 namespace IpvlanActors.Runtime.EventSourcing;
 
 /// <summary>A command's outcome, and the callback to run once the events it depends on are persisted.</summary>

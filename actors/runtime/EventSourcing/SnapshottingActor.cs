@@ -1,4 +1,3 @@
-using Akka.Event;
 using Akka.Persistence;
 
 namespace IpvlanActors.Runtime.EventSourcing;

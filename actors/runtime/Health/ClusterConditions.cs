@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
 using static IpvlanActors.Runtime.HealthCondition;
 
 namespace IpvlanActors.Runtime.Health;

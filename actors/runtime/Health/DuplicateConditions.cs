@@ -1,3 +1,5 @@
+using IpvlanActors.Runtime.Directory;
+
 namespace IpvlanActors.Runtime.Health;
 
 /// <summary>

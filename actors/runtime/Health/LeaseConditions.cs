@@ -1,7 +1,5 @@
 using System.Globalization;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Dhcp;
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
 
 namespace IpvlanActors.Runtime.Health;

@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Kernel;
-
 namespace IpvlanActors.Runtime.Health;
 
 /// <summary>The errors of <see cref="NodeHealth"/> as plain text, for <c>problems</c> in API responses.</summary>

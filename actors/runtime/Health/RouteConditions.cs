@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Routes;
 using static IpvlanActors.Runtime.HealthCondition;
 

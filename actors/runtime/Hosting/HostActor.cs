@@ -1,13 +1,10 @@
-using Akka.Actor;
-using Akka.Event;
 using Akka.Persistence;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Runtime.Clustering;
+using IpvlanActors.Runtime.Clustering.Membership;
+using IpvlanActors.Runtime.Clustering.Merge;
+using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Kernel;
-using IpvlanActors.Runtime.Membership;
-using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Runtime.Routes;
 
 namespace IpvlanActors.Runtime.Hosting;
@@ -121,7 +118,7 @@ internal sealed class HostActor(NodeContext node)
     {
         _wait = new(node);
         node.ReadModels.Confirmation.Current = _confirmation.Task;
-        Timers.StartPeriodicTimer(PollConfirmation.Instance, PollConfirmation.Instance, PollInterval);
+        Timers.StartPeriodicTimer(new PollConfirmation(), new PollConfirmation(), PollInterval);
     }
 
     /// <summary>
@@ -202,7 +199,7 @@ internal sealed class HostActor(NodeContext node)
         if (_known is not { } known || !node.ReadModels.Compared.Current.Includes(known.Cluster, known.Version))
             return;
         SetAwaitingRegistry(isReplyExpected: false);
-        Timers.Cancel(PollConfirmation.Instance);
+        Timers.Cancel(new PollConfirmation());
         _confirmation.TrySetResult(Done.Instance);
         if (!State.MustConfirm && known.LaterIncarnation == 0)
             return;
@@ -223,7 +220,7 @@ internal sealed class HostActor(NodeContext node)
         if (fence == _fence)
             return;
         _fence = fence;
-        Context.System.EventStream.Publish(FenceChanged.Instance);
+        Context.System.EventStream.Publish(new FenceChanged());
         if (fence.Length > 0)
         {
             Log.Error("fenced: {Why}", fence);
@@ -231,17 +228,11 @@ internal sealed class HostActor(NodeContext node)
         }
 
         Log.Warning("no longer fenced: address allocation resumed (incarnation {Incarnation})", State.Incarnation);
-        Context.System.EventStream.Publish(OwnRoutesChanged.Instance);
+        Context.System.EventStream.Publish(new OwnRoutesChanged());
     }
 
     /// <summary>Increments the host's start count. The reply is the updated <see cref="HostState"/>.</summary>
-    internal sealed class Start : INoSerializationVerificationNeeded, IRequest<HostState>
-    {
-        public static readonly Start Instance = new();
-    }
+    internal sealed record Start : IRequest<HostState>;
 
-    private sealed class PollConfirmation : INoSerializationVerificationNeeded
-    {
-        public static readonly PollConfirmation Instance = new();
-    }
+    private sealed record PollConfirmation;
 }

@@ -1,19 +1,15 @@
-using System.Collections.Immutable;
-using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;
-using Akka.Event;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Runtime.Clustering;
+using IpvlanActors.Runtime.Clustering.Connection;
+using IpvlanActors.Runtime.Clustering.Membership;
+using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Clustering.Replication;
 using IpvlanActors.Runtime.Commands;
-using IpvlanActors.Runtime.Feeds;
+using IpvlanActors.Runtime.Directory;
 using IpvlanActors.Runtime.Kernel;
-using IpvlanActors.Runtime.Membership;
 using IpvlanActors.Runtime.Networks;
-using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Runtime.Routes;
 using IpvlanActors.Runtime.Watching;
 
@@ -57,15 +53,10 @@ public sealed record NodeMachine(
 
 /// <summary>The node is in sync with its journal and its kernel.</summary>
 /// <param name="Commands">Answers <see cref="INodeCommand"/>s.</param>
-public sealed record NodeReady(IActorRef Commands, long Incarnation) : INoSerializationVerificationNeeded;
+public sealed record NodeReady(IActorRef Commands, long Incarnation);
 
 /// <summary>Starts the node. The reply is a single <see cref="NodeReady"/>.</summary>
-public sealed class StartNode : INoSerializationVerificationNeeded
-{
-    private StartNode() { }
-
-    public static StartNode Instance { get; } = new();
-}
+public sealed record StartNode;
 
 /// <summary>
 /// The root actor of a host. After journal replay, it synchronizes the kernel and then lets the APIs open. A child
@@ -137,8 +128,8 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
 
     private static async Task<Result<HostState>> Load(IActorRef host, IActorRef catalogue)
     {
-        await catalogue.Ask<Done>(CatalogueCacheActor.Load.Instance, StartTimeout);
-        return await host.Request(HostActor.Start.Instance, StartTimeout);
+        await catalogue.Ask<Done>(new CatalogueCacheActor.Load(), StartTimeout);
+        return await host.Request(new HostActor.Start(), StartTimeout);
     }
 
     private void StartActors(long incarnation, IActorRef host, IActorRef replyTo)
@@ -211,8 +202,7 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
     private IActorRef StartNetlinkWorker(string name) =>
         Context.ActorOf(Props.Create<NetlinkActor>(machine.OpenKernel).WithDispatcher(NetlinkDispatcher), name);
 
-    private sealed record Started(IActorRef ReplyTo, IActorRef Host, Result<HostState> Result)
-        : INoSerializationVerificationNeeded;
+    private sealed record Started(IActorRef ReplyTo, IActorRef Host, Result<HostState> Result);
 
-    private sealed record StartFailed(IActorRef ReplyTo, Exception Cause) : INoSerializationVerificationNeeded;
+    private sealed record StartFailed(IActorRef ReplyTo, Exception Cause);
 }

@@ -1,18 +1,13 @@
 using System.Buffers.Binary;
-using System.Collections.Immutable;
 using System.Security.Cryptography;
-using Akka.Actor;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Dhcp;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Runtime.Kernel;
 
 /// <summary>Opens a channel for DHCP on a parent link. The reply is <see cref="DhcpChannelOpened"/>.</summary>
-public sealed record OpenDhcpChannel(LinkName Parent) : INoSerializationVerificationNeeded;
+public sealed record OpenDhcpChannel(LinkName Parent);
 
-public sealed record DhcpChannelOpened(IDhcpChannel Channel) : INoSerializationVerificationNeeded;
+public sealed record DhcpChannelOpened(IDhcpChannel Channel);
 
 /// <summary>
 /// Carries the messages of DHCP exchanges over a parent link. It runs outside actors, and its methods throw

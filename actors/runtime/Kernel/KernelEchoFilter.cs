@@ -1,10 +1,7 @@
-using Akka.Actor;
-using IpvlanActors.Domain.Kernel;
-
 namespace IpvlanActors.Runtime.Kernel;
 
 /// <summary>A message that the reconciler sends itself to start a reconciliation.</summary>
-internal sealed record RunRequested(bool WithSandboxes) : INoSerializationVerificationNeeded;
+internal sealed record RunRequested(bool WithSandboxes);
 
 /// <summary>
 /// Suppresses kernel notifications caused by our own changes, each of which would otherwise trigger a scan of all
@@ -70,10 +67,7 @@ internal sealed class KernelEchoFilter(ITimerScheduler timers)
     }
 
     private void StartWindow(string timerKey) =>
-        timers.StartSingleTimer(timerKey, WindowElapsed.Instance, SuppressionWindow);
+        timers.StartSingleTimer(timerKey, new WindowElapsed(), SuppressionWindow);
 
-    internal sealed class WindowElapsed : INoSerializationVerificationNeeded
-    {
-        public static readonly WindowElapsed Instance = new();
-    }
+    internal sealed record WindowElapsed;
 }

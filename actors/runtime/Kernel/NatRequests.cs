@@ -1,7 +1,3 @@
-using System.Collections.Immutable;
-using Akka.Actor;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Reconciling;
 
 namespace IpvlanActors.Runtime.Kernel;
@@ -10,14 +6,14 @@ namespace IpvlanActors.Runtime.Kernel;
 /// Reads the nftables table. The reply is <see cref="NatObserved"/>. The first request also subscribes
 /// <paramref name="Subscriber"/> to changes of the table.
 /// </summary>
-public sealed record ObserveNat(IActorRef Subscriber) : INoSerializationVerificationNeeded;
+public sealed record ObserveNat(IActorRef Subscriber);
 
-public sealed record NatObserved(NatRules? Rules) : INoSerializationVerificationNeeded;
+public sealed record NatObserved(NatRules? Rules);
 
 /// <summary>Finds a port that a process on the host has bound. The reply is <see cref="BoundPortFound"/>.</summary>
-public sealed record FindBoundPort(PortList Ports) : INoSerializationVerificationNeeded;
+public sealed record FindBoundPort(PortList Ports);
 
-public sealed record BoundPortFound(PublishedPort? Port) : INoSerializationVerificationNeeded;
+public sealed record BoundPortFound(PublishedPort? Port);
 
 /// <summary>
 /// Keeps the nftables table and conntrack in step with single endpoints. Runs inside <see cref="ReconcilerActor"/>.

@@ -1,72 +1,61 @@
-using System.Collections.Immutable;
 using System.Diagnostics;
-using Akka.Actor;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Runtime.Telemetry;
 
 namespace IpvlanActors.Runtime.Kernel;
 
 /// <summary>Applies kernel operations. The reply is <see cref="OpsApplied"/>.</summary>
-public sealed record ApplyOps(ImmutableArray<KernelOp> Ops) : INoSerializationVerificationNeeded;
+public sealed record ApplyOps(ImmutableArray<KernelOp> Ops);
 
 /// <param name="Faults">The error of each operation, in order, or null where it succeeded.</param>
-public sealed record OpsApplied(ImmutableArray<KernelOp> Ops, ImmutableArray<KernelFault?> Faults)
-    : INoSerializationVerificationNeeded;
+public sealed record OpsApplied(ImmutableArray<KernelOp> Ops, ImmutableArray<KernelFault?> Faults);
 
 /// <summary>
 /// Reads the host namespace and the given container namespaces. The reply is <see cref="ObservedKernel"/>.
 /// </summary>
-public sealed record ObserveKernel(ImmutableArray<Sandbox> Sandboxes) : INoSerializationVerificationNeeded;
+public sealed record ObserveKernel(ImmutableArray<Sandbox> Sandboxes);
 
 /// <summary>Reads the host's links and addresses. The reply is <see cref="ObservedKernel"/>.</summary>
-public sealed class ObserveLinks : INoSerializationVerificationNeeded
-{
-    public static readonly ObserveLinks Instance = new();
-}
+public sealed record ObserveLinks;
 
 /// <summary>Finds a host link by name. The reply is <see cref="LinkFound"/>.</summary>
-public sealed record FindLink(LinkName Name) : INoSerializationVerificationNeeded;
+public sealed record FindLink(LinkName Name);
 
 /// <param name="Link">The link, or null if it does not exist.</param>
-public sealed record LinkFound(ObservedLink? Link) : INoSerializationVerificationNeeded;
+public sealed record LinkFound(ObservedLink? Link);
 
 /// <summary>Searches a parent for other programs' ipvlan links. The reply is <see cref="ModeConflictFound"/>.</summary>
-public sealed record FindModeConflict(LinkName Parent, IpvlanMode Mode, IpvlanFlag Flag)
-    : INoSerializationVerificationNeeded;
+public sealed record FindModeConflict(LinkName Parent, IpvlanMode Mode, IpvlanFlag Flag);
 
 /// <param name="Link">A link with another mode or flag, or null if there is none.</param>
-public sealed record ModeConflictFound(ForeignLink? Link) : INoSerializationVerificationNeeded;
+public sealed record ModeConflictFound(ForeignLink? Link);
 
 /// <summary>Searches all namespaces for links on a parent. The reply is <see cref="ObstacleFound"/>.</summary>
-public sealed record FindObstacle(LinkName Parent) : INoSerializationVerificationNeeded;
+public sealed record FindObstacle(LinkName Parent);
 
-public sealed record ObstacleFound(ParentObstacle? Obstacle) : INoSerializationVerificationNeeded;
+public sealed record ObstacleFound(ParentObstacle? Obstacle);
 
 /// <summary>Searches ipvlan links for addresses. The reply is <see cref="AddressesFound"/>.</summary>
-public sealed record FindAddresses(AddressSearch Search) : INoSerializationVerificationNeeded;
+public sealed record FindAddresses(AddressSearch Search);
 
-public sealed record AddressesFound(ImmutableArray<LinkAddress> Addresses) : INoSerializationVerificationNeeded;
+public sealed record AddressesFound(ImmutableArray<LinkAddress> Addresses);
 
 /// <summary>Reads a single container namespace. The reply is <see cref="ObservedSandbox"/>.</summary>
-public sealed record ObserveOneSandbox(Sandbox Sandbox) : INoSerializationVerificationNeeded;
+public sealed record ObserveOneSandbox(Sandbox Sandbox);
 
 /// <summary>Reads these sandboxes. The reply is <see cref="SandboxesObserved"/>.</summary>
-public sealed record ObserveSandboxes(ImmutableArray<Sandbox> Sandboxes) : INoSerializationVerificationNeeded;
+public sealed record ObserveSandboxes(ImmutableArray<Sandbox> Sandboxes);
 
-public sealed record SandboxesObserved(ImmutableArray<ObservedSandbox> Sandboxes) : INoSerializationVerificationNeeded;
+public sealed record SandboxesObserved(ImmutableArray<ObservedSandbox> Sandboxes);
 
 /// <summary>Scans all namespaces for our ipvlan links. The reply is <see cref="SandboxesFound"/>.</summary>
-public sealed record DiscoverSandboxes(ImmutableHashSet<ulong> ExcludedInodes) : INoSerializationVerificationNeeded;
+public sealed record DiscoverSandboxes(ImmutableHashSet<ulong> ExcludedInodes);
 
-public sealed record SandboxesFound(ImmutableArray<ObservedSandbox> Sandboxes) : INoSerializationVerificationNeeded;
+public sealed record SandboxesFound(ImmutableArray<ObservedSandbox> Sandboxes);
 
 /// <summary>Reads the neighbour state of next hops. The reply is <see cref="NeighboursObserved"/>.</summary>
-public sealed record ObserveNeighbours(ImmutableArray<Hop> Hops) : INoSerializationVerificationNeeded;
+public sealed record ObserveNeighbours(ImmutableArray<Hop> Hops);
 
-public sealed record NeighboursObserved(ImmutableArray<(Hop Hop, NeighbourState State)> Neighbours)
-    : INoSerializationVerificationNeeded;
+public sealed record NeighboursObserved(ImmutableArray<(Hop Hop, NeighbourState State)> Neighbours);
 
 /// <summary>Probes a link for addresses in use. The reply is <see cref="AddressProbeResult"/>.</summary>
 public sealed record AddressProbeRequest(
@@ -74,27 +63,24 @@ public sealed record AddressProbeRequest(
     IpvlanMode Mode,
     ImmutableArray<Ip> Addresses,
     ProbeOptions Options
-) : INoSerializationVerificationNeeded;
+);
 
-public sealed record AddressProbeResult(ImmutableArray<ProbeReply> Replies) : INoSerializationVerificationNeeded;
+public sealed record AddressProbeResult(ImmutableArray<ProbeReply> Replies);
 
 /// <summary>
 /// Finds the given routes that another program's routes override. The reply is <see cref="ShadowedRoutesFound"/>.
 /// </summary>
-public sealed record ShadowedRoutesRequest(ImmutableArray<Route> Routes) : INoSerializationVerificationNeeded;
+public sealed record ShadowedRoutesRequest(ImmutableArray<Route> Routes);
 
-public sealed record ShadowedRoutesFound(ImmutableArray<ShadowedRoute> Routes) : INoSerializationVerificationNeeded;
+public sealed record ShadowedRoutesFound(ImmutableArray<ShadowedRoute> Routes);
 
 /// <summary>Identifies the namespace at a path. The reply is <see cref="SandboxIdentified"/>.</summary>
-public sealed record IdentifySandbox(string Path) : INoSerializationVerificationNeeded;
+public sealed record IdentifySandbox(string Path);
 
-public sealed record SandboxIdentified(Sandbox? Sandbox, KernelFault? Fault) : INoSerializationVerificationNeeded;
+public sealed record SandboxIdentified(Sandbox? Sandbox, KernelFault? Fault);
 
 /// <summary>Probes for supported link types. The reply is <see cref="KernelFeatures"/>.</summary>
-public sealed class ProbeKernel : INoSerializationVerificationNeeded
-{
-    public static readonly ProbeKernel Instance = new();
-}
+public sealed record ProbeKernel;
 
 /// <summary>
 /// A netlink worker with a dedicated thread, and the only user of its <see cref="IKernel"/>. Applies all queued
@@ -113,7 +99,7 @@ public sealed class NetlinkActor(Func<IKernel> openKernel) : UntypedActor
             case ApplyOps apply:
                 // Requests already in the mailbox precede the Flush and so join this batch.
                 if (_pending.Count == 0)
-                    Self.Tell(Flush.Instance);
+                    Self.Tell(new Flush());
                 _pending.Add((Sender, apply));
                 break;
             case Flush:
@@ -238,8 +224,5 @@ public sealed class NetlinkActor(Func<IKernel> openKernel) : UntypedActor
         }
     }
 
-    private sealed class Flush : INoSerializationVerificationNeeded
-    {
-        public static readonly Flush Instance = new();
-    }
+    private sealed record Flush;
 }

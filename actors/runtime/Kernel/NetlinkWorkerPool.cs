@@ -1,9 +1,3 @@
-using System.Collections.Immutable;
-using Akka.Actor;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Networks;
-
 namespace IpvlanActors.Runtime.Kernel;
 
 /// <summary>
@@ -39,7 +33,7 @@ public sealed class NetlinkWorkerPool(IActorRef requestWorker, ImmutableArray<IA
     }
 
     /// <summary>Links and addresses of the host.</summary>
-    public Task<ObservedKernel> GetLinks() => requestWorker.Ask<ObservedKernel>(ObserveLinks.Instance, RequestTimeout);
+    public Task<ObservedKernel> GetLinks() => requestWorker.Ask<ObservedKernel>(new ObserveLinks(), RequestTimeout);
 
     public async Task<ObservedLink?> Find(LinkName link) =>
         (await requestWorker.Ask<LinkFound>(new FindLink(link), RequestTimeout)).Link;
@@ -103,7 +97,7 @@ public sealed class NetlinkWorkerPool(IActorRef requestWorker, ImmutableArray<IA
     {
         if (_capabilities is { } cached)
             return cached;
-        var found = await deleteWorkers[0].Ask<KernelFeatures>(ProbeKernel.Instance, RequestTimeout);
+        var found = await deleteWorkers[0].Ask<KernelFeatures>(new ProbeKernel(), RequestTimeout);
         return found.Ipvlan ? _capabilities = found : found;
     }
 

@@ -1,6 +1,4 @@
-using System.Collections.Immutable;
 using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Reconciling;
 
 namespace IpvlanActors.Runtime.Kernel;

@@ -1,4 +1,3 @@
-using Akka.Actor;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Reconciling;
 

@@ -1,9 +1,5 @@
-using System.Collections.Immutable;
 using System.Diagnostics;
-using Akka.Event;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Domain.Routes;
 using IpvlanActors.Runtime.Telemetry;

@@ -1,8 +1,3 @@
-using System.Collections.Immutable;
-using Akka.Actor;
-using Akka.Event;
-using IpvlanActors.Domain.Kernel;
-
 namespace IpvlanActors.Runtime.Kernel;
 
 /// <summary>
@@ -72,7 +67,7 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
             return;
 
         // This actor was restarted, possibly in the middle of a kernel change, so resynchronize everything.
-        Context.System.EventStream.Publish(ResendPeerRoutes.Instance);
+        Context.System.EventStream.Publish(new ResendPeerRoutes());
         ScheduleRun(withSandboxes: true);
     }
 
@@ -205,7 +200,7 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
     {
         var needTunnel = _peerRoutes.RequiresNewTunnel(routes);
         if (_peerRoutes.Apply(routes) is not { } ops)
-            replyTo.Tell(ResendPeerRoutes.Instance);
+            replyTo.Tell(new ResendPeerRoutes());
         else if (routes.IsFullTable || needTunnel)
             ScheduleRun(withSandboxes: false); // only a scan finds what a previous instance left behind
         else if (!ops.IsEmpty)

@@ -1,16 +1,11 @@
-using System.Collections.Immutable;
 using System.Diagnostics;
-using Akka.Actor;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Dhcp;
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Runtime.Kernel;
 
 /// <summary>A request for one link, network or route. It waits while a full reconciliation is running.</summary>
-public interface IKernelRequest : INoSerializationVerificationNeeded;
+public interface IKernelRequest;
 
 /// <summary>
 /// Creates a container's ipvlan link after its connection to the network has been persisted. The reply is
@@ -50,14 +45,14 @@ public sealed record PrepareRuntimeLink(RuntimeLink Slave, Sandbox Sandbox, bool
 /// </summary>
 public sealed record ReaddressLink(EndpointState Endpoint, Lease Lease) : IKernelRequest;
 
-public sealed record SlaveHandled(EndpointId Endpoint, KernelFault? Fault) : INoSerializationVerificationNeeded;
+public sealed record SlaveHandled(EndpointId Endpoint, KernelFault? Fault);
 
 /// <summary>
 /// Requests a reconciliation after the desired state changed. The reply is the <see cref="KernelReport"/> of a
 /// reconciliation that includes the change.
 /// </summary>
 /// <param name="WithSandboxes">Whether to scan all containers in addition to the host namespace.</param>
-public sealed record Reconcile(bool WithSandboxes) : INoSerializationVerificationNeeded
+public sealed record Reconcile(bool WithSandboxes)
 {
     /// <summary>Endpoints whose link must be restored even if it was changed inside the container.</summary>
     public ImmutableArray<EndpointId> Repairs { get; init; } = [];
@@ -70,7 +65,7 @@ public sealed record Reconcile(bool WithSandboxes) : INoSerializationVerificatio
 public sealed record SyncNetwork(NetworkId Network, HostNetworkState? DetachedState = null) : IKernelRequest;
 
 /// <param name="IsDone">False if the caller must request a full reconciliation, which reports any problem.</param>
-public sealed record NetworkSynced(bool IsDone) : INoSerializationVerificationNeeded;
+public sealed record NetworkSynced(bool IsDone);
 
 /// <summary>
 /// The desired routes to peers. A full table triggers a reconciliation, while a delta is applied directly.
@@ -82,12 +77,7 @@ public sealed record PeerRoutes(bool IsFullTable, ImmutableArray<Route> Adds, Im
 /// Requests the full peer route table. A restarted reconciler publishes this on start, and sends it in reply to deltas
 /// until it has the table.
 /// </summary>
-public sealed class ResendPeerRoutes : INoSerializationVerificationNeeded
-{
-    private ResendPeerRoutes() { }
-
-    public static ResendPeerRoutes Instance { get; } = new();
-}
+public sealed record ResendPeerRoutes;
 
 /// <summary>Adds or removes one local route after a journal event, without scanning the routing table.</summary>
 public sealed record OwnRoute(Route Route, bool IsDesired = true) : IKernelRequest;
@@ -95,19 +85,28 @@ public sealed record OwnRoute(Route Route, bool IsDesired = true) : IKernelReque
 /// <summary>
 /// Published when this host suspends or resumes address allocation, so that the routes it exports to BGP are updated.
 /// </summary>
-public sealed class FenceChanged : INoSerializationVerificationNeeded
-{
-    private FenceChanged() { }
-
-    public static FenceChanged Instance { get; } = new();
-}
+public sealed record FenceChanged;
 
 /// <summary>Signals that netlink change notifications were received.</summary>
-public sealed record KernelChanged(KernelChanges Changes) : INoSerializationVerificationNeeded;
+public sealed record KernelChanged(KernelChanges Changes);
 
 /// <summary>Published when the health of peers or next hops changes, after the read model is updated.</summary>
-public sealed record PeersChanged(PeerReadModel Peers) : INoSerializationVerificationNeeded;
+public sealed record PeersChanged(PeerReadModel Peers);
 
-internal sealed record SyncCompleted(IActorRef ReplyTo, bool IsDone) : INoSerializationVerificationNeeded;
+internal sealed record SyncCompleted(IActorRef ReplyTo, bool IsDone);
 
-internal sealed record RoutesApplied(bool HasFailed) : INoSerializationVerificationNeeded;
+internal sealed record RoutesApplied(bool HasFailed);
+
+internal static class KernelReports
+{
+    /// <summary>
+    /// Subscribes the actor to reconciler reports and sends it the latest one. Actors start concurrently, and one that
+    /// missed a report could wait a minute for the next.
+    /// </summary>
+    public static void SubscribeToReports(this IActorContext context, NodeContext node)
+    {
+        context.System.EventStream.Subscribe(context.Self, typeof(KernelReport));
+        if (node.ReadModels.Kernel.Current is var newest && newest != KernelReport.Empty)
+            context.Self.Tell(newest);
+    }
+}

@@ -1,9 +1,5 @@
-using System.Collections.Immutable;
 using System.Diagnostics;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Reconciling;
 
 namespace IpvlanActors.Runtime.Kernel;

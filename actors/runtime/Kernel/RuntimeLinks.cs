@@ -1,6 +1,3 @@
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
-
 namespace IpvlanActors.Runtime.Kernel;
 
 /// <summary>

@@ -1,12 +1,11 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Routes;
 using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.EventSourcing;
+using IpvlanActors.Runtime.Networks.Blocks;
+using IpvlanActors.Runtime.Networks.Lan;
+using IpvlanActors.Runtime.Networks.Leases;
 
 namespace IpvlanActors.Runtime.Networks;
 

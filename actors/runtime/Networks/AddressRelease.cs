@@ -1,6 +1,3 @@
-using Akka.Event;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.EventSourcing;
@@ -49,7 +46,7 @@ internal sealed class AddressRelease(IHostNetwork network, NodeContext node, End
     private void CheckAfterCooldown() =>
         network.Timers.StartSingleTimer(
             nameof(CheckAfterCooldown),
-            PeriodicCheck.Instance,
+            new PeriodicCheck(),
             node.AddressCooldown + CooldownMargin
         );
 }

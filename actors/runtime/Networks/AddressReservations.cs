@@ -1,8 +1,3 @@
-using System.Collections.Immutable;
-using Akka.Actor;
-using Akka.Event;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Runtime.EventSourcing;
 
@@ -56,5 +51,5 @@ internal sealed class AddressReservations(IHostNetwork network, NodeContext node
     }
 
     /// <summary>The timer message sent to the network actor when a reservation expires.</summary>
-    internal sealed record Expired(EndpointId Reservation) : INoSerializationVerificationNeeded;
+    internal sealed record Expired(EndpointId Reservation);
 }

@@ -1,7 +1,3 @@
-using System.Collections.Immutable;
-using Akka.Actor;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Runtime.Kernel;
 
@@ -55,7 +51,7 @@ internal sealed class AdoptionActor(NodeContext node, IActorRef networks, IActor
         UpdateRefusals(refusals => refusals.RemoveRange(refusals.Keys.Except(orphans.Select(s => s.Endpoint))));
         var remaining = orphans.Where(s => !_adopted.Contains(s.Endpoint)).ToList();
         if (remaining.Count > 0)
-            Timers.StartSingleTimer(nameof(RetryAdoptions), RetryAdoptions.Instance, RetryInterval);
+            Timers.StartSingleTimer(nameof(RetryAdoptions), new RetryAdoptions(), RetryInterval);
         foreach (var network in remaining.GroupBy(s => s.Network).Where(n => attached.ContainsKey(n.Key)))
         {
             if (_waiting.TryAdd(network.Key, new(network)))
@@ -99,10 +95,7 @@ internal sealed class AdoptionActor(NodeContext node, IActorRef networks, IActor
         Func<ImmutableDictionary<EndpointId, Refusal>, ImmutableDictionary<EndpointId, Refusal>> change
     ) => node.ReadModels.Adoptions.Current = change(node.ReadModels.Adoptions.Current);
 
-    private sealed class RetryAdoptions : INoSerializationVerificationNeeded
-    {
-        public static readonly RetryAdoptions Instance = new();
-    }
+    private sealed record RetryAdoptions;
 
-    private sealed record AdoptionResult(OrphanedLink Link, Refusal? Refusal) : INoSerializationVerificationNeeded;
+    private sealed record AdoptionResult(OrphanedLink Link, Refusal? Refusal);
 }

@@ -1,8 +1,4 @@
-using Akka.Actor;
-using Akka.Event;
 using Akka.Persistence;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Runtime.Networks;
 
@@ -53,8 +49,8 @@ internal sealed class CatalogueCacheActor(NodeContext node) : UntypedPersistentA
                 BackfillClusterId();
                 Sender.Tell(Done.Instance);
                 break;
-            case CatalogueCompared when !Timers.IsTimerActive(SaveTick.Instance):
-                Timers.StartSingleTimer(SaveTick.Instance, SaveTick.Instance, _saveDelay);
+            case CatalogueCompared when !Timers.IsTimerActive(new SaveTick()):
+                Timers.StartSingleTimer(new SaveTick(), new SaveTick(), _saveDelay);
                 break;
             case SaveTick:
                 var catalogue = node.ReadModels.Catalogue.Current;
@@ -110,20 +106,12 @@ internal sealed class CatalogueCacheActor(NodeContext node) : UntypedPersistentA
     }
 
     /// <summary>Loads the cached registry state from disk and publishes it. The reply is <see cref="Done"/>.</summary>
-    internal sealed class Load : INoSerializationVerificationNeeded
-    {
-        public static readonly Load Instance = new();
-    }
+    internal sealed record Load;
 
     /// <summary>
     /// Changes the cached registry state while no registry is running. The reply is <see cref="Done"/> or a refusal.
     /// </summary>
-    internal sealed record Amend(Func<Catalogue, Catalogue> Change)
-        : INoSerializationVerificationNeeded,
-            IRequest<Done>;
+    internal sealed record Amend(Func<Catalogue, Catalogue> Change) : IRequest<Done>;
 
-    private sealed class SaveTick : INoSerializationVerificationNeeded
-    {
-        public static readonly SaveTick Instance = new();
-    }
+    private sealed record SaveTick;
 }

@@ -1,18 +1,7 @@
-using Akka.Actor;
-using Akka.Event;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Registry;
-
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>Detaches all networks so that this host can leave the cluster.</summary>
-internal sealed class LeaveAll : INoSerializationVerificationNeeded, IRequest<Done>
-{
-    private LeaveAll() { }
-
-    public static LeaveAll Instance { get; } = new();
-}
+internal sealed record LeaveAll : IRequest<Done>;
 
 /// <summary>
 /// Removes all networks from this host when it leaves the cluster, and rejects new networks and container connections.
@@ -92,5 +81,5 @@ internal sealed class ClusterLeave(NodeContext node, RecentNetworkChanges change
     }
 
     /// <param name="Refusal">The reason a network is still attached, or null if all were detached.</param>
-    internal sealed record Ended(IActorRef ReplyTo, Refusal? Refusal) : INoSerializationVerificationNeeded;
+    internal sealed record Ended(IActorRef ReplyTo, Refusal? Refusal);
 }

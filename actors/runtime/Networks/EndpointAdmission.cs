@@ -1,11 +1,5 @@
-using System.Collections.Immutable;
-using Akka.Event;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.EventSourcing;

@@ -1,17 +1,10 @@
-using System.Collections.Immutable;
-using Akka.Actor;
-using Akka.Event;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Kernel;
+using IpvlanActors.Runtime.Networks.Lan;
 
 namespace IpvlanActors.Runtime.Networks;
 
@@ -82,7 +75,7 @@ internal sealed class HostAccess(IHostNetwork network, NodeContext node, Network
         var isReassigned = @event is AddressReleased && network.State.FindLease(address) is not null;
         if (!isReassigned && HostEndpoint.IsJoined(network.State, node.View.Current))
             services.Reconciler.Tell(new OwnRoute(HostEndpoint.RouteTo(network.Id, address), isDesired));
-        network.Self.Tell(HoldersChanged.Instance);
+        network.Self.Tell(new HoldersChanged());
     }
 
     /// <summary>Removes the host's endpoint if it is the last one, so that it does not block detaching.</summary>
@@ -185,8 +178,5 @@ internal sealed class HostAccess(IHostNetwork network, NodeContext node, Network
     /// <summary>
     /// Schedules a call to <see cref="Sync"/>, which adds or removes the host's own endpoint, after the current event.
     /// </summary>
-    internal sealed class HoldersChanged : INoSerializationVerificationNeeded
-    {
-        public static readonly HoldersChanged Instance = new();
-    }
+    internal sealed record HoldersChanged;
 }

@@ -1,12 +1,11 @@
-using Akka.Actor;
 using Akka.Persistence;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Kernel;
+using IpvlanActors.Runtime.Networks.Blocks;
+using IpvlanActors.Runtime.Networks.Lan;
+using IpvlanActors.Runtime.Networks.Leases;
 using IpvlanActors.Runtime.Routes;
 
 namespace IpvlanActors.Runtime.Networks;
@@ -102,7 +101,7 @@ internal sealed class HostNetworkActor
     IActorRef IHostNetwork.Self => Self;
 
     protected override void PreStart() =>
-        Timers.StartPeriodicTimer(nameof(PeriodicCheck), PeriodicCheck.Instance, CheckInterval);
+        Timers.StartPeriodicTimer(nameof(PeriodicCheck), new PeriodicCheck(), CheckInterval);
 
     protected override void OnRecover(object message)
     {
@@ -119,7 +118,7 @@ internal sealed class HostNetworkActor
     {
         _node.View.Update(view => view.With(_network, State));
         if (State.Spec?.IsRouted != false || @event is NetworkUpdateApplied)
-            _services.Routes.Tell(OwnRoutesChanged.Instance);
+            _services.Routes.Tell(new OwnRoutesChanged());
         if (@event is BlockReceived)
             _ownership.Invalidate(); // The block may have been revoked while it was being claimed.
         _hostAccess.OnEventPersisted(@event);
@@ -253,4 +252,17 @@ internal sealed class HostNetworkActor
         _probe.Reprobe();
         _lan.Refresh();
     }
+}
+
+/// <summary>The members of <see cref="HostNetworkActor"/> that its helper classes use.</summary>
+internal interface IHostNetwork : IEntity<HostNetworkCommand, HostNetworkState>
+{
+    NetworkId Id { get; }
+
+    /// <summary>The network's definition and address block owners, as last received from the registry.</summary>
+    CatalogueEntry? Entry { get; }
+
+    IActorRef Self { get; }
+
+    ITimerScheduler Timers { get; }
 }

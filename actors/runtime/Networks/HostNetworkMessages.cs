@@ -1,15 +1,7 @@
-using System.Collections.Immutable;
 using System.Diagnostics;
-using Akka.Actor;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Reconciling;
-using IpvlanActors.Domain.Registry;
+using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Endpoints;
-using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Networks;
 
@@ -20,13 +12,13 @@ namespace IpvlanActors.Runtime.Networks;
 public sealed record Attach(NetworkId Network, NetworkSpec Spec, DateTimeOffset Created) : INetworkMessage;
 
 /// <param name="Refusal">The failure, or null if the network is attached and configured in the kernel.</param>
-public sealed record AttachResult(NetworkId Network, Refusal? Refusal) : INoSerializationVerificationNeeded;
+public sealed record AttachResult(NetworkId Network, Refusal? Refusal);
 
 /// <summary>Detaches a network that was removed from the cluster. The reply is <see cref="DetachResult"/>.</summary>
 public sealed record Detach(NetworkId Network) : INetworkMessage;
 
 /// <summary>Nothing of the network is left in this host's kernel.</summary>
-public sealed record DetachResult(NetworkId Network) : INoSerializationVerificationNeeded;
+public sealed record DetachResult(NetworkId Network);
 
 /// <summary>Releases all of this host's address blocks in a network that is being removed.</summary>
 public sealed record Surrender(NetworkId Network) : INetworkMessage, IRequest<SurrenderResult>
@@ -38,7 +30,7 @@ public sealed record Surrender(NetworkId Network) : INetworkMessage, IRequest<Su
     public Ip? Address { get; init; }
 }
 
-public sealed record SurrenderResult(ImmutableArray<Claim> Claims) : INoSerializationVerificationNeeded;
+public sealed record SurrenderResult(ImmutableArray<Claim> Claims);
 
 /// <summary>Lets another host use one address from an address block that this host owns.</summary>
 public sealed record Lend(NetworkId Network, Ip Address, HostId To, long Epoch) : INetworkMessage, IRequest<Done>;
@@ -111,9 +103,4 @@ public sealed record Create(NetworkId Network, EndpointId Endpoint, Ip? Ip4, Ip?
 }
 
 /// <summary>The timer message on which a network retries failed operations and releases idle resources.</summary>
-internal sealed class PeriodicCheck : INoSerializationVerificationNeeded
-{
-    private PeriodicCheck() { }
-
-    public static PeriodicCheck Instance { get; } = new();
-}
+internal sealed record PeriodicCheck;

@@ -1,9 +1,5 @@
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Runtime.EventSourcing;
 
 namespace IpvlanActors.Runtime.Networks;

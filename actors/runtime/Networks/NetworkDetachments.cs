@@ -1,6 +1,3 @@
-using Akka.Actor;
-using IpvlanActors.Domain.Addressing;
-
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>

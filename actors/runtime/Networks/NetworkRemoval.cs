@@ -1,10 +1,7 @@
-using System.Collections.Immutable;
-using Akka.Event;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Registry;
+using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.EventSourcing;
-using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Networks.Blocks;
 
 namespace IpvlanActors.Runtime.Networks;
 

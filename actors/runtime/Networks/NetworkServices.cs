@@ -1,14 +1,10 @@
-using Akka.Actor;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>The services that a network needs on this host.</summary>
 /// <param name="Registry">
-/// Handles each <see cref="Runtime.Protocol.IRegistryRequest"/>, wherever the registry runs.
+/// Handles each <see cref="Clustering.Protocol.IRegistryRequest"/>, wherever the registry runs.
 /// </param>
 /// <param name="Routes">Notified when this host's own routes may have changed.</param>
 /// <param name="DefaultLink">Looks up the link of the current default route.</param>

@@ -1,8 +1,3 @@
-using Akka.Actor;
-using Akka.Event;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Networks;
-
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>

@@ -1,6 +1,3 @@
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Registry;
-
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>

@@ -1,8 +1,6 @@
 using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using System.Security.Cryptography;
-using Akka.Event;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Routes;
 
 namespace IpvlanActors.Runtime.Routes;

@@ -1,6 +1,3 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Registry;
-
 namespace IpvlanActors.Runtime.Routes;
 
 /// <summary>Detects changes to the cluster's members and registered hosts in constant time.</summary>

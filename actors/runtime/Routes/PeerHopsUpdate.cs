@@ -1,9 +1,6 @@
-using System.Collections.Immutable;
-using Akka.Actor;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Routes;
-using IpvlanActors.Runtime.Protocol.Mapping;
+using IpvlanActors.Runtime.Clustering.Protocol.Mapping;
 
 namespace IpvlanActors.Runtime.Routes;
 
@@ -16,7 +13,7 @@ public sealed record PeerHopsUpdate(
     ImmutableArray<HopAdvertisement> Advertised,
     ImmutableArray<HopKey> Withdrawn,
     ImmutableArray<string> ParseErrors
-) : INoSerializationVerificationNeeded
+)
 {
     internal static PeerHopsUpdate Parse(HostId host, bool isFull, ImmutableArray<FeedChange> changes)
     {
@@ -44,5 +41,4 @@ public sealed record PeerHopsUpdate(
 }
 
 /// <summary>Reports that replicated data was rejected because it differs from what its source host published.</summary>
-public sealed record FeedRefused(FeedId Feed, FeedMark Mark, FeedOutcome Outcome, string From)
-    : INoSerializationVerificationNeeded;
+public sealed record FeedRefused(FeedId Feed, FeedMark Mark, FeedOutcome Outcome, string From);

@@ -1,7 +1,3 @@
-using System.Collections.Immutable;
-using Akka.Actor;
-using Akka.Event;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Routes;
 using IpvlanActors.Runtime.Kernel;
 
@@ -85,7 +81,7 @@ internal sealed class PeerWatchActor(NodeContext node, NetlinkWorkerPool workers
     }
 
     /// <summary>Uses a single timer, because periodic ticks queue up under load and leave no time to reply.</summary>
-    private void ScheduleTick() => Timers.StartSingleTimer("tick", Tick.Instance, settings.Interval * _schedule.Delay);
+    private void ScheduleTick() => Timers.StartSingleTimer("tick", new Tick(), settings.Interval * _schedule.Delay);
 
     private void OnTick()
     {
@@ -188,10 +184,19 @@ internal sealed class PeerWatchActor(NodeContext node, NetlinkWorkerPool workers
         }
     }
 
-    private sealed record ReplyQueued : INoSerializationVerificationNeeded;
+    private sealed record ReplyQueued;
 
-    private sealed class Tick : INoSerializationVerificationNeeded
-    {
-        public static readonly Tick Instance = new();
-    }
+    private sealed record Tick;
 }
+
+/// <summary>
+/// Published on the event stream when a ring neighbour's next hop fails, and again when that failure ends, so that all
+/// other hosts check the peer.
+/// </summary>
+public sealed record PeerFailureDetected(HostId Host);
+
+/// <summary>
+/// Published on the event stream when any host has published <see cref="PeerFailureDetected"/>. Reports may be lost or
+/// duplicated. A report only triggers a check and never withdraws a route.
+/// </summary>
+public sealed record PeerFailureReported(HostId Host);

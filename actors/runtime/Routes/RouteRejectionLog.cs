@@ -1,7 +1,3 @@
-using System.Collections.Immutable;
-using Akka.Actor;
-using Akka.Event;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Routes;
 
 namespace IpvlanActors.Runtime.Routes;
@@ -9,8 +5,7 @@ namespace IpvlanActors.Runtime.Routes;
 /// <summary>Published once for each rejected peer route or message. A rejection changes no state.</summary>
 /// <param name="Subject">The prefix or message.</param>
 /// <param name="Code">One of <see cref="RejectCodes"/>, or a lowercase <see cref="Domain.Feeds.FeedOutcome"/>.</param>
-public sealed record RouteRejected(string Origin, string Subject, string Code, string Reason)
-    : INoSerializationVerificationNeeded;
+public sealed record RouteRejected(string Origin, string Subject, string Code, string Reason);
 
 /// <summary>
 /// Counts, publishes and logs rejected routes, with rate-limited logging. A route can arrive before the data on who

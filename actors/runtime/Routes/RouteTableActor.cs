@@ -1,11 +1,6 @@
-using System.Collections.Immutable;
-using Akka.Actor;
-using Akka.Event;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Registry;
 using IpvlanActors.Domain.Routes;
+using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Kernel;
-using IpvlanActors.Runtime.Protocol;
 
 namespace IpvlanActors.Runtime.Routes;
 
@@ -13,12 +8,7 @@ namespace IpvlanActors.Runtime.Routes;
 /// Signals that this host's routes may have changed: it gained or lost a block, or a network gained its first local
 /// endpoint or lost its last.
 /// </summary>
-public sealed class OwnRoutesChanged : INoSerializationVerificationNeeded
-{
-    private OwnRoutesChanged() { }
-
-    public static OwnRoutesChanged Instance { get; } = new();
-}
+public sealed record OwnRoutesChanged;
 
 /// <summary>All next hops that this host advertises, and the changes since the previous version.</summary>
 /// <param name="Version">Restarts at 1 each time the host starts, and has no gaps.</param>
@@ -28,7 +18,7 @@ public sealed record OwnRoutes(
     IReadOnlyList<HopAdvertisement> All,
     ImmutableArray<HopAdvertisement> Advertised,
     ImmutableArray<HopKey> Withdrawn
-) : INoSerializationVerificationNeeded;
+);
 
 /// <summary>
 /// Advertises this host's next hops, and turns peers' advertisements into routes for the reconciler after checking them
@@ -72,7 +62,7 @@ public sealed class RouteTableActor : UntypedActor, IWithTimers
         Context.System.EventStream.Subscribe(Self, typeof(OwnRoutesChanged));
         Context.System.EventStream.Subscribe(Self, typeof(ResendPeerRoutes));
         Context.System.EventStream.Subscribe(Self, typeof(PeersChanged));
-        Timers.StartPeriodicTimer("rejects", Tick.Instance, RouteRejectionLog.CheckInterval);
+        Timers.StartPeriodicTimer("rejects", new Tick(), RouteRejectionLog.CheckInterval);
         ApplyChanges(_table.Rebase(_basis));
     }
 
@@ -211,8 +201,5 @@ public sealed class RouteTableActor : UntypedActor, IWithTimers
         UpdateReadModel();
     }
 
-    private sealed class Tick : INoSerializationVerificationNeeded
-    {
-        public static readonly Tick Instance = new();
-    }
+    private sealed record Tick;
 }

@@ -1,8 +1,5 @@
-using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Runtime.Telemetry;
 

@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Routes;
 using IpvlanActors.Runtime.Health;
 

@@ -1,8 +1,3 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Endpoints;
-
 namespace IpvlanActors.Runtime.Watching;
 
 /// <summary>This host's journal as one sequence: the events of all actors, in write order.</summary>

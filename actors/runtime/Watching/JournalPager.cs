@@ -1,6 +1,3 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Deciding;
-
 namespace IpvlanActors.Runtime.Watching;
 
 /// <summary>A page of journal events.</summary>

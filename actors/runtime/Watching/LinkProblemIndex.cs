@@ -1,8 +1,4 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Runtime.Watching;
 

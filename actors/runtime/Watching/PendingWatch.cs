@@ -1,8 +1,3 @@
-using System.Collections.Immutable;
-using Akka.Actor;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-
 namespace IpvlanActors.Runtime.Watching;
 
 /// <summary>A parsed <see cref="WatchCommand"/> and the results collected for it so far.</summary>

@@ -1,7 +1,3 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Endpoints;
-
 namespace IpvlanActors.Runtime.Watching;
 
 /// <summary>The kinds of listed items. The numeric values must never change.</summary>

@@ -1,11 +1,5 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Dhcp;
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Reconciling;
-using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Runtime.Watching;

@@ -1,8 +1,4 @@
-using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
-using Akka.Actor;
-using Akka.Event;
-using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Runtime.Watching;
 
@@ -32,7 +28,7 @@ internal sealed class WatchActor(NodeContext node, Func<IHistory> openHistory) :
     {
         var self = Self;
         _history = openHistory();
-        _history.Subscribe(() => self.Tell(Written.Instance));
+        _history.Subscribe(() => self.Tell(new Written()));
     }
 
     protected override void PostStop()
@@ -198,7 +194,7 @@ internal sealed class WatchActor(NodeContext node, Func<IHistory> openHistory) :
     /// <summary>Refreshes the state, unless the timer is already doing so for active watchers.</summary>
     private void Refresh()
     {
-        if (Timers.IsTimerActive(RefreshTick.Instance))
+        if (Timers.IsTimerActive(new RefreshTick()))
             return;
         var started = node.Clock.GetTimestamp();
         _state.Refresh();
@@ -207,8 +203,8 @@ internal sealed class WatchActor(NodeContext node, Func<IHistory> openHistory) :
 
     private void ScheduleRefresh(long started) =>
         Timers.StartSingleTimer(
-            RefreshTick.Instance,
-            RefreshTick.Instance,
+            new RefreshTick(),
+            new RefreshTick(),
             StateProjection.GetRefreshDelay(node.Clock.GetElapsedTime(started))
         );
 
@@ -227,23 +223,15 @@ internal sealed class WatchActor(NodeContext node, Func<IHistory> openHistory) :
     private static void Refuse(IActorRef replyTo, string code, string text) =>
         replyTo.Tell(new Refused(new Refusal(code, text)));
 
-    private sealed record PageRead(PendingWatch Watch, Page Page, long Writes) : INoSerializationVerificationNeeded;
+    private sealed record PageRead(PendingWatch Watch, Page Page, long Writes);
 
-    private sealed record TailRead(ImmutableArray<PendingWatch> Watches, Page Page, long Writes)
-        : INoSerializationVerificationNeeded;
+    private sealed record TailRead(ImmutableArray<PendingWatch> Watches, Page Page, long Writes);
 
-    private sealed record Failed(ImmutableArray<PendingWatch> Watches, Exception Cause)
-        : INoSerializationVerificationNeeded;
+    private sealed record Failed(ImmutableArray<PendingWatch> Watches, Exception Cause);
 
-    private sealed record WatchExpired(PendingWatch Watch) : INoSerializationVerificationNeeded;
+    private sealed record WatchExpired(PendingWatch Watch);
 
-    private sealed class Written : INoSerializationVerificationNeeded
-    {
-        public static readonly Written Instance = new();
-    }
+    private sealed record Written;
 
-    private sealed class RefreshTick : INoSerializationVerificationNeeded
-    {
-        public static readonly RefreshTick Instance = new();
-    }
+    private sealed record RefreshTick;
 }

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Ctl.Bgp;
 

@@ -1,6 +1,3 @@
-using IpvlanActors.Ctl.Line;
-using IpvlanActors.Daemon.Http.Contract;
-
 namespace IpvlanActors.Ctl.Commands;
 
 /// <summary>The <c>access</c> commands, which revoke and restore certificates and tokens across the cluster.</summary>

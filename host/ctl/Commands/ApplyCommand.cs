@@ -1,9 +1,6 @@
-using System.CommandLine;
 using System.Text.Json;
-using IpvlanActors.Ctl.Line;
 using IpvlanActors.Ctl.Node;
 using IpvlanActors.Ctl.Yaml;
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl.Commands;

@@ -1,6 +1,3 @@
-using IpvlanActors.Ctl.Output;
-using IpvlanActors.Daemon.Http.Contract;
-
 namespace IpvlanActors.Ctl.Commands;
 
 /// <summary>Formats the result of <c>apply</c> as a diff followed by a summary.</summary>

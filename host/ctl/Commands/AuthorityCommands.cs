@@ -1,8 +1,4 @@
-using System.CommandLine;
 using System.Text.Json;
-using IpvlanActors.Ctl.Line;
-using IpvlanActors.Ctl.Output;
-using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Ctl.Commands;
 

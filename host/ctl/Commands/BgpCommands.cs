@@ -1,10 +1,6 @@
-using System.CommandLine;
 using System.Globalization;
 using System.Net;
 using IpvlanActors.Ctl.Bgp;
-using IpvlanActors.Ctl.Line;
-using IpvlanActors.Ctl.Output;
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Addressing;
 
 namespace IpvlanActors.Ctl.Commands;

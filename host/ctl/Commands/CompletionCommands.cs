@@ -1,6 +1,3 @@
-using System.CommandLine;
-using IpvlanActors.Ctl.Line;
-
 namespace IpvlanActors.Ctl.Commands;
 
 /// <summary>Shell completion. The scripts query the binary, so they never become outdated.</summary>

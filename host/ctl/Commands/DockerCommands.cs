@@ -1,5 +1,4 @@
 using IpvlanActors.Ctl.Docker;
-using IpvlanActors.Ctl.Line;
 
 namespace IpvlanActors.Ctl.Commands;
 

@@ -1,7 +1,3 @@
-using System.CommandLine;
-using IpvlanActors.Ctl.Line;
-using IpvlanActors.Daemon.Http.Contract;
-
 namespace IpvlanActors.Ctl.Commands;
 
 internal static class EndpointCommands

@@ -1,7 +1,5 @@
 using System.Globalization;
 using System.Text.Json;
-using IpvlanActors.Ctl.Output;
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Ctl.Commands;

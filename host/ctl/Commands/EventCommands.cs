@@ -1,10 +1,7 @@
 using System.Globalization;
 using System.Net.ServerSentEvents;
 using System.Text.Json;
-using IpvlanActors.Ctl.Line;
 using IpvlanActors.Ctl.Node;
-using IpvlanActors.Ctl.Output;
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl.Commands;

@@ -1,8 +1,5 @@
-using System.CommandLine;
 using System.CommandLine.Completions;
 using System.Text.Json.Serialization.Metadata;
-using IpvlanActors.Ctl.Line;
-using IpvlanActors.Ctl.Output;
 
 namespace IpvlanActors.Ctl.Commands;
 

@@ -1,6 +1,4 @@
 using System.Text.Json.Serialization.Metadata;
-using IpvlanActors.Ctl.Output;
-using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Ctl.Commands;
 

@@ -1,6 +1,4 @@
-using System.CommandLine;
 using System.Globalization;
-using IpvlanActors.Ctl.Line;
 using IpvlanActors.Ctl.Node;
 
 namespace IpvlanActors.Ctl.Commands;

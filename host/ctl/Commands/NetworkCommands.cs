@@ -1,6 +1,3 @@
-using IpvlanActors.Ctl.Line;
-using IpvlanActors.Daemon.Http.Contract;
-
 namespace IpvlanActors.Ctl.Commands;
 
 /// <summary>The <c>network</c> commands, which follow Docker's names, argument order and flags.</summary>

@@ -1,7 +1,4 @@
-using System.CommandLine;
 using System.CommandLine.Completions;
-using IpvlanActors.Ctl.Line;
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Ctl.Commands;

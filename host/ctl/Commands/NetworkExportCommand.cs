@@ -1,9 +1,5 @@
-using System.CommandLine;
 using System.Text.Json;
-using IpvlanActors.Ctl.Line;
-using IpvlanActors.Ctl.Output;
 using IpvlanActors.Ctl.Yaml;
-using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Ctl.Commands;
 

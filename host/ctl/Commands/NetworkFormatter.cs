@@ -1,6 +1,3 @@
-using IpvlanActors.Ctl.Output;
-using IpvlanActors.Daemon.Http.Contract;
-
 namespace IpvlanActors.Ctl.Commands;
 
 /// <summary>Formats networks as tables and detail views.</summary>

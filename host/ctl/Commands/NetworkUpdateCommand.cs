@@ -1,9 +1,5 @@
-using System.CommandLine;
 using System.CommandLine.Completions;
 using System.Text.Json;
-using IpvlanActors.Ctl.Line;
-using IpvlanActors.Ctl.Output;
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Ctl.Commands;

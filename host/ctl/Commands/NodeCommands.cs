@@ -1,9 +1,6 @@
 using System.Reflection;
 using System.Text.Json;
-using IpvlanActors.Ctl.Line;
 using IpvlanActors.Ctl.Node;
-using IpvlanActors.Ctl.Output;
-using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Ctl.Commands;
 

@@ -1,7 +1,3 @@
-using IpvlanActors.Ctl.Line;
-using IpvlanActors.Ctl.Output;
-using IpvlanActors.Daemon.Http.Contract;
-
 namespace IpvlanActors.Ctl.Commands;
 
 /// <summary>The <c>reload</c> command, which reloads the node's configuration.</summary>

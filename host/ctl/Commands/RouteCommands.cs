@@ -1,6 +1,3 @@
-using IpvlanActors.Ctl.Line;
-using IpvlanActors.Daemon.Http.Contract;
-
 namespace IpvlanActors.Ctl.Commands;
 
 /// <summary>The <c>route</c> commands, which show advertised routes and their state in the kernel.</summary>

@@ -1,7 +1,5 @@
 using System.Diagnostics;
-using IpvlanActors.Ctl.Line;
 using IpvlanActors.Ctl.Node;
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl.Commands;

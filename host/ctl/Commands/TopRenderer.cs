@@ -1,7 +1,7 @@
 using System.Globalization;
-using IpvlanActors.Daemon.Http.Contract;
 using Spectre.Console;
 using Spectre.Console.Rendering;
+using Table = Spectre.Console.Table;
 
 namespace IpvlanActors.Ctl.Commands;
 

@@ -1,5 +1,4 @@
 using System.Net.ServerSentEvents;
-using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Ctl.Commands;
 

@@ -1,8 +1,5 @@
 using System.Globalization;
 using System.Text.Json;
-using IpvlanActors.Ctl.Line;
-using IpvlanActors.Ctl.Output;
-using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Ctl.Commands;
 

@@ -1,9 +1,5 @@
-using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
-using IpvlanActors.Ctl.Line;
-using IpvlanActors.Ctl.Output;
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Endpoints;
 
 namespace IpvlanActors.Ctl.Commands;

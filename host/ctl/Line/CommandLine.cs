@@ -1,4 +1,3 @@
-using System.CommandLine;
 using IpvlanActors.Ctl.Commands;
 using IpvlanActors.Domain.Deciding;
 

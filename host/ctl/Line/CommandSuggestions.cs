@@ -1,5 +1,3 @@
-using System.CommandLine;
-
 namespace IpvlanActors.Ctl.Line;
 
 /// <summary>Suggests corrections for a misspelled command or flag, or a missing parent command.</summary>

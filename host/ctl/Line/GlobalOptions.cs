@@ -1,5 +1,3 @@
-using System.CommandLine;
-
 namespace IpvlanActors.Ctl.Line;
 
 /// <summary>The environment and the global options, which may appear before or after the command name.</summary>

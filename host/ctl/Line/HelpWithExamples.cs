@@ -1,8 +1,5 @@
-using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Invocation;
-using IpvlanActors.Ctl.Output;
-using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Ctl.Line;
 

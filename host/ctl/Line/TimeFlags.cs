@@ -1,4 +1,3 @@
-using System.CommandLine;
 using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl.Line;

@@ -1,7 +1,4 @@
-using System.CommandLine;
 using System.Text.Json.Serialization.Metadata;
-using IpvlanActors.Ctl.Output;
-using IpvlanActors.Daemon.Http.Contract;
 
 namespace IpvlanActors.Ctl.Line;
 

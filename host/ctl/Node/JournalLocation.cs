@@ -1,5 +1,3 @@
-using IpvlanActors.Ctl.Line;
-
 namespace IpvlanActors.Ctl.Node;
 
 /// <summary>Runs a journal command on the journal of the node that the user selected by its socket.</summary>

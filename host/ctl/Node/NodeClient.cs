@@ -3,7 +3,6 @@ using System.Net.Http.Headers;
 using System.Net.ServerSentEvents;
 using System.Net.Sockets;
 using System.Text.Json;
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl.Node;
@@ -222,4 +221,51 @@ internal sealed class NodeClient : IDisposable
             return null;
         }
     }
+}
+
+/// <summary>The outcome of a request to the node.</summary>
+internal abstract record NodeCallResult
+{
+    private protected NodeCallResult() { }
+}
+
+/// <param name="Body">The JSON body, which may be empty.</param>
+internal sealed record NodeCallSuccess(byte[] Body) : NodeCallResult;
+
+internal sealed record NodeCallError(IReadOnlyList<ProblemReason> Reasons) : NodeCallResult
+{
+    /// <summary>
+    /// Whether the failure is transient, as during startup or shutdown, so the request can be retried.
+    /// </summary>
+    public bool IsTransient { get; init; }
+}
+
+/// <param name="Text">A message with the socket path, the cause and the fix.</param>
+internal sealed record NodeCallUnreachable(string Text) : NodeCallResult;
+
+/// <summary>Explains why the node is unreachable and how to fix it.</summary>
+internal static class ConnectionErrorFormatter
+{
+    private const string StartHint =
+        "Start ipvland with 'systemctl start ipvland' or './host/run', or specify another socket with --socket";
+
+    public static string Format(string socket, Exception? cause) =>
+        cause switch
+        {
+            SocketException { SocketErrorCode: SocketError.AccessDenied } =>
+                $"{socket}: permission denied. Run ipvlanctl as root or as a member of the group set in "
+                    + "ipvland.api.group, or specify another socket with --socket",
+            SocketException { SocketErrorCode: SocketError.ConnectionRefused } when File.Exists(socket) =>
+                $"{socket}: connection refused (ipvland is not listening). {StartHint}",
+            SocketException when !File.Exists(socket) => $"{socket}: no such file. {StartHint}",
+            SocketException other => $"{socket}: {FormatSocketError(other)}. {StartHint}",
+            ArgumentException => $"{socket}: invalid socket path (maximum 107 bytes). Specify another with --socket",
+            TimeoutException =>
+                $"{socket}: timed out waiting for a response. Check the ipvland log and run 'ipvlanctl doctor'",
+            _ => $"{socket}: connection closed before the response was complete. Check the ipvland log to see whether "
+                + "it restarted",
+        };
+
+    private static string FormatSocketError(SocketException error) =>
+        char.ToLowerInvariant(error.Message[0]) + error.Message[1..];
 }

@@ -1,4 +1,3 @@
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Ctl.Yaml;

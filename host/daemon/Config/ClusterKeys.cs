@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Net;
-using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Daemon.Config;
 

@@ -1,6 +1,7 @@
 using System.Collections;
 using System.CommandLine;
 using IpvlanActors.Client.Security;
+using IpvlanActors.Daemon.Cli;
 using IpvlanActors.Daemon.Security;
 
 namespace IpvlanActors.Daemon.Config;

@@ -1,10 +1,9 @@
-using System.Collections.Immutable;
 using System.Net;
-using IpvlanActors.Daemon.Enrolment;
+using IpvlanActors.Daemon.Cli;
 using IpvlanActors.Daemon.Logging;
 using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Daemon.Security;
-using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Daemon.Services.Enrolment;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Registry;
 
@@ -236,4 +235,19 @@ public sealed record DaemonSettings(
             HasIPv6 = System.Net.Sockets.Socket.OSSupportsIPv6,
         };
     }
+}
+
+/// <summary>The ipvland.cluster.probe settings.</summary>
+/// <param name="Port">The UDP port, or 0 to disable next-hop probing.</param>
+public sealed record ProbeConfig(int Port, TimeSpan Interval, int Count)
+{
+    public static ProbeConfig Off { get; } = new(0, TimeSpan.Zero, 0);
+
+    /// <exception cref="ConfigException">A value is invalid.</exception>
+    public static ProbeConfig Read(SettingValues config) =>
+        new(
+            config.Get(ClusterKeys.ProbePort),
+            config.Get(ClusterKeys.ProbeInterval),
+            config.Get(ClusterKeys.ProbeCount)
+        );
 }

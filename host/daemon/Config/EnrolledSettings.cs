@@ -1,6 +1,6 @@
 using System.Net;
-using IpvlanActors.Daemon.Enrolment;
-using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Daemon.Services.Enrolment;
+using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Daemon.Config;
 

@@ -1,10 +1,6 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Journal;
 using IpvlanActors.Postgres;
-using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Daemon.Config;

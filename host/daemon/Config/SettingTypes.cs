@@ -3,7 +3,6 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Akka.Configuration.Hocon;
-using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Daemon.Config;
 

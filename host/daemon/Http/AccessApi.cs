@@ -1,6 +1,3 @@
-using IpvlanActors.Daemon.Http.Contract;
-using IpvlanActors.Runtime;
-
 namespace IpvlanActors.Daemon.Http;
 
 /// <summary>Serves /v1/access, which revokes and restores certificates and tokens.</summary>

@@ -1,5 +1,6 @@
+using System.Net.Security;
+using System.Security.Cryptography.X509Certificates;
 using IpvlanActors.Daemon.Config;
-using IpvlanActors.Runtime;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 
@@ -56,5 +57,19 @@ internal sealed class ApiAuthentication(RequestDelegate next, DaemonContext daem
             : ClientCertificateMode.AllowCertificate;
         https.ClientCertificateValidation = (clientCertificate, chain, _) =>
             getSettings().Clients!.IsTrusted(clientCertificate, chain);
+    }
+}
+
+/// <summary>Presents the most recently loaded certificate and its intermediates on each new TLS connection.</summary>
+internal sealed class ReloadableCertificate(Func<(X509Certificate2 Own, X509Certificate2Collection Chain)> getCurrent)
+{
+    private (X509Certificate2 Own, SslStreamCertificateContext Shown)? _cached;
+
+    public void ApplyTo(SslServerAuthenticationOptions tls)
+    {
+        var (certificate, chain) = getCurrent();
+        if (_cached is not { } cached || cached.Own != certificate)
+            _cached = cached = (certificate, SslStreamCertificateContext.Create(certificate, chain, offline: true));
+        tls.ServerCertificateContext = cached.Shown;
     }
 }

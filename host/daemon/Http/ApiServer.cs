@@ -1,7 +1,5 @@
 using System.Text.Json.Serialization.Metadata;
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Daemon.Machine;
-using IpvlanActors.Runtime;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 
 namespace IpvlanActors.Daemon.Http;

@@ -1,9 +1,6 @@
 using System.Text.Json;
-using IpvlanActors.Daemon.Http.Contract;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Daemon.Http;

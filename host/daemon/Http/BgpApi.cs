@@ -1,8 +1,5 @@
-using IpvlanActors.Daemon.Http.Contract;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Routes;
-using IpvlanActors.Runtime;
 
 namespace IpvlanActors.Daemon.Http;
 

@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime.Telemetry;
 
 namespace IpvlanActors.Daemon.Http;

@@ -1,8 +1,5 @@
 using IpvlanActors.Daemon.Config;
-using IpvlanActors.Daemon.Http.Contract;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Journal;
-using IpvlanActors.Runtime;
 using Microsoft.Data.Sqlite;
 
 namespace IpvlanActors.Daemon.Http;

@@ -1,8 +1,6 @@
 using System.IO.Pipelines;
 using System.Text;
 using System.Text.Json;
-using IpvlanActors.Daemon.Http.Contract;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime.Telemetry;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;

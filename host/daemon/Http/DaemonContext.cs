@@ -1,11 +1,8 @@
-using System.Collections.Immutable;
 using System.Diagnostics;
-using Akka.Event;
 using IpvlanActors.Daemon.Config;
-using IpvlanActors.Daemon.Enrolment;
-using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Daemon.Security;
-using IpvlanActors.Runtime;
+using IpvlanActors.Daemon.Services.Enrolment;
+using IpvlanActors.Daemon.Services.Retention;
 
 namespace IpvlanActors.Daemon.Http;
 

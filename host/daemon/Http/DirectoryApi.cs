@@ -1,5 +1,4 @@
-using IpvlanActors.Daemon.Http.Contract;
-using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Directory;
 
 namespace IpvlanActors.Daemon.Http;
 

@@ -1,9 +1,6 @@
-using IpvlanActors.Daemon.Http.Contract;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Reconciling;
-using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Daemon.Http;

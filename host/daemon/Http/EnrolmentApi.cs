@@ -1,8 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
-using Akka.Event;
-using IpvlanActors.Daemon.Enrolment;
-using IpvlanActors.Daemon.Http.Contract;
-using IpvlanActors.Runtime;
+using IpvlanActors.Daemon.Services.Enrolment;
 
 namespace IpvlanActors.Daemon.Http;
 

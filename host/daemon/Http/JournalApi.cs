@@ -1,7 +1,5 @@
 using System.Text.Json;
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Daemon.Journal;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Journal;
 using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Sqlite;

@@ -1,4 +1,3 @@
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Dhcp;
 
 namespace IpvlanActors.Daemon.Http;

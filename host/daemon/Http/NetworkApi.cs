@@ -1,9 +1,5 @@
-using System.Collections.Immutable;
 using System.Text.Json;
-using IpvlanActors.Daemon.Http.Contract;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Networks;
-using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Daemon.Http;

@@ -1,7 +1,4 @@
-using System.Collections.Immutable;
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Networks;
-using IpvlanActors.Runtime;
 using static IpvlanActors.Daemon.Http.NetworkApi;
 
 namespace IpvlanActors.Daemon.Http;

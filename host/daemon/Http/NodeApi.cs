@@ -1,10 +1,6 @@
 using System.Reflection;
 using System.Runtime.InteropServices;
-using IpvlanActors.Daemon.Checkup;
-using IpvlanActors.Daemon.Http.Contract;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Runtime;
+using IpvlanActors.Daemon.Health;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Sqlite;

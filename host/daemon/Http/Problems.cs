@@ -1,10 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
-using Akka.Event;
-using IpvlanActors.Daemon.Enrolment;
-using IpvlanActors.Daemon.Http.Contract;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Runtime;
+using IpvlanActors.Daemon.Services.Enrolment;
 using Microsoft.AspNetCore.WebUtilities;
 
 namespace IpvlanActors.Daemon.Http;

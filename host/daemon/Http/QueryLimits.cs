@@ -1,6 +1,3 @@
-using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.Load;
-
 namespace IpvlanActors.Daemon.Http;
 
 /// <summary>

@@ -1,6 +1,3 @@
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Runtime;
-
 namespace IpvlanActors.Daemon.Http;
 
 /// <summary>

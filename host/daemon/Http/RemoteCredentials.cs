@@ -2,7 +2,6 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography.X509Certificates;
 using IpvlanActors.Client.Security;
 using IpvlanActors.Daemon.Security;
-using IpvlanActors.Runtime;
 
 namespace IpvlanActors.Daemon.Http;
 

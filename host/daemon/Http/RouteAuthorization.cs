@@ -1,5 +1,3 @@
-using IpvlanActors.Runtime;
-
 namespace IpvlanActors.Daemon.Http;
 
 /// <summary>

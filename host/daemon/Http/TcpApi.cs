@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using IpvlanActors.Daemon.Config;
-using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Http;

@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Deciding;
-
 namespace IpvlanActors.Daemon.Http;
 
 /// <summary>Reads query parameters that contain a time.</summary>

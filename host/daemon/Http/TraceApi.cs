@@ -1,6 +1,4 @@
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Tracing;
-using IpvlanActors.Runtime;
 
 namespace IpvlanActors.Daemon.Http;
 

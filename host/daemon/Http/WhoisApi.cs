@@ -1,7 +1,5 @@
-using IpvlanActors.Daemon.Http.Contract;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Runtime.Watching;
+using IpvlanActors.Runtime.Directory;
 
 namespace IpvlanActors.Daemon.Http;
 

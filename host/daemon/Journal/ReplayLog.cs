@@ -1,4 +1,3 @@
-using Akka.Event;
 using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Journal;
 

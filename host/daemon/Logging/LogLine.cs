@@ -2,8 +2,6 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using Akka.Event;
-using IpvlanActors.Domain.Deciding;
 using LogLevel = Akka.Event.LogLevel;
 
 namespace IpvlanActors.Daemon.Logging;

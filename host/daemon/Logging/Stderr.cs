@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using IpvlanActors.Daemon.Machine;
 using LogLevel = Akka.Event.LogLevel;
 
@@ -42,4 +43,21 @@ internal static class Stderr
         variable?.Split(':') is [_, var inode]
         && FileStatus.Read(path) is { IsSocket: true } file
         && inode == file.Inode.ToString(CultureInfo.InvariantCulture);
+}
+
+/// <summary>Escapes control characters in everything that ipvland writes to stdout or stderr.</summary>
+internal sealed class EscapingWriter(TextWriter inner) : TextWriter(inner.FormatProvider)
+{
+    public override Encoding Encoding => inner.Encoding;
+
+    public override void Write(char value) => Write(value.ToString());
+
+    public override void Write(char[] buffer, int index, int count) => Write(new string(buffer, index, count));
+
+    public override void Write(string? value) => inner.Write(PrintableText.Escape(value ?? ""));
+
+    /// <summary>Uses a single write, so that lines from stdout and stderr do not interleave.</summary>
+    public override void WriteLine(string? value) => Write(value + NewLine);
+
+    public override void Flush() => inner.Flush();
 }

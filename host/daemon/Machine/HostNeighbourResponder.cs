@@ -1,9 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Akka.Event;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Reconciling;
-using IpvlanActors.Runtime;
 
 namespace IpvlanActors.Daemon.Machine;
 

@@ -1,8 +1,6 @@
 using System.Buffers.Binary;
-using System.Collections.Immutable;
 using System.Globalization;
 using System.Numerics;
-using IpvlanActors.Domain.Addressing;
 
 namespace IpvlanActors.Daemon.Machine;
 

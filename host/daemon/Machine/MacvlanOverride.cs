@@ -1,5 +1,3 @@
-using Akka.Event;
-
 namespace IpvlanActors.Daemon.Machine;
 
 /// <summary>

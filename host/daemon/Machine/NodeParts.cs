@@ -1,9 +1,6 @@
-using Akka.Event;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Runtime;
 
 namespace IpvlanActors.Daemon.Machine;
 
@@ -19,7 +16,7 @@ internal sealed partial record NodeParts
     public Func<IKernel, IKernel> Kernel { get; init; } = static kernel => kernel;
 
     public Func<HostState, ClusterReadModel, RegistrationReadModel, Refusal?> Fence { get; init; } =
-        Runtime.Fence.Evaluate;
+        Runtime.State.Fence.Evaluate;
 
     public BlockEvaluator CheckBlocks { get; init; } = BlockCheck.GetCommands;
 

@@ -4,7 +4,6 @@ using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Security;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Routes;
-using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Telemetry;
 using IpvlanActors.Runtime.Watching;

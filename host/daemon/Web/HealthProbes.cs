@@ -1,5 +1,4 @@
 using Akka.Actor;
-using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Web;

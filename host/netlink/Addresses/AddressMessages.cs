@@ -1,8 +1,3 @@
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Netlink.Uapi;
-using IpvlanActors.Netlink.Wire;
-
 namespace IpvlanActors.Netlink.Addresses;
 
 /// <summary>Encodes and parses RTM_*ADDR messages.</summary>

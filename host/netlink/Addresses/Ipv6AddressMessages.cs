@@ -1,7 +1,3 @@
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Netlink.Uapi;
-using IpvlanActors.Netlink.Wire;
-
 namespace IpvlanActors.Netlink.Addresses;
 
 /// <summary>Parses the IPv6 addresses in RTM_NEWADDR and RTM_DELADDR messages, with their states.</summary>

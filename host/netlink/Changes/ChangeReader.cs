@@ -1,8 +1,5 @@
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Netlink.Links;
 using IpvlanActors.Netlink.Routes;
-using IpvlanActors.Netlink.Uapi;
-using IpvlanActors.Netlink.Wire;
 
 namespace IpvlanActors.Netlink.Changes;
 

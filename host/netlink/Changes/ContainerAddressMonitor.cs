@@ -1,8 +1,4 @@
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Netlink.Addresses;
-using IpvlanActors.Netlink.Sockets;
-using IpvlanActors.Netlink.Uapi;
-using IpvlanActors.Netlink.Wire;
 using Tmds.Linux;
 using static Tmds.Linux.LibC;
 

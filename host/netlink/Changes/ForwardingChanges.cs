@@ -1,9 +1,6 @@
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Netlink.Neighbours;
 using IpvlanActors.Netlink.Routes;
 using IpvlanActors.Netlink.Tunnels;
-using IpvlanActors.Netlink.Uapi;
-using IpvlanActors.Netlink.Wire;
 using static IpvlanActors.Netlink.Uapi.TrafficControl;
 
 namespace IpvlanActors.Netlink.Changes;

@@ -1,8 +1,5 @@
 using System.Diagnostics;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Netlink.Sockets;
 using IpvlanActors.Netlink.Tunnels;
-using IpvlanActors.Netlink.Uapi;
 using Tmds.Linux;
 using static Tmds.Linux.LibC;
 

@@ -1,10 +1,6 @@
 using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Net.Sockets;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Netlink.Sockets;
-using IpvlanActors.Netlink.Uapi;
 using Tmds.Linux;
 
 namespace IpvlanActors.Netlink.Dhcp;

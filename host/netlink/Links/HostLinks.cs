@@ -1,7 +1,4 @@
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Netlink.Addresses;
-using IpvlanActors.Netlink.Sockets;
 
 namespace IpvlanActors.Netlink.Links;
 

@@ -1,8 +1,4 @@
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
-using IpvlanActors.Netlink.Uapi;
-using IpvlanActors.Netlink.Wire;
 
 namespace IpvlanActors.Netlink.Links;
 

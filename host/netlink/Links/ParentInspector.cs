@@ -1,7 +1,3 @@
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Netlink.Sockets;
-
 namespace IpvlanActors.Netlink.Links;
 
 /// <summary>Finds out why a link cannot be an ipvlan parent. The kernel reports only EBUSY or EINVAL.</summary>

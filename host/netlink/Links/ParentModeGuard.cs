@@ -1,9 +1,5 @@
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Netlink.Namespaces;
-using IpvlanActors.Netlink.Sockets;
-using IpvlanActors.Netlink.Wire;
 
 namespace IpvlanActors.Netlink.Links;
 

@@ -1,9 +1,5 @@
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Netlink.Addresses;
 using IpvlanActors.Netlink.Namespaces;
-using IpvlanActors.Netlink.Sockets;
-using IpvlanActors.Netlink.Uapi;
-using IpvlanActors.Netlink.Wire;
 
 namespace IpvlanActors.Netlink.Links;
 

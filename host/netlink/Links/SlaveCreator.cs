@@ -1,6 +1,4 @@
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Netlink.Namespaces;
-using IpvlanActors.Netlink.Sockets;
 
 namespace IpvlanActors.Netlink.Links;
 

@@ -1,8 +1,5 @@
 using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Netlink.Namespaces;
-using IpvlanActors.Netlink.Sockets;
 using IpvlanActors.Netlink.Traffic;
 
 namespace IpvlanActors.Netlink.Links;

@@ -1,10 +1,6 @@
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Netlink.Addresses;
 using IpvlanActors.Netlink.Routes;
-using IpvlanActors.Netlink.Sockets;
 using IpvlanActors.Netlink.Traffic;
-using IpvlanActors.Netlink.Uapi;
 
 namespace IpvlanActors.Netlink.Links;
 

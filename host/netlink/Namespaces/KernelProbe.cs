@@ -1,10 +1,7 @@
 using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Netlink.Links;
 using IpvlanActors.Netlink.Occupancy;
-using IpvlanActors.Netlink.Sockets;
 using static Tmds.Linux.LibC;
 
 namespace IpvlanActors.Netlink.Namespaces;

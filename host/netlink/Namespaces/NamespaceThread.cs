@@ -1,5 +1,4 @@
 using System.Runtime.ExceptionServices;
-using IpvlanActors.Netlink.Sockets;
 using static Tmds.Linux.LibC;
 
 namespace IpvlanActors.Netlink.Namespaces;

@@ -1,9 +1,6 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Netlink.Sockets;
 using static Tmds.Linux.LibC;
 
 namespace IpvlanActors.Netlink.Namespaces;

@@ -1,9 +1,4 @@
 using System.Buffers.Binary;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Netlink.Sockets;
-using IpvlanActors.Netlink.Uapi;
-using IpvlanActors.Netlink.Wire;
 using static IpvlanActors.Netlink.Uapi.Netfilter;
 
 namespace IpvlanActors.Netlink.Nat;

@@ -1,7 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Netlink.Nat;
 

@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Netlink.Links;
 using IpvlanActors.Netlink.Tunnels;

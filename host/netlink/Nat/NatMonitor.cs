@@ -1,8 +1,3 @@
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Netlink.Sockets;
-using IpvlanActors.Netlink.Uapi;
-using IpvlanActors.Netlink.Wire;
-
 namespace IpvlanActors.Netlink.Nat;
 
 /// <summary>Reports changes to ipvland's nftables table, such as its deletion by a firewall reload.</summary>

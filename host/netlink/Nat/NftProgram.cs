@@ -1,7 +1,6 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
-using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Netlink.Nat;
 

@@ -1,6 +1,4 @@
 using System.Text.Json.Nodes;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Netlink.Nat;
 

@@ -1,6 +1,3 @@
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Netlink.Sockets;
-
 namespace IpvlanActors.Netlink.Neighbours;
 
 /// <summary>

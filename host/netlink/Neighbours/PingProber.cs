@@ -3,8 +3,6 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Netlink.Neighbours;
 

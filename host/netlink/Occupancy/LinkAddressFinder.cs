@@ -1,10 +1,6 @@
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Netlink.Addresses;
 using IpvlanActors.Netlink.Links;
 using IpvlanActors.Netlink.Namespaces;
-using IpvlanActors.Netlink.Sockets;
-using IpvlanActors.Netlink.Uapi;
-using IpvlanActors.Netlink.Wire;
 
 namespace IpvlanActors.Netlink.Occupancy;
 

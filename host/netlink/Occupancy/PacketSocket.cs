@@ -1,7 +1,4 @@
 using System.Buffers.Binary;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Netlink.Sockets;
-using IpvlanActors.Netlink.Uapi;
 using Microsoft.Win32.SafeHandles;
 using Tmds.Linux;
 using static Tmds.Linux.LibC;

@@ -1,7 +1,5 @@
 using System.Buffers.Binary;
 using System.Globalization;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Netlink.Uapi;
 
 namespace IpvlanActors.Netlink.Occupancy;
 

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Netlink.Routes;
 

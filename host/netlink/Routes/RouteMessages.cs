@@ -1,8 +1,3 @@
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Netlink.Uapi;
-using IpvlanActors.Netlink.Wire;
-
 namespace IpvlanActors.Netlink.Routes;
 
 /// <summary>A route parsed from RTM_NEWROUTE. Its link index is resolved to a name later.</summary>

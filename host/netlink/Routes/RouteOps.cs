@@ -1,7 +1,3 @@
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Netlink.Sockets;
-using IpvlanActors.Netlink.Wire;
-
 namespace IpvlanActors.Netlink.Routes;
 
 /// <summary>Adds and deletes the host's routes, hundreds in one system call.</summary>

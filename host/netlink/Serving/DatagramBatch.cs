@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using IpvlanActors.Domain.Addressing;
 using static Tmds.Linux.LibC;
 
 namespace IpvlanActors.Netlink.Serving;

@@ -1,7 +1,5 @@
 using System.Collections.Concurrent;
 using System.Net.Sockets;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Netlink.Sockets;
 using Tmds.Linux;
 using static Tmds.Linux.LibC;
 

@@ -1,8 +1,6 @@
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Netlink.Namespaces;
-using IpvlanActors.Netlink.Sockets;
 using static Tmds.Linux.LibC;
 
 namespace IpvlanActors.Netlink.Serving;

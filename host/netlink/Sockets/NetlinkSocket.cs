@@ -1,8 +1,5 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Netlink.Uapi;
-using IpvlanActors.Netlink.Wire;
 using Microsoft.Win32.SafeHandles;
 using Tmds.Linux;
 using static Tmds.Linux.LibC;
@@ -322,4 +319,23 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
 
     private unsafe bool TrySetOption(int level, int option, int value) =>
         setsockopt(Fd, level, option, &value, sizeof(int)) == 0;
+}
+
+/// <summary>The errno of a failed request, and the extended ACK message if there is one.</summary>
+internal readonly record struct NetlinkFailure(int Errno, string? Detail = null)
+{
+    /// <summary>Whether the reply was lost, in which case the request may have succeeded.</summary>
+    public bool IsReplyLost => Errno is Domain.Kernel.Errno.ETIMEDOUT or Domain.Kernel.Errno.ENOBUFS;
+
+    public KernelFault ToFault(string operation) => Domain.Kernel.Errno.Fault(Errno, operation, Detail);
+}
+
+/// <summary>
+/// An error that aborts the operation, such as an unavailable socket or namespace, or an incomplete dump.
+/// </summary>
+internal sealed class NetlinkException(KernelFault fault) : IOException(fault.Text)
+{
+    public KernelFault Fault { get; } = fault;
+
+    public static NetlinkException FromErrno(string operation) => new(Errno.Fault(Tmds.Linux.LibC.errno, operation));
 }

@@ -1,7 +1,5 @@
 using System.Buffers.Binary;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Tracing;
-using IpvlanActors.Netlink.Uapi;
 using Microsoft.Win32.SafeHandles;
 using Tmds.Linux;
 using static Tmds.Linux.LibC;

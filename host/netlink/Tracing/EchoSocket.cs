@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Netlink.Neighbours;
 
 namespace IpvlanActors.Netlink.Tracing;

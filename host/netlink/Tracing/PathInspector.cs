@@ -1,10 +1,7 @@
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Tracing;
 using IpvlanActors.Netlink.Links;
 using IpvlanActors.Netlink.Namespaces;
 using IpvlanActors.Netlink.Neighbours;
-using IpvlanActors.Netlink.Sockets;
 using IpvlanActors.Netlink.Tunnels;
 
 namespace IpvlanActors.Netlink.Tracing;

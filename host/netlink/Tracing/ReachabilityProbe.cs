@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Tracing;
 
 namespace IpvlanActors.Netlink.Tracing;

@@ -1,10 +1,6 @@
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Tracing;
 using IpvlanActors.Netlink.Neighbours;
 using IpvlanActors.Netlink.Routes;
-using IpvlanActors.Netlink.Sockets;
-using IpvlanActors.Netlink.Uapi;
 
 namespace IpvlanActors.Netlink.Tracing;
 

@@ -1,5 +1,4 @@
 using System.Globalization;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Tracing;
 
 namespace IpvlanActors.Netlink.Tracing;

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using IpvlanActors.Netlink.Uapi;
 using static IpvlanActors.Netlink.Uapi.TrafficControl;
 
 namespace IpvlanActors.Netlink.Traffic;

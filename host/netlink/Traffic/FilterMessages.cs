@@ -1,5 +1,3 @@
-using IpvlanActors.Netlink.Uapi;
-using IpvlanActors.Netlink.Wire;
 using static IpvlanActors.Netlink.Uapi.TrafficControl;
 
 namespace IpvlanActors.Netlink.Traffic;

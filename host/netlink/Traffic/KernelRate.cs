@@ -1,6 +1,3 @@
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Netlink.Uapi;
-
 namespace IpvlanActors.Netlink.Traffic;
 
 /// <summary>A <see cref="RateLimit"/> in kernel units.</summary>

@@ -1,6 +1,3 @@
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Netlink.Sockets;
-
 namespace IpvlanActors.Netlink.Traffic;
 
 /// <summary>Reads the bandwidth limits of the links in one namespace.</summary>

@@ -1,7 +1,4 @@
 using System.Runtime.InteropServices;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Netlink.Uapi;
-using IpvlanActors.Netlink.Wire;
 
 namespace IpvlanActors.Netlink.Traffic;
 

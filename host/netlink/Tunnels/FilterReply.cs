@@ -1,11 +1,7 @@
 using System.Numerics;
 using System.Runtime.InteropServices;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Netlink.Neighbours;
-using IpvlanActors.Netlink.Sockets;
 using IpvlanActors.Netlink.Traffic;
-using IpvlanActors.Netlink.Uapi;
-using IpvlanActors.Netlink.Wire;
 using static IpvlanActors.Netlink.Uapi.TrafficControl;
 
 namespace IpvlanActors.Netlink.Tunnels;

@@ -1,5 +1,4 @@
 using IpvlanActors.Netlink.Traffic;
-using IpvlanActors.Netlink.Wire;
 using static IpvlanActors.Netlink.Uapi.TrafficControl;
 
 namespace IpvlanActors.Netlink.Tunnels;

@@ -1,8 +1,5 @@
 using System.Buffers.Binary;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Netlink.Occupancy;
-using IpvlanActors.Netlink.Uapi;
 
 namespace IpvlanActors.Netlink.Tunnels;
 

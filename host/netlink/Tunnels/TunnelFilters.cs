@@ -1,9 +1,5 @@
 using System.Buffers.Binary;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Netlink.Traffic;
-using IpvlanActors.Netlink.Uapi;
-using IpvlanActors.Netlink.Wire;
 using static IpvlanActors.Netlink.Uapi.TrafficControl;
 
 namespace IpvlanActors.Netlink.Tunnels;

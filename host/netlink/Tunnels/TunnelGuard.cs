@@ -1,7 +1,4 @@
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Netlink.Traffic;
-using IpvlanActors.Netlink.Wire;
 using static IpvlanActors.Netlink.Uapi.TrafficControl;
 
 namespace IpvlanActors.Netlink.Tunnels;

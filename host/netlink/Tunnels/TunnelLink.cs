@@ -1,8 +1,5 @@
 using System.Buffers.Binary;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Netlink.Links;
-using IpvlanActors.Netlink.Uapi;
-using IpvlanActors.Netlink.Wire;
 using static IpvlanActors.Netlink.Uapi.IfLink;
 
 namespace IpvlanActors.Netlink.Tunnels;

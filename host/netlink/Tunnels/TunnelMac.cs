@@ -1,6 +1,4 @@
 using System.Buffers.Binary;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Netlink.Tunnels;
 

@@ -1,8 +1,4 @@
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Netlink.Neighbours;
-using IpvlanActors.Netlink.Sockets;
-using IpvlanActors.Netlink.Uapi;
 
 namespace IpvlanActors.Netlink.Tunnels;
 

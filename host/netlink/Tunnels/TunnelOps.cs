@@ -1,9 +1,6 @@
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Netlink.Addresses;
 using IpvlanActors.Netlink.Links;
 using IpvlanActors.Netlink.Neighbours;
-using IpvlanActors.Netlink.Sockets;
 using IpvlanActors.Netlink.Traffic;
 
 namespace IpvlanActors.Netlink.Tunnels;

@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Netlink.Sockets;
 using IpvlanActors.Netlink.Traffic;
 
 namespace IpvlanActors.Netlink.Tunnels;

@@ -1,8 +1,5 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Netlink.Sockets;
 using IpvlanActors.Netlink.Traffic;
 
 namespace IpvlanActors.Netlink.Tunnels;

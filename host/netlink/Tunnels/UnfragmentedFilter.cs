@@ -1,7 +1,5 @@
 using System.Runtime.InteropServices;
 using IpvlanActors.Netlink.Traffic;
-using IpvlanActors.Netlink.Uapi;
-using IpvlanActors.Netlink.Wire;
 using static IpvlanActors.Netlink.Uapi.TrafficControl;
 
 namespace IpvlanActors.Netlink.Tunnels;

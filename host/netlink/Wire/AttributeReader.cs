@@ -1,8 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Netlink.Uapi;
 
 namespace IpvlanActors.Netlink.Wire;
 

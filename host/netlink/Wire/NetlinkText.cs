@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using IpvlanActors.Netlink.Uapi;
 
 namespace IpvlanActors.Netlink.Wire;
 

@@ -1,10 +1,4 @@
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Networks;
-using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Journal.Inspection;
 

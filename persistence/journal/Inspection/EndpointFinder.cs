@@ -1,7 +1,4 @@
 using System.Text;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Journal.Mapping;
 using IpvlanActors.Sqlite;
 

@@ -1,8 +1,4 @@
 using System.Collections.Immutable;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Sqlite;
 using Microsoft.Data.Sqlite;
 

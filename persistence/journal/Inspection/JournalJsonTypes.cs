@@ -1,10 +1,5 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal.Retention;
 using IpvlanActors.Journal.Transfer;
 

@@ -1,8 +1,3 @@
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Registry;
-
 namespace IpvlanActors.Journal.Inspection;
 
 /// <summary>A summary of one persistence ID in a journal.</summary>

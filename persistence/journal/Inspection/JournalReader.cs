@@ -1,8 +1,3 @@
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Registry;
 using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Journal.Inspection;

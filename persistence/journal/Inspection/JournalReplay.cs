@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Ipam;
-
 namespace IpvlanActors.Journal.Inspection;
 
 /// <summary>An actor's past state, obtained by replaying its events up to a sequence number.</summary>

@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Sqlite;
 using Microsoft.Data.Sqlite;
 

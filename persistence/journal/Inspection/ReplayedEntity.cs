@@ -1,9 +1,3 @@
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Registry;
-
 namespace IpvlanActors.Journal.Inspection;
 
 /// <summary>The replayed state of the entity behind one persistence ID.</summary>

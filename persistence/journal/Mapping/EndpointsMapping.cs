@@ -1,6 +1,4 @@
 using Google.Protobuf.Collections;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
 using static IpvlanActors.Journal.Mapping.ValuesMapping;
 

@@ -1,6 +1,4 @@
 using IpvlanActors.Domain.Clustering;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Ipam;
 using static IpvlanActors.Journal.Mapping.ValuesMapping;
 
 namespace IpvlanActors.Journal.Mapping;

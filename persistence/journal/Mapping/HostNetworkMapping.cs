@@ -1,6 +1,4 @@
 using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Ipam;
 
 namespace IpvlanActors.Journal.Mapping;
 

@@ -1,6 +1,4 @@
 using IpvlanActors.Domain.Dhcp;
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
 using static IpvlanActors.Journal.Mapping.ValuesMapping;
 

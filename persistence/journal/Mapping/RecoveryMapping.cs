@@ -1,6 +1,4 @@
 using Google.Protobuf;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Journal.Mapping;
 

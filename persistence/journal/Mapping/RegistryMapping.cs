@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Registry;
-
 namespace IpvlanActors.Journal.Mapping;
 
 internal static class RegistryMapping

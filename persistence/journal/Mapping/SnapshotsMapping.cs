@@ -1,6 +1,4 @@
 using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Journal.Mapping;
 

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Google.Protobuf.Collections;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Networks;
 using static IpvlanActors.Journal.Mapping.ValuesMapping;
 

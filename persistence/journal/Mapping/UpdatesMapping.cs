@@ -1,6 +1,3 @@
-using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Registry;
-
 namespace IpvlanActors.Journal.Mapping;
 
 internal static class UpdatesMapping

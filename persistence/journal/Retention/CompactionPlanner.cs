@@ -1,7 +1,3 @@
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Sqlite;
 

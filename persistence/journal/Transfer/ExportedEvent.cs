@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Deciding;
-
 namespace IpvlanActors.Journal.Transfer;
 
 /// <summary>An event being transferred between journals.</summary>

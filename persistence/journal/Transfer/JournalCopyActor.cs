@@ -48,9 +48,9 @@ internal sealed class JournalCopyActor(string id, Action<Exception> onFailure) :
 
     protected override void OnPersistRejected(Exception cause, object @event, long sequenceNr) => onFailure(cause);
 
-    public sealed record Read : INoSerializationVerificationNeeded;
+    public sealed record Read;
 
-    public sealed record Append(IReadOnlyCollection<ExportedEvent> Events) : INoSerializationVerificationNeeded;
+    public sealed record Append(IReadOnlyCollection<ExportedEvent> Events);
 
-    public sealed record Appended : INoSerializationVerificationNeeded;
+    public sealed record Appended;
 }

@@ -1,8 +1,4 @@
 using Akka.Configuration;
-using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal.Inspection;
 
 namespace IpvlanActors.Journal.Transfer;

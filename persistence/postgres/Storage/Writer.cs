@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.ExceptionServices;
+using IpvlanActors.Rows;
 using Npgsql;
 
 namespace IpvlanActors.Postgres.Storage;
@@ -280,4 +281,17 @@ internal sealed class Writer(Database database, string host, PostgresMonitor mon
             return null; // the database was restored from a backup that predates the journal_term table
         }
     }
+}
+
+/// <summary>
+/// One actor's batch of events to write, and the outcome. Read the outcome only under the writer lock.
+/// </summary>
+/// <param name="Predecessor">The sequence number that must already be stored, or 0 for an actor's first write.</param>
+internal sealed record PendingAppend(IReadOnlyList<EventRow> Rows, long Predecessor)
+{
+    public bool IsDone { get; private set; }
+
+    public Exception? Failure { get; private set; }
+
+    public void Finish(Exception? failure = null) => (IsDone, Failure) = (true, failure);
 }

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Text.Json;
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Tests.Lab.Support;
 using Xunit;
 

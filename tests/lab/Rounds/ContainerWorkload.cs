@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
 using IpvlanActors.Ctl.Node;
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Tests.Lab.Support;
 
 namespace IpvlanActors.Tests.Lab.Rounds;

@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using IpvlanActors.Ctl.Bgp;
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Tests.Lab.Support;
 using Xunit;

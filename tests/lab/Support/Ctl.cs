@@ -1,7 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using IpvlanActors.Ctl.Node;
-using IpvlanActors.Daemon.Http.Contract;
 using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Support;

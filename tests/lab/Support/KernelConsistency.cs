@@ -1,4 +1,3 @@
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Journal.Inspection;
 using Xunit;
 

@@ -2,7 +2,6 @@ using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using IpvlanActors.Ctl.Node;
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Tests.Lab.Support;
 using IpvlanActors.Tests.Lab.TwoRacks;
 using Xunit;

@@ -31,7 +31,9 @@ public class WallTests
     public void The_domain_references_nothing_but_the_base_class_library() =>
         Assert.All(GetReferences("Domain"), name => Assert.StartsWith("System.", name, StringComparison.Ordinal));
 
-    /// <summary>A domain folder may depend only on the folders listed before it.</summary>
+    /// <summary>
+    /// A domain folder may depend only on the folders listed before it. The first two are imported by every file.
+    /// </summary>
     [Fact]
     public void Domain_folders_have_no_dependency_cycles()
     {
@@ -69,38 +71,37 @@ public class WallTests
     }
 
     /// <summary>
-    /// A runtime folder may depend only on the files in the project's root and on the folders listed before it.
+    /// A runtime folder may depend only on the folders in its own layer and in earlier layers. A subfolder that is
+    /// not listed belongs to its parent's layer.
     /// </summary>
     [Fact]
     public void Runtime_folders_have_no_dependency_cycles()
     {
-        string[] order =
+        string[][] layers =
         [
-            "Telemetry",
-            "Load",
-            "EventSourcing",
-            "Protocol",
-            "Health",
-            "Watching",
-            "Kernel",
-            "Routes",
-            "Endpoints",
-            "Networks",
-            "Clients",
-            "Feeds",
-            "Relays",
-            "Membership",
-            "Registry",
-            "Clustering",
-            "Commands",
-            "Hosting",
+            ["Telemetry"],
+            ["", "State"],
+            ["EventSourcing"],
+            ["Clustering.Protocol"],
+            ["Health", "Watching", "Directory"],
+            ["Kernel"],
+            ["Routes"],
+            ["Endpoints"],
+            ["Networks"],
+            ["Clients"],
+            ["Clustering.Replication"],
+            ["Clustering.Membership", "Clustering.Compatibility"],
+            ["Clustering.Registry"],
+            ["Clustering.Connection", "Clustering.Merge"],
+            ["Commands"],
+            ["Hosting"],
         ];
         var sources = Path.Combine(Repository.Root, "actors", "runtime");
-        var files = Repository
+        var folders = Repository
             .Files("*.cs")
             .Where(f => f.StartsWith(sources + "/", StringComparison.Ordinal))
-            .ToLookup(f => Path.GetDirectoryName(Path.GetRelativePath(sources, f))!.Split('/')[0]);
-        Assert.Equal(order.Append("").Order(), files.Select(f => f.Key).Order());
+            .ToLookup(f => Path.GetDirectoryName(Path.GetRelativePath(sources, f))!.Replace('/', '.'));
+        Assert.All(folders, folder => Assert.True(GetLayer(folder.Key) >= 0, $"{folder.Key} is in no layer"));
 
         // Also detect qualified names such as Watching.Cursor, which need no using directive.
         var types = typeof(NodeContext)
@@ -108,14 +109,20 @@ public class WallTests
             .Where(t => !t.IsNested)
             .ToLookup(t => t.Namespace, t => t.Name);
         Assert.Empty(
-            from folder in files
+            from folder in folders
             from file in folder
             let code = Regex.Replace(File.ReadAllText(file), "//.*", "")
-            from later in order.Skip(Array.IndexOf(order, folder.Key) + 1)
-            from use in Regex.Matches(code, $@"Runtime\.{later}\b|(?<![\w.]){later}\.(\w+)")
+            from later in layers.Skip(GetLayer(folder.Key) + 1).SelectMany(layer => layer)
+            where later != ""
+            from use in Regex.Matches(code, $@"Runtime\.{later}\b|(?<![\w.]){later.Split('.')[^1]}\.(\w+)")
             where !use.Groups[1].Success || types[$"IpvlanActors.Runtime.{later}"].Contains(use.Groups[1].Value)
             select $"{Path.GetFileName(file)} uses {use.Value}"
         );
+
+        int GetLayer(string folder) =>
+            Array.FindIndex(layers, layer =>
+                layer.Any(name => folder == name || folder.StartsWith(name + ".", StringComparison.Ordinal))
+            );
     }
 
     /// <summary>The netlink transport must not use the code for link, address or route messages.</summary>

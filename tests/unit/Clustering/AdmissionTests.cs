@@ -6,8 +6,9 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.Clustering;
-using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Clustering.Connection;
+using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.State;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
@@ -85,7 +86,7 @@ public sealed class AdmissionTests : TestKit
     public void Admitted_host_registers_before_forwarding_requests()
     {
         Clock.Advance(TimeSpan.FromSeconds(20));
-        _mesh.Tell(Admitted.Instance);
+        _mesh.Tell(new Admitted());
         SendRequest();
         WaitUntilProcessed();
         Clock.Advance(TimeSpan.FromMilliseconds(1));

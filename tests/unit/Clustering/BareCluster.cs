@@ -13,8 +13,9 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Journal;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.Clustering;
-using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Clustering.Connection;
+using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.State;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
 

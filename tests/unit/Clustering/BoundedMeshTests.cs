@@ -4,9 +4,9 @@ using Akka.Cluster;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Domain.Feeds;
-using IpvlanActors.Runtime.Membership;
-using IpvlanActors.Runtime.Protocol;
-using IpvlanActors.Runtime.Relays;
+using IpvlanActors.Runtime.Clustering.Membership;
+using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Clustering.Replication;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Clustering;

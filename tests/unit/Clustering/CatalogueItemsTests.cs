@@ -3,7 +3,7 @@ using CsCheck;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime.Protocol.Mapping;
+using IpvlanActors.Runtime.Clustering.Protocol.Mapping;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 

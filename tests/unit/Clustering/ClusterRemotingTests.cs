@@ -3,7 +3,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
 using Akka.Serialization;
-using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Clustering.Protocol;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Clustering;

@@ -5,7 +5,7 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
 

@@ -7,10 +7,10 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
-using Wire = IpvlanActors.Runtime.Protocol.Wire;
+using Wire = IpvlanActors.Runtime.Clustering.Protocol.Wire;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
 

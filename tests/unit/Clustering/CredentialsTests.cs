@@ -1,5 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
 using IpvlanActors.Client.Security;
+using IpvlanActors.Daemon.Cli;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Security;
 using Xunit;

@@ -5,10 +5,10 @@ using Akka.TestKit.Xunit2;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.Feeds;
-using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Clustering.Replication;
 using IpvlanActors.Runtime.Routes;
+using IpvlanActors.Runtime.State;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 
@@ -42,7 +42,7 @@ public sealed class FeedsActorTests : TestKit
                 )
             )
         );
-        _feeds.Tell(Admitted.Instance);
+        _feeds.Tell(new Admitted());
     }
 
     [Fact]

@@ -6,10 +6,10 @@ using CsCheck;
 using Google.Protobuf;
 using IpvlanActors.Client.Remoting;
 using IpvlanActors.Domain.Networks;
-using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
-using Wire = IpvlanActors.Runtime.Protocol.Wire;
+using Wire = IpvlanActors.Runtime.Clustering.Protocol.Wire;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
 

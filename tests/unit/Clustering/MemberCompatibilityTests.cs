@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
-using IpvlanActors.Runtime.Membership;
-using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Clustering.Compatibility;
+using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Tests.Unit.Runtime;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;

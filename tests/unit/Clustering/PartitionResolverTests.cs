@@ -1,6 +1,6 @@
 using Akka.Actor;
 using IpvlanActors.Domain.Clustering;
-using IpvlanActors.Runtime.Membership;
+using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Tests.Unit.Runtime;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
@@ -41,7 +41,7 @@ public sealed class PartitionResolverTests
         Assert.Empty(supervisor.Messages);
 
         Compare(sentAt: 31, now: 32);
-        Assert.Equal([RemovedFromCluster.Instance], supervisor.Messages);
+        Assert.Equal([new RemovedFromCluster()], supervisor.Messages);
     }
 
     private sealed class RecordingRef : MinimalActorRef

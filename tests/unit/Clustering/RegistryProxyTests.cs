@@ -3,8 +3,8 @@ using Akka.Configuration;
 using Akka.TestKit.Xunit2;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Runtime.Protocol;
-using IpvlanActors.Runtime.Registry;
+using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Clustering.Registry;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 

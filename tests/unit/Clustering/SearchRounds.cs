@@ -1,4 +1,4 @@
-using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.State;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Clustering;

@@ -1,4 +1,4 @@
-using IpvlanActors.Daemon.Cni;
+using IpvlanActors.Daemon.Cli;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Cni;

@@ -2,8 +2,8 @@ using System.Text.Json.Nodes;
 using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Kernel;
+using IpvlanActors.Runtime.State;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 

@@ -1,9 +1,10 @@
 extern alias cni;
 using System.Text;
 using System.Text.Json.Nodes;
-using IpvlanActors.Daemon.Checkup;
+using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Http.Contract;
 using Xunit;
+
 using CniEnvironment = cni::IpvlanActors.Cni.CniEnvironment;
 using NetavarkPlugin = cni::IpvlanActors.Cni.Netavark.NetavarkPlugin;
 

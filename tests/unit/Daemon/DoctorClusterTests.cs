@@ -1,9 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
-using IpvlanActors.Daemon.Checkup;
+using IpvlanActors.Daemon.Health;
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.State;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;

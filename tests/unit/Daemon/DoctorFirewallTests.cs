@@ -1,4 +1,4 @@
-using IpvlanActors.Daemon.Checkup;
+using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Tests.Unit.Routes;
 using Xunit;

@@ -1,6 +1,6 @@
-using IpvlanActors.Daemon.Checkup;
+using IpvlanActors.Daemon.Health;
+using IpvlanActors.Daemon.Health.Probes;
 using IpvlanActors.Daemon.Http.Contract;
-using IpvlanActors.Daemon.Probe;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Tests.Unit.Routes;
 using Xunit;

@@ -1,4 +1,4 @@
-using IpvlanActors.Daemon.Checkup;
+using IpvlanActors.Daemon.Health;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;

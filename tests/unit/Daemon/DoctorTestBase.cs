@@ -1,10 +1,10 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using IpvlanActors.Daemon.Checkup;
 using IpvlanActors.Daemon.Config;
+using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Daemon.Security;
-using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.State;
 using IpvlanActors.Tests.Unit.Routes;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;

@@ -1,4 +1,5 @@
-using IpvlanActors.Daemon.Checkup;
+using IpvlanActors.Daemon.Cli;
+using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Hosts;
 using Xunit;

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Http.Json;
-using IpvlanActors.Daemon.Checkup;
 using IpvlanActors.Daemon.Config;
+using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Daemon.Telemetry;
@@ -10,6 +10,7 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
+using IpvlanActors.Runtime.State;
 using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Sqlite;
 using IpvlanActors.Tests.Unit.Runtime;

@@ -1,12 +1,12 @@
 using Akka.Actor;
 using IpvlanActors.Daemon;
-using IpvlanActors.Daemon.Checkup;
 using IpvlanActors.Daemon.Config;
+using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
+using IpvlanActors.Runtime.State;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;

@@ -1,9 +1,9 @@
 using System.Diagnostics.Metrics;
 using IpvlanActors.Daemon;
+using IpvlanActors.Daemon.Cli;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Logging;
-using IpvlanActors.Daemon.Security;
 using IpvlanActors.Daemon.Telemetry;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;

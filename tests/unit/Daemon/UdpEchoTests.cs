@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using CsCheck;
-using IpvlanActors.Daemon.Probe;
+using IpvlanActors.Daemon.Health.Probes;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;

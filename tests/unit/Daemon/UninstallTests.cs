@@ -1,4 +1,4 @@
-using IpvlanActors.Daemon;
+using IpvlanActors.Daemon.Cli;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Tests.Unit.Support;

@@ -3,7 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Threading.Channels;
 using Akka.Event;
-using IpvlanActors.Daemon.Dns;
+using IpvlanActors.Daemon.Services.Dns;
 using IpvlanActors.Runtime;
 using IpvlanActors.Tests.Unit.Support;
 using Microsoft.Extensions.Time.Testing;

@@ -1,4 +1,4 @@
-using IpvlanActors.Daemon.Dns;
+using IpvlanActors.Daemon.Services.Dns;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
 using Xunit;

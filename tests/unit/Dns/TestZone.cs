@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
-using IpvlanActors.Daemon.Dns;
+using IpvlanActors.Daemon.Services.Dns;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.State;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Dns;

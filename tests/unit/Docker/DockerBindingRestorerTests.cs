@@ -1,8 +1,9 @@
-using IpvlanActors.Daemon.Docker;
+using IpvlanActors.Daemon.Services.Docker;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.State;
 using IpvlanActors.Tests.Unit.Ctl;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;

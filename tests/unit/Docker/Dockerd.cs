@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using IpvlanActors.Daemon.Docker;
+using IpvlanActors.Daemon.Services.Docker;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
 

@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 using IpvlanActors.Daemon.Config;
-using IpvlanActors.Daemon.Docker;
+using IpvlanActors.Daemon.Services.Docker;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Runtime;
 using IpvlanActors.Tests.Unit.Runtime;

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using IpvlanActors.Daemon.Checkup;
-using IpvlanActors.Daemon.Docker;
+using IpvlanActors.Daemon.Health;
+using IpvlanActors.Daemon.Services.Docker;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Runtime;

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using IpvlanActors.Daemon.Docker;
+using IpvlanActors.Daemon.Services.Docker;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Docker;

@@ -1,13 +1,13 @@
 using IpvlanActors.Daemon.Config;
-using IpvlanActors.Daemon.Docker;
+using IpvlanActors.Daemon.Services.Docker;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.Protocol;
-using IpvlanActors.Runtime.Protocol.Mapping;
+using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Clustering.Protocol.Mapping;
 using IpvlanActors.Tests.Unit.Ctl;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;

@@ -4,11 +4,12 @@ using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using IpvlanActors.Client.Remoting;
 using IpvlanActors.Client.Security;
-using IpvlanActors.Daemon.Enrolment;
 using IpvlanActors.Daemon.Security;
+using IpvlanActors.Daemon.Services.Enrolment;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.State;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Enrolment;

@@ -4,13 +4,14 @@ using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
 using IpvlanActors.Client.Security;
 using IpvlanActors.Daemon.Config;
-using IpvlanActors.Daemon.Enrolment;
 using IpvlanActors.Daemon.Http;
+using IpvlanActors.Daemon.Services.Enrolment;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.State;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 

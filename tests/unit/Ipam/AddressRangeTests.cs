@@ -1,6 +1,6 @@
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Networks;
-using IpvlanActors.Runtime.Protocol.Mapping;
+using IpvlanActors.Runtime.Clustering.Protocol.Mapping;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;

@@ -1,5 +1,5 @@
 using Google.Protobuf;
-using IpvlanActors.Daemon.Docker;
+using IpvlanActors.Daemon.Services.Docker;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Journal.Mapping;

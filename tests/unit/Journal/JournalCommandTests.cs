@@ -1,5 +1,5 @@
 using System.Text.Json;
-using IpvlanActors.Daemon.Journal;
+using IpvlanActors.Daemon.Cli;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Journal.SampleJournal;
 

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using IpvlanActors.Daemon.Journal;
+using IpvlanActors.Daemon.Cli;
 using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Journal;
 using IpvlanActors.Sqlite;

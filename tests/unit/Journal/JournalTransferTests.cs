@@ -1,4 +1,4 @@
-using IpvlanActors.Daemon.Journal;
+using IpvlanActors.Daemon.Cli;
 using IpvlanActors.Journal;
 using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Sqlite;

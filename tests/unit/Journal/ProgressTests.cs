@@ -1,4 +1,5 @@
 using Akka.Event;
+using IpvlanActors.Daemon.Cli;
 using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Journal;
 using IpvlanActors.Journal.Inspection;

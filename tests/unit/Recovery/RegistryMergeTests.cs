@@ -1,7 +1,7 @@
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Recovery;
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime.Protocol.Mapping;
+using IpvlanActors.Runtime.Clustering.Protocol.Mapping;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 

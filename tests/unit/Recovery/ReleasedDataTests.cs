@@ -6,7 +6,7 @@ using IpvlanActors.Domain.Recovery;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal;
 using IpvlanActors.Journal.Inspection;
-using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 

@@ -3,7 +3,7 @@ using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Domain.Routes;
-using IpvlanActors.Runtime.Protocol.Mapping;
+using IpvlanActors.Runtime.Clustering.Protocol.Mapping;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 

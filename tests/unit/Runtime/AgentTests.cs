@@ -4,7 +4,7 @@ using Akka.Actor.Dsl;
 using IpvlanActors.Client;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.Relays;
+using IpvlanActors.Runtime.Clustering.Replication;
 using IpvlanActors.Runtime.Routes;
 using IpvlanActors.Tests.Unit.Clustering;
 using IpvlanActors.Tests.Unit.Support;

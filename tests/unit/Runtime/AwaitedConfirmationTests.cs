@@ -6,9 +6,10 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Clustering.Membership;
+using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Hosting;
-using IpvlanActors.Runtime.Membership;
-using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.State;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
@@ -107,7 +108,7 @@ public sealed class AwaitedConfirmationTests()
         var view = new HostViewStore(HostView.Empty);
         var node = new NodeContext(Self, "h1", boot, _clock, new(view), TimeSpan.Zero, static _ => { });
         var host = Sys.ActorOf(Props.Create<HostActor>(node));
-        Assert.IsType<HostState>(await host.Ask<object>(HostActor.Start.Instance));
+        Assert.IsType<HostState>(await host.Ask<object>(new HostActor.Start()));
         return (node, host);
     }
 

@@ -13,8 +13,9 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Journal;
 using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Hosting;
-using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.State;
 using IpvlanActors.Sqlite;
 using IpvlanActors.Tests.Unit.Clustering;
 using IpvlanActors.Tests.Unit.Support;
@@ -124,7 +125,7 @@ internal sealed class ClusterHost(string name, string address, int port, params 
         };
         var ready = await _system
             .ActorOf(Props.Create<NodeActor>(_context, machine), "node")
-            .Ask<NodeReady>(StartNode.Instance, WaitTimeout);
+            .Ask<NodeReady>(new StartNode(), WaitTimeout);
         (_commands, Incarnation) = (ready.Commands, ready.Incarnation);
     }
 

@@ -1,5 +1,5 @@
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Runtime.Load;
+using IpvlanActors.Runtime;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 

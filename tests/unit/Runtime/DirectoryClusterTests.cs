@@ -4,7 +4,9 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Directory;
 using IpvlanActors.Runtime.Health;
+using IpvlanActors.Runtime.State;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 

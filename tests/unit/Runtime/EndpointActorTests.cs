@@ -11,6 +11,7 @@ using IpvlanActors.Domain.Networks;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.Kernel;
+using IpvlanActors.Runtime.State;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 
@@ -36,7 +37,7 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
             isRemoved ? new Remove(Network('1'), Endpoint('1')) : new Leave(Network('1'), Endpoint('1')),
             replyTo
         );
-        endpoint.Tell(EndpointActor.Stop.Instance);
+        endpoint.Tell(new EndpointActor.Stop());
         await Handle<UnplugEndpoint>(kernel);
         if (isRemoved)
         {

@@ -3,8 +3,9 @@ using Akka.TestKit.Xunit2;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Hosting;
-using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.State;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
@@ -27,7 +28,7 @@ public sealed class HostActorTests() : TestKit(GateJournal.Config)
             static _ => { }
         );
         var host = Sys.ActorOf(HostActor.Supervised(node));
-        Assert.IsType<HostState>(await host.Ask<object>(HostActor.Start.Instance, WaitTimeout));
+        Assert.IsType<HostState>(await host.Ask<object>(new HostActor.Start(), WaitTimeout));
         node.ReadModels.Compared.Current = new CatalogueCompared(7);
         var known = new HostKnown(self, Version: 7, LaterIncarnation: 5);
 
@@ -56,7 +57,7 @@ public sealed class HostActorTests() : TestKit(GateJournal.Config)
         var host = Sys.ActorOf(
             HostActor.Supervised(new(self, "h1", "boot", TimeProvider.System, models, TimeSpan.Zero, static _ => { }))
         );
-        await host.Ask<HostState>(HostActor.Start.Instance, WaitTimeout);
+        await host.Ask<HostState>(new HostActor.Start(), WaitTimeout);
 
         host.Tell(new HostKnown(self, Version: 2) { Cluster = Guid.NewGuid(), Term = 1 });
 

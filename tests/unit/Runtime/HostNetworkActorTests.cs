@@ -11,10 +11,11 @@ using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.Networks;
-using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.State;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 
@@ -49,12 +50,12 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
             new AddressAllocated(At(), I("10.1.0.2"), Endpoint('1'), "web", AddressKind.Dynamic)
         );
         var reserved = await network.Ask<InterfaceAddress>(new Reserve(Network('1'), IpFamily.V4, null), WaitTimeout);
-        network.Tell(PeriodicCheck.Instance);
+        network.Tell(new PeriodicCheck());
         await network.Ask<Done>(new FreeReservation(Network('1'), I("10.1.0.60")), WaitTimeout);
         Assert.Equal(2, node.View.Current.Networks[Network('1')].Holders.Count);
 
         node.View.Update(v => v.Apply(endpoint, new EndpointRemoved(At())));
-        network.Tell(PeriodicCheck.Instance);
+        network.Tell(new PeriodicCheck());
 
         await Eventually.True(() => node.View.Current.Networks[Network('1')].Holders.Count == 1, "one holder remains");
         Assert.Equal(
@@ -94,7 +95,7 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
         var network = await Start(node, services, Attached);
         for (var check = 0; check < 2; check++)
         {
-            network.Tell(PeriodicCheck.Instance);
+            network.Tell(new PeriodicCheck());
             var release = (ReleaseBlocksRequest)
                 await services.FishForMessageAsync(m => m is ReleaseBlocksRequest, WaitTimeout);
             Assert.Equal(new Claim(P("10.1.0.0/26"), 1), Assert.Single(release.Claims));
@@ -143,7 +144,7 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
 
         async Task ReplyToNextProbe(string? mac)
         {
-            network.Tell(PeriodicCheck.Instance);
+            network.Tell(new PeriodicCheck());
             probe = (AddressProbeRequest)await services.FishForMessageAsync(m => m is AddressProbeRequest, WaitTimeout);
             Assert.Equal(I("10.1.0.2"), Assert.Single(probe.Addresses));
             services.Reply(new AddressProbeResult(mac is null ? [] : [new(I("10.1.0.2"), mac)]));
@@ -170,7 +171,7 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
         {
             Networks = Catalogue.Empty.Networks.Add(Network('1'), new(Attached.Spec, Noon, blocks, LastEpoch: 1)),
         };
-        network.Tell(PeriodicCheck.Instance);
+        network.Tell(new PeriodicCheck());
         await services.FishForMessageAsync(m => m is AddressProbeRequest, WaitTimeout);
         services.Reply(CreateProbeResult());
         await Eventually.True(() => !IsReported(), "the error clears");

@@ -3,6 +3,7 @@ using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal;
 using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.State;
 using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Tests.Unit.Watching;
 using Microsoft.Data.Sqlite;

@@ -156,7 +156,7 @@ public sealed class LanAddressCheckTests : IAsyncLifetime
             Eventually.True(
                 () =>
                 {
-                    _node.System.ActorSelection($"/user/networks/*/{network}").Tell(PeriodicCheck.Instance);
+                    _node.System.ActorSelection($"/user/networks/*/{network}").Tell(new PeriodicCheck());
                     return condition();
                 },
                 description

@@ -2,12 +2,12 @@ using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.Clustering;
-using IpvlanActors.Runtime.Feeds;
-using IpvlanActors.Runtime.Membership;
+using IpvlanActors.Runtime.Clustering.Connection;
+using IpvlanActors.Runtime.Clustering.Membership;
+using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Clustering.Registry;
+using IpvlanActors.Runtime.Clustering.Replication;
 using IpvlanActors.Runtime.Networks;
-using IpvlanActors.Runtime.Protocol;
-using IpvlanActors.Runtime.Registry;
 using IpvlanActors.Runtime.Routes;
 
 namespace IpvlanActors.Tests.Unit.Runtime;

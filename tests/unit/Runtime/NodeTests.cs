@@ -5,8 +5,8 @@ using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Networks;
-using IpvlanActors.Runtime.Protocol;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 

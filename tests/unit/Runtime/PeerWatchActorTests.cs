@@ -9,6 +9,7 @@ using IpvlanActors.Domain.Routes;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.Routes;
+using IpvlanActors.Runtime.State;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 

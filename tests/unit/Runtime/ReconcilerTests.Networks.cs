@@ -2,8 +2,8 @@ using Akka.Actor;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Kernel;
+using IpvlanActors.Runtime.State;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
@@ -31,7 +31,7 @@ public partial class ReconcilerTests
         {
             Sys.EventStream.Subscribe(TestActor, typeof(KernelReport));
             _node.ReadModels.Registration.Current = new(reason, 0);
-            Sys.EventStream.Publish(FenceChanged.Instance);
+            Sys.EventStream.Publish(new FenceChanged());
             await WaitUntilProcessed();
             Clock.Advance(TimeSpan.FromMilliseconds(20));
             await ExpectMsgAsync<KernelReport>(WaitTimeout);

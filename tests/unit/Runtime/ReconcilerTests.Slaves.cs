@@ -3,8 +3,8 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Reconciling;
-using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Kernel;
+using IpvlanActors.Runtime.State;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;

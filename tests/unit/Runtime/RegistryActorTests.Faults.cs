@@ -2,9 +2,9 @@ using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.Clustering;
-using IpvlanActors.Runtime.Protocol;
-using IpvlanActors.Runtime.Registry;
+using IpvlanActors.Runtime.Clustering.Connection;
+using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Clustering.Registry;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;

@@ -1,5 +1,5 @@
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Clustering.Protocol;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;

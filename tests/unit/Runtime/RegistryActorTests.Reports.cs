@@ -1,8 +1,8 @@
 using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime.Protocol;
-using IpvlanActors.Runtime.Registry;
+using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Clustering.Registry;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;

@@ -8,9 +8,10 @@ using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.Feeds;
-using IpvlanActors.Runtime.Protocol;
-using IpvlanActors.Runtime.Registry;
+using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Clustering.Registry;
+using IpvlanActors.Runtime.Clustering.Replication;
+using IpvlanActors.Runtime.State;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
@@ -309,7 +310,7 @@ public sealed partial class RegistryActorTests : TestKit
     private async Task Stop()
     {
         Watch(_registry);
-        _registry.Tell(RegistryActor.Stop.Instance);
+        _registry.Tell(new RegistryActor.Stop());
         await ExpectTerminatedAsync(_registry, WaitTimeout);
     }
 

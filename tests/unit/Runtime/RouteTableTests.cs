@@ -12,10 +12,11 @@ using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Domain.Routes;
 using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Kernel;
-using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Runtime.Routes;
+using IpvlanActors.Runtime.State;
 using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
@@ -81,11 +82,11 @@ public sealed class RouteTableTests : TestKit
     [Fact]
     public async Task Local_routes_are_advertised_only_when_they_change()
     {
-        _table.Tell(OwnRoutesChanged.Instance);
+        _table.Tell(new OwnRoutesChanged());
         Assert.Equal((1, 0), await ExpectOwnRoutes() is var first ? (first.Version, first.All.Count) : default);
 
         ApplyEvents(new AddressAllocated(At, Ip.Parse("10.1.0.2"), Web, "web", AddressKind.Dynamic));
-        _table.Tell(OwnRoutesChanged.Instance);
+        _table.Tell(new OwnRoutesChanged());
         var ad = Hop("10.0.0.1");
         var advertised = await ExpectOwnRoutes();
         Assert.Equal(
@@ -98,9 +99,9 @@ public sealed class RouteTableTests : TestKit
             )
         );
 
-        _table.Tell(OwnRoutesChanged.Instance); // no change, so the version must not advance
+        _table.Tell(new OwnRoutesChanged()); // no change, so the version must not advance
         ApplyEvents(new AddressReleased(At, Ip.Parse("10.1.0.2"), Web));
-        _table.Tell(OwnRoutesChanged.Instance);
+        _table.Tell(new OwnRoutesChanged());
         advertised = await ExpectOwnRoutes();
         Assert.Equal((3, ad.Key), (advertised.Version, Assert.Single(advertised.Withdrawn)));
         Assert.Empty(advertised.All);
@@ -109,14 +110,14 @@ public sealed class RouteTableTests : TestKit
     [Fact]
     public async Task Host_restored_from_a_backup_advertises_routes_only_after_the_registry_confirms_it()
     {
-        _table.Tell(OwnRoutesChanged.Instance);
+        _table.Tell(new OwnRoutesChanged());
         await ExpectOwnRoutes();
         _node.View.Update(v => v.Apply(PersistenceIds.Host, new HostStarted(At, Incarnation + 1, "boot", "file 2")));
-        _table.Tell(OwnRoutesChanged.Instance);
+        _table.Tell(new OwnRoutesChanged());
         await _table.Ask<ActorIdentity>(new Identify(null), TimeSpan.FromSeconds(15));
 
         _node.View.Update(v => v.Apply(PersistenceIds.Host, new HostConfirmed(At, 20)));
-        _table.Tell(OwnRoutesChanged.Instance);
+        _table.Tell(new OwnRoutesChanged());
         var advertised = await ExpectOwnRoutes();
         Assert.Equal((20, 0), (advertised.Incarnation, advertised.All.Count));
     }
@@ -130,7 +131,7 @@ public sealed class RouteTableTests : TestKit
         var cluster = CreateTestProbe();
         var restarted = Sys.ActorOf(Props.Create<RouteTableActor>(_node, _reconciler.Ref, cluster.Ref));
 
-        restarted.Tell(OwnRoutesChanged.Instance);
+        restarted.Tell(new OwnRoutesChanged());
         restarted.Tell(observed);
 
         Assert.Single((await cluster.ExpectMsgAsync<OwnRoutes>(WaitTimeout)).All);
@@ -140,7 +141,7 @@ public sealed class RouteTableTests : TestKit
     public async Task Local_routes_are_withdrawn_when_the_parent_goes_down()
     {
         ApplyEvents(new AddressAllocated(At, Ip.Parse("10.1.0.2"), Web, "web", AddressKind.Dynamic));
-        _table.Tell(OwnRoutesChanged.Instance);
+        _table.Tell(new OwnRoutesChanged());
         Assert.Single((await ExpectOwnRoutes()).All);
         _kernel.SetLink("eth0", up: false);
         ObserveKernelState();
@@ -195,7 +196,7 @@ public sealed class RouteTableTests : TestKit
         Catalogue(next);
         changed = await ExpectPeerRoutes();
         Assert.Equal((false, Theirs), (changed.IsFullTable, Assert.Single(changed.Removes).Destination));
-        _table.Tell(ResendPeerRoutes.Instance, _reconciler.Ref); // simulates a reconciler restart
+        _table.Tell(new ResendPeerRoutes(), _reconciler.Ref); // simulates a reconciler restart
         changed = await ExpectPeerRoutes();
         Assert.Equal((true, next), (changed.IsFullTable, Assert.Single(changed.Adds).Destination));
         Sys.EventStream.Publish(_node.ReadModels.Kernel.Current); // no change that affects routes

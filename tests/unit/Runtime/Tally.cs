@@ -32,7 +32,7 @@ internal sealed class TallyDecider : IDecider<Take, Taken, int>
 /// <summary>
 /// The reply to <see cref="Take"/>, with the persisted total and the total seen by the event callback.
 /// </summary>
-internal sealed record TallyReply(Refusal? Refusal, int Stored, int CallbackTotal) : INoSerializationVerificationNeeded;
+internal sealed record TallyReply(Refusal? Refusal, int Stored, int CallbackTotal);
 
 internal sealed class TallyActor(string id) : DeciderActor<TallyDecider, Take, Taken, int>(id)
 {

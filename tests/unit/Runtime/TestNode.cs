@@ -12,13 +12,14 @@ using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.Clustering;
+using IpvlanActors.Runtime.Clustering.Connection;
+using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Commands;
 using IpvlanActors.Runtime.Hosting;
 using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.Networks;
-using IpvlanActors.Runtime.Protocol;
 using IpvlanActors.Runtime.Routes;
+using IpvlanActors.Runtime.State;
 using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Sqlite;
 using Xunit;
@@ -197,9 +198,9 @@ internal sealed class TestNode
         _system.ActorOf(Props.Create<DeadLetterReplyActor>(false), "undelivered");
         await _system
             .ActorOf(Props.Create<CatalogueCacheActor>(Context), "catalogue")
-            .Ask<Done>(CatalogueCacheActor.Load.Instance, WaitTimeout);
+            .Ask<Done>(new CatalogueCacheActor.Load(), WaitTimeout);
         var self = _system.ActorOf(HostActor.Supervised(Context), "host");
-        Assert.IsType<HostState>(await self.Ask<object>(HostActor.Start.Instance, WaitTimeout));
+        Assert.IsType<HostState>(await self.Ask<object>(new HostActor.Start(), WaitTimeout));
         var workers = new NetlinkWorkerPool(
             StartWorker("netlink"),
             [StartWorker("netlink-delete-1"), StartWorker("netlink-delete-2")]

@@ -4,7 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 using IpvlanActors.Client.Security;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Security;
-using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.State;
 using IpvlanActors.Tests.Unit.Remoting;
 using Xunit;
 

@@ -1,7 +1,7 @@
 extern alias cni;
 using System.Text;
 using System.Text.Json;
-using IpvlanActors.Daemon.Journal;
+using IpvlanActors.Daemon.Cli;
 using IpvlanActors.Tests.Unit.Ctl;
 using IpvlanActors.Tests.Unit.Http;
 using Xunit;

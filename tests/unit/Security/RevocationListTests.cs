@@ -2,7 +2,7 @@ using System.Net;
 using Akka.Actor;
 using Akka.Persistence;
 using IpvlanActors.Client.Security;
-using IpvlanActors.Daemon.Checkup;
+using IpvlanActors.Daemon.Health;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime;

@@ -4,7 +4,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using IpvlanActors.Client;
 using IpvlanActors.Client.Messages;
-using IpvlanActors.Daemon.Journal;
+using IpvlanActors.Daemon.Services.Retention;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Telemetry;
 using IpvlanActors.Tests.Unit.Runtime;

@@ -1,4 +1,4 @@
-using IpvlanActors.Daemon.Slaac;
+using IpvlanActors.Daemon.Services.Slaac;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;

@@ -1,7 +1,7 @@
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Tracing;
-using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Clustering.Protocol;
 using Wire = IpvlanActors.Client.Wire;
 
 namespace IpvlanActors.Tests.Unit.Tracing;

@@ -4,7 +4,7 @@ using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Domain.Routes;
-using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.State;
 using IpvlanActors.Runtime.Watching;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;

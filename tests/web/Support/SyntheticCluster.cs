@@ -15,6 +15,7 @@ using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Domain.Routes;
 using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.State;
 using IpvlanActors.Runtime.Watching;
 using Xunit;
 

@@ -1,12 +1,12 @@
+using IpvlanActors.Daemon.Cli;
 using IpvlanActors.Daemon.Config;
-using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Journal;
 using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Journal.Transfer;
 using IpvlanActors.Postgres;
-using IpvlanActors.Runtime.Protocol;
+using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Sqlite;
 using IpvlanActors.Tests.Unit.Clustering;
 using IpvlanActors.Tests.Unit.Runtime;

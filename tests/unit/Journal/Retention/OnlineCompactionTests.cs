@@ -1,10 +1,10 @@
 using System.Net;
 using System.Net.Http.Json;
-using IpvlanActors.Daemon.Checkup;
 using IpvlanActors.Daemon.Config;
+using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Http.Contract;
-using IpvlanActors.Daemon.Journal;
+using IpvlanActors.Daemon.Services.Retention;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Journal.Inspection;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.IO.Compression;
-using IpvlanActors.Daemon.Journal;
+using IpvlanActors.Daemon.Cli;
 using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Journal.Inspection;

@@ -1,0 +1,128 @@
+using Akka.Actor.Setup;
+using Akka.Cluster;
+using Akka.Cluster.Tools.Client;
+using Akka.Cluster.Tools.Singleton;
+using Akka.Configuration;
+using IpvlanActors.Client.Messages;
+using IpvlanActors.Client.Remoting;
+using IpvlanActors.Domain.Feeds;
+using IpvlanActors.Runtime.Clients;
+using IpvlanActors.Runtime.Clustering.Membership;
+using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Clustering.Registry;
+using IpvlanActors.Runtime.Clustering.Replication;
+
+namespace IpvlanActors.Runtime.Clustering.Connection;
+
+/// <summary>This host's cluster connection: the member actor system and its entry-point actors.</summary>
+internal sealed record ClusterSystem(
+    ActorSystem System,
+    IActorRef Node,
+    IActorRef Feeds,
+    IActorRef Relay,
+    IActorRef Membership
+)
+{
+    /// <summary>The same on every host: nodes of clusters with other names refuse each other.</summary>
+    private const string Name = "ipvland";
+
+    /// <param name="supervisor">The local actor that receives membership changes.</param>
+    /// <param name="host">The local actors that receive all other messages from the cluster.</param>
+    public static ClusterSystem Start(
+        Config config,
+        ActorSystemSetup setup,
+        NodeContext node,
+        IActorRef supervisor,
+        ClusterListeners host
+    )
+    {
+        var access = new AccessSetup
+        {
+            IsRevoked = node.ReadModels.IsRevoked,
+            HasRevocationList = () => node.ReadModels.RevocationList.IsKnown,
+            Clock = node.Clock,
+        };
+        var system = ActorSystem.Create(Name, setup.And(access).And(BootstrapSetup.Create().WithConfig(config)));
+
+        var proxy = system.ActorOf(
+            Props.Create<RegistryProxyActor>(node.Clock, ClusterNodeActor.RequestTimeout),
+            "registry-proxy"
+        );
+        var gate = new CatalogueGate(node, host);
+        var clusterNode = system.ActorOf(
+            Props.Create<ClusterNodeActor>(node, supervisor, host, proxy, gate),
+            ClusterNodeActor.Name
+        );
+        Action<Catalogue> onCatalogue = catalogue =>
+        {
+            if (gate.Offer(catalogue))
+                clusterNode.Tell(new ClusterNodeActor.Register());
+        };
+        var store = new Latest<SortedMap<FeedId, Feed>>(SortedMap<FeedId, Feed>.Empty);
+        var feeds = system.ActorOf(Props.Create<FeedsActor>(node.Host, host, store, onCatalogue), FeedsActor.Name);
+        var uplink = system.ActorOf(Props.Create<UplinkActor>(node, host, store, feeds), UplinkActor.Name);
+        var relay = system.ActorOf(Props.Create<RelayActor>(node, store, feeds, uplink), RelayActor.Name);
+        system.ActorOf(Props.Create<HostQueryActor>(node), HostQueryActor.Name);
+        system.EventStream.Subscribe(supervisor, typeof(RosterChanged));
+        if (Cluster.Get(system).SelfRoles.Contains(MemberRoles.Registry))
+            StartRegistry(system, node, feeds);
+        if (host.Commands is { } commands)
+        {
+            ClusterClientReceptionist
+                .Get(system)
+                .RegisterService(
+                    system.ActorOf(Props.Create<ClientApiActor>(node, commands), ClientProtocol.ActorName)
+                );
+        }
+
+        var membership = system.ActorOf(
+            Props.Create<MembershipActor>(node, supervisor, host.Host, uplink),
+            MembershipActor.Name
+        );
+        return new(system, clusterNode, feeds, relay, membership);
+    }
+
+    /// <summary>
+    /// Lets this host exchange data with the cluster after it has passed the compatibility check. Idempotent.
+    /// </summary>
+    public void Admit()
+    {
+        Node.Tell(new Admitted());
+        Feeds.Tell(new Admitted());
+        Relay.Tell(new Admitted());
+    }
+
+    private static void StartRegistry(ActorSystem system, NodeContext node, IActorRef feeds)
+    {
+        system.ActorOf(Props.Create<DeadLetterReplyActor>(true), "undelivered");
+        var registry = RegistryActor.Supervised(node, new ClusterDirectory(system), feeds);
+        var settings = ClusterSingletonManagerSettings.Create(system).WithRole(MemberRoles.Registry);
+        system.ActorOf(
+            ClusterSingletonManager.Props(
+                Props.Create<RegistryGateActor>(node, registry.Props),
+                new RegistryActor.Stop(),
+                settings
+            ),
+            ClusterPaths.RegistryManager
+        );
+    }
+}
+
+/// <summary>
+/// Fails requests that became dead letters because their recipient had stopped. A <see cref="SupervisingActor"/>
+/// handles those for its own child.
+/// </summary>
+internal sealed class DeadLetterReplyActor(bool isClusterSystem) : UntypedActor
+{
+    protected override void PreStart() => Context.System.EventStream.Subscribe(Self, typeof(DeadLetter));
+
+    protected override void OnReceive(object message)
+    {
+        if (message is not DeadLetter letter || letter.Recipient.Path.Name == SupervisingActor.InstanceName)
+            return;
+        if (!isClusterSystem)
+            FailureReplies.Tell(letter.Sender, FailureReplies.ToLocalReply(FailureReplies.Interrupted));
+        else if (letter.Message is IRegistryRequest or ReclaimHostBlocks or CheckedClaim)
+            FailureReplies.Tell(letter.Sender, RegistryRefused.From(FailureReplies.Interrupted));
+    }
+}

@@ -1,0 +1,144 @@
+using Akka.Cluster;
+using Akka.Configuration;
+using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Runtime.Clustering.Membership;
+using IpvlanActors.Runtime.Clustering.Protocol;
+
+namespace IpvlanActors.Runtime.Clustering.Connection;
+
+/// <summary>
+/// Decides whether this host has the registry role. Akka fixes a member's roles when it joins, so each change reopens
+/// the cluster connection. To move the registry (a promotion), the new host rejoins with a role that announces the
+/// move. The old host then rejoins too, and Akka hands the registry over. Runs inside <see cref="ClusterSupervisor"/>.
+/// </summary>
+/// <param name="isShared">The registry is in PostgreSQL, where a promotion only reorders the candidates.</param>
+internal sealed class RegistryPlacement(NodeContext node, ClusterConnection connection, IActorRef host, bool isShared)
+{
+    /// <summary>Whether this host gave up the registry. Kept in memory, so that it works with a full disk.</summary>
+    private bool _hasSteppedDown;
+
+    /// <summary>A pending move of the registry to this host. Cleared once this host has rejoined the cluster.</summary>
+    private Promotion? _pending;
+
+    /// <summary>Sets the registry roles for the next connection.</summary>
+    public Config Apply(Config config)
+    {
+        var state = node.View.Current.Host;
+        var isConfigured = MembershipSettings.HasRegistry(config);
+        var isReplaced = _hasSteppedDown || state.IsReplaced;
+        // A recorded registry move overrides the configured role. Clear it once obsolete, so the setting applies again.
+        if (isShared ? isReplaced || state.Promotion is not null : isReplaced && !isConfigured)
+            host.Tell(new SetRegistryAllowed(IsAllowed: true));
+
+        var promotion = isShared ? _pending : state.Promotion;
+        if ((isReplaced && !isShared) || (promotion is null && !isConfigured))
+            return MembershipSettings.WithRegistryRoles(config);
+        if (_pending is not null && !isShared)
+            config = MembershipSettings.WithoutQuorum(config);
+        string[] promoted = promotion is null ? [] : [MemberRoles.PromotionRole(promotion)];
+        return MembershipSettings.WithRegistryRoles(
+            config,
+            [MemberRoles.Registry, MemberRoles.SupportsHandover, .. promoted]
+        );
+    }
+
+    public void Promote(Promotion promotion)
+    {
+        (_hasSteppedDown, _pending) = (false, promotion);
+        if (connection.IsOpen)
+            connection.Close("this host was promoted and is rejoining to run the registry.", resetBackoff: true);
+    }
+
+    public void Reclaim()
+    {
+        _hasSteppedDown = false;
+        connection.Close(
+            "the registry last ran on this machine, so this host is rejoining to run it.",
+            resetBackoff: true
+        );
+    }
+
+    public void OnRegistryReplaced(RegistryReplaced replaced)
+    {
+        (_hasSteppedDown, _pending) = (true, null);
+        if (replaced.Successor is { } successor)
+            host.Tell(new PersistPromotion(new(node.Now(), successor)), ActorRefs.NoSender);
+        else
+            host.Tell(new SetRegistryAllowed(IsAllowed: false));
+        connection.Close(
+            $"{KnownMembers.HostPort(replaced.ReportedBy)} reports that another host has taken over the registry. "
+                + "Rejoining without the registry role.",
+            resetBackoff: true
+        );
+    }
+
+    /// <summary>Moves the registry to the most recently promoted member. May close the connection.</summary>
+    public void Update(Cluster cluster, Roster roster, Peer self)
+    {
+        _pending = null;
+        var own = MemberRoles.GetPromotion(self);
+        var candidates = roster
+            .Members.Where(m =>
+                m.IsReachable && m.HasRole(MemberRoles.Registry) && m.Status is MemberStatus.Up or MemberStatus.WeaklyUp
+            )
+            .ToList();
+        var (successor, newest) = (default(Peer), own);
+        foreach (var member in candidates.Where(m => m.Host != node.Host))
+        {
+            if (MemberRoles.GetPromotion(member) is { } promotion && promotion.Supersedes(newest))
+                (successor, newest) = (member, promotion);
+        }
+
+        if (successor is not null && isShared)
+            YieldToSuccessor(self, successor, candidates);
+        else if (successor is not null)
+            StepDown(self, newest!);
+        else if (own is not null && !isShared)
+            DownPredecessors(cluster, roster, own);
+    }
+
+    /// <summary>Marks unreachable former registry hosts as down. Until then, the registry cannot start here.</summary>
+    private static void DownPredecessors(Cluster cluster, Roster roster, Promotion own)
+    {
+        foreach (var lost in roster.Members.Where(m => !m.IsReachable && m.HasRole(MemberRoles.Registry)))
+        {
+            if (lost.Status != MemberStatus.Down && own.Supersedes(MemberRoles.GetPromotion(lost)))
+                cluster.Down(lost.Address);
+        }
+    }
+
+    /// <summary>Records another host's promotion, and hands over the registry role if this host still has it.</summary>
+    private void StepDown(Peer self, Promotion promotion)
+    {
+        var hasRegistry = self.HasRole(MemberRoles.Registry);
+        if (hasRegistry || node.View.Current.Host is { IsReplaced: true, Promotion: null })
+            host.Tell(new PersistPromotion(new(node.Now(), promotion)), ActorRefs.NoSender);
+        if (!hasRegistry)
+            return;
+        _hasSteppedDown = true;
+        HandOver();
+    }
+
+    /// <summary>
+    /// Rejoins so that the promoted host becomes the oldest eligible member, which is where Akka runs the registry.
+    /// Older members rejoin youngest first, so that the registry moves only once.
+    /// </summary>
+    private void YieldToSuccessor(Peer self, Peer successor, List<Peer> candidates)
+    {
+        if (
+            self.HasRole(MemberRoles.Registry)
+            && successor.Status == MemberStatus.Up
+            && self.IsOlderThan(successor)
+            && !candidates.Exists(m => self.IsOlderThan(m) && m.IsOlderThan(successor))
+        )
+        {
+            HandOver();
+        }
+    }
+
+    private void HandOver() =>
+        connection.Close(
+            "another host was promoted, so this host is rejoining without the registry.",
+            resetBackoff: true
+        );
+}

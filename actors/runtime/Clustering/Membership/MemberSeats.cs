@@ -1,0 +1,56 @@
+using IpvlanActors.Runtime.Clustering.Protocol;
+
+namespace IpvlanActors.Runtime.Clustering.Membership;
+
+/// <summary>
+/// Decides which hosts are Akka.Cluster members. The limit needs no agreement between hosts, because a few members too
+/// many cost only some traffic. Runs inside <see cref="MembershipActor"/>.
+/// </summary>
+/// <param name="limit">The number of members to aim for.</param>
+/// <param name="vacancyDelay">How long a seat stays vacant before an agent takes it.</param>
+internal sealed class MemberSeats(int limit, TimeSpan vacancyDelay)
+{
+    /// <summary>With fewer members, some agents have only one uplink, so vacancies are filled immediately.</summary>
+    private const int MinMembers = 2;
+
+    private static readonly TimeSpan ApplicantLifetime = TimeSpan.FromSeconds(10);
+
+    private readonly Dictionary<Address, TimeSpan> _applicants = [];
+    private TimeSpan? _vacantSince;
+
+    /// <summary>Records a query from a host that is searching for the cluster.</summary>
+    public void AddApplicant(Address address, TimeSpan now)
+    {
+        foreach (var (expired, _) in _applicants.Where(a => now - a.Value > ApplicantLifetime))
+            _applicants.Remove(expired);
+        _applicants[address] = now;
+    }
+
+    /// <summary>
+    /// Returns whether a host should attach as an agent. If more hosts apply than there are seats, all of them do, and
+    /// <see cref="ShouldTakeSeat"/> fills the vacancies. A restarted member must join, which removes its old instance.
+    /// </summary>
+    public bool IsFull(Roster roster, Address applicant) =>
+        (roster.HasAgents || !roster.HasLegacyMembers)
+        && roster.Members.All(m => m.Address != applicant)
+        && roster
+            .Peers.Where(IsActive)
+            .Select(p => p.Address)
+            .Union(_applicants.Keys.Append(applicant))
+            .Skip(limit)
+            .Any();
+
+    /// <summary>Returns whether this agent should become a member. The oldest agents fill the vacancies.</summary>
+    public bool ShouldTakeSeat(Roster roster, TimeSpan now)
+    {
+        var members = roster.Members.Count(IsActive);
+        _vacantSince = members < limit ? _vacantSince ?? now : null;
+        var vacancies = (now - _vacantSince >= vacancyDelay ? limit : Math.Min(limit, MinMembers)) - members;
+        return roster
+            .Peers.Where(p => p.IsAgent && IsActive(p) && roster.FindOlderDuplicate(p) is null)
+            .Take(vacancies)
+            .Contains(roster.Self);
+    }
+
+    private static bool IsActive(Peer peer) => peer is { Host: not null, IsReachable: true, IsStaying: true };
+}

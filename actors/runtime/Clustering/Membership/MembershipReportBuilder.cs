@@ -1,0 +1,106 @@
+using Akka.Cluster;
+using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Runtime.Clustering.Protocol;
+
+namespace IpvlanActors.Runtime.Clustering.Membership;
+
+/// <summary>
+/// Describes this host's cluster state, for peers and for deciding whether to join or form a cluster.
+/// </summary>
+internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster, MembershipSettings settings)
+{
+    private readonly ClusterRoster _roster = ClusterRoster.Get(cluster.System);
+    private (ImmutableArray<KnownMember> Source, ImmutableArray<string> Result) _addresses;
+
+    /// <summary>Whether this host is in a cluster, as a member or an agent.</summary>
+    private bool IsMember => _roster.Current.Self is not null;
+
+    /// <summary>No seeds are configured, and the registry has never moved to or from this host.</summary>
+    private bool IsStandalone => settings.IsSingle && node.View.Current.Host is { IsReplaced: false, Promotion: null };
+
+    private bool IsNew =>
+        !node.View.Current.Host.HasHadPeers && KnownMembers.GetAll(node.ReadModels).All(m => m.Host == node.Host);
+
+    /// <summary>Returns whether either host lists the other among its seeds or known cluster members.</summary>
+    public bool IsListed(Address peer, MembershipReport report) =>
+        report.RecipientIsKnown || GetPeerAddresses().Contains(peer.ToString());
+
+    /// <summary>Addresses where hosts of this cluster may be.</summary>
+    public ImmutableArray<string> GetPeerAddresses()
+    {
+        var known = KnownMembers.GetAll(node.ReadModels);
+        if (known != _addresses.Source)
+            _addresses = (known, [.. ToAddresses(known)]);
+        return _addresses.Result;
+    }
+
+    private IEnumerable<string> ToAddresses(ImmutableArray<KnownMember> known) =>
+        known
+            .Where(m => m.Address.Length > 0 && !(m.Host == node.Host && IsNew))
+            .Select(m => MembershipSettings.ToAkkaAddress(m.Address, cluster.SelfAddress))
+            .Concat(settings.Seeds)
+            .Distinct()
+            .Where(a => a != cluster.SelfAddress.ToString());
+
+    /// <param name="promise">This host's vote for the host that should re-form the cluster, or default if none.</param>
+    public SearchFacts BuildSearchFacts(HostId promise)
+    {
+        var own = Build(promise, null);
+        var isRegistryShared = settings.HasResolver; // the registry's journal is in a database
+        return new(own, IsStandalone ? [] : GetPeerAddresses(), MayForm: own.KnownHosts.Length > 0)
+        {
+            IsNew = IsNew,
+            IgnoresQuorum = settings.IgnoresQuorum,
+            TieBreaker =
+                settings.OwnsRegistry ? node.Host
+                : isRegistryShared ? own.KnownHosts.Order().FirstOrDefault()
+                : default,
+        };
+    }
+
+    /// <param name="promise">This host's vote for the host that should re-form the cluster, or default if none.</param>
+    /// <param name="recipient">The address of the peer that will receive the report, if any.</param>
+    /// <param name="instance">The recipient's instance ID, or null if unknown.</param>
+    public MembershipReport Build(HostId promise, Address? recipient, int? instance = null)
+    {
+        var (roster, models) = (_roster.Current, node.ReadModels);
+        var (memory, catalogue) = (models.View.Current.Host.Cluster, models.Catalogue.Current);
+        var members = roster.Self is null ? [] : roster.Members.RemoveAll(m => m.Host is null);
+        var isAgent = roster.Self is { IsAgent: true };
+        var remembered = KnownMembers.GetAll(models);
+        var isFounder = settings.IsFounder(cluster.SelfAddress);
+        var mayForm = remembered.IsEmpty ? memory is null && isFounder : !IsNew || isFounder;
+        // A formerly standalone host reports the oldest possible state, so that it loses the election to hosts that are
+        // re-forming their existing cluster.
+        var (term, version) = IsNew && !IsMember ? (0, 0) : (memory?.Term ?? 0, catalogue.Version);
+        if (catalogue.Cluster != default && catalogue.Cluster != memory?.Id)
+            version = 0; // a merge is in progress, and the catalogue is still the previous cluster's
+        ImmutableArray<HostId> known = [.. remembered.Select(m => m.Host).Append(node.Host).Distinct()];
+        return new(node.Host, memory?.Id ?? default, term, version)
+        {
+            KnownHosts = mayForm ? known : [],
+
+            // Released hosts join through the peer with the highest count, which must not be an agent.
+            ReachableCount = isAgent ? 1 : members.Count(m => m.IsReachable),
+            IsAgent = isAgent,
+            Referrals = isAgent ? [.. _roster.Uplinks.Select(a => a.ToString())] : [],
+            Registry = members.IsEmpty ? default : roster.Registry?.Host ?? default,
+            OldestMember = members.FirstOrDefault()?.Address.ToString() ?? "",
+            RegistryMachine = memory?.Term == term ? memory.RegistryMachine : "",
+            Promise = promise,
+            IsAlone = known.Length == 1 && members.Length <= 1 && !roster.HasAgents,
+            Roles = string.Join(' ', cluster.SelfRoles.Where(MemberRoles.MustMatch).Order(StringComparer.Ordinal)),
+            IsPristine =
+                known.Length == 1
+                && catalogue.Revoked.IsEmpty
+                && catalogue.Networks.IsEmpty
+                && models.View.Current.Networks.IsEmpty,
+            InstanceId = cluster.SelfUniqueAddress.Uid,
+            RecipientIsKnown =
+                !members.IsEmpty && recipient is not null && GetPeerAddresses().Contains(recipient.ToString()),
+            RecipientIsMember = members.Any(m =>
+                m.Address == recipient && m.Status != MemberStatus.Down && (instance is null || m.Id.Uid == instance)
+            ),
+        };
+    }
+}

@@ -1,0 +1,234 @@
+using System.Diagnostics;
+using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Recovery;
+using IpvlanActors.Runtime.Clustering.Connection;
+using IpvlanActors.Runtime.Clustering.Membership;
+
+namespace IpvlanActors.Runtime.Clustering.Merge;
+
+/// <summary>
+/// Tracks other clusters that this host has detected, and periodically previews a merge with each. Starts the merge if
+/// it needs no operator command, and otherwise reports a conflict. Runs inside <see cref="ClusterSupervisor"/>.
+/// </summary>
+internal sealed class ClusterMergeCoordinator(
+    NodeContext node,
+    ClusterConnection connection,
+    ClusterConnectionStarter start,
+    MergeJournal journal,
+    bool autoMerge,
+    IActorRef supervisor,
+    ILoggingAdapter log
+)
+{
+    /// <summary>Hosts query each other twice a second, so a contact that is silent for this long is gone.</summary>
+    private static readonly TimeSpan ContactTimeout = TimeSpan.FromSeconds(10);
+
+    private static readonly TimeSpan SurveyInterval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan IntervalPerHost = TimeSpan.FromMilliseconds(250);
+
+    private readonly Dictionary<string, (Guid Cluster, long At)> _contacts = [];
+    private readonly Dictionary<Guid, MergeCandidate> _candidates = [];
+    private StartMerge? _merge;
+    private bool _isCommitted;
+
+    /// <summary>Whether this host is alone, has no registry, and is waiting to merge with another cluster.</summary>
+    public bool IsWaitingAlone =>
+        _merge is null
+        && _candidates.Values.Any(m => m.Check is { Own.IsAlone: true, MustFollow: false })
+        && node.ReadModels.Cluster.Current.Registry is null;
+
+    private MergeSurvey? Survey => connection.IsOpen ? new(node, connection.Cluster!.System) : null;
+
+    public void OnClusterDetected(OtherCluster other)
+    {
+        _contacts[other.Address] = (other.Id, Stopwatch.GetTimestamp());
+        if (!_candidates.TryGetValue(other.Id, out var candidate))
+            _candidates[other.Id] = candidate = new();
+        candidate.IsListed |= other.IsListed;
+        var interval = SurveyInterval + (IntervalPerHost * (candidate.Check?.Other.KnownHosts.Length ?? 0));
+        if (candidate.IsSurveying || (candidate.SurveyedAt is { } at && Stopwatch.GetElapsedTime(at) < interval))
+            return;
+        candidate.IsSurveying = true;
+        var (survey, empty) = (Survey!, new SurveyCompleted(candidate, other.Address));
+        Task.Run(() => RunSurvey(survey, empty)).PipeTo(supervisor, failure: e => empty with { Failure = e });
+    }
+
+    public void Handle(IMergeMessage message, IActorRef replyTo)
+    {
+        switch (message)
+        {
+            case GetMergeState:
+                var contacts = _contacts.OrderByDescending(c => c.Value.At).DistinctBy(c => c.Value.Cluster);
+                replyTo.Tell(new MergeState(Survey, [.. contacts.Select(c => c.Key)], _merge is not null));
+                break;
+            case StartMerge merge:
+                Start(merge, replyTo);
+                break;
+            case SurveyCompleted surveyed:
+                OnSurveyCompleted(surveyed);
+                break;
+            case Committed { Failure: { } failure }:
+                log.Error("failed to write the cluster merge to the journal: {Reason}", failure.Text);
+                _merge = null;
+                replyTo.Tell(failure);
+                break;
+            case Committed:
+                _isCommitted = true;
+                _contacts.Clear();
+                replyTo.Tell(Done.Instance);
+                break;
+        }
+
+        Update();
+    }
+
+    /// <summary>Announces this cluster to all hosts of each detected cluster, even those that are not seeds.</summary>
+    public void Announce()
+    {
+        foreach (var candidate in _candidates.Values)
+        {
+            if (connection.IsOpen && candidate is { IsListed: true, Check: { Own.IsMember: true } check })
+                connection.Cluster!.Membership.Tell(new Announce([.. check.Target[0].Members.Select(m => m.Address)]));
+            candidate.IsListed = false;
+        }
+    }
+
+    /// <summary>
+    /// Forgets other clusters' hosts that went silent or joined this cluster, and publishes the remaining conflicts.
+    /// </summary>
+    public void Update()
+    {
+        var (models, own) = (node.ReadModels, node.View.Current.Host.Cluster?.Id ?? default);
+        var members = models.Cluster.Current.Members.Where(m => m.Reachable);
+        foreach (var (address, (cluster, at)) in _contacts)
+        {
+            if (
+                Stopwatch.GetElapsedTime(at) > ContactTimeout
+                || (cluster != default && cluster == own)
+                || members.Any(m => KnownMembers.HostPort(m.Address) == address)
+            )
+            {
+                _contacts.Remove(address);
+            }
+        }
+
+        foreach (var expired in _candidates.Keys.Except(_contacts.Values.Select(c => c.Cluster)).ToList())
+            _candidates.Remove(expired);
+        if (_isCommitted && members.Any() && models.Compared.Current.Includes(own, 1))
+            (_merge, _isCommitted) = (null, false);
+
+        ImmutableList<Conflict> conflicts = _merge is null
+            ? [.. _candidates.Values.Select(m => m.Conflict).OfType<Conflict>()]
+            : [MergeConflictFactory.InProgress(node, _merge)];
+        if (!conflicts.SequenceEqual(models.ClusterConflicts.Current))
+            models.ClusterConflicts.Current = conflicts;
+    }
+
+    /// <summary>
+    /// Previews a merge with another cluster, outside the actor. Queries all hosts only for an automatic merge.
+    /// </summary>
+    private async Task<SurveyCompleted> RunSurvey(MergeSurvey survey, SurveyCompleted result)
+    {
+        if (await survey.QueryContact(result.Address) is not { } check)
+            return result;
+        if (MayJoin(check))
+            check = await survey.AddPeerReports(check);
+        return result with { Check = check, Preview = MergePreview.Compute(node.Now(), check.Target, check.Joining) };
+    }
+
+    private bool MayJoin(MergeCheck check) => check.MustFollow || (autoMerge && check.IsAutomatic);
+
+    private void OnSurveyCompleted(SurveyCompleted result)
+    {
+        var (candidate, check) = (result.MergeCandidate, result.Check);
+        (candidate.IsSurveying, candidate.SurveyedAt) = (false, Stopwatch.GetTimestamp());
+        if (result.Failure is not null && connection.IsOpen)
+            log.Error(result.Failure, "failed to preview a merge with the cluster at {Address}", result.Address);
+        if (_merge is not null || !_candidates.ContainsValue(candidate) || check is { IsSameCluster: true })
+            return;
+
+        candidate.Check = check ?? candidate.Check;
+        var shared = check is { IsUnsettled: false } ? result.Preview!.Shared : candidate.Conflict?.Prefixes ?? [];
+        var refusals =
+            check is null ? [MergeSurvey.Unreachable(result.Address)]
+            : MayJoin(check) ? check.Evaluate(result.Preview!)
+            : [];
+        if (check is not null && MayJoin(check) && refusals.IsEmpty)
+        {
+            Start(new(check, shared, node.Now()), ActorRefs.Nobody);
+            return;
+        }
+
+        var conflict = MergeConflictFactory.NotMerged(node, result.Address, check, shared, refusals);
+        if (candidate.Conflict is null)
+            log.Warning("{Conflict} {Advice}", conflict.Text, conflict.Advice);
+        candidate.Conflict = conflict;
+    }
+
+    private void Start(StartMerge merge, IActorRef replyTo)
+    {
+        var own = merge.Check.Own;
+        var isStale =
+            own.Cluster != (node.View.Current.Host.Cluster?.Id ?? default)
+            || (
+                own.IsAlone && node.ReadModels.Cluster.Current.Members.Any(m => m is { IsSelf: false, Host: not null })
+            );
+        if (!connection.IsOpen || isStale)
+        {
+            replyTo.Tell(
+                _merge?.Check.Other.Cluster == merge.Check.Other.Cluster
+                    ? Done.Instance
+                    : new Refusal(RefusalCodes.NotReady, "this host's cluster changed during the preview. Retry.")
+            );
+            return;
+        }
+
+        (_merge, _isCommitted) = (merge, false);
+        start.Reopen($"this host is merging into the cluster at {merge.Check.Address}.", async () =>
+            supervisor.Tell(new Committed(await journal.Commit(merge)), replyTo)
+        );
+    }
+
+    private sealed class MergeCandidate
+    {
+        public bool IsListed { get; set; }
+
+        public bool IsSurveying { get; set; }
+
+        public long? SurveyedAt { get; set; }
+
+        public MergeCheck? Check { get; set; }
+
+        public Conflict? Conflict { get; set; }
+    }
+
+    private sealed record SurveyCompleted(
+        MergeCandidate MergeCandidate,
+        string Address,
+        MergeCheck? Check = null,
+        MergePreview? Preview = null,
+        Exception? Failure = null
+    ) : IMergeMessage;
+
+    private sealed record Committed(Refusal? Failure) : IMergeMessage;
+}
+
+/// <summary>A message that <see cref="ClusterSupervisor"/> passes to <see cref="ClusterMergeCoordinator"/>.</summary>
+internal interface IMergeMessage;
+
+/// <summary>Requests the <see cref="MergeState"/>.</summary>
+internal sealed record GetMergeState : IMergeMessage;
+
+/// <param name="Survey">Fetches host state for a merge preview. Null while the cluster connection is closed.</param>
+/// <param name="Contacts">One address for each other cluster that this host sees.</param>
+internal sealed record MergeState(MergeSurvey? Survey, ImmutableArray<string> Contacts, bool IsMerging);
+
+/// <summary>Starts an approved cluster merge. Replies once the merge is journaled or has been refused.</summary>
+internal sealed record StartMerge(MergeCheck Check, ImmutableArray<Prefix> Shared, Stamp Stamp)
+    : IMergeMessage,
+        IRequest<Done>;
+
+/// <summary>Asks the host actor to persist which cluster this host belongs to after two clusters merge.</summary>
+/// <param name="Registry">Where the registry runs from now on, or null if this host's role does not change.</param>
+internal sealed record PersistMerge(RememberCluster Cluster, Promotion? Registry) : IRequest<Done>;

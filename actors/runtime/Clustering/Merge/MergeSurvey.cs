@@ -1,0 +1,127 @@
+using System.Runtime.Serialization;
+using Akka.Cluster;
+using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Domain.Feeds;
+using IpvlanActors.Domain.Recovery;
+using IpvlanActors.Runtime.Clustering.Compatibility;
+using IpvlanActors.Runtime.Clustering.Connection;
+using IpvlanActors.Runtime.Clustering.Membership;
+using IpvlanActors.Runtime.Clustering.Protocol;
+
+namespace IpvlanActors.Runtime.Clustering.Merge;
+
+/// <summary>
+/// Fetches the state of both clusters' hosts for a merge preview, without joining or changing anything. All addresses
+/// have the form host:port.
+/// </summary>
+internal sealed class MergeSurvey(NodeContext node, ActorSystem system)
+{
+    private const int MaxRestarts = 5;
+    private const int MaxAttempts = 3;
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
+
+    private readonly Cluster _cluster = Cluster.Get(system);
+    private readonly MembershipSettings _settings = MembershipSettings.From(system.Settings.Config);
+
+    public string Self => KnownMembers.HostPort(_cluster.SelfAddress.ToString());
+
+    public static Refusal Unreachable(string address) =>
+        new(
+            RefusalCodes.HostUnreachable,
+            $"failed to fetch the cluster state from {address}. Check that ipvland is running there, that the address "
+                + "exactly matches its ipvland.cluster.bind and port, that it can reach this host's "
+                + "ipvland.cluster.bind address, and that both hosts trust the same CA."
+        );
+
+    /// <summary>Queries this host and one host of the other cluster. Returns null if either does not respond.</summary>
+    public async Task<MergeCheck?> QueryContact(string address)
+    {
+        if (await FetchReport(address) is not { } contact || await FetchReport(Self) is not { } self)
+            return null;
+
+        // Omit this host's cluster ID, so that the queried host does not warn about a second cluster.
+        var query = new MembershipQuestion(new(node.Host, default, 0, 0), TimeSpan.Zero);
+        var other = (await Ask<MembershipAnswer>(address, MembershipActor.Name, query))?.Report;
+        if (other is null && !contact.IsLegacy)
+            return null;
+        other ??= new(contact.Host, default, 0, 0) { ReachableCount = 1 }; // early builds have no membership actor
+        var own = new MembershipReportBuilder(node, _cluster, _settings).Build(default, null);
+        return new(address, own, other, [self], [contact])
+        {
+            Self = Self,
+            Seeds = _settings.IsSingle ? [] : [.. _settings.Seeds.Select(KnownMembers.HostPort)],
+            OwnsRegistry = _settings.OwnsRegistry,
+            Incompatibility =
+                other.Roles.Length == 0
+                    ? null
+                    : MemberCompatibility.FindMismatch(GetCapabilities(Self, own), [GetCapabilities(address, other)]),
+        };
+    }
+
+    /// <summary>Adds the reports of all other reachable hosts of both clusters.</summary>
+    public async Task<MergeCheck> AddPeerReports(MergeCheck check)
+    {
+        var sides = await Task.WhenAll(WithPeers(check.Joining[0], check), WithPeers(check.Target[0], check));
+
+        // During a merge, both clusters may list the same host. Use the cluster ID that the host itself reports.
+        var joining = sides[0].RemoveAll(r => !r.IsLegacy && r.Catalogue.Cluster != sides[0][0].Catalogue.Cluster);
+        var target = sides[1]
+            .RemoveAll(r => r.Host != check.Target[0].Host && !r.IsLegacy && joining.Any(j => j.Host == r.Host));
+        return check with { Joining = joining, Target = target };
+    }
+
+    /// <summary>Returns a host's report, or null if it does not deliver a readable one.</summary>
+    public async Task<HostReport?> FetchReport(string address)
+    {
+        var assembly = FeedReassembler.Empty;
+        for (var restarts = 0; restarts < MaxRestarts; )
+        {
+            var request = new HostReportRequest(assembly.Parts.Count) { IsDetailed = true };
+            if (await Ask<HostReportPart>(address, ClusterNodeActor.Name, request) is not var (host, part))
+                return null;
+            (assembly, var delta) = assembly.Add(part, HostReportParts.MaxItems);
+            try
+            {
+                if (delta is not null)
+                    return HostReportParts.Assemble(host, delta);
+            }
+            catch (SerializationException)
+            {
+                return null;
+            }
+
+            if (assembly.Parts.Count <= request.Part) // another caller made the host take a new report
+                restarts++;
+        }
+
+        return null;
+    }
+
+    private static MemberCapabilities GetCapabilities(string address, MembershipReport report) =>
+        new(address, [.. report.Roles.Split(' ')]);
+
+    private async Task<ImmutableArray<HostReport>> WithPeers(HostReport first, MergeCheck check)
+    {
+        // This host is still listed at its previous address after enrolling, and querying that would time out.
+        var addresses = first.Members.Where(m => m.Host != node.Host).Select(m => m.Address);
+        var reports = await Task.WhenAll(addresses.Except(["", Self, check.Address]).Select(FetchReport));
+        var peers = reports.OfType<HostReport>().Where(r => first.Members.Any(m => m.Host == r.Host));
+        return [.. peers.Prepend(first).DistinctBy(r => r.Host)];
+    }
+
+    /// <summary>Retries, because remoting drops messages for a few seconds after a connection has failed.</summary>
+    private async Task<T?> Ask<T>(string address, string actor, object request)
+        where T : class
+    {
+        var path = $"{MembershipSettings.ToAkkaAddress(address, _cluster.SelfAddress)}/user/{actor}";
+        for (var attempt = 0; attempt < MaxAttempts && !_cluster.IsTerminated; attempt++)
+        {
+            var reply = system.ActorSelection(path).Ask<object>(request, Timeout);
+            await ((Task)reply).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (reply.IsCompletedSuccessfully)
+                return await reply as T;
+        }
+
+        return null;
+    }
+}

@@ -1,0 +1,219 @@
+using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Domain.Feeds;
+
+namespace IpvlanActors.Runtime.Clustering.Protocol;
+
+/// <summary>A request to the registry.</summary>
+public interface IRegistryRequest : IClusterMessage
+{
+    Stamp Stamp { get; }
+}
+
+/// <summary>A request whose reply is a <typeparamref name="TReply"/> or <see cref="RegistryRefused"/>.</summary>
+public interface IRegistryRequest<TReply> : IRegistryRequest, IRequest<TReply>
+    where TReply : IClusterMessage;
+
+/// <summary>Registers a host. Repeated in case the registry loses state.</summary>
+/// <param name="Incarnation">The host's start count.</param>
+/// <param name="SeenVersion">The highest version of the registry's state that the host has seen, or 0.</param>
+/// <param name="MustConfirm">The host's journal was copied, moved or restored, and is not confirmed yet.</param>
+/// <param name="InstanceId">Unique per start. Distinguishes journal copies with the same start count.</param>
+public sealed record RegisterHostRequest(
+    Stamp Stamp,
+    string Name,
+    long Incarnation = 0,
+    long SeenVersion = 0,
+    bool MustConfirm = false,
+    Guid InstanceId = default
+) : IRegistryRequest<HostKnown>
+{
+    /// <inheritdoc cref="HostRegistered.Machine"/>
+    public string Machine { get; init; } = "";
+
+    /// <summary>The ID of the cluster whose state the host last received, or an empty GUID if unknown.</summary>
+    public Guid Cluster { get; init; }
+
+    /// <summary>The host has state that the registry lacks, which the registry must fetch and merge first.</summary>
+    public bool NeedsMerge { get; init; }
+
+    /// <inheritdoc cref="HostRegistered.FollowsUpdates"/>
+    public bool FollowsUpdates { get; init; }
+}
+
+/// <summary>Restores a removed network: see <see cref="RecoverNetwork"/>.</summary>
+public sealed record RecoverNetworkRequest(Stamp Stamp, NetworkId Removed, NetworkId Network)
+    : IRegistryRequest<NetworkGranted>;
+
+/// <summary>Creates a network.</summary>
+public sealed record CreateNetworkRequest(
+    Stamp Stamp,
+    NetworkId Network,
+    NetworkSpec Spec,
+    ImmutableArray<Prefix> Avoid
+) : IRegistryRequest<NetworkGranted>
+{
+    /// <inheritdoc cref="ReserveNetwork.Pools"/>
+    public DefaultPools Pools { get; init; } = DefaultPools.Standard;
+}
+
+/// <summary>Removes a network. Replies once all its blocks are released.</summary>
+public sealed record RemoveNetworkRequest(Stamp Stamp, NetworkId Network) : IRegistryRequest<NetworkGone>
+{
+    /// <summary>The revision that the network must have, or null for any. Version 0.9 has no revisions.</summary>
+    public long? ExpectedRevision { get; init; }
+}
+
+/// <summary>Requests an address block.</summary>
+/// <param name="SeenEpoch">
+/// The registry numbers a network's block assignments in order. This is the highest number the host has received.
+/// </param>
+public sealed record ClaimBlockRequest(
+    Stamp Stamp,
+    NetworkId Network,
+    Prefix Subnet,
+    Ip? RequestedAddress,
+    long SeenEpoch = 0
+) : IRegistryRequest<BlockGranted>;
+
+/// <summary>Releases blocks that the host has durably stopped allocating from.</summary>
+public sealed record ReleaseBlocksRequest(Stamp Stamp, NetworkId Network, ImmutableArray<Claim> Claims)
+    : IRegistryRequest<BlocksReleased>
+{
+    /// <summary>Limits a message to about 30 KB. Much larger ones delay heartbeats or are silently dropped.</summary>
+    public const int MaxClaims = 1_000;
+}
+
+/// <summary>Declares a host permanently lost.</summary>
+public sealed record ForgetHostRequest(Stamp Stamp, HostId Host) : IRegistryRequest<HostGone>;
+
+/// <summary>Removes the sending host from the cluster, after it has released its address blocks.</summary>
+public sealed record LeaveClusterRequest(Stamp Stamp) : IRegistryRequest<HostGone>;
+
+/// <summary>Revokes or restores a certificate or token holder's access on all hosts.</summary>
+/// <param name="Holder">See <see cref="AccessRevoked.Holder"/>.</param>
+public sealed record ChangeAccessRequest(Stamp Stamp, string Holder, bool IsRevoked) : IRegistryRequest<AccessChanged>;
+
+/// <param name="Version">The first version of the registry's state that includes the change.</param>
+public sealed record AccessChanged(long Version) : IClusterMessage;
+
+/// <param name="Version">The version of the registry's state at the time of the reply.</param>
+/// <param name="LaterIncarnation">
+/// The start count of another process that registered with this host's ID, if it is at least this host's. Otherwise 0.
+/// </param>
+/// <param name="At">The registry's clock time, or null if not reported. Informational only.</param>
+public sealed record HostKnown(HostId Host, long Version = 0, long LaterIncarnation = 0, DateTimeOffset? At = null)
+    : IClusterMessage
+{
+    /// <summary>The cluster ID, or an empty GUID if the registry runs an older version without cluster IDs.</summary>
+    public Guid Cluster { get; init; }
+
+    /// <summary>The registry's generation number, incremented each time a new registry takes over.</summary>
+    public long Term { get; init; }
+
+    /// <inheritdoc cref="ClusterMemory.RegistryMachine"/>
+    public string RegistryMachine { get; init; } = "";
+}
+
+/// <summary>
+/// Asks a host that the sender does not see as a member which cluster it is in. The reply is
+/// <see cref="MembershipAnswer"/>.
+/// </summary>
+/// <param name="At">The send time on the sender's clock.</param>
+public sealed record MembershipQuestion(MembershipReport Report, TimeSpan At) : IClusterMessage;
+
+/// <param name="At">The time copied from the query.</param>
+public sealed record MembershipAnswer(MembershipReport Report, TimeSpan At) : IClusterMessage;
+
+/// <param name="Spec">The requested specification, with a default subnet filled in if needed.</param>
+/// <param name="Version">The first version of the registry's state that includes the network.</param>
+public sealed record NetworkGranted(NetworkId Network, NetworkSpec Spec, DateTimeOffset Created, long Version)
+    : IClusterMessage;
+
+public sealed record NetworkGone(NetworkId Network) : IClusterMessage;
+
+public sealed record BlockGranted(NetworkId Network, Prefix Block, long Epoch) : IClusterMessage
+{
+    /// <summary>
+    /// The block's previous owner, which may still use addresses in it. Null if there was none, or if the registry's
+    /// version is too old to report it.
+    /// </summary>
+    public HostId? PreviousOwner { get; init; }
+}
+
+public sealed record BlocksReleased(NetworkId Network) : IClusterMessage;
+
+/// <summary>The host is no longer registered and owns nothing.</summary>
+public sealed record HostGone(HostId Host) : IClusterMessage;
+
+public sealed record RegistryRefused(Refusal Reason) : IClusterMessage, IRefusalReply
+{
+    public static RegistryRefused From(Refusal reason) => new(reason);
+}
+
+/// <summary>
+/// Asks a host to release all its blocks of a network that is being removed. The reply is
+/// <see cref="BlocksSurrendered"/>.
+/// </summary>
+public sealed record SurrenderRequest(NetworkId Network) : IClusterMessage;
+
+/// <param name="Refusal">Why the host refused to release its address blocks, or null on success.</param>
+public sealed record BlocksSurrendered(NetworkId Network, HostId Host, Refusal? Refusal) : IClusterMessage
+{
+    /// <summary>The block assignments released by this request. Others may have been released earlier.</summary>
+    public ImmutableArray<Claim> Claims { get; init; } = [];
+}
+
+/// <summary>
+/// Asks the host whose block contains an address to lend that address to another host. The reply is
+/// <see cref="AddressLoan"/>.
+/// </summary>
+public sealed record LendRequest(NetworkId Network, Ip Address, HostId To, long Epoch) : IClusterMessage;
+
+/// <summary>
+/// Asks a host to give up an unused address that it has borrowed, or owns as a block of one address. The reply is
+/// <see cref="BlocksSurrendered"/>. Version 0.9 and older do not reply, and return unused loans after their cooldown.
+/// </summary>
+public sealed record RecallRequest(NetworkId Network, Ip Address) : IClusterMessage;
+
+/// <param name="Refusal">
+/// Why the address's owner refused to let another host use it, or null if it agreed and journaled that.
+/// </param>
+public sealed record AddressLoan(NetworkId Network, Ip Address, long Epoch, Refusal? Refusal) : IClusterMessage;
+
+/// <summary>
+/// Requests a host's report for recovery: its copy of the catalogue, and the blocks and addresses it holds.
+/// It is sent in parts, because a large message would delay heartbeats on the same connection. The reply is
+/// <see cref="HostReportPart"/>.
+/// </summary>
+/// <param name="Part">The zero-based index of the requested part.</param>
+public sealed record HostReportRequest(int Part) : IClusterMessage
+{
+    /// <summary>
+    /// Whether to reply in the detailed format. Callers up to version 0.9 read only the older format, a network list.
+    /// </summary>
+    public bool IsDetailed { get; init; }
+}
+
+/// <param name="Part">
+/// One chunk of the state that a host sends for registry recovery: its cached cluster state, blocks and addresses. If
+/// the requested part does not exist, the host starts over and returns part 0.
+/// </param>
+public sealed record HostReportPart(HostId Host, FeedPart Part) : IClusterMessage;
+
+/// <summary>
+/// The cluster's full list of networks, hosts and block owners. Used within a host and as a reply; replication between
+/// hosts sends deltas instead.
+/// </summary>
+public sealed record CatalogueUpdate(Catalogue Catalogue) : IClusterMessage;
+
+/// <summary>Requests all networks, hosts and block owners. The reply is <see cref="CatalogueUpdate"/>.</summary>
+public sealed record CatalogueRequest : IClusterMessage;
+
+/// <summary>Actor names and paths that other hosts, including released versions, depend on.</summary>
+internal static class ClusterPaths
+{
+    public const string RegistryManager = "registry";
+
+    /// <summary>Resolves only on the host that runs the registry.</summary>
+    public const string Registry = "/user/" + RegistryManager + "/singleton";
+}

@@ -1,0 +1,68 @@
+using System.Buffers.Binary;
+using System.Runtime.Serialization;
+using Google.Protobuf;
+using IpvlanActors.Domain.Feeds;
+using IpvlanActors.Domain.Recovery;
+using IpvlanActors.Runtime.Clustering.Protocol.Mapping;
+
+namespace IpvlanActors.Runtime.Clustering.Protocol;
+
+/// <summary>Splits a host's state report into chunks in the replication format, and reassembles it.</summary>
+internal static class HostReportParts
+{
+    public const int MaxItems = 1_000_000;
+
+    private const byte HoldingsTag = (byte)'o';
+    private const int ChunkBytes = 16 * 1024;
+
+    public static ImmutableArray<HostReportPart> Split(HostReport report) =>
+        Split(
+            report.Host,
+            report.Catalogue,
+            report.ToProto().ToByteArray().Chunk(ChunkBytes).DefaultIfEmpty([]).Select(ToFeedItem)
+        );
+
+    /// <summary>Splits a report in the format of version 0.9 and older.</summary>
+    public static ImmutableArray<HostReportPart> Split(HostId host, Catalogue catalogue) => Split(host, catalogue, []);
+
+    /// <exception cref="SerializationException">The report is not readable by this version.</exception>
+    public static HostReport Assemble(HostId host, FeedDelta delta)
+    {
+        var catalogue = CatalogueItems.Apply(Catalogue.Empty, delta.To, delta.Changes);
+        var chunks = delta
+            .Changes.Where(c => c.Key.Span is [HoldingsTag, _, _, _, _])
+            .OrderBy(c => BinaryPrimitives.ReadInt32BigEndian(c.Key.Span[1..]))
+            .ToList();
+        return chunks.Count == 0
+            ? HostReport.FromLegacy(host, catalogue)
+            : CatalogueItems
+                .Parse(
+                    Wire.Holdings.Parser,
+                    Octets.CopyFrom([.. chunks.SelectMany(c => c.Value?.Span.ToArray() ?? [])])
+                )
+                .ToDomain(host, catalogue);
+    }
+
+    private static FeedChange ToFeedItem(byte[] chunk, int index)
+    {
+        Span<byte> key = [HoldingsTag, 0, 0, 0, 0];
+        BinaryPrimitives.WriteInt32BigEndian(key[1..], index);
+        return new(Octets.CopyFrom(key), Octets.CopyFrom(chunk));
+    }
+
+    private static ImmutableArray<HostReportPart> Split(
+        HostId host,
+        Catalogue catalogue,
+        IEnumerable<FeedChange> holdings
+    )
+    {
+        var items = CatalogueItems.Diff(Catalogue.Empty, catalogue).AddRange(holdings);
+        var digest = new FeedDigest(new(0, catalogue.Version), items.Length, FeedContent.Empty.With(items).Hash);
+        return
+        [
+            .. FeedPart
+                .Split(FeedId.Catalogue, digest, new(0, 0, catalogue.Version, items))
+                .Select(part => new HostReportPart(host, part)),
+        ];
+    }
+}

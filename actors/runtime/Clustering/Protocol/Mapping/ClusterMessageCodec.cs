@@ -1,0 +1,98 @@
+using System.Collections.Frozen;
+using Google.Protobuf;
+
+namespace IpvlanActors.Runtime.Clustering.Protocol.Mapping;
+
+/// <summary>Serializes one type of cluster message.</summary>
+/// <param name="Manifest">
+/// The type's permanent ID on the wire. An incompatible encoding needs a new ID. Do not reuse RQ1, RU1, VM1, VK1 or
+/// WI1, which protocol versions 1 and 2 used.
+/// </param>
+internal sealed record ClusterMessageCodec(
+    string Manifest,
+    Type Type,
+    Func<object, IMessage> Write,
+    Func<byte[], object> Read
+)
+{
+    public static IReadOnlyList<ClusterMessageCodec> All { get; } =
+    [
+        Create("RH1", Wire.RegisterHostRequest.Parser, RegistryMapping.ToProto, RegistryMapping.ToDomain),
+        Create("CN1", Wire.CreateNetworkRequest.Parser, RegistryMapping.ToProto, RegistryMapping.ToDomain),
+        Create("RN1", Wire.RemoveNetworkRequest.Parser, RegistryMapping.ToProto, RegistryMapping.ToDomain),
+        Create("UN1", Wire.UpdateNetworkRequest.Parser, UpdateMapping.ToProto, UpdateMapping.ToDomain),
+        Create("UP1", Wire.PrepareUpdateRequest.Parser, UpdateMapping.ToProto, UpdateMapping.ToDomain),
+        Create("NQ1", Wire.NetworkStatusQuery.Parser, UpdateMapping.ToProto, UpdateMapping.ToDomain),
+        Create("NS1", Wire.NetworkStatus.Parser, UpdateMapping.ToProto, UpdateMapping.ToDomain),
+        Create("CB1", Wire.ClaimBlockRequest.Parser, RegistryMapping.ToProto, RegistryMapping.ToDomain),
+        Create("HK1", Wire.HostKnown.Parser, RegistryMapping.ToProto, RegistryMapping.ToDomain),
+        Create("MQ1", Wire.MembershipQuestion.Parser, MembershipMapping.ToProto, MembershipMapping.ToDomain),
+        Create("MA1", Wire.MembershipAnswer.Parser, MembershipMapping.ToProto, MembershipMapping.ToDomain),
+        Create("NG1", Wire.NetworkGranted.Parser, RegistryMapping.ToProto, RegistryMapping.ToDomain),
+        Create("GN1", Wire.NetworkGone.Parser, RegistryMapping.ToProto, RegistryMapping.ToDomain),
+        Create("BG1", Wire.BlockGranted.Parser, RegistryMapping.ToProto, RegistryMapping.ToDomain),
+        Create("RR1", Wire.RegistryRefused.Parser, RegistryMapping.ToProto, RegistryMapping.ToDomain),
+        Create("SR1", Wire.SurrenderRequest.Parser, RegistryMapping.ToProto, RegistryMapping.ToDomain),
+        Create("BS1", Wire.BlocksSurrendered.Parser, RegistryMapping.ToProto, RegistryMapping.ToDomain),
+        Create("RB1", Wire.ReleaseBlocksRequest.Parser, OwnershipMapping.ToProto, OwnershipMapping.ToDomain),
+        Create("BR1", Wire.BlocksReleased.Parser, OwnershipMapping.ToProto, OwnershipMapping.ToDomain),
+        Create("FH1", Wire.ForgetHostRequest.Parser, OwnershipMapping.ToProto, OwnershipMapping.ToDomain),
+        Create("LC1", Wire.LeaveClusterRequest.Parser, OwnershipMapping.ToProto, OwnershipMapping.ToDomain),
+        Create("JC1", Wire.CreateJoinTokenRequest.Parser, EnrolmentMapping.ToProto, EnrolmentMapping.ToDomain),
+        Create("JR1", Wire.RevokeJoinTokenRequest.Parser, EnrolmentMapping.ToProto, EnrolmentMapping.ToDomain),
+        Create("JQ1", Wire.ListJoinTokensRequest.Parser, EnrolmentMapping.ToProto, EnrolmentMapping.ToDomain),
+        Create("JE1", Wire.EnrolHostRequest.Parser, EnrolmentMapping.ToProto, EnrolmentMapping.ToDomain),
+        Create("JL1", Wire.JoinTokenList.Parser, EnrolmentMapping.ToProto, EnrolmentMapping.ToDomain),
+        Create("AR1", Wire.ChangeAccessRequest.Parser, OwnershipMapping.ToProto, OwnershipMapping.ToDomain),
+        Create("AC1", Wire.AccessChanged.Parser, OwnershipMapping.ToProto, OwnershipMapping.ToDomain),
+        Create("HG1", Wire.HostGone.Parser, OwnershipMapping.ToProto, OwnershipMapping.ToDomain),
+        Create("LR1", Wire.LendRequest.Parser, OwnershipMapping.ToProto, OwnershipMapping.ToDomain),
+        Create("LB1", Wire.RecallRequest.Parser, OwnershipMapping.ToProto, OwnershipMapping.ToDomain),
+        Create("AL1", Wire.AddressLoan.Parser, OwnershipMapping.ToProto, OwnershipMapping.ToDomain),
+        Create("NR1", Wire.RecoverNetworkRequest.Parser, RecoveryMapping.Write, RecoveryMapping.Read),
+        Create("CQ1", Wire.CatalogueRequest.Parser, StateMapping.ToProto, StateMapping.ToDomain),
+        Create("CU1", Wire.CatalogueUpdate.Parser, StateMapping.ToProto, StateMapping.ToDomain),
+        Create("WQ1", Wire.HostReportRequest.Parser, StateMapping.ToProto, StateMapping.ToDomain),
+        Create("WI2", Wire.HostReportPart.Parser, StateMapping.ToProto, StateMapping.ToDomain),
+        Create("YQ1", Wire.RelayRequest.Parser, RelayMapping.ToProto, RelayMapping.ToDomain),
+        Create("YR1", Wire.RelayReply.Parser, RelayMapping.ToProto, RelayMapping.ToDomain),
+        Create("YG1", Wire.RelayGone.Parser, RelayMapping.ToProto, RelayMapping.ToDomain),
+        Create("FN1", Wire.FailureNotice.Parser, RelayMapping.ToProto, RelayMapping.ToDomain),
+        Create("QX1", Wire.HostQueryRefused.Parser, QueryMapping.ToProto, QueryMapping.ToDomain),
+        Create("WO1", Wire.WhoisQuery.Parser, WhoisMapping.ToProto, WhoisMapping.ToDomain),
+        Create("WA1", Wire.WhoisReply.Parser, WhoisMapping.ToProto, WhoisMapping.ToDomain),
+        Create("FT1", Wire.FeedPart.Parser, FeedMapping.ToProto, FeedMapping.ToDomain),
+        Create("FQ1", Wire.FeedRequest.Parser, FeedMapping.ToProto, FeedMapping.ToDomain),
+        Create("FD1", Wire.FeedDigest.Parser, FeedMapping.ToProto, FeedMapping.ToGossip),
+        Create("FK1", Wire.FeedDigestKey.Parser, FeedMapping.ToProto, FeedMapping.ToDomain),
+        Create("TS1", Wire.TraceSourceQuery.Parser, TraceMapping.ToProto, TraceMapping.ToDomain),
+        Create("TT1", Wire.TraceTargetQuery.Parser, TraceMapping.ToProto, TraceMapping.ToDomain),
+        Create("TF1", Wire.TraceFactsReply.Parser, TraceMapping.ToProto, TraceMapping.ToDomain),
+    ];
+
+    public static FrozenDictionary<string, ClusterMessageCodec> ByManifest { get; } =
+        All.ToFrozenDictionary(f => f.Manifest);
+
+    public static FrozenDictionary<Type, ClusterMessageCodec> ByType { get; } = All.ToFrozenDictionary(f => f.Type);
+
+    private static ClusterMessageCodec Create<TDomain, TProto>(
+        string manifest,
+        MessageParser<TProto> parser,
+        Func<TDomain, TProto> write,
+        Func<TProto, TDomain> read
+    )
+        where TDomain : class
+        where TProto : IMessage<TProto>
+    {
+        var discardingParser = parser.WithDiscardUnknownFields(true);
+        return new(manifest, typeof(TDomain), m => write((TDomain)m), bytes => read(discardingParser.ParseFrom(bytes)));
+    }
+}
+
+/// <summary>Maps the messages that all host queries share to and from protobuf.</summary>
+internal static class QueryMapping
+{
+    public static Wire.HostQueryRefused ToProto(HostQueryRefused m) => new() { Reason = m.Reason.ToProto() };
+
+    public static HostQueryRefused ToDomain(Wire.HostQueryRefused p) => new(p.Reason.ToDomain());
+}

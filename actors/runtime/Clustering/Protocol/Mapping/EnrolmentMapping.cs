@@ -1,0 +1,54 @@
+namespace IpvlanActors.Runtime.Clustering.Protocol.Mapping;
+
+/// <summary>Maps join token requests to and from protobuf.</summary>
+internal static class EnrolmentMapping
+{
+    public static Wire.CreateJoinTokenRequest ToProto(CreateJoinTokenRequest m) =>
+        new()
+        {
+            Stamp = m.Stamp.ToProto(),
+            Hash = m.Hash,
+            Seconds = m.Seconds,
+            Replaces = m.Replaces,
+        };
+
+    public static CreateJoinTokenRequest ToDomain(Wire.CreateJoinTokenRequest p) =>
+        new(p.Stamp.ToDomain(), p.Hash, p.Seconds, p.Replaces);
+
+    public static Wire.RevokeJoinTokenRequest ToProto(RevokeJoinTokenRequest m) =>
+        new() { Stamp = m.Stamp.ToProto(), TokenId = m.TokenId };
+
+    public static RevokeJoinTokenRequest ToDomain(Wire.RevokeJoinTokenRequest p) => new(p.Stamp.ToDomain(), p.TokenId);
+
+    public static Wire.ListJoinTokensRequest ToProto(ListJoinTokensRequest m) => new() { Stamp = m.Stamp.ToProto() };
+
+    public static ListJoinTokensRequest ToDomain(Wire.ListJoinTokensRequest p) => new(p.Stamp.ToDomain());
+
+    public static Wire.EnrolHostRequest ToProto(EnrolHostRequest m) =>
+        new()
+        {
+            Stamp = m.Stamp.ToProto(),
+            Name = m.Name,
+            KeyHash = m.KeyHash,
+            TokenHash = m.TokenHash,
+        };
+
+    public static EnrolHostRequest ToDomain(Wire.EnrolHostRequest p) =>
+        new(p.Stamp.ToDomain(), p.Name, p.KeyHash, p.TokenHash);
+
+    public static Wire.JoinTokenList ToProto(JoinTokenList m) => new() { Tokens = { m.Tokens.Select(ToProto) } };
+
+    public static JoinTokenList ToDomain(Wire.JoinTokenList p) => new([.. p.Tokens.Select(ToDomain)]);
+
+    private static Wire.JoinToken ToProto(JoinTokenCreated t) =>
+        new()
+        {
+            Stamp = t.Stamp.ToProto(),
+            Hash = t.Hash,
+            Expires = t.Expires.ToMilliseconds(),
+            Replaces = t.Replaces,
+        };
+
+    private static JoinTokenCreated ToDomain(Wire.JoinToken p) =>
+        new(p.Stamp.ToDomain(), p.Hash, p.Expires.ToTime(), p.Replaces);
+}

@@ -1,0 +1,80 @@
+using System.Runtime.Serialization;
+using Akka.Cluster;
+using IpvlanActors.Domain.Feeds;
+
+namespace IpvlanActors.Runtime.Clustering.Protocol.Mapping;
+
+/// <summary>Maps the messages between members and agents to and from protobuf.</summary>
+internal static class RelayMapping
+{
+    public static Wire.RelayRequest ToProto(RelayRequest m) =>
+        new()
+        {
+            Caller = ToProto(m.Caller),
+            RelayInstanceId = m.RelayInstanceId,
+            Acknowledged = m.Acknowledged,
+            Routes = FeedMapping.ToProto(m.Routes),
+            Endpoints = m.Endpoints == FeedDigest.None ? null : FeedMapping.ToProto(m.Endpoints),
+        };
+
+    public static RelayRequest ToDomain(Wire.RelayRequest p) =>
+        new(
+            ToDomain(ValuesMapping.Require(p.Caller, "caller")),
+            p.RelayInstanceId,
+            p.Acknowledged,
+            FeedMapping.ToDomain(p.Routes)
+        )
+        {
+            Endpoints = p.Endpoints is null ? FeedDigest.None : FeedMapping.ToDomain(p.Endpoints),
+        };
+
+    public static Wire.RelayReply ToProto(RelayReply m) =>
+        new()
+        {
+            Sequence = m.Batch.Sequence,
+            Previous = m.Batch.Previous,
+            IsFirst = m.Batch.IsFirst,
+            Parts = { m.Batch.Parts.Select(part => FeedMapping.ToProto(new FeedUpdate(part))) },
+        };
+
+    public static RelayReply ToDomain(Wire.RelayReply p) =>
+        new(
+            new(p.Sequence, p.Previous, [.. p.Parts.Select(part => FeedMapping.ToDomain(part).Part)])
+            {
+                IsFirst = p.IsFirst,
+            }
+        );
+
+    public static Wire.RelayGone ToProto(RelayGone m) => new() { InstanceId = m.InstanceId };
+
+    public static RelayGone ToDomain(Wire.RelayGone p) => new(p.InstanceId);
+
+    public static Wire.FailureNotice ToProto(FailureNotice m) => new() { Host = m.Host.ToBytes() };
+
+    public static FailureNotice ToDomain(Wire.FailureNotice p) => new(p.Host.ToHostId());
+
+    public static Wire.Peer ToProto(Peer m) =>
+        new()
+        {
+            Address = m.Address.ToString(),
+            InstanceId = m.Id.Uid,
+            Roles = m.Roles,
+            Status = m.Status.ToString(),
+            Order = m.Order,
+            IsReachable = m.IsReachable,
+            IsAgent = m.IsAgent,
+        };
+
+    public static Peer ToDomain(Wire.Peer p) =>
+        new(new(ToAddress(p.Address), p.InstanceId), p.Roles, p.Order)
+        {
+            Status = Enum.Parse<MemberStatus>(p.Status),
+            IsReachable = p.IsReachable,
+            IsAgent = p.IsAgent,
+        };
+
+    public static Address ToAddress(string text) =>
+        Address.TryParse(text, out var address) && address.Port > 0
+            ? address
+            : throw new SerializationException("invalid host address");
+}

@@ -1,0 +1,191 @@
+using System.Runtime.Serialization;
+using Google.Protobuf;
+using IpvlanActors.Domain.Tracing;
+
+namespace IpvlanActors.Runtime.Clustering.Protocol.Mapping;
+
+/// <summary>Maps the host queries of a trace.</summary>
+internal static class TraceMapping
+{
+    public static Wire.TraceSourceQuery ToProto(TraceSourceQuery query) =>
+        new()
+        {
+            End = Write(query.End),
+            EchoId = query.Plan.EchoId,
+            Mtu = (uint)query.Plan.Mtu,
+            Port = query.Plan.Port,
+            PingsFromHost = query.PingsFromHost,
+        };
+
+    public static TraceSourceQuery ToDomain(Wire.TraceSourceQuery proto) =>
+        new(
+            Read(proto.End),
+            new(ToUInt16(proto.EchoId, "echo ID"), ToUInt16(proto.Mtu, "MTU"), ToUInt16(proto.Port, "port")),
+            proto.PingsFromHost
+        );
+
+    public static Wire.TraceTargetQuery ToProto(TraceTargetQuery query) =>
+        new()
+        {
+            End = Write(query.End),
+            EchoId = query.EchoId,
+            IsAfterProbe = query.IsAfterProbe,
+        };
+
+    public static TraceTargetQuery ToDomain(Wire.TraceTargetQuery proto) =>
+        new(Read(proto.End), ToUInt16(proto.EchoId, "echo ID"), proto.IsAfterProbe);
+
+    public static Wire.TraceFactsReply ToProto(TraceFactsReply reply)
+    {
+        var facts = reply.Facts;
+        var proto = new Wire.TraceFactsReply
+        {
+            Netns = facts.Netns,
+            Mode = (Wire.IpvlanMode)facts.Mode,
+            Flag = (Wire.IpvlanFlag)facts.Flag,
+            IsIsolated = facts.IsIsolated,
+            Link = Write(facts.Link),
+            HasAddress = facts.HasAddress,
+            ParentName = facts.ParentName,
+            Parent = Write(facts.Parent),
+            IsParentInContainer = facts.IsParentInContainer,
+            IsTranslated = facts.IsTranslated,
+            HostAddress = facts.HostAddress.ToBytes(),
+            Block = facts.Block.ToBytes(),
+            IsPeerOwnHost = facts.IsPeerOwnHost,
+            ContainerRoute = Write(facts.ContainerRoute),
+            HostRoute = Write(facts.HostRoute),
+            DeadHop = facts.DeadHop.ToBytes(),
+            RouteRejection = facts.RouteRejection,
+            Echoes = facts.Echoes is { } echoes ? new() { Requests = echoes.Requests, Replies = echoes.Replies } : null,
+            Probe = Write(facts.Probe),
+        };
+        if (facts.Seen is { } seen)
+            proto.Seen = (uint)seen;
+        return proto;
+    }
+
+    public static TraceFactsReply ToDomain(Wire.TraceFactsReply proto) =>
+        new(
+            new EndFacts
+            {
+                Netns = proto.Netns,
+                Mode = ValuesMapping.ToEnum<IpvlanMode>((int)proto.Mode),
+                Flag = ValuesMapping.ToEnum<IpvlanFlag>((int)proto.Flag),
+                IsIsolated = proto.IsIsolated,
+                Link = Read(proto.Link),
+                HasAddress = proto.HasAddress,
+                ParentName = proto.ParentName,
+                Parent = Read(proto.Parent),
+                IsParentInContainer = proto.IsParentInContainer,
+                IsTranslated = proto.IsTranslated,
+                HostAddress = proto.HostAddress.ToIpOrNull(),
+                Block = proto.Block.ToPrefixOrNull(),
+                IsPeerOwnHost = proto.IsPeerOwnHost,
+                ContainerRoute = Read(proto.ContainerRoute),
+                HostRoute = Read(proto.HostRoute),
+                DeadHop = proto.DeadHop.ToIpOrNull(),
+                RouteRejection = proto.RouteRejection,
+                Seen = proto.HasSeen ? (Sightings)(byte)proto.Seen : null,
+                Echoes = proto.Echoes is { } echoes ? new(echoes.Requests, echoes.Replies) : null,
+                Probe = Read(proto.Probe),
+            }
+        );
+
+    private static Wire.TracedEndpoint Write(TracedEndpoint end) =>
+        new()
+        {
+            Endpoint = ByteString.CopyFrom(Convert.FromHexString(end.Endpoint.Value)),
+            Address = end.Address.ToBytes(),
+            Peer = end.Peer.ToBytes(),
+        };
+
+    private static TracedEndpoint Read(Wire.TracedEndpoint? proto)
+    {
+        var end = ValuesMapping.Require(proto, "traced endpoint");
+        return EndpointId.TryParse(Convert.ToHexStringLower(end.Endpoint.Span), out var id)
+            ? new(id, end.Address.ToIp(), end.Peer.ToIp())
+            : throw new SerializationException($"endpoint ID must be 16 bytes, got {end.Endpoint.Length}");
+    }
+
+    private static Wire.TracedLink? Write(LinkFacts? link) =>
+        link is null
+            ? null
+            : new()
+            {
+                Name = link.Name,
+                IsUp = link.IsUp,
+                HasCarrier = link.HasCarrier,
+                Mtu = link.Mtu,
+                Vlan = link.Vlan,
+            };
+
+    private static LinkFacts? Read(Wire.TracedLink? proto) =>
+        proto is null ? null : new(proto.Name, proto.IsUp, proto.HasCarrier, proto.Mtu) { Vlan = proto.Vlan };
+
+    private static Wire.TracedRoute? Write(RouteFacts? route)
+    {
+        if (route is null)
+            return null;
+        var proto = new Wire.TracedRoute
+        {
+            Text = route.Text,
+            Device = route.Device,
+            Gateway = route.Gateway.ToBytes(),
+            Discards = route.Discards,
+            IsOwn = route.IsOwn,
+            TunnelPort = route.TunnelPort,
+        };
+        if (route.IsResolved is { } isResolved)
+            proto.IsResolved = isResolved;
+        return proto;
+    }
+
+    private static RouteFacts? Read(Wire.TracedRoute? proto) =>
+        proto is null
+            ? null
+            : new(proto.Text, proto.Device, proto.Gateway.ToIpOrNull())
+            {
+                Discards = proto.Discards,
+                IsOwn = proto.IsOwn,
+                IsResolved = proto.HasIsResolved ? proto.IsResolved : null,
+                TunnelPort = proto.TunnelPort,
+            };
+
+    private static Wire.TracedProbe? Write(ProbeFacts? probe)
+    {
+        if (probe is null)
+            return null;
+        var proto = new Wire.TracedProbe
+        {
+            Sent = probe.Sent,
+            SendError = probe.SendError,
+            IcmpError = probe.IcmpError,
+            RepliesToHost = probe.RepliesToHost,
+            ExpectedMtu = probe.ExpectedMtu,
+            LargestPacket = probe.LargestPacket,
+            PortState = (int)probe.Port,
+        };
+        if (probe.RoundTrip is { } time)
+            proto.RoundTripUs = (uint)time.TotalMicroseconds;
+        return proto;
+    }
+
+    private static ProbeFacts? Read(Wire.TracedProbe? proto) =>
+        proto is null
+            ? null
+            : new(proto.Sent, proto.HasRoundTripUs ? TimeSpan.FromMicroseconds((long)proto.RoundTripUs) : null)
+            {
+                SendError = proto.SendError,
+                IcmpError = proto.IcmpError,
+                RepliesToHost = proto.RepliesToHost,
+                ExpectedMtu = proto.ExpectedMtu,
+                LargestPacket = proto.LargestPacket,
+                Port = ValuesMapping.ToEnum<PortState>(proto.PortState),
+            };
+
+    private static ushort ToUInt16(uint number, string field) =>
+        number <= ushort.MaxValue
+            ? (ushort)number
+            : throw new SerializationException($"{field} must be at most {ushort.MaxValue}, got {number}");
+}

@@ -1,0 +1,24 @@
+using IpvlanActors.Domain.Feeds;
+
+namespace IpvlanActors.Runtime.Clustering.Protocol;
+
+/// <summary>
+/// Requests the next batch of feed changes from a member, which replies when there are changes or a heartbeat is due.
+/// </summary>
+/// <param name="Caller">The sender. The status Removed announces that it is stopping.</param>
+/// <param name="RelayInstanceId">The member's expected instance. After a restart it may be in another cluster.</param>
+/// <param name="Routes">The digest of the sender's own route feed.</param>
+public sealed record RelayRequest(Peer Caller, int RelayInstanceId, long Acknowledged, FeedDigest Routes)
+    : IClusterMessage
+{
+    /// <summary>The digest of the sender's own endpoint feed.</summary>
+    public FeedDigest Endpoints { get; init; } = FeedDigest.None;
+}
+
+public sealed record RelayReply(RelayBatch Batch) : IClusterMessage;
+
+/// <summary>The requested instance of a member has stopped or was removed from its cluster.</summary>
+public sealed record RelayGone(int InstanceId) : IClusterMessage;
+
+/// <summary>Asks all hosts to probe a host that no longer responds to the hosts that monitor it.</summary>
+public sealed record FailureNotice(HostId Host) : IClusterMessage;

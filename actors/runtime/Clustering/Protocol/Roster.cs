@@ -1,0 +1,72 @@
+using Akka.Cluster;
+
+namespace IpvlanActors.Runtime.Clustering.Protocol;
+
+/// <summary>A snapshot of the cluster's members and agents. It is empty while this host is in no cluster.</summary>
+internal sealed class Roster
+{
+    private readonly Dictionary<HostId, Peer> _primaries = [];
+
+    public Roster(IEnumerable<Peer> peers, UniqueAddress self)
+    {
+        Peers = [.. peers.OrderBy(p => p.Order).ThenBy(p => p.Id.Uid)];
+        Members = Peers.RemoveAll(p => p.IsAgent);
+        Self = Peers.FirstOrDefault(p => p.Id == self);
+        foreach (var peer in Peers.Where(p => p is { IsReachable: true, Host: not null }))
+            _primaries.TryAdd(peer.Host!.Value, peer);
+    }
+
+    /// <summary>All members and agents, oldest first.</summary>
+    public ImmutableArray<Peer> Peers { get; }
+
+    /// <summary>The Akka.Cluster members, oldest first.</summary>
+    public ImmutableArray<Peer> Members { get; }
+
+    public Peer? Self { get; }
+
+    public bool IsSelfMember => Self is { IsAgent: false };
+
+    public bool HasAgents => Peers.Length > Members.Length;
+
+    /// <summary>Whether a member runs a release that does not know about agents.</summary>
+    public bool HasLegacyMembers => Members.Any(m => m.Host is not null && !m.HasRole(MemberRoles.Relays));
+
+    /// <summary>
+    /// The peer that represents each reachable host. If several share an ID (a copied data directory, or a stale member
+    /// at a previous address), all hosts pick the oldest.
+    /// </summary>
+    public IReadOnlyDictionary<HostId, Peer> Primaries => _primaries;
+
+    /// <summary>
+    /// The member that runs the registry, or null if it is absent or unreachable. That is the oldest eligible member
+    /// still in the cluster. Akka's "role leader" differs: it is the one with the lowest address.
+    /// </summary>
+    public Peer? Registry =>
+        Members.FirstOrDefault(m =>
+            m.HasRole(MemberRoles.Registry) && m.Status is MemberStatus.Up or MemberStatus.Leaving
+        )
+            is { IsReachable: true } registry
+            ? registry
+            : null;
+
+    /// <summary>
+    /// Makes an agent younger than the peer that already represents its host at another address. An agent reports its
+    /// own start time, so a copied host with a slow clock would otherwise displace the original.
+    /// </summary>
+    public Peer RankBehindPrimary(Peer agent) =>
+        agent is { IsAgent: true, Host: { } host }
+        && _primaries.TryGetValue(host, out var primary)
+        && primary.Address != agent.Address
+        && agent.IsOlderThan(primary)
+            ? agent with
+            {
+                Order = Math.Max(primary.Order + 1, int.MaxValue),
+            }
+            : agent;
+
+    /// <summary>Returns the older peer that represents the same host, or null.</summary>
+    public Peer? FindOlderDuplicate(Peer peer) =>
+        peer.Host is { } host && _primaries.TryGetValue(host, out var primary) && primary.IsOlderThan(peer)
+            ? primary
+            : null;
+}

@@ -1,0 +1,135 @@
+using IpvlanActors.Domain.Feeds;
+using IpvlanActors.Runtime.Directory;
+using IpvlanActors.Runtime.Watching;
+
+namespace IpvlanActors.Runtime.Clustering.Replication;
+
+/// <summary>The latest copy of another host's endpoint feed.</summary>
+internal sealed record PeerEndpoints(HostId Host, Feed Feed);
+
+/// <summary>Lists the hosts that are registered or connected. The directory drops the feeds of all others.</summary>
+internal sealed record RetainHosts(IReadOnlySet<HostId> Hosts);
+
+/// <summary>
+/// Maintains <see cref="ReadModels.Directory"/> and audits it for duplicate addresses. It runs in the host system, so
+/// the directory outlives the cluster connection. It has no periodic timer and does nothing while nothing changes.
+/// </summary>
+/// <param name="ownFeed">Receives this host's feed, which <see cref="FeedsActor"/> sends to the other hosts.</param>
+internal sealed class DirectoryActor(NodeContext node, Latest<Feed> ownFeed) : UntypedActor, IWithTimers
+{
+    /// <summary>Combines a burst of changes into one update, and keeps the work out of the way of a join.</summary>
+    private static readonly TimeSpan BatchDelay = TimeSpan.FromMilliseconds(50);
+
+    private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly ReadModels _models = node.ReadModels;
+    private readonly OwnEndpointFeed _own = new(node.Host, node.BootId);
+    private readonly DuplicateAudit _audit = new();
+    private readonly long _start = node.Clock.GetTimestamp();
+    private Catalogue _catalogue = Catalogue.Empty;
+    private bool _isWatchingCluster;
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    protected override void PreStart() => Self.Tell(Signal.Refresh);
+
+    protected override void OnReceive(object message)
+    {
+        var directory = _models.Directory.Current;
+        switch (message)
+        {
+            case Signal.Changed:
+                Timers.StartSingleTimer(Signal.Refresh, Signal.Refresh, BatchDelay);
+                return;
+            case Signal.Refresh:
+                Task.WhenAny(
+                        _models.View.NextChange,
+                        _models.Catalogue.NextChange,
+                        _models.Kernel.NextChange,
+                        _models.DockerNetworkNames.NextChange
+                    )
+                    .PipeTo(Self, success: _ => Signal.Changed);
+                directory = ApplyCatalogue(ApplyOwnChanges(directory));
+                break;
+            case PeerEndpoints peer when !IsFromBeforeDowngrade(peer.Host, peer.Feed):
+                directory = directory.With(peer.Host, peer.Feed);
+                break;
+            case RetainHosts retain:
+                directory = Drop(directory, host => host != node.Host && !retain.Hosts.Contains(host));
+                break;
+            case Signal.ClusterChanged:
+                _isWatchingCluster = false;
+                break;
+            case Signal.Audit or PeerEndpoints:
+                break;
+            default:
+                Unhandled(message);
+                return;
+        }
+
+        if (!ReferenceEquals(directory, _models.Directory.Current))
+            _models.Directory.Current = directory;
+        Audit(directory);
+    }
+
+    private EndpointDirectory ApplyOwnChanges(EndpointDirectory directory)
+    {
+        var view = _models.View.Current;
+        var degraded = new LinkProblemIndex(_models.Kernel.Current).FindEndpoints(view);
+        var feed = _own.Update(ownFeed.Current, view, _models.DockerNetworkNames.Current, degraded);
+        if (ReferenceEquals(feed, directory.FindFeed(node.Host)))
+            return directory;
+        ownFeed.Current = feed;
+        return directory.With(node.Host, feed);
+    }
+
+    private EndpointDirectory ApplyCatalogue(EndpointDirectory directory)
+    {
+        var (previous, catalogue) = (_catalogue, _models.Catalogue.Current);
+        _catalogue = catalogue;
+        if (!ReferenceEquals(previous.Hosts, catalogue.Hosts))
+            directory = Drop(directory, host => IsFromBeforeDowngrade(host, directory.FindFeed(host)!));
+        var aliases = catalogue.Tombstones.Aliases;
+        if (ReferenceEquals(previous, catalogue) || (aliases.IsEmpty && previous.Tombstones.Aliases.IsEmpty))
+            return directory;
+        return directory.WithNetworkKeys(
+            aliases.Keys.Union(aliases.Values).ToImmutableDictionary(id => id, catalogue.GetKey)
+        );
+    }
+
+    private static EndpointDirectory Drop(EndpointDirectory directory, Func<HostId, bool> predicate) =>
+        directory.Hosts.Where(predicate).Aggregate(directory, (rest, host) => rest.Without(host));
+
+    /// <summary>A host that was rolled back to version 0.9 never replaces the last feed that it published.</summary>
+    private bool IsFromBeforeDowngrade(HostId host, Feed feed) =>
+        DirectoryListing.IsFromEarlierRun(host, feed, _models) && DirectoryListing.IsLegacy(host, _models);
+
+    private void Audit(EndpointDirectory directory)
+    {
+        // Whether a shared address counts depends on which of its hosts are reachable.
+        if (!directory.SharedAddresses.IsEmpty && !_isWatchingCluster)
+        {
+            _isWatchingCluster = true;
+            _models.Cluster.NextChange.PipeTo(Self, success: () => Signal.ClusterChanged);
+        }
+
+        var now = node.Clock.GetElapsedTime(_start);
+        _audit.Update(directory, host => DirectoryListing.IsCurrent(host, _models), now);
+        if (_audit.NextDeadline is { } deadline)
+            Timers.StartSingleTimer(Signal.Audit, Signal.Audit, deadline - now);
+
+        var previous = _models.Duplicates.Current;
+        if (_audit.Confirmed.SequenceEqual(previous))
+            return;
+        _models.Duplicates.Current = _audit.Confirmed;
+        foreach (var duplicate in _audit.Confirmed.ExceptBy(previous.Select(d => d.Address), d => d.Address))
+            _log.Warning("{Duplicate}", DirectoryListing.Describe(duplicate, _models));
+    }
+
+    private enum Signal
+    {
+        Changed,
+        Refresh,
+        ClusterChanged,
+        Audit,
+    }
+}

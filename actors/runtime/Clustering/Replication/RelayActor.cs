@@ -1,0 +1,224 @@
+using Akka.Cluster;
+using IpvlanActors.Domain.Feeds;
+using IpvlanActors.Runtime.Clustering.Protocol;
+
+namespace IpvlanActors.Runtime.Clustering.Replication;
+
+/// <summary>
+/// Serves a member's feeds and roster to its agents, and its list of agents to the other members. It does nothing until
+/// the first request, so a cluster without agents has no relay traffic.
+/// </summary>
+/// <param name="store">This host's copies of all feeds.</param>
+internal sealed class RelayActor(
+    NodeContext node,
+    Latest<SortedMap<FeedId, Feed>> store,
+    IActorRef feeds,
+    IActorRef uplink
+) : UntypedActor, IWithTimers
+{
+    public const string Name = "relay";
+
+    // An isolated change is sent immediately. While changes keep arriving, the pause between batches doubles.
+    private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan MaxPause = TimeSpan.FromMilliseconds(500);
+
+    // Endpoint changes have their own pause, so that they never delay routes. It grows with the cost of a broadcast.
+    private static readonly TimeSpan EndpointPausePerSession = TimeSpan.FromMilliseconds(8);
+    private static readonly TimeSpan MaxEndpointPause = TimeSpan.FromMilliseconds(400);
+
+    private readonly Cluster _cluster = Cluster.Get(Context.System);
+    private readonly ClusterRoster _roster = ClusterRoster.Get(Context.System);
+    private readonly RelaySessions _sessions = new(Context.Self, new(Cluster.Get(Context.System)), node.Clock);
+    private readonly RecentNotices _notices = new(node.Clock);
+    private readonly AgentTable _table = new();
+    private readonly PeerFeed _rosterFeed = new();
+    private readonly PeerFeed _agentsFeed = new();
+    private ImmutableArray<Peer> _listedByOthers = [];
+    private TimeSpan _pause = MinPause;
+    private long _publishedAt;
+    private long _endpointsPublishedAt;
+    private SortedMap<FeedId, Feed> _seen = SortedMap<FeedId, Feed>.Empty;
+    private bool _isAdmitted;
+    private bool _isServing;
+    private bool _havePeersChanged;
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    protected override void PostStop()
+    {
+        _cluster.Unsubscribe(Self);
+        _sessions.Broadcast(new RelayGone(_cluster.SelfUniqueAddress.Uid), includeMembers: true);
+    }
+
+    /// <summary>Skips <see cref="PostStop"/>, because callers never return to a relay that has stopped.</summary>
+    protected override void PreRestart(Exception reason, object message)
+    {
+        _cluster.Unsubscribe(Self);
+        if (_isAdmitted)
+            Self.Tell(new Admitted());
+    }
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case Admitted:
+                _isAdmitted = true;
+                break;
+            case RelayRequest request
+                when request.RelayInstanceId != _cluster.SelfUniqueAddress.Uid || _cluster.IsTerminated:
+                Sender.Tell(new RelayGone(request.RelayInstanceId));
+                break;
+            case RelayRequest request:
+                if (_isAdmitted && _roster.Current.IsSelfMember && request.Caller.Address == Sender.Path.Address)
+                    OnRequest(request with { Caller = _roster.Current.RankBehindPrimary(request.Caller) });
+                break;
+            case AgentsListed listed:
+                _listedByOthers = listed.Agents;
+                OnPeersChanged();
+                break;
+            case DropAgent drop:
+                _table.Remove(drop.Agent);
+                _roster.SetAgents([.. _table.Agents]);
+                OnPeersChanged();
+                break;
+            case ClusterEvent.IClusterDomainEvent:
+                OnPeersChanged();
+                break;
+            case FailureNotice notice when _notices.TryAdd(notice.Host):
+                _sessions.Broadcast(notice, includeMembers: true);
+                uplink.Tell(notice);
+                break;
+            case NotifyAgents notify when _notices.TryAdd(notify.Notice.Host):
+                _sessions.Broadcast(notify.Notice, includeMembers: false);
+                break;
+            case FailureNotice or NotifyAgents:
+                break;
+            case Signal.FeedsChanged:
+                store.NextChange.PipeTo(Self, success: () => Signal.FeedsChanged);
+                OnFeedsChanged(store.Current);
+                break;
+            case Signal.Heartbeat:
+                _sessions.OnHeartbeatDue();
+                OnPeersChanged();
+                break;
+            case Signal.PublishEndpoints:
+                _endpointsPublishedAt = node.Clock.GetTimestamp();
+                Publish();
+                break;
+            case Signal.Publish:
+                Publish();
+                break;
+            default:
+                Unhandled(message);
+                break;
+        }
+    }
+
+    private void OnRequest(RelayRequest request)
+    {
+        if (!_isServing)
+            StartServing();
+        if (_sessions.OnRequest(request, Sender))
+            OnPeersChanged();
+        if (request.Caller is { IsAgent: true, Host: { } host })
+        {
+            OnAgentDigest(FeedId.Routes(host), request.Routes);
+            OnAgentDigest(FeedId.Endpoints(host), request.Endpoints);
+        }
+    }
+
+    private void OnAgentDigest(FeedId feed, FeedDigest digest)
+    {
+        if (digest.CompareTo(store.Current.GetValueOrDefault(feed, Feed.Empty).Digest) > 0)
+            feeds.Tell(new AgentDigest(feed, digest));
+    }
+
+    private void OnFeedsChanged(SortedMap<FeedId, Feed> current)
+    {
+        var changed = current.ChangedSince(_seen);
+        _seen = current;
+        if (changed.Any(id => !id.IsEndpoints))
+            Schedule(Signal.Publish, _pause, _publishedAt);
+        var pause = EndpointPausePerSession * _sessions.Count;
+        if (changed.Any(id => id.IsEndpoints))
+        {
+            Schedule(
+                Signal.PublishEndpoints,
+                pause < MaxEndpointPause ? pause : MaxEndpointPause,
+                _endpointsPublishedAt
+            );
+        }
+    }
+
+    private void StartServing()
+    {
+        _isServing = true;
+        uplink.Tell(new AgentsPresent());
+        _cluster.Subscribe(
+            Self,
+            ClusterEvent.InitialStateAsEvents,
+            typeof(ClusterEvent.IMemberEvent),
+            typeof(ClusterEvent.IReachabilityEvent)
+        );
+        Timers.StartPeriodicTimer(Signal.Heartbeat, Signal.Heartbeat, _cluster.Settings.HeartbeatInterval);
+        Self.Tell(Signal.FeedsChanged);
+    }
+
+    private void OnPeersChanged()
+    {
+        _havePeersChanged = true;
+        Schedule(Signal.Publish, _pause, _publishedAt);
+    }
+
+    private void Schedule(Signal signal, TimeSpan pause, long since)
+    {
+        if (Timers.IsTimerActive(signal))
+            return;
+        var remaining = pause - node.Clock.GetElapsedTime(since);
+        Timers.StartSingleTimer(signal, signal, remaining > TimeSpan.Zero ? remaining : TimeSpan.Zero);
+    }
+
+    private void Publish()
+    {
+        if (_havePeersChanged)
+        {
+            _havePeersChanged = false;
+            var roster = _roster.Current;
+            if (_table.Update(_sessions.Agents.Concat(_listedByOthers), agent => IsExpected(agent, roster)))
+                _roster.SetAgents([.. _table.Agents]);
+            _agentsFeed.Write(_sessions.Agents);
+            _rosterFeed.Write(_roster.Current.Peers);
+        }
+
+        if (!_sessions.Publish(store.Current, _rosterFeed.Feed, _agentsFeed.Feed))
+            return;
+        var wasQuiet = node.Clock.GetElapsedTime(_publishedAt) > 4 * MaxPause;
+        _pause =
+            wasQuiet ? MinPause
+            : 2 * _pause < MaxPause ? 2 * _pause
+            : MaxPause;
+        _publishedAt = node.Clock.GetTimestamp();
+    }
+
+    /// <summary>
+    /// Returns whether to keep listing an unreachable agent. If its host ID is in use at another address, only the
+    /// registry's host keeps it, because the registry must decide whether the host has moved or was copied.
+    /// </summary>
+    private bool IsExpected(Peer agent, Roster roster) =>
+        agent.Host is { } host
+        && node.ReadModels.Catalogue.Current.Hosts.ContainsKey(host)
+        && (
+            !roster.Primaries.TryGetValue(host, out var primary)
+            || primary == agent
+            || (primary.Address != agent.Address && roster.Registry == roster.Self)
+        );
+
+    private enum Signal
+    {
+        FeedsChanged,
+        Heartbeat,
+        Publish,
+        PublishEndpoints,
+    }
+}

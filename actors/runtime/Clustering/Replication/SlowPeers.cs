@@ -1,0 +1,42 @@
+using System.Runtime.CompilerServices;
+using Akka.Cluster;
+using IpvlanActors.Client.Remoting;
+using IpvlanActors.Runtime.Clustering.Protocol;
+
+namespace IpvlanActors.Runtime.Clustering.Replication;
+
+/// <summary>
+/// Distinguishes an overloaded peer from a failed one. The kernel of an overloaded peer still acknowledges data on its
+/// connection. Treating such a peer as failed would cause new connections, snapshots and joins, which add to the load
+/// until the cluster cannot recover.
+/// </summary>
+internal sealed class SlowPeers
+{
+    /// <summary>A peer that stays silent for this many times the normal pause is considered hung.</summary>
+    private const int PauseMultiplier = 10;
+
+    /// <summary>Akka gives a failure detector the event stream, but not the actor system.</summary>
+    private static readonly ConditionalWeakTable<EventStream, SlowPeers> Instances = [];
+
+    private readonly ActorSystem _system;
+    private readonly TimeSpan _maxSilence;
+
+    private SlowPeers(Cluster cluster)
+    {
+        _system = cluster.System;
+        _maxSilence =
+            PauseMultiplier * cluster.Settings.FailureDetectorConfig.GetTimeSpan("acceptable-heartbeat-pause");
+    }
+
+    public bool HasAgents => ClusterRoster.Get(_system).Current.HasAgents;
+
+    public static SlowPeers Get(Cluster cluster) => Instances.GetValue(cluster.System.EventStream, _ => new(cluster));
+
+    public static SlowPeers? Find(EventStream events) => Instances.TryGetValue(events, out var peers) ? peers : null;
+
+    /// <param name="lastMessageAt">The system timestamp of the peer's last heartbeat.</param>
+    /// <inheritdoc cref="PeerTable.IsAcknowledging" path="/param"/>
+    public bool IsSlow(Address peer, long lastMessageAt, long openedBefore = long.MaxValue) =>
+        TimeProvider.System.GetElapsedTime(lastMessageAt) < _maxSilence
+        && PeerTable.Of(_system).IsAcknowledging(peer, openedBefore);
+}

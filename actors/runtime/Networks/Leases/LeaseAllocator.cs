@@ -1,0 +1,255 @@
+using IpvlanActors.Domain.Dhcp;
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Runtime.EventSourcing;
+using IpvlanActors.Runtime.Health;
+using IpvlanActors.Runtime.Kernel;
+using IpvlanActors.Runtime.Networks.Lan;
+
+namespace IpvlanActors.Runtime.Networks.Leases;
+
+/// <summary>
+/// Obtains and journals new leases on a network with <c>addresses=dhcp</c>. It requests one at a time, because dnsmasq
+/// offers the same address to concurrent clients that share a MAC address.
+/// </summary>
+internal sealed class LeaseAllocator(
+    IHostNetwork network,
+    NodeContext node,
+    DhcpClient client,
+    LeaseKeeper keeper,
+    LeaseFailureMonitor failures,
+    DeadHolders deadHolders
+)
+{
+    /// <summary>Keeps a queued join within the timeout of its command.</summary>
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(40);
+
+    private const int MinIpv6Mtu = 1280;
+
+    private ActorTask<bool>? _last;
+
+    /// <summary>The earliest time from which the timeout of a queued join is measured.</summary>
+    private long _timeoutStart;
+
+    /// <param name="checkCanAllocate">Returns why this host may not allocate now, or null if it may.</param>
+    /// <param name="allocate">Journals the lease together with any IPv6 address.</param>
+    public async ActorTask<Result<EndpointId>> Allocate(
+        Func<AllocateAddresses> createCommand,
+        Func<Refusal?> checkCanAllocate,
+        Func<Func<AllocateAddresses>, ActorTask<Result<EndpointId>>> allocate
+    )
+    {
+        var requestedAt = node.Clock.GetTimestamp();
+        var first = createCommand();
+        if (first.MustBeNew)
+            await deadHolders.RemoveIfDead(first.Endpoint);
+        if (!LeaseRules.NeedsLease(createCommand(), network.PendingState))
+            return await allocate(createCommand);
+        if (FindPreviousAddress(first) is { } address)
+            await deadHolders.RemoveIfDead(network.PendingState.FindHolder(address));
+
+        var turn = await WaitForTurn();
+
+        // A suspended host may not know all its containers. It could obtain the lease of one, and then release it.
+        var result =
+            !LeaseRules.NeedsLease(createCommand(), network.PendingState) ? await allocate(createCommand)
+            : checkCanAllocate() is { } suspended ? suspended
+            : await AllocateWithLease(createCommand, allocate, requestedAt);
+        turn.SetResult(true);
+        return result;
+    }
+
+    /// <summary>Makes one attempt to replace a lost lease, and asks for the same address.</summary>
+    public async ActorTask<LeaseAttempt> Regain(EndpointState endpoint, Lease lost)
+    {
+        var turn = await WaitForTurn();
+        var (address, canChange) = (lost.Address.Address, LeaseRules.CanChangeAddress(endpoint));
+        var attempt = await Acquire(new(_ => lost.Client, address, a => canChange || a == address));
+        if (attempt.Lease is { } lease)
+            OnGranted(lease, await network.Execute(new RegainLease(node.Now(), endpoint.Endpoint, lease)));
+        _timeoutStart = node.Clock.GetTimestamp(); // The server may be ignoring only this client.
+        turn.SetResult(true);
+        return attempt;
+    }
+
+    /// <summary>Waits for all earlier requests. The caller must complete the result when it has finished.</summary>
+    private async ActorTask<ActorTask<bool>> WaitForTurn()
+    {
+        var (previous, turn) = (_last, new ActorTask<bool>());
+        _last = turn;
+        if (previous is not null)
+            await previous;
+        return turn;
+    }
+
+    private async ActorTask<Result<EndpointId>> AllocateWithLease(
+        Func<AllocateAddresses> createCommand,
+        Func<Func<AllocateAddresses>, ActorTask<Result<EndpointId>>> allocate,
+        long requestedAt
+    )
+    {
+        if (!network.PendingState.IsAttached)
+            return AddressAllocator.NotAttached;
+        var (command, waited) = (createCommand(), node.Clock.GetElapsedTime(requestedAt));
+        var prefix = LeaseConditions.GetFailurePrefix(network.PendingState);
+        if (waited > MaxWait)
+            return new Refusal(RefusalCodes.Busy, $"{prefix}too many joins are waiting for a lease. Retry shortly.");
+
+        // Time in the queue counts against the timeout only while the server grants nothing.
+        var timeout = LeaseAcquisition.Timeout - node.Clock.GetElapsedTime(Math.Max(requestedAt, _timeoutStart));
+        var (previous, networks) = (FindPreviousAddress(command), node.View.Current.Networks.Values);
+        var query = new Query(parent => LeaseRules.ChooseIdentity(command, parent, networks), previous, _ => true);
+        var attempt = await Acquire(
+            query with
+            {
+                Timeout = timeout,
+                ConfirmationLimit = MaxWait + LeaseAcquisition.Timeout - waited,
+            }
+        );
+        if (attempt.Lease is { } lease)
+        {
+            var result = await allocate(() => createCommand() with { Lease = lease });
+            OnGranted(lease, result.Refusal);
+            return result;
+        }
+
+        if (
+            attempt is { IsUnanswered: true, Client: { } identity }
+            && previous is { } address
+            && network.PendingState.FindHolder(address) is null
+            && LeaseRules.CanJoinWithoutLease(command)
+        )
+        {
+            const string Reason = "no server responded when the container started";
+            var pending = Lease.CreatePending(identity, address, Reason, node.Clock.GetUtcNow());
+            return await allocate(() => createCommand() with { Lease = pending });
+        }
+
+        var (error, probe) = ($"{prefix}{attempt.Failure}.", query with { IsWanted = _ => false });
+        failures.Report(error, attempt.IsUnanswered, () => Acquire(probe));
+        return new Refusal(RefusalCodes.LeaseFailed, error);
+    }
+
+    /// <param name="refusal">The result of journaling the lease.</param>
+    private void OnGranted(Lease lease, Refusal? refusal)
+    {
+        _timeoutStart = node.Clock.GetTimestamp();
+        failures.Clear();
+        if (!RefusalCodes.HasStopped(refusal?.Code)) // Otherwise the journal may have the lease.
+            keeper.ReleaseIfUnused(lease);
+    }
+
+    private async ActorTask<LeaseAttempt> Acquire(Query query)
+    {
+        if (network.PendingState is not { Spec: { } spec, Parent.Name: var parent })
+            return new(null, "the network is not attached on this host");
+        var preferred = query.Previous is { } a && network.PendingState.FindHolder(a) is null ? a : (Ip?)null;
+
+        // Read this with the query's networks. An identifier must not count as free before its release is awaited.
+        var releases = keeper.Releases;
+        var setback = keeper.FollowClock();
+        var exchange = await network.WaitFor(Exchange(), e => new(RefusalCodes.LeaseFailed, e.Message));
+        if (exchange.Refusal is { } failure)
+            return new(null, $"{failure.Text}. Run 'ipvlanctl doctor' to check the parent") { IsUnanswered = true };
+
+        var (acquisition, link) = exchange.Value;
+        if (acquisition.Lease is { } lease)
+        {
+            var term = lease.Term.MoveBack(keeper.FollowClock() - setback);
+            return new(lease with { Options = Restrict(lease.Options, spec, link), Term = term }, null);
+        }
+
+        var silence =
+            $"no DHCP server responded within {LeaseAcquisition.Timeout.TotalSeconds} s. "
+            + $"{LeaseAcquisition.SlowServerAdvice}, or check that a server on that segment is running and has free "
+            + "addresses";
+        return new(null, acquisition.Failure ?? silence)
+        {
+            IsUnanswered = acquisition.Failure is null,
+            Client = acquisition.Client,
+            Offered = acquisition.Unwanted,
+        };
+
+        async Task<(LeaseAcquisition, ObservedLink)> Exchange()
+        {
+            await releases; // A late release would end the new lease of a restarted container.
+            return await client.Acquire(parent, Create, spec.ProbesAddresses);
+        }
+
+        LeaseAcquisition Create(IDhcpChannel channel, DateTimeOffset now) =>
+            new(
+                query.Identify($"{parent} {channel.Link.Mac}"),
+                DhcpClient.NewTransaction(),
+                now,
+                now + query.Timeout,
+                address => DescribeHolder(address, channel)
+            )
+            {
+                Preferred = preferred,
+                IsWanted = query.IsWanted,
+                FindStaticUser = address => FindStaticUser(address, channel) ?? FindAdder(address, channel),
+                ConfirmationLimit = now + query.ConfirmationLimit,
+            };
+    }
+
+    private Ip? FindPreviousAddress(AllocateAddresses command) =>
+        network.PendingState.Remembered.GetAddresses(command.Identity) is [{ IsV4: true } address, ..] ? address : null;
+
+    /// <summary>Runs outside the actor. A <c>host_access</c> address counts as the host's.</summary>
+    private string? FindStaticUser(Ip address, IDhcpChannel channel) =>
+        node.View.Current is var view
+        && !channel.HostAddresses.Contains(address)
+        && view.Networks.GetValueOrDefault(network.Id) is { } leased
+            ? LeaseOverlapRules.FindStaticUser(
+                address,
+                leased,
+                view,
+                node.ReadModels.Directory.Current,
+                node.ReadModels.Catalogue.Current
+            )
+            : null;
+
+    /// <summary>Describes a container that added an address without leasing it. Runs outside the actor.</summary>
+    private string? FindAdder(Ip address, IDhcpChannel channel) =>
+        AddedAddresses.GetHolders(node.ReadModels, network.Id).ContainsKey(address)
+        && DescribeHolder(address, channel) is null
+            ? "a container on this host"
+            : null;
+
+    /// <summary>Describes the user of an address, or returns null. Runs outside the actor.</summary>
+    private string? DescribeHolder(Ip address, IDhcpChannel channel)
+    {
+        if (channel.HostAddresses.Contains(address))
+            return "this host";
+        if (node.ReadModels.OtherHosts.Current.TryGetValue(address, out var host))
+            return $"host {host}";
+        foreach (var state in node.View.Current.Networks.Values)
+        {
+            if (state.FindHolder(address) is { } holder)
+                return $"endpoint {state.Holders[holder].Name}";
+        }
+
+        return node.ReadModels.Kernel.Current.Orphans.Addresses.GetValueOrDefault(address);
+    }
+
+    /// <summary>Drops the gateway for <c>gateway=none</c>, and an MTU that the parent or IPv6 does not allow.</summary>
+    private static LeaseOptions Restrict(LeaseOptions options, NetworkSpec spec, ObservedLink parent)
+    {
+        var hasIpv6 = spec.GetSubnets(IpFamily.V6).Any() || LanAddressing.IsUsed(spec.Options, IpFamily.V6);
+        var hasNoGateway = NetworkOptions.IsGatewayDisabled(spec.Options);
+        return options with
+        {
+            Routes = options.Routes.RemoveAll(r => hasNoGateway && r.Destination.IsDefault),
+            Mtu = options.Mtu > parent.Mtu || (hasIpv6 && options.Mtu < MinIpv6Mtu) ? null : options.Mtu,
+        };
+    }
+
+    /// <param name="Identify">Returns the client's identity for the parent's name and MAC address.</param>
+    /// <param name="Previous">The address that the container had before, or null.</param>
+    private sealed record Query(Func<string, DhcpIdentity> Identify, Ip? Previous, Func<Ip, bool> IsWanted)
+    {
+        public TimeSpan Timeout { get; init; } = LeaseAcquisition.Timeout;
+
+        public TimeSpan ConfirmationLimit { get; init; } = MaxWait;
+    }
+}

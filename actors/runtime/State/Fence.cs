@@ -1,0 +1,58 @@
+using IpvlanActors.Domain.Hosts;
+
+namespace IpvlanActors.Runtime.State;
+
+/// <summary>
+/// Determines whether a host must stop allocating addresses because its identity may be duplicated or its journal may
+/// be missing allocations. Existing endpoints are kept, since removing them would not help.
+/// </summary>
+public static class Fence
+{
+    public static Refusal? Evaluate(HostState host, ClusterReadModel cluster, RegistrationReadModel registration)
+    {
+        if (cluster.Members.FirstOrDefault(m => m.IsSelf)?.OlderDuplicate is { } olderMember)
+        {
+            return CreateRefusal(
+                $"an older cluster member at {olderMember} has the same host ID {host.Id} as this host. After an "
+                    + "address change, this clears within seconds. Otherwise, this data directory is a copy of that "
+                    + "host's. Stop one of the two hosts. To run the copy as a separate host, give it a new directory "
+                    + "with '--data'."
+            );
+        }
+
+        if (registration.Refusal is { Code: RefusalCodes.Fenced } refused)
+            return refused;
+        if (registration.NewerIncarnation > 0 && registration.NewerIncarnation >= host.Incarnation)
+        {
+            return CreateRefusal(
+                $"this host's journal was restored from a copy (its start count is {host.Incarnation}, but the "
+                    + $"registry has already recorded start {registration.NewerIncarnation}). "
+                    + $"{DescribeRecovery(registration)}"
+            );
+        }
+
+        if (registration.IsAwaitingConfirmation)
+        {
+            return CreateRefusal(
+                "this host has rebooted, and its address blocks may have been reassigned while it was down. "
+                    + $"{DescribeRecovery(registration)}"
+            );
+        }
+
+        return host.MustConfirm
+            ? CreateRefusal(
+                "this host's journal was copied, moved or restored since its last start, so it may be missing "
+                    + $"allocations. {DescribeRecovery(registration)}"
+            )
+            : null;
+    }
+
+    private static Refusal CreateRefusal(string reason) =>
+        new(RefusalCodes.Fenced, "address allocation is suspended: " + reason);
+
+    private static string DescribeRecovery(RegistrationReadModel registration) =>
+        registration.Refusal is { } refusal
+            ? $"Waiting for the registry: {refusal.Text}"
+            : "Allocation resumes once the registry confirms this host's blocks. Run 'ipvlanctl cluster status' to "
+                + "see which host should run the registry.";
+}

@@ -1,0 +1,43 @@
+using IpvlanActors.Domain.Hosts;
+
+namespace IpvlanActors.Runtime.State;
+
+/// <summary>
+/// Holds this host's current state (<see cref="HostView"/>). Actors update it synchronously before they publish an
+/// event, so subscribers always see state that includes the event, regardless of message order.
+/// </summary>
+public sealed class HostViewStore(HostView loaded)
+{
+    private readonly ChangeSignal _changed = new();
+    private HostView _current = loaded;
+
+    public HostView Current => Volatile.Read(ref _current);
+
+    /// <inheritdoc cref="ChangeSignal.Next"/>
+    public Task NextChange => _changed.Next;
+
+    public void Update(Func<HostView, HostView> change)
+    {
+        if (ImmutableInterlocked.Update(ref _current, change))
+            _changed.Raise();
+    }
+}
+
+/// <summary>Notifies waiters that a value has changed. Signaling is cheap when there are no waiters.</summary>
+internal sealed class ChangeSignal
+{
+    private TaskCompletionSource? _next;
+
+    /// <summary>Completes at the next change. Get it before you read the value, or you may miss a change.</summary>
+    public Task Next
+    {
+        get
+        {
+            var next = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            return (Interlocked.CompareExchange(ref _next, next, null) ?? next).Task;
+        }
+    }
+
+    /// <summary>Wakes all waiters. Call this after writing the value.</summary>
+    public void Raise() => Interlocked.Exchange(ref _next, null)?.SetResult();
+}

@@ -1,0 +1,52 @@
+using IpvlanActors.Domain.Clustering;
+
+namespace IpvlanActors.Runtime.State;
+
+/// <summary>Looks up the known hosts of the cluster and their addresses.</summary>
+internal static class KnownMembers
+{
+    /// <summary>
+    /// Returns the hosts recorded in the local journal. Older journals have none, so this falls back to the registry's
+    /// host list, which stores no addresses.
+    /// </summary>
+    public static ImmutableArray<KnownMember> GetAll(ReadModels models) =>
+        models.View.Current.Host.Cluster is { Members.IsEmpty: false } known ? known.Members : FromCatalogue(models);
+
+    /// <summary>Returns the registered hosts with their current or last known addresses.</summary>
+    public static ImmutableArray<KnownMember> FromCatalogue(ReadModels models)
+    {
+        var addresses = new Dictionary<HostId, string>();
+        foreach (var member in models.Cluster.Current.Members)
+        {
+            if (member is { Host: { } host, OlderDuplicate: null })
+                addresses[host] = HostPort(member.Address);
+        }
+
+        return (models.View.Current.Host.Cluster ?? ClusterMemory.Empty).MergeMembers(
+            models.Catalogue.Current.Hosts,
+            addresses
+        );
+    }
+
+    /// <summary>Returns a host's name from the registry's host list, falling back to the local journal.</summary>
+    public static string GetName(HostId host, ReadModels models) =>
+        !models.Catalogue.Current.Hosts.ContainsKey(host) && FindJournaled(host, models) is { Name.Length: > 0 } known
+            ? known.Name
+            : models.Catalogue.Current.HostName(host);
+
+    /// <summary>Returns the names of the known hosts that are not reachable members.</summary>
+    public static ImmutableArray<string> GetMissingNames(ReadModels models)
+    {
+        var reachable = models.Cluster.Current.Members.Where(m => m.Reachable).Select(m => m.Host).ToHashSet();
+        return
+        [
+            .. GetAll(models).Where(m => !reachable.Contains(m.Host)).Select(m => m.Name).Order(StringComparer.Ordinal),
+        ];
+    }
+
+    /// <summary>Strips the actor system name from an address.</summary>
+    public static string HostPort(string address) => address[(address.IndexOf('@', StringComparison.Ordinal) + 1)..];
+
+    private static KnownMember? FindJournaled(HostId host, ReadModels models) =>
+        models.View.Current.Host.Cluster?.Members.FirstOrDefault(m => m.Host == host);
+}

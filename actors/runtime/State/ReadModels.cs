@@ -1,0 +1,376 @@
+using IpvlanActors.Client.Security;
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Recovery;
+using IpvlanActors.Domain.Routes;
+
+namespace IpvlanActors.Runtime.State;
+
+/// <summary>State that the APIs read without querying actors. Each model has one writer and many readers.</summary>
+/// <param name="View">The state built from this host's events.</param>
+public sealed record ReadModels(HostViewStore View)
+{
+    private readonly NetworkNameIndex _nameIndex = new();
+    private readonly HostLiveness _liveness = new();
+
+    /// <summary>The report of the last reconciliation.</summary>
+    public Latest<KernelReport> Kernel { get; } = new(KernelReport.Empty);
+
+    /// <summary>
+    /// The cluster's networks, hosts and address block owners, as last received from the registry or loaded from disk.
+    /// </summary>
+    public Latest<Catalogue> Catalogue { get; } = new(Domain.Registry.Catalogue.Empty);
+
+    /// <summary>Finds networks by name in this host's state and in the cluster's network list.</summary>
+    public ImmutableArray<NetworkId> FindNetworksByName(string network) =>
+        _nameIndex.FindByName(network, View.Current, Catalogue.Current);
+
+    /// <summary>
+    /// Returns a network's specification from <see cref="View"/> or <see cref="Catalogue"/>, or null.
+    /// </summary>
+    public NetworkSpec? GetSpec(NetworkId network) =>
+        View.Current.Networks.GetValueOrDefault(network)?.Spec
+        ?? Catalogue.Current.Networks.GetValueOrDefault(network)?.Spec;
+
+    /// <summary>Returns whether a token or its holder is revoked. See <see cref="AccessRevoked"/>.</summary>
+    /// <param name="hash">SHA-256 of the token, in hex.</param>
+    public bool IsRevoked(string name, string hash) =>
+        Catalogue.Current.Revoked is { IsEmpty: false } revoked
+        && (revoked.ContainsKey(name) || revoked.ContainsKey(hash));
+
+    public bool IsRevoked(PeerCertificate certificate) =>
+        Catalogue.Current.Revoked is { IsEmpty: false } revoked
+        && revoked.Keys.Any(holder => Revocations.Covers(holder, certificate));
+
+    public RevocationListState RevocationList => LazyInitializer.EnsureInitialized(ref field, () => new(this));
+
+    /// <summary>
+    /// Waits for a condition on <see cref="View"/>, <see cref="Catalogue"/> and <see cref="AttachFailures"/>.
+    /// </summary>
+    /// <returns>Whether it came true in time.</returns>
+    public async Task<bool> WaitUntil(Func<bool> condition, TimeSpan timeout)
+    {
+        var deadline = Task.Delay(timeout);
+        while (!deadline.IsCompleted)
+        {
+            Task[] changes = [View.NextChange, Catalogue.NextChange, AttachFailures.NextChange, deadline];
+            if (condition())
+                return true;
+            await Task.WhenAny(changes);
+        }
+
+        return condition();
+    }
+
+    /// <summary>The latest version of the cluster's network list that this host has applied since it started.</summary>
+    public Latest<CatalogueCompared> Compared { get; } = new(new CatalogueCompared(0));
+
+    /// <summary>The status of the route to each peer block, and this host's own advertisements.</summary>
+    public Latest<RouteReadModel> Routes { get; } = new(RouteReadModel.Empty);
+
+    /// <summary>
+    /// The routes to this host's address blocks, which other programs may export. Empty while address allocation is
+    /// suspended, because the blocks may have been reassigned to another host.
+    /// </summary>
+    public IEnumerable<(Prefix Block, HopAdvertisement Ad)> OwnRoutes =>
+        from ad in IsFenced ? [] : Routes.Current.Own
+        from block in View.Current.Networks.GetValueOrDefault(ad.Network)?.Blocks.Keys ?? []
+        where block.Family == ad.Family
+        select (block, ad);
+
+    /// <summary>The next hops of all desired peer routes, including dead hops.</summary>
+    public Latest<ImmutableHashSet<Hop>> Hops { get; } = new([]);
+
+    /// <summary>The health of each peer and the set of dead next hops.</summary>
+    public Latest<PeerReadModel> Peers { get; } = new(PeerReadModel.Empty);
+
+    public Latest<ClusterReadModel> Cluster { get; } = new(ClusterReadModel.Empty);
+
+    /// <summary>The endpoints of every host, including this one. It lags a change by a fraction of a second.</summary>
+    public Latest<EndpointDirectory> Directory { get; } = new(EndpointDirectory.Empty);
+
+    /// <summary>The addresses that <see cref="DuplicateAudit"/> has found in use on several hosts.</summary>
+    public Latest<IReadOnlyList<DuplicateAddress>> Duplicates { get; } = new([]);
+
+    /// <summary>The local Docker's name for each network, where it differs from the network's own.</summary>
+    public Latest<SortedMap<NetworkId, string>> DockerNetworkNames { get; } = new(SortedMap<NetworkId, string>.Empty);
+
+    /// <summary>Returns whether another host is unreachable, so that its published data may be outdated.</summary>
+    public bool IsHostStale(HostId host) =>
+        host != View.Current.Host.Id && !_liveness.IsReachable(host, Cluster.Current);
+
+    /// <summary>
+    /// Returns whether another host's containers are presumed gone, because all its next hops are dead or it was
+    /// forgotten. A host that this one has no routes to is down only once it is forgotten.
+    /// </summary>
+    public bool IsHostDown(HostId host) =>
+        IsHostForgotten(host) || _liveness.IsDead(host, Hops.Current, Peers.Current.Dead, OtherHosts.Current);
+
+    /// <summary>Returns whether another host is neither reachable nor registered.</summary>
+    public bool IsHostForgotten(HostId host) => IsHostStale(host) && !Catalogue.Current.Hosts.ContainsKey(host);
+
+    /// <inheritdoc cref="NodeContext.Fabric"/>
+    public Latest<Fabric> Fabric { get; } = new(Domain.Kernel.Fabric.None);
+
+    /// <summary>The configuration names seeds, so this host is not standalone.</summary>
+    public bool HasSeeds { get; internal set; }
+
+    /// <summary>
+    /// The host's own addresses as of the last reconciliation. The kernel does not prevent assigning one to a
+    /// container.
+    /// </summary>
+    public ImmutableArray<Ip> OwnAddresses => [.. Kernel.Current.Observed.Addresses.Select(a => a.Address.Address)];
+
+    /// <summary>Maps other hosts' IP addresses to their host IDs. See <see cref="HostAddresses"/>.</summary>
+    public Latest<ImmutableDictionary<Ip, HostId>> OtherHosts { get; } = new([]);
+
+    /// <summary>The registry's latest response to this host's registration.</summary>
+    public Latest<RegistrationReadModel> Registration { get; } = new(RegistrationReadModel.Initial);
+
+    /// <summary>The status of the registry database, as seen by the registry host.</summary>
+    public Latest<DatabaseReadModel> Database { get; } = new(DatabaseReadModel.Healthy);
+
+    /// <summary>
+    /// Describes committed writes that the registry database has lost, or is empty. Cleared once the registry has
+    /// recorded that it needs recovery.
+    /// </summary>
+    public Latest<string> LostCommits { get; } = new("");
+
+    /// <summary>
+    /// Completes when the registry has confirmed this host's blocks or the wait is no longer needed. No address is
+    /// allocated until then.
+    /// </summary>
+    public Latest<Task<Done>> Confirmation { get; } = new(Task.FromResult(Done.Instance));
+
+    /// <summary>
+    /// Completes when the registry has stopped using the journal. Set when the host's actor system stops, because the
+    /// registry runs in a separate actor system that can outlive it.
+    /// </summary>
+    public Latest<Task> RegistryShutdown { get; } = new(Task.CompletedTask);
+
+    /// <summary>The clock offset from the registry host, measured at the last registration.</summary>
+    public Latest<RegistryClock> Clock { get; } = new(RegistryClock.Unknown);
+
+    /// <summary>
+    /// Conditions found by the daemon's own checks. <see cref="Runtime.Health.NodeHealth"/> has the full list.
+    /// </summary>
+    public ReportedConditions Reported { get; } = new();
+
+    /// <summary>
+    /// The reason this host must not allocate addresses or advertise routes, or null if it may. Existing allocations
+    /// are unaffected.
+    /// </summary>
+    public Refusal? Fence => FenceRule(View.Current.Host, Cluster.Current, Registration.Current);
+
+    public bool IsFenced => Fence is not null;
+
+    /// <summary>
+    /// Decides when to suspend address allocation. Tests disable it to verify that the resulting faults are detected.
+    /// </summary>
+    public Func<HostState, ClusterReadModel, RegistrationReadModel, Refusal?> FenceRule { get; init; } =
+        State.Fence.Evaluate;
+
+    /// <summary>The reason each container missing from the journal has not been adopted yet, by endpoint ID.</summary>
+    public Latest<ImmutableDictionary<EndpointId, Refusal>> Adoptions { get; } = new([]);
+
+    /// <summary>The MAC address that last responded for each of this host's addresses found in use elsewhere.</summary>
+    public Latest<ImmutableDictionary<(NetworkId Network, Ip Address), string>> AddressResponders { get; } = new([]);
+
+    /// <summary>The devices on the LAN that use an address of one of this host's endpoints.</summary>
+    public Latest<ImmutableDictionary<NetworkId, ImmutableArray<ProbeReply>>> LanConflicts { get; } = new([]);
+
+    /// <summary>The unallocated addresses that local containers added to their links, when last searched.</summary>
+    public Latest<ImmutableDictionary<NetworkId, AddressSearchResult>> AddedAddresses { get; } = new([]);
+
+    /// <summary>Address probes that could not run and have not succeeded since.</summary>
+    public Latest<ImmutableDictionary<(NetworkId Network, IpFamily Family), ProbeFailure>> ProbeFailures { get; } =
+        new([]);
+
+    /// <summary>Returns the addresses of running containers in the network that the journal does not know.</summary>
+    public IEnumerable<Ip> GetUnjournaledAddresses(NetworkId network) =>
+        CatalogueCheck.GetUnjournaled(Catalogue.Current, network, Kernel.Current.Orphans.ByNetwork);
+
+    /// <summary>Conflicts with another cluster that this host has met but not merged with.</summary>
+    public Latest<ImmutableList<Conflict>> ClusterConflicts { get; } = new([]);
+
+    /// <summary>
+    /// All unresolved conflicts, such as overlapping subnets. No address is allocated in the affected prefixes.
+    /// </summary>
+    public ImmutableArray<Conflict> Conflicts =>
+        ClusterConflicts.Current is { IsEmpty: false } local
+            ? Catalogue.Current.Conflicts.AddRange(local)
+            : Catalogue.Current.Conflicts;
+
+    /// <summary>The cluster's networks that could not be set up on this host, with the reasons.</summary>
+    public Latest<ImmutableSortedDictionary<NetworkId, Refusal>> AttachFailures { get; } =
+        new(ImmutableSortedDictionary<NetworkId, Refusal>.Empty);
+}
+
+/// <param name="Peers">The status of the route to each block, by peer.</param>
+/// <param name="Own">The next hops that this host advertises.</param>
+/// <param name="Rejected">
+/// The number of routes and route messages rejected since startup, by <see cref="RejectCodes"/>.
+/// </param>
+public sealed record RouteReadModel(
+    ImmutableSortedDictionary<HostId, HashMap<Prefix, RouteVerdict>> Peers,
+    IReadOnlyList<HopAdvertisement> Own,
+    ImmutableSortedDictionary<string, long> Rejected
+)
+{
+    public static RouteReadModel Empty { get; } =
+        new(
+            ImmutableSortedDictionary<HostId, HashMap<Prefix, RouteVerdict>>.Empty,
+            [],
+            ImmutableSortedDictionary<string, long>.Empty.WithComparers(StringComparer.Ordinal)
+        );
+
+    /// <summary>Kernel routes from the previous run, kept until their owners send an update.</summary>
+    public IReadOnlyList<Route> Retained { get; init; } = [];
+
+    /// <summary>The routes to hosts that have advertised their next hops.</summary>
+    public IEnumerable<(HostId Owner, Prefix Block, RouteVerdict Verdict)> Advertised =>
+        Peers.SelectMany(p => p.Value.Where(v => v.Value.IsAdvertised).Select(v => (p.Key, v.Key, v.Value)));
+}
+
+/// <param name="Dead">Hops whose routes are withdrawn.</param>
+/// <param name="Problem">Why hops cannot be probed; empty otherwise.</param>
+public sealed record PeerReadModel(
+    ImmutableDictionary<HostId, PeerHealth> Peers,
+    ImmutableHashSet<Hop> Dead,
+    string Problem
+)
+{
+    public static PeerReadModel Empty { get; } = new([], [], "");
+
+    /// <summary>
+    /// Returns a peer's health, or <c>Stale</c> if this node has not seen it in the cluster since startup.
+    /// </summary>
+    public PeerState GetState(HostId host) => Peers.TryGetValue(host, out var health) ? health.State : PeerState.Stale;
+}
+
+/// <param name="Registry">The address of the member that runs the registry, or null if unknown.</param>
+/// <param name="Problem">The reason this host is not in a cluster, or null if it is.</param>
+public sealed record ClusterReadModel(ImmutableArray<ClusterMember> Members, string? Registry, string? Problem = null)
+{
+    public static ClusterReadModel Empty { get; } = new([], null);
+
+    public bool IsRegistryHere => Members.Any(m => m.IsSelf && m.Address == Registry);
+}
+
+/// <param name="Status">The Akka member status: Joining, WeaklyUp, Up, Leaving, Exiting or Down.</param>
+/// <param name="OlderDuplicate">
+/// The address of an older reachable member with the same host ID, or null. The older member takes precedence, and this
+/// one is treated as a copy.
+/// </param>
+public sealed record ClusterMember(
+    HostId? Host,
+    string Address,
+    string Status,
+    bool Reachable,
+    bool CanRunRegistry,
+    bool IsSelf,
+    string? OlderDuplicate = null
+)
+{
+    /// <summary>Whether the member's certificate was issued before roles were introduced.</summary>
+    public bool HasNoRole { get; init; }
+
+    /// <summary>Whether the host is attached to the cluster without being an Akka.Cluster member.</summary>
+    public bool IsAgent { get; init; }
+
+    /// <summary>Whether the host runs version 0.9 or older.</summary>
+    public bool IsLegacy { get; init; }
+
+    /// <summary>The member's IP address, or null if it is addressed by host name.</summary>
+    public Ip? Ip =>
+        Domain.Addressing.Ip.TryParse(
+            Address[(Address.IndexOf('@', StringComparison.Ordinal) + 1)..Math.Max(Address.LastIndexOf(':'), 0)]
+                .Trim('[', ']'),
+            out var ip
+        )
+            ? ip
+            : null;
+}
+
+/// <param name="Refusal">The registry's refusal, or null if it accepted this host or has not replied yet.</param>
+/// <param name="NewerIncarnation">
+/// This host's start count as recorded by the registry if it is ahead of the local journal, otherwise 0.
+/// </param>
+public sealed record RegistrationReadModel(Refusal? Refusal, long NewerIncarnation)
+{
+    public static RegistrationReadModel Initial { get; } = new(null, 0);
+
+    /// <summary>The first registration since the node started has neither completed nor timed out.</summary>
+    public bool IsPending => ReferenceEquals(this, Initial);
+
+    /// <summary>
+    /// Whether the registry was working when this host last registered with it. Hosts register every few seconds.
+    /// </summary>
+    public bool IsRegistryAvailable =>
+        Refusal
+            is not {
+                Code: RefusalCodes.RegistryUnreachable or RefusalCodes.JournalFailed or RefusalCodes.OutcomeUnknown
+            };
+
+    /// <summary>
+    /// Whether this host has rebooted and is waiting for the cluster to confirm that it still owns its address blocks.
+    /// </summary>
+    public bool IsAwaitingConfirmation { get; init; }
+}
+
+/// <param name="Problem">Which database is unavailable, since when and why. Empty if it is available.</param>
+/// <param name="UnavailableSince">Null if the database responds or the registry does not run here.</param>
+/// <param name="Advice">A recommendation for the database administrator, or empty.</param>
+/// <param name="Failures">The number of failed registry writes.</param>
+public sealed record DatabaseReadModel(string Problem, DateTimeOffset? UnavailableSince, string Advice, long Failures)
+{
+    public static DatabaseReadModel Healthy { get; } = new("", null, "", 0);
+}
+
+/// <summary>Holds the latest value that an actor has published for concurrent readers.</summary>
+public sealed class Latest<T>(T initial)
+    where T : class
+{
+    private readonly ChangeSignal _changed = new();
+    private T _current = initial;
+
+    public T Current
+    {
+        get => Volatile.Read(ref _current);
+        set
+        {
+            Volatile.Write(ref _current, value);
+            _changed.Raise();
+        }
+    }
+
+    /// <inheritdoc cref="ChangeSignal.Next"/>
+    public Task NextChange => _changed.Next;
+
+    /// <summary>Updates the value atomically. Use this when there are several writers.</summary>
+    public void Update(Func<T, T> change)
+    {
+        T snapshot;
+        do
+        {
+            snapshot = Current;
+        } while (!ReferenceEquals(Interlocked.CompareExchange(ref _current, change(snapshot), snapshot), snapshot));
+        _changed.Raise();
+    }
+}
+
+/// <summary>An address probe that could not run.</summary>
+/// <param name="Address">One of its addresses, with which the probe is retried.</param>
+public sealed record ProbeFailure(Ip Address, string Cause);
+
+/// <summary>
+/// Published in-process once this host has applied the cluster's list of networks and block owners (the catalogue) and
+/// journaled the resulting changes.
+/// </summary>
+public sealed record CatalogueCompared(long Version)
+{
+    /// <summary>The cluster that the version belongs to, or default if it is unknown.</summary>
+    public Guid Cluster { get; init; }
+
+    public bool Includes(Guid cluster, long version) =>
+        Version >= version && (Cluster == cluster || Cluster == default || cluster == default);
+}

@@ -1,0 +1,280 @@
+namespace IpvlanActors.Runtime.State;
+
+/// <summary>Resolves user-supplied references to networks and endpoints: a name, an ID or a unique ID prefix.</summary>
+public static class ReferenceResolver
+{
+    private const int MinPrefixLength = 2;
+
+    /// <summary>
+    /// Tries the full ID, the network's own name, its name in Docker and an ID prefix, in this order.
+    /// </summary>
+    public static (NetworkId Network, Refusal? Refusal) ResolveNetwork(string text, ReadModels models) =>
+        Resolve(text, models, acceptsDockerName: true);
+
+    /// <summary>
+    /// Like <see cref="ResolveNetwork"/>, but ignores names in Docker, which are not unique and can come to mean
+    /// another network. Use it for a reference that is stored, or to decide whether a network must be created.
+    /// </summary>
+    public static (NetworkId Network, Refusal? Refusal) ResolveOwnName(string text, ReadModels models) =>
+        Resolve(text, models, acceptsDockerName: false);
+
+    private static (NetworkId Network, Refusal? Refusal) Resolve(string text, ReadModels models, bool acceptsDockerName)
+    {
+        if (FindByFullId(text, models) is { } exact)
+            return (exact, null);
+        var found = models.FindNetworksByName(text);
+        if (found.IsEmpty && acceptsDockerName)
+            found = NetworkNames.FindByDockerName(text, models);
+        if (found.IsEmpty)
+            found = FindByIdPrefix(text, models);
+        if (found.IsEmpty)
+            found = FindByAlias(text, models.Catalogue.Current);
+        return found.Length switch
+        {
+            1 => (found[0], null),
+            0 => (
+                default,
+                CheckCatalogueAvailable(text, models)
+                    ?? new(RefusalCodes.NetworkUnknown, $"network {text} not found. Run 'ipvlanctl network ls'.")
+            ),
+            _ => (
+                default,
+                new(
+                    RefusalCodes.ReferenceAmbiguous,
+                    $"'{text}' matches several networks ({string.Join(", ", found.Select(n => n.Short))}). Use a "
+                        + "longer ID prefix."
+                )
+            ),
+        };
+    }
+
+    /// <summary>
+    /// Returns an error if this host has not received the cluster's network list, or null if it has. A cached list that
+    /// names no other host is not enough, because it may date from before this host joined the cluster.
+    /// </summary>
+    public static Refusal? CheckCatalogueAvailable(string network, ReadModels models)
+    {
+        var (cluster, self) = (models.Cluster.Current, models.View.Current.Host.Id);
+        var refusal = models.Registration.Current.Refusal;
+        if (
+            !models.HasSeeds
+            || models.Catalogue.Current.Hosts.Keys.Any(h => h != self)
+            || (cluster.IsRegistryHere && refusal is null)
+        )
+        {
+            return null;
+        }
+
+        var cause = cluster.Registry is null ? "is unreachable" : "is not ready";
+        return new(
+            RefusalCodes.RegistryUnreachable,
+            $"cannot look up network {network}: the registry {cause}, and this host has not received the cluster's "
+                + "networks yet. Check 'ipvlanctl status', then retry."
+        );
+    }
+
+    /// <summary>
+    /// Like <see cref="ResolveOwnName"/>, but also finds a network hidden because of a merge conflict. A name in Docker
+    /// is refused, because repeating a removal could then remove a second network.
+    /// </summary>
+    public static (NetworkId Network, Refusal? Refusal) ResolveNetworkToRemove(string text, ReadModels models)
+    {
+        var listed = ResolveOwnName(text, models);
+        if (listed.Refusal?.Code == RefusalCodes.NetworkUnknown && ResolveNetwork(text, models) is (var docker, null))
+        {
+            var advice = $"Run 'docker network rm {text}' on the host that created it, or use its ID {docker.Short}.";
+            return (default, new(RefusalCodes.NetworkUnknown, $"{text} is only a network's name in Docker. {advice}"));
+        }
+
+        var unlisted = models.Catalogue.Current.Conflicts.Where(c =>
+            c.Kind == ConflictKind.Network && IsIdPrefix(text, c.Network.Value)
+        );
+        return listed.Refusal?.Code == RefusalCodes.NetworkUnknown && unlisted.ToList() is [var conflict]
+            ? (conflict.Network, null)
+            : listed;
+    }
+
+    /// <summary>Finds a removed network by its name or by any of its IDs.</summary>
+    public static (RemovedNetwork? Network, Refusal? Refusal) ResolveRemovedNetwork(string text, Catalogue catalogue)
+    {
+        var found = catalogue.Tombstones.Recoverable.Where(n => n.Name == text).ToList();
+        if (found.Count == 0)
+        {
+            found =
+            [
+                .. catalogue.Tombstones.Recoverable.Where(n =>
+                    catalogue.GetIds(n.Network).Any(id => IsIdPrefix(text, id.Value))
+                ),
+            ];
+        }
+
+        return found.Count switch
+        {
+            1 => (found[0], null),
+            0 => (
+                null,
+                new(
+                    RefusalCodes.NetworkUnknown,
+                    $"no removed network matches '{text}'. List them with 'ipvlanctl network removed'."
+                )
+            ),
+            _ => (
+                null,
+                new(
+                    RefusalCodes.ReferenceAmbiguous,
+                    $"'{text}' matches {found.Count} removed networks. Use an ID from 'ipvlanctl network removed'."
+                )
+            ),
+        };
+    }
+
+    public static (HostId Host, Refusal? Refusal) ResolveHost(string text, ReadModels models)
+    {
+        var known = models.Catalogue.Current.Hosts.Keys.Union(KnownMembers.GetAll(models).Select(m => m.Host));
+        var found = known.Where(h => h.ToString() == text).ToList();
+        if (found.Count == 0)
+            found = HostNames.Find(text, known, h => KnownMembers.GetName(h, models));
+        if (found.Count == 0)
+            found = [.. known.Where(h => IsIdPrefix(text, h.ToString()))];
+        if (found.Count == 0 && HostId.TryParse(text, out var id))
+            found = [id]; // Already forgotten, but possibly not by every network.
+        return found.Count switch
+        {
+            1 => (found[0], null),
+            0 => (
+                default,
+                new(RefusalCodes.HostUnknown, $"host {text} not found. List hosts with 'ipvlanctl cluster status'.")
+            ),
+            _ => (
+                default,
+                new(
+                    RefusalCodes.ReferenceAmbiguous,
+                    $"'{text}' matches several hosts ({string.Join(", ", found)}). Use an ID."
+                )
+            ),
+        };
+    }
+
+    public static (EndpointState? Endpoint, Refusal? Refusal) ResolveEndpoint(string text, ReadModels models)
+    {
+        var view = models.View.Current;
+        if (EndpointId.TryParse(text, out var id) && view.Endpoints.TryGetValue(id, out var exact))
+            return (exact, null);
+        var found = view
+            .Networks.Values.Select(n => n.FindHolderByName(text))
+            .OfType<EndpointId>()
+            .Select(view.Endpoints.GetValueOrDefault)
+            .OfType<EndpointState>()
+            .ToList();
+        if (found.Count == 0)
+            found = [.. view.Endpoints.Values.Where(e => e.Names.Identifies(text))];
+        if (found.Count == 0)
+            found = [.. view.Endpoints.Values.Where(e => IsIdPrefix(text, e.Endpoint.Value))];
+        return found.Count switch
+        {
+            1 => (found[0], null),
+            0 => (
+                null,
+                new(
+                    RefusalCodes.EndpointUnknown,
+                    $"endpoint {text} not found on this host. List endpoints with 'ipvlanctl endpoint ls'."
+                )
+            ),
+            _ => (
+                null,
+                new(
+                    RefusalCodes.ReferenceAmbiguous,
+                    $"'{text}' matches several endpoints ({string.Join(", ", found.Select(Describe))}). Use an ID."
+                )
+            ),
+        };
+
+        string Describe(EndpointState endpoint) =>
+            $"{endpoint.Endpoint.Short} in {view.Networks.GetValueOrDefault(endpoint.Network)?.Spec?.Name}";
+    }
+
+    /// <summary>
+    /// Finds an endpoint to disconnect. A container's name is refused, because repeating a removal could then
+    /// disconnect an unrelated container.
+    /// </summary>
+    public static (EndpointState? Endpoint, Refusal? Refusal) ResolveEndpointToRemove(string text, ReadModels models) =>
+        ResolveEndpoint(text, models) switch
+        {
+            ({ } found, _) when found.Name != text && !IsIdPrefix(text, found.Endpoint.Value) => (
+                null,
+                new(
+                    RefusalCodes.EndpointUnknown,
+                    $"{text} is the name of a container or pod, not of an endpoint. Disconnect it with its runtime, or "
+                        + $"use the endpoint's ID {found.Endpoint.Short}."
+                )
+            ),
+            var result => result,
+        };
+
+    /// <summary>Finds an endpoint by exact name in a network identified by its name or full ID.</summary>
+    /// <remarks>
+    /// Programs may pass the name of a removed network. Matching it as an ID prefix could then remove another network's
+    /// endpoint.
+    /// </remarks>
+    public static (EndpointState? Endpoint, Refusal? Refusal) ResolveEndpoint(
+        string name,
+        string network,
+        ReadModels models
+    )
+    {
+        var id = FindByFullId(network, models)
+            ?? (
+                models.FindNetworksByName(network) is [var named, ..] || NetworkId.TryParse(network, out named)
+                    ? named
+                    : default
+            );
+        var view = models.View.Current;
+        return
+            view.Networks.GetValueOrDefault(id)?.FindHolderByName(name) is { } endpoint
+            && view.Endpoints.TryGetValue(endpoint, out var found)
+            ? (found, null)
+            : (
+                null,
+                new(
+                    RefusalCodes.EndpointUnknown,
+                    $"endpoint {name} of network {network} not found on this host. List endpoints with "
+                        + "'ipvlanctl endpoint ls'."
+                )
+            );
+    }
+
+    /// <summary>Matches a full ID, which takes precedence over a network with that string as its name.</summary>
+    private static NetworkId? FindByFullId(string text, ReadModels models) =>
+        NetworkId.TryParse(text, out var id)
+        && (models.View.Current.Networks.ContainsKey(id) || models.Catalogue.Current.Networks.ContainsKey(id))
+            ? id
+            : null;
+
+    private static ImmutableArray<NetworkId> FindByIdPrefix(string text, ReadModels models) =>
+        [
+            .. models
+                .View.Current.Networks.Keys.Concat(models.Catalogue.Current.Networks.Keys)
+                .Where(n => IsIdPrefix(text, n.Value))
+                .Distinct(),
+        ];
+
+    /// <summary>
+    /// Finds networks by an alternative ID left by a cluster merge or by restoring a removed network.
+    /// </summary>
+    private static ImmutableArray<NetworkId> FindByAlias(string text, Catalogue catalogue)
+    {
+        var aliases = catalogue.Tombstones.Aliases;
+        return
+        [
+            .. aliases
+                .Keys.Concat(aliases.Values)
+                .Where(n => IsIdPrefix(text, n.Value))
+                .Select(catalogue.GetKey)
+                .Where(catalogue.Networks.ContainsKey)
+                .Distinct(),
+        ];
+    }
+
+    private static bool IsIdPrefix(string text, string id) =>
+        text.Length >= MinPrefixLength && id.StartsWith(text, StringComparison.Ordinal);
+}

@@ -1,0 +1,169 @@
+using System.CommandLine;
+using System.Text.Json.Nodes;
+using IpvlanActors.Daemon.Config;
+using IpvlanActors.Daemon.Machine;
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Reconciling;
+using IpvlanActors.Journal;
+using IpvlanActors.Netlink;
+
+namespace IpvlanActors.Daemon.Cli;
+
+/// <summary>
+/// <c>ipvland uninstall</c>: removes all kernel objects marked as ipvland's, and nothing else. It cannot run while a
+/// node is running. Exits with 0 on success, or 1 if refused or incomplete.
+/// </summary>
+public static class UninstallCommand
+{
+    /// <summary>The directories of named network namespaces created by users and by Docker.</summary>
+    private static readonly string[] NamedNamespaces = ["/run/netns", "/run/docker/netns"];
+
+    public static Command Build()
+    {
+        var data = new Option<string?>("--data")
+        {
+            Description =
+                "Data directory whose journal lists the containers to clean up (default: the configured directory)",
+            HelpName = "DIR",
+        };
+        var dryRun = new Option<bool>("--dry-run") { Description = "Only show what would be removed." };
+        var format = new Option<string>("--format")
+        {
+            Description = "Output format: table or json",
+            HelpName = "FORMAT",
+            DefaultValueFactory = _ => "table",
+        };
+        format.AcceptOnlyFromAmong("table", "json");
+        var command = new Command(
+            "uninstall",
+            "Remove all kernel objects that ipvland created. Stop ipvland first. The journal is kept."
+        )
+        {
+            data,
+            dryRun,
+            format,
+        };
+        command.SetAction(parsed =>
+            Run(
+                parsed.GetValue(data),
+                parsed.GetValue(dryRun),
+                parsed.GetValue(format) == "json",
+                Console.Out,
+                Console.Error
+            )
+        );
+        return command;
+    }
+
+    private static int Run(string? dataOption, bool dryRun, bool json, TextWriter output, TextWriter error)
+    {
+        try
+        {
+            var data = dataOption ?? DaemonSettings.GetConfiguredDataDirectory();
+            using var namespaceLock = NamespaceLock.Acquire(NamespaceLock.DefaultTimeout);
+            using var kernel = new LinuxKernel();
+            var observed = kernel.Observe(FindSandboxes(data, kernel, error)) with { Nat = kernel.ReadNat() };
+            var ops = KernelDelta.Between(DesiredKernel.Empty, observed).Ops;
+            var remaining = dryRun ? ops.Length : Apply(kernel, ops, error);
+            if (json)
+            {
+                output.WriteLine(
+                    new JsonObject
+                    {
+                        ["ours"] = new JsonArray([.. ops.Select(o => JsonValue.Create(KernelText.Format(o)))]),
+                        ["left"] = remaining,
+                    }.ToJsonString()
+                );
+            }
+            else
+            {
+                PrintResult(ops, remaining, dryRun, output);
+            }
+
+            if (!json && !dryRun && File.Exists(Path.Combine(data, JournalCommand.FileName)))
+            {
+                output.WriteLine(
+                    $"The journal is still in {data}, so starting ipvland re-creates everything. Delete that directory "
+                        + "to discard this host's state permanently."
+                );
+            }
+
+            return remaining == 0 || dryRun ? 0 : 1;
+        }
+        catch (Exception e) when (e is InvalidOperationException or IOException or ConfigException)
+        {
+            error.WriteLine($"ipvland uninstall: {e.Message}");
+            return 1;
+        }
+    }
+
+    private static void PrintResult(ImmutableArray<KernelOp> ops, int remaining, bool dryRun, TextWriter output)
+    {
+        foreach (var op in ops)
+            output.WriteLine(KernelText.Format(op));
+        if (ops.IsEmpty)
+            output.WriteLine("Nothing to remove: the kernel has no ipvland objects.");
+        else if (!dryRun)
+            output.WriteLine($"{ops.Length - remaining} of {ops.Length} removed.");
+    }
+
+    /// <summary>
+    /// Returns the network namespaces to clean up: those recorded in the journal, if it is readable, and those in
+    /// /run/netns and /run/docker/netns.
+    /// </summary>
+    private static ImmutableArray<Sandbox> FindSandboxes(string data, LinuxKernel kernel, TextWriter error)
+    {
+        var view = HostView.Empty;
+        try
+        {
+            view = HostJournal.LoadView(Path.Combine(data, JournalCommand.FileName));
+        }
+        catch (Exception e) when (e is UnreadableEventException or Microsoft.Data.Sqlite.SqliteException)
+        {
+            error.WriteLine(
+                $"ipvland uninstall: the journal in {data} cannot be read ({e.Message}), so only namespaces under "
+                    + $"{string.Join(" and ", NamedNamespaces)} are searched for ipvland's links."
+            );
+        }
+
+        return ResolveSandboxes(
+            [
+                .. view.Endpoints.Values.Select(e => e.Sandbox?.Path).OfType<string>(),
+                .. NamedNamespaces.Where(Directory.Exists).SelectMany(Directory.EnumerateFiles),
+            ],
+            kernel
+        );
+    }
+
+    /// <summary>
+    /// Resolves paths to network namespaces, excluding the host's. For Docker containers, the journal stores only the
+    /// path. If another container now uses it, no harm is done: only ipvland's links are removed.
+    /// </summary>
+    internal static ImmutableArray<Sandbox> ResolveSandboxes(IEnumerable<string> paths, IKernel kernel)
+    {
+        var host = kernel.ResolveSandbox(Sandbox.HostPath).Sandbox;
+        return
+        [
+            .. paths
+                .Distinct()
+                .Select(path => kernel.ResolveSandbox(path).Sandbox)
+                .OfType<Sandbox>()
+                .Where(s => s.Inode != host?.Inode)
+                .DistinctBy(s => s.Inode),
+        ];
+    }
+
+    /// <returns>The number of failed operations, ignoring objects that no longer exist.</returns>
+    private static int Apply(LinuxKernel kernel, ImmutableArray<KernelOp> ops, TextWriter error)
+    {
+        var remaining = 0;
+        foreach (var fault in kernel.Apply(ops).Where(f => f is not null && f.Class != FaultClass.NotFound))
+        {
+            remaining++;
+            error.WriteLine($"ipvland uninstall: {fault!.Text}");
+        }
+
+        return remaining;
+    }
+}

@@ -1,0 +1,88 @@
+namespace IpvlanActors.Daemon.Health;
+
+/// <summary>
+/// Explains how to accept a dropped connection, through the program that manages the rules. A rule that is added
+/// directly is lost when that program reloads, and the kernel rejects it if that program owns the table.
+/// </summary>
+internal static class FirewallAdvice
+{
+    /// <summary>The chain that Docker reserves for the administrator's rules.</summary>
+    private const string DockerUserChain = "DOCKER-USER";
+
+    /// <summary>The chain in which ufw drops IPv4 packets for other addresses, before the user's rules.</summary>
+    private const string UfwNotLocalChain = "ufw-not-local";
+
+    private const string FirewalldZonePrefix = "filter_IN_";
+    private const string PublishedMatch = "-m conntrack --ctstate DNAT ";
+
+    /// <param name="onlyPublished">Whether to accept only connections to published ports.</param>
+    /// <returns>An instruction that starts in lower case and has no full stop.</returns>
+    public static string Format(FirewallRuleset ruleset, FirewallDrop drop, Prefix subnet, bool onlyPublished = false)
+    {
+        var chain = drop.Chain;
+        if (chain.Table == "firewalld")
+            return FormatForFirewalld(drop, subnet, onlyPublished);
+        if (ruleset.IsOwned(chain))
+        {
+            return $"accept {(onlyPublished ? "translated connections to " : "")}{subnet} in the configuration of the "
+                + $"program that owns table {chain.Family} {chain.Table}. No other program can change that table";
+        }
+
+        // A disabled ufw leaves its chains behind, but empty.
+        var ufw = subnet.Family == IpFamily.V4 ? "ufw" : "ufw6";
+        var before = chain with { Name = $"{ufw}-before-{drop.Hook}" };
+        if (drop.Visited.Contains(before.Name) && ruleset.HasRules(before))
+            return FormatForUfw(drop, subnet, onlyPublished, ufw);
+        var target = drop.Visited.Contains(DockerUserChain) ? chain with { Name = DockerUserChain } : chain;
+        var command = FormatCommand(target, subnet, onlyPublished);
+        return $"run '{command}' and add that rule to the firewall's configuration";
+    }
+
+    private static string FormatForFirewalld(FirewallDrop drop, Prefix subnet, bool onlyPublished)
+    {
+        if (onlyPublished || drop.Hook != "input")
+        {
+            return $"accept that traffic to {subnet} in firewalld. 'firewall-cmd --list-all-policies' shows its "
+                + "policies, and StrictForwardPorts in firewalld.conf blocks ports that other programs publish";
+        }
+
+        // The first such chain belongs to the zone. Without --zone, firewall-cmd uses the default zone.
+        var zone = drop.Visited.FirstOrDefault(c =>
+            c.StartsWith(FirewalldZonePrefix, StringComparison.Ordinal)
+            && !c.StartsWith($"{FirewalldZonePrefix}policy_", StringComparison.Ordinal)
+        );
+        var family = subnet.Family == IpFamily.V4 ? "ipv4" : "ipv6";
+        var rule =
+            (zone is null ? "" : $"--zone={zone[FirewalldZonePrefix.Length..]} ")
+            + $"--add-rich-rule=\"rule family={family} destination address={subnet} accept\"";
+        // Reloading instead would discard the runtime configuration, which can include the parent's zone.
+        return $"run 'firewall-cmd {rule}', and 'firewall-cmd --permanent {rule}' to keep it";
+    }
+
+    private static string FormatForUfw(FirewallDrop drop, Prefix subnet, bool onlyPublished, string ufw)
+    {
+        var file = subnet.Family == IpFamily.V4 ? "/etc/ufw/before.rules" : "/etc/ufw/before6.rules";
+        var allow = $"'ufw {(drop.Hook == "forward" ? "route " : "")}allow to {subnet}'";
+        return onlyPublished ? AddLine($"{ufw}-before-input -d {subnet} {PublishedMatch}-j ACCEPT")
+            : drop.Visited[^1] == UfwNotLocalChain
+                ? $"{AddLine($"{UfwNotLocalChain} -d {subnet} -j RETURN")} and {allow}. Without that line, ufw drops "
+                    + "packets for addresses that are not the host's before it applies your rules"
+            : $"run {allow}";
+
+        string AddLine(string rule) =>
+            $"add the line '-I {rule}' before the filter table's COMMIT in {file}, then run 'ufw reload'";
+    }
+
+    /// <summary>Uses iptables for its own tables, because it cannot list rules that nft added to them.</summary>
+    private static string FormatCommand(FirewallChain chain, Prefix subnet, bool onlyPublished) =>
+        chain
+            is {
+                Family: "ip" or "ip6",
+                Name: "INPUT" or "PREROUTING" or "FORWARD" or DockerUserChain,
+                Table: "filter" or "mangle" or "raw"
+            }
+            ? $"{chain.Family}tables -t {chain.Table} -I {chain.Name} -d {subnet} "
+                + $"{(onlyPublished ? PublishedMatch : "")}-j ACCEPT"
+            : $"nft insert rule {chain} {(subnet.Family == IpFamily.V4 ? "ip" : "ip6")} daddr {subnet} "
+                + (onlyPublished ? "ct status dnat accept" : "accept");
+}

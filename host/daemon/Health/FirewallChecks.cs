@@ -1,0 +1,118 @@
+using System.Text.Json;
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Networks;
+using IpvlanActors.Netlink.Nat;
+
+namespace IpvlanActors.Daemon.Health;
+
+/// <summary>
+/// Checks whether the host's firewall drops connections to the containers of L3S networks. A ping cannot show this,
+/// because most firewalls accept ICMP and replies. Findings are warnings, because the drop may be intended.
+/// </summary>
+internal static class FirewallChecks
+{
+    public const string Check = "firewall";
+
+    /// <param name="listRuleset">Returns the output of <c>nft --json list ruleset</c>, or null if it fails.</param>
+    /// <param name="machine">The source of the routing table, or null for this machine.</param>
+    public static async Task<IReadOnlyList<DoctorFinding>> Run(
+        HostView view,
+        Func<Task<string?>> listRuleset,
+        MachineFiles? machine = null
+    )
+    {
+        var networks = view
+            .Networks.Values.Where(n => n is { Spec: { IsRouted: true, Mode: IpvlanMode.L3S }, Parent: not null })
+            .OrderBy(n => n.Spec!.Name, StringComparer.Ordinal)
+            .ToList();
+        if (networks.Count == 0)
+            return [];
+        if (await listRuleset() is not { } json || TryParse(json) is not { } ruleset)
+            return [Finding.Passed(Check, "not checked: 'nft --json list ruleset' is not installed or failed")];
+        var findings = networks
+            .SelectMany(n =>
+                Evaluate(n.Spec!, n.Parent!.Name, ruleset)
+                    .Concat(EvaluateForwarding(n.Spec!, n.Parent.Name, ruleset, machine ?? new("/")))
+            )
+            .ToList();
+        return findings.Count > 0
+            ? findings
+            : [Finding.Passed(Check, "no nftables chain drops connections to L3S networks by default")];
+    }
+
+    public static Task<string?> ListRuleset() =>
+        Task.Run(() => NftProgram.Run("nft list", ["--json", "list", "ruleset"]) is (var json, null) ? json : null);
+
+    private static IEnumerable<DoctorFinding> Evaluate(NetworkSpec network, LinkName parent, FirewallRuleset ruleset) =>
+        from subnet in network.Subnets
+        from drop in ruleset.FindDroppingChains(subnet.Prefix, parent, isPublished: network.HasNat)
+        let onlyPublished = network.HasNat && drop.Hook == "input"
+        let advice = FirewallAdvice.Format(ruleset, drop, subnet.Prefix, onlyPublished)
+        select onlyPublished
+            ? WarnOfDroppedPorts(network, subnet.Prefix, drop.Chain, advice)
+            : WarnOfDroppedSubnet(network, subnet.Prefix, drop.Chain, advice);
+
+    /// <summary>Suggests a narrow rule, because accepting the whole subnet would also open unpublished ports.</summary>
+    private static DoctorFinding WarnOfDroppedPorts(
+        NetworkSpec network,
+        Prefix subnet,
+        FirewallChain chain,
+        string advice
+    ) =>
+        Finding.Warning(
+            Check,
+            $"the host's firewall ({chain}) also applies to NAT network {network.Name}. It drops connections from "
+                + $"other machines to published ports in {subnet} by default",
+            $"To allow all published ports, {advice}. Containers on other hosts also need a rule that accepts "
+                + "their addresses."
+        );
+
+    private static DoctorFinding WarnOfDroppedSubnet(
+        NetworkSpec network,
+        Prefix subnet,
+        FirewallChain chain,
+        string advice
+    ) =>
+        Finding.Warning(
+            Check,
+            $"the host's firewall ({chain}) also applies to L3S network {network.Name}. It drops connections from "
+                + $"other machines to {subnet} by default",
+            $"To allow all of them, {advice}."
+        );
+
+    /// <summary>Checks the forward chains, which translated traffic passes if it does not use the parent.</summary>
+    private static IEnumerable<DoctorFinding> EvaluateForwarding(
+        NetworkSpec network,
+        LinkName parent,
+        FirewallRuleset ruleset,
+        MachineFiles machine
+    ) =>
+        from subnet in network.Subnets
+        where network.HasNat
+        from uplink in NatChecks.GetDefaultLinks(machine, subnet.Prefix.Family).Take(1)
+        where uplink != parent.Value && LinkName.TryParse(uplink, out _)
+        from drop in ruleset.FindDroppingChains(
+            subnet.Prefix,
+            LinkName.Parse(uplink),
+            isForwarded: true,
+            isPublished: true
+        )
+        select Finding.Warning(
+            Check,
+            $"the host's firewall ({drop.Chain}) drops traffic from {uplink} to {subnet.Prefix} in NAT network "
+                + $"{network.Name}. The host must forward it, because the parent is {parent}",
+            $"To allow it, {FirewallAdvice.Format(ruleset, drop, subnet.Prefix)}."
+        );
+
+    private static FirewallRuleset? TryParse(string json)
+    {
+        try
+        {
+            return FirewallRuleset.Parse(json);
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,233 @@
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Networks;
+
+namespace IpvlanActors.Daemon.Health;
+
+/// <summary>Checks the parent links of this host's networks, including their use by other software.</summary>
+internal static class LinkChecks
+{
+    /// <summary>
+    /// Returns the reconciler's last scan, or reads the kernel again if that scan lacks a parent. The scan may predate
+    /// a VLAN or dummy link that was created for a new network.
+    /// </summary>
+    public static ObservedKernel RefreshIfParentIsMissing(
+        HostView view,
+        ObservedKernel scan,
+        Func<ObservedKernel> observe
+    ) =>
+        view.Networks.Values.Any(n => n.Parent is { Made: not ParentKind.Container } p && scan.Link(p.Name) is null)
+            ? observe()
+            : scan;
+
+    /// <param name="findObstacles">See <see cref="IKernel.FindObstacles"/>. Null checks only the host's links.</param>
+    public static IEnumerable<DoctorFinding> Check(
+        HostView view,
+        ObservedKernel kernel,
+        MachineFiles machine,
+        Func<IReadOnlyCollection<LinkName>, ImmutableArray<ParentObstacle>>? findObstacles = null
+    )
+    {
+        var parents = view.Networks.Values.Select(n => n.Parent).Where(p => p is { Made: not ParentKind.Container });
+        var obstacles = findObstacles?.Invoke([.. parents.Select(p => p!.Name).Distinct()]);
+        return Check(view.Networks.Values, kernel, machine, obstacles?.ToDictionary(o => o.Parent));
+    }
+
+    public static IEnumerable<DoctorFinding> Check(
+        IEnumerable<HostNetworkState> attached,
+        ObservedKernel kernel,
+        MachineFiles machine,
+        IReadOnlyDictionary<LinkName, ParentObstacle>? obstacles = null
+    )
+    {
+        foreach (
+            var parent in attached
+                .Where(n => n.Parent is { Made: not ParentKind.Container })
+                .GroupBy(n => n.Parent!.Name)
+        )
+        {
+            var networks = parent.ToList();
+            var findings = kernel.Link(parent.Key) is { } link
+                ?
+                [
+                    .. CheckUsable(
+                        ParentObstacle.Find(link, kernel) ?? obstacles?.GetValueOrDefault(link.Name),
+                        networks
+                    ),
+                    .. CheckParent(link, networks, kernel, machine),
+                    .. CheckOverlaps(link, networks, kernel),
+                ]
+                : new List<DoctorFinding>
+                {
+                    Finding.Error(
+                        "parent",
+                        $"parent {parent.Key} of {FormatNames(networks)} does not exist",
+                        "Create the link or reconnect the device. Routes and endpoints are restored automatically."
+                    ),
+                };
+            var passed = Finding.Passed("parent", $"{parent.Key} is up, with no conflicting links");
+            foreach (var finding in findings.DefaultIfEmpty(passed))
+                yield return finding;
+        }
+    }
+
+    private static IEnumerable<DoctorFinding> CheckUsable(
+        ParentObstacle? obstacle,
+        IReadOnlyList<HostNetworkState> networks
+    ) =>
+        obstacle is null
+            ? []
+            :
+            [
+                Finding.Error(
+                    "parent",
+                    $"parent {obstacle.Parent} of {FormatNames(networks)} {obstacle.Cause}",
+                    obstacle.Fix
+                ),
+            ];
+
+    private static IEnumerable<DoctorFinding> CheckParent(
+        ObservedLink link,
+        IReadOnlyList<HostNetworkState> networks,
+        ObservedKernel kernel,
+        MachineFiles machine
+    )
+    {
+        if (!link.Up)
+        {
+            yield return Finding.Error(
+                "parent",
+                $"parent {link.Name} of {FormatNames(networks)} is down: the kernel has removed its routes",
+                $"Run 'ip link set {link.Name} up'. The routes are restored automatically."
+            );
+        }
+        else if (!link.Running)
+        {
+            yield return Finding.Error(
+                "parent",
+                $"parent {link.Name} of {FormatNames(networks)} has no carrier",
+                "Check the cable and the switch port or peer device."
+            );
+        }
+
+        foreach (
+            var other in kernel.Links.Where(l =>
+                l.ParentIndex == link.Index && l.Kind == "ipvlan" && l.Alias.Length == 0
+            )
+        )
+        {
+            yield return Finding.Warning(
+                "parent",
+                $"{other.Name} is another program's ipvlan link on {link.Name}. Creating a link in a different mode "
+                    + "silently changes the mode of all links on that parent",
+                $"Use {link.Name} with only one program, or configure the same ipvlan mode and flag in both."
+            );
+        }
+
+        foreach (var network in networks.Where(n => n.Spec!.Settings.Mtu > link.Mtu))
+        {
+            yield return Finding.Error(
+                "mtu",
+                $"network {network.Spec!.Name} has MTU {network.Spec.Settings.Mtu}, but its parent {link.Name} has MTU "
+                    + $"{link.Mtu}, so larger packets are dropped",
+                $"Run 'ip link set {link.Name} mtu {network.Spec.Settings.Mtu}' if the switch supports it, or "
+                    + $"'ipvlanctl network update -o mtu={link.Mtu} {network.Spec.Name}'."
+            );
+        }
+
+        foreach (
+            var finding in CheckDefaultRoute(
+                link.Name,
+                [
+                    .. networks.Where(n =>
+                        n.Spec is { IsRouted: true, WantsDefaultRoute: true } spec && spec.GetSubnets(IpFamily.V4).Any()
+                    ),
+                ],
+                machine
+            )
+        )
+        {
+            yield return finding;
+        }
+
+        foreach (
+            var finding in MachineChecks.CheckIpv6(
+                machine,
+                link.Name,
+                networks.Any(n => n.Spec!.Subnets.Any(s => s.Prefix.Family == IpFamily.V6))
+            )
+        )
+        {
+            yield return finding;
+        }
+    }
+
+    /// <summary>
+    /// Checks that the parent has a default route. In L3 mode the kernel sends container IPv4 traffic only over the
+    /// parent's routes. Without a match it treats the destination as on-link, and ARP fails. The columns of
+    /// /proc/net/route are link, destination, gateway, flags, three counters and mask.
+    /// </summary>
+    private static IEnumerable<DoctorFinding> CheckDefaultRoute(
+        LinkName parent,
+        IReadOnlyList<HostNetworkState> routed,
+        MachineFiles machine
+    )
+    {
+        const string Zero = "00000000";
+        routed = [.. routed.Where(n => !n.Spec!.HasNat)]; // Translated traffic may use any link.
+        var defaultLinks = machine
+            .ReadLines("/proc/net/route")
+            .Select(l => l.Split('\t'))
+            .Where(c => c.Length > 7 && c[1] == Zero && c[7] == Zero)
+            .Select(c => c[0])
+            .ToList();
+        if (routed.Count > 0 && defaultLinks.Count > 0 && !defaultLinks.Contains(parent.Value))
+        {
+            yield return Finding.Warning(
+                "default-route",
+                $"this host's IPv4 default route uses {defaultLinks[0]}, not {parent}, so containers in "
+                    + $"{FormatNames(routed)} can only reach IPv4 destinations that have a route on {parent}",
+                $"If {parent} has a router, run 'ip route add default via ROUTER dev {parent} metric 1000'. The host "
+                    + "keeps using its current default route. Otherwise remove the network's endpoints, and run "
+                    + "'ipvlanctl network update' with another parent or with '-o default_route=no'."
+            );
+        }
+    }
+
+    /// <summary>
+    /// Finds network subnets that overlap a host address, which may have changed after the network was set up here.
+    /// </summary>
+    private static IEnumerable<DoctorFinding> CheckOverlaps(
+        ObservedLink parent,
+        IReadOnlyList<HostNetworkState> networks,
+        ObservedKernel kernel
+    )
+    {
+        foreach (var network in networks)
+        {
+            foreach (var (index, address) in kernel.Addresses)
+            {
+                // An L2 network is expected to share its parent's subnet.
+                var isOwn = index == parent.Index && !network.Spec!.IsRouted;
+                if (
+                    !isOwn
+                    && kernel.Link(index) is { IsLoopback: false } link
+                    && !Ownership.IsSlaveAlias(link.Alias, out _, out _)
+                    && network.Spec!.Subnets.FirstOrDefault(s => s.Prefix.Overlaps(address.Prefix)) is { } subnet
+                )
+                {
+                    yield return Finding.Error(
+                        "overlap",
+                        $"subnet {subnet.Prefix} of network {network.Spec.Name} overlaps {address.Prefix} on "
+                            + $"{link.Name}, so one of them is unreachable",
+                        "Change the network's subnet or the link's address."
+                    );
+                }
+            }
+        }
+    }
+
+    private static string FormatNames(IReadOnlyList<HostNetworkState> networks) =>
+        (networks.Count == 1 ? "network " : "networks ") + string.Join(", ", networks.Select(n => n.Spec!.Name));
+}

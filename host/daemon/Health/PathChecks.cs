@@ -1,0 +1,83 @@
+using IpvlanActors.Daemon.Health.Probes;
+using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Runtime.Health;
+
+namespace IpvlanActors.Daemon.Health;
+
+/// <summary>An address of another host, on a link that this host shares with it.</summary>
+internal sealed record PathProbeTarget(string Host, Ip Address, LinkName Link, int Mtu);
+
+/// <summary>
+/// Checks that full-MTU packets reach the other hosts on a link. A switch, VLAN or tunnel with a smaller MTU silently
+/// drops large packets while pings still work. Routers report such drops, so routed paths are not tested.
+/// </summary>
+internal static class PathChecks
+{
+    /// <summary>Returns the probe targets: route next hops and on-link cluster members.</summary>
+    public static IReadOnlyList<PathProbeTarget> GetTargets(ReadModels models)
+    {
+        var (kernel, catalogue) = (models.Kernel.Current.Observed, models.Catalogue.Current);
+        var hops = models
+            .Routes.Current.Advertised.Where(t => t.Verdict.IsAccepted)
+            .Select(t => (Host: catalogue.HostName(t.Owner), Hop: Hop.FromRoute(t.Verdict.Route)))
+            .Where(t => t.Hop is { IsTunnelled: false })
+            .Select(t => CreateTarget(t.Host, t.Hop!.Value.Address, kernel.Link(t.Hop.Value.Link)));
+        var members = models
+            .Cluster.Current.Members.Where(m => !m.IsSelf)
+            .Select(m => (Host: NodeProblems.GetMemberName(m, models), m.Ip))
+            .Where(m => m.Ip is not null)
+            .Select(m => CreateTarget(m.Host, m.Ip!.Value, FindConnectedLink(m.Ip.Value, kernel)));
+        return [.. hops.Concat(members).OfType<PathProbeTarget>().DistinctBy(e => (e.Address, e.Link))];
+    }
+
+    public static async Task<IReadOnlyList<DoctorFinding>> Run(IReadOnlyList<PathProbeTarget> targets)
+    {
+        var results = await Task.WhenAll(
+            targets.Select(async end => (end, await PathProbe.MeasureMtu(end.Address, end.Link, end.Mtu)))
+        );
+        return [.. Evaluate(results)];
+    }
+
+    /// <param name="results">The largest packet echoed by each target, or 0 if none was.</param>
+    public static IEnumerable<DoctorFinding> Evaluate(IReadOnlyCollection<(PathProbeTarget End, int Largest)> results)
+    {
+        foreach (var (end, largest) in results.Where(r => r.Largest > 0 && r.Largest < r.End.Mtu))
+        {
+            yield return Finding.Error(
+                "path-mtu",
+                $"{end.Link} has MTU {end.Mtu}, but the largest packet that reached {end.Host} ({end.Address}) was "
+                    + $"{largest} bytes. Larger packets are dropped",
+                $"Raise the MTU of the switch or tunnel between the hosts to {end.Mtu}. Alternatively, run 'ip link "
+                    + $"set {end.Link} mtu {largest}' on every host, or set the network option mtu={largest}."
+            );
+        }
+
+        foreach (var link in results.Where(r => r.Largest >= r.End.Mtu).GroupBy(r => (r.End.Link, r.End.Mtu)))
+        {
+            yield return Finding.Passed(
+                "path-mtu",
+                $"packets of {link.Key.Mtu} bytes reach {string.Join(", ", link.Select(r => r.End.Host).Distinct())} "
+                    + $"over {link.Key.Link}"
+            );
+        }
+
+        foreach (var (end, _) in results.Where(r => r.Largest == 0))
+        {
+            yield return Finding.Warning(
+                "path-mtu",
+                $"{end.Host} ({end.Address}) does not respond to ping, so the path MTU of {end.Mtu} cannot be verified",
+                "If that host is up, allow ICMP echo between the hosts to test the path."
+            );
+        }
+    }
+
+    private static PathProbeTarget? CreateTarget(string host, Ip address, ObservedLink? link) =>
+        link is { IsLoopback: false, Up: true } ? new(host, address, link.Name, link.Mtu) : null;
+
+    /// <summary>The link whose subnet the address is in.</summary>
+    private static ObservedLink? FindConnectedLink(Ip address, ObservedKernel kernel) =>
+        kernel.Addresses.FirstOrDefault(a => a.Address.Prefix.Contains(address) && a.Address.Address != address)
+            is { } local
+            ? kernel.Link(local.LinkIndex)
+            : null;
+}

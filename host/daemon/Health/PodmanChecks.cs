@@ -1,0 +1,85 @@
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Networks;
+
+namespace IpvlanActors.Daemon.Health;
+
+/// <summary>Finds inconsistencies with Podman, which does not notify plugins when it removes a network.</summary>
+internal static class PodmanChecks
+{
+    /// <summary>The label in which the plugin records the host whose Podman created the network.</summary>
+    private const string CreatorLabel = "podman";
+
+    /// <summary>Precedes HOST.NAME in the label of a network that Podman shares under another name.</summary>
+    private const string UserLabelPrefix = "ipvland.user.podman-";
+
+    private const string NetworksDirectory = "/etc/containers/networks";
+    private const string Setting = "netavark_plugin_dirs";
+
+    /// <summary>The directories in which the plugin may be installed.</summary>
+    private static readonly string[] PluginDirectories = ["/usr/lib/netavark", "/usr/local/lib/netavark"];
+
+    /// <param name="host">This machine's host name.</param>
+    public static IEnumerable<DoctorFinding> Check(MachineFiles machine, HostView view, string host)
+    {
+        var names = view
+            .Networks.Values.Where(n => n.Spec?.Labels.GetValueOrDefault(CreatorLabel) == host)
+            .Select(n => n.Spec!.Name)
+            .Where(name => !machine.Exists($"{NetworksDirectory}/{name}.json"));
+        foreach (var name in names)
+        {
+            yield return Finding.Warning(
+                "podman",
+                $"network {name} was created by Podman on this host, but no longer exists in Podman",
+                $"If nothing else uses it, run 'ipvlanctl network rm {name}'."
+            );
+        }
+
+        var userPrefix = $"{UserLabelPrefix}{host}.";
+        var leftovers =
+            from spec in view.Networks.Values.Select(n => n.Spec).OfType<NetworkSpec>()
+            from label in spec.Labels.Keys
+            where label.StartsWith(userPrefix, StringComparison.Ordinal)
+            where !machine.Exists($"{NetworksDirectory}/{label[userPrefix.Length..]}.json")
+            select (spec.Name, label);
+        foreach (var (name, label) in leftovers)
+        {
+            yield return Finding.Warning(
+                "podman",
+                $"network {name} is kept for Podman's network {label[userPrefix.Length..]}, which no longer exists",
+                $"Run 'ipvlanctl network update --label-rm {label} {name}'."
+            );
+        }
+
+        foreach (var file in GetConfigFiles(machine).Where(f => OmitsPluginDirectory(machine.ReadLines(f))))
+        {
+            yield return Finding.Warning(
+                "podman",
+                $"{Setting} in {file} omits ipvland's directory, so Podman cannot find the plugin",
+                $"Add \"{PluginDirectories[0]}\" to the list, or \"{PluginDirectories[1]}\" if ipvland was installed "
+                    + "from source."
+            );
+        }
+    }
+
+    /// <summary>
+    /// Repeats the plugin's warning about isolated networks, which Podman shows only at debug level. It is not a health
+    /// condition, because the isolation may be intended.
+    /// </summary>
+    public static IEnumerable<DoctorFinding> CheckIsolation(HostView view, string host) =>
+        from spec in view.Networks.Values.Select(n => n.Spec).OfType<NetworkSpec>()
+        where spec.IsIsolated && spec.Labels.GetValueOrDefault(CreatorLabel) == host
+        select Finding.Warning(
+            "podman",
+            $"Podman's network {spec.Name} is isolated from the LAN, because it has no parent or is internal. With "
+                + "Podman's own ipvlan driver it would not be",
+            "If that is not intended, re-create it with '-o parent=auto', and with '-o no_default_route=1' instead of "
+                + "--internal."
+        );
+
+    private static IEnumerable<string> GetConfigFiles(MachineFiles machine) =>
+        machine.ListFiles("/etc/containers/containers.conf.d", "*.conf").Prepend("/etc/containers/containers.conf");
+
+    private static bool OmitsPluginDirectory(IReadOnlyList<string> lines) =>
+        lines.Any(l => l.TrimStart().StartsWith(Setting, StringComparison.Ordinal))
+        && !lines.Any(l => PluginDirectories.Any(f => l.Contains(f, StringComparison.Ordinal)));
+}

@@ -1,0 +1,33 @@
+using IpvlanActors.Netlink.Serving;
+
+namespace IpvlanActors.Daemon.Services.Dns;
+
+/// <summary>The zone and the UDP thread, which all listeners share. Thread-safe.</summary>
+/// <param name="onError">Receives unexpected exceptions. The query that caused one is dropped.</param>
+internal sealed class DnsServer(ReadModels models, int rateLimit, Action<Exception> onError) : IDisposable
+{
+    private readonly Lock _lock = new();
+    private readonly DnsZone _zone = new(models);
+
+    public DatagramServer Datagrams { get; } = new("dns", DnsResponseWriter.MaxUdpSize);
+
+    /// <summary>The number of queries per second from each client, or 0 for no limit.</summary>
+    public int RateLimit => rateLimit;
+
+    /// <inheritdoc cref="DnsZone.Respond"/>
+    public int Respond(ReadOnlySpan<byte> message, Span<byte> response, DnsScope scope, bool isTcp)
+    {
+        try
+        {
+            lock (_lock)
+                return _zone.Respond(message, response, scope, isTcp);
+        }
+        catch (Exception e)
+        {
+            onError(e);
+            return 0;
+        }
+    }
+
+    public void Dispose() => Datagrams.Dispose();
+}

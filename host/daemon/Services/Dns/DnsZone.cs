@@ -1,0 +1,249 @@
+using IpvlanActors.Domain.Endpoints;
+
+namespace IpvlanActors.Daemon.Services.Dns;
+
+/// <summary>
+/// Answers DNS queries from this host's copy of the endpoint directory. It never forwards a query: a name outside the
+/// zone is refused, so that the client tries its next server. Not thread-safe.
+/// </summary>
+internal sealed class DnsZone(ReadModels models)
+{
+    public const string Origin = "ipvland.internal";
+    private const string Suffix = "." + Origin;
+
+    private readonly ZoneNetworks _networks = new();
+    private readonly List<EncodedEntry> _entries = [];
+    private readonly List<Ip> _addresses = [];
+
+    /// <summary>Addresses on hosts that may be dead. They are used only if the name has no others.</summary>
+    private readonly List<Ip> _staleAddresses = [];
+
+    private (object? Hosts, EndpointDirectory? Directory, bool IsComplete) _checked;
+
+    private bool HasAddresses => _addresses.Count + _staleAddresses.Count > 0;
+
+    /// <summary>Writes the response to a message and returns its length, or 0 if the message is not a query.</summary>
+    /// <param name="response">Needs room for <see cref="DnsResponseWriter.MaxUdpSize"/> bytes.</param>
+    public int Respond(ReadOnlySpan<byte> message, Span<byte> response, DnsScope scope, bool isTcp)
+    {
+        if (!DnsQuery.IsQuery(message))
+            return 0;
+        var query = DnsQuery.Parse(message, stackalloc char[DnsQuery.MaxNameLength]);
+        var writer = new DnsResponseWriter(query, response, isTcp);
+        var code = query.Error == ResponseCode.NoError ? Answer(query, scope, ref writer) : query.Error;
+
+        // nslookup skips a configured server that does not offer recursion, even if it has the answer.
+        return writer.Finish(code, offersRecursion: scope.IsContainer);
+    }
+
+    private ResponseCode Answer(scoped DnsQuery query, DnsScope scope, ref DnsResponseWriter writer)
+    {
+        if (query.Class != DnsQuery.InternetClass || query.Type is RecordType.Axfr or RecordType.Ixfr)
+            return ResponseCode.Refused;
+        _networks.Update(models.Catalogue.Current);
+        _addresses.Clear();
+        _staleAddresses.Clear();
+        var name = query.Name;
+        if (name is Origin)
+        {
+            writer.AddAddress(scope.Address);
+            WriteApex(ref writer);
+            writer.AddAuthorityIfEmpty(0);
+            return ResponseCode.NoError;
+        }
+
+        if (name.EndsWith(Suffix, StringComparison.Ordinal))
+        {
+            var exists = FindFullName(name[..^Suffix.Length], scope);
+            if (!exists && !IsComplete())
+                return ResponseCode.ServerFailure;
+            WriteAddresses(query.Id, ref writer);
+            writer.AddAuthorityIfEmpty(name.Length - Origin.Length);
+            return exists ? ResponseCode.NoError : ResponseCode.NameError;
+        }
+
+        if (ReverseName.Parse(name) is { } prefix)
+            return AnswerReverse(name, prefix, scope, ref writer);
+        FindShortName(name, scope);
+        WriteAddresses(query.Id, ref writer);
+        return HasAddresses ? ResponseCode.NoError : ResponseCode.Refused;
+    }
+
+    /// <summary>
+    /// Returns whether this host has every host's records. Until then it must not deny a name, because clients cache a
+    /// denial and do not try their next server.
+    /// </summary>
+    private bool IsComplete()
+    {
+        var (hosts, directory) = (models.Catalogue.Current.Hosts, models.Directory.Current);
+        if (!ReferenceEquals(_checked.Hosts, hosts) || !ReferenceEquals(_checked.Directory, directory))
+            _checked = (hosts, directory, HasAllFeeds(hosts.Keys, directory));
+        return _checked.IsComplete;
+
+        static bool HasAllFeeds(IEnumerable<HostId> hosts, EndpointDirectory directory) =>
+            hosts.All(host => directory.FindFeed(host) is not null);
+    }
+
+    /// <summary>Collects the addresses of NAME.NETWORK. Both parts can contain dots.</summary>
+    /// <returns>
+    /// Whether the name or a name below it exists. A resolver that receives NXDOMAIN for <c>shop</c> assumes that
+    /// <c>db.shop</c> does not exist either (RFC 8020).
+    /// </returns>
+    private bool FindFullName(ReadOnlySpan<char> name, DnsScope scope)
+    {
+        if (name.Contains('?'))
+            return false;
+        var directory = models.Directory.Current;
+        var hasDescendants = IsNetworkSuffix(name, directory);
+        for (var dot = 0; dot < name.Length && !HasAddresses; dot++)
+        {
+            if (name[dot] != '.' || !IsNetworkSuffix(name[(dot + 1)..], directory))
+                continue;
+            hasDescendants |= directory.MayHaveSuffix(name[..dot]);
+            directory.CollectByName(name[..dot], _entries);
+            AddAddressesIn(name[(dot + 1)..], scope, directory);
+        }
+
+        return HasAddresses || hasDescendants;
+    }
+
+    private bool IsNetworkSuffix(ReadOnlySpan<char> name, EndpointDirectory directory) =>
+        _networks.HasSuffix(name) || directory.MayHaveNetworkSuffix(name);
+
+    /// <summary>Adds the addresses of the entries in a network. Its own name takes precedence over Docker's.</summary>
+    private void AddAddressesIn(ReadOnlySpan<char> networkName, DnsScope scope, EndpointDirectory directory)
+    {
+        foreach (var entry in _entries)
+        {
+            var network = FindVisibleNetwork(entry, scope);
+            if (network is not null && networkName.Equals(network.Spec.Name, StringComparison.OrdinalIgnoreCase))
+                AddAddresses(entry, network);
+        }
+
+        if (_entries.Count > 0 && !_networks.HasName(networkName))
+        {
+            foreach (var id in directory.FindNetworks(networkName.ToString()).Select(n => n.Network).Distinct())
+                AddAddressesIn(id, scope);
+        }
+    }
+
+    private void AddAddressesIn(NetworkId id, DnsScope scope)
+    {
+        if (_networks.Find(id) is not { } network)
+            return;
+        foreach (var entry in _entries)
+        {
+            if (ReferenceEquals(FindVisibleNetwork(entry, scope), network))
+                AddAddresses(entry, network);
+        }
+    }
+
+    /// <summary>Only a routed network has next hops, whose probes tell a dead host from a stopped daemon.</summary>
+    private void AddAddresses(EncodedEntry entry, ZoneNetwork network) =>
+        entry.CopyAddressesTo(!network.Spec.IsRouted && models.IsHostStale(entry.Host) ? _staleAddresses : _addresses);
+
+    /// <summary>Collects the addresses of a name in the first of the container's networks that has it.</summary>
+    private void FindShortName(ReadOnlySpan<char> name, DnsScope scope)
+    {
+        if (scope.Networks.IsEmpty || name.Contains('?'))
+            return;
+        models.Directory.Current.CollectByName(name, _entries);
+        for (var i = 0; i < scope.Networks.Length && !HasAddresses; i++)
+            AddAddressesIn(scope.Networks[i], scope);
+    }
+
+    private ResponseCode AnswerReverse(
+        scoped ReadOnlySpan<char> name,
+        Prefix prefix,
+        DnsScope scope,
+        ref DnsResponseWriter writer
+    )
+    {
+        var target = prefix.IsSingle ? FindName(prefix.First, scope) : null;
+        if (target is not null)
+            writer.AddName(RecordType.Ptr, target);
+
+        // An L2 subnet also has machines that only the container's next server knows.
+        if (scope.IsContainer || _networks.FindSubnet(prefix) is not { } subnet)
+            return target is null ? ResponseCode.Refused : ResponseCode.NoError;
+        if (prefix.IsSingle && target is null && !IsComplete())
+            return ResponseCode.ServerFailure;
+        var zoneLength = ReverseName.GetZoneLength(subnet);
+        if (prefix.Length == zoneLength)
+            WriteApex(ref writer);
+        writer.AddAuthorityIfEmpty(ReverseName.FindZone(name, prefix, zoneLength));
+        return prefix.IsSingle && target is null ? ResponseCode.NameError : ResponseCode.NoError;
+    }
+
+    /// <summary>Returns the full name of the container that has an address, or null if there is none.</summary>
+    private string? FindName(Ip address, DnsScope scope)
+    {
+        models.Directory.Current.CollectByAddress(address, _entries);
+        foreach (var encoded in _entries)
+        {
+            if (FindVisibleNetwork(encoded, scope) is not { } network || encoded.Parse() is not { } entry)
+                continue;
+            foreach (var name in (string[])[entry.Names.Pod, entry.Names.Container, entry.Name])
+            {
+                if (name.Length > 0 && $"{name}.{network.Spec.Name}{Suffix}" is var fullName && IsValidName(fullName))
+                    return fullName;
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>
+    /// Returns the entry's network, or null if the client must not see the entry. An isolated network is visible only
+    /// to its own containers on the same host, which see nothing else unless they are in another network too.
+    /// </summary>
+    private ZoneNetwork? FindVisibleNetwork(EncodedEntry entry, DnsScope scope)
+    {
+        if (!entry.IsJoined || _networks.Find(entry.Network) is not { } network)
+            return null;
+        var (isMember, seesOtherNetworks) = (false, !scope.IsContainer);
+        foreach (var id in scope.Networks)
+        {
+            var own = _networks.Find(id);
+            isMember |= ReferenceEquals(own, network);
+            seesOtherNetworks |= own is { Spec.IsIsolated: false };
+        }
+
+        var isLocal = entry.Host == models.View.Current.Host.Id;
+        var isVisible = network.Spec.IsIsolated
+            ? isMember && isLocal
+            : seesOtherNetworks && (isLocal || !models.IsHostDown(entry.Host));
+        return isVisible ? network : null;
+    }
+
+    /// <summary>Starts at an address chosen by the query's random ID, to spread clients over a shared name.</summary>
+    private void WriteAddresses(int queryId, ref DnsResponseWriter writer)
+    {
+        var addresses = _addresses.Count > 0 ? _addresses : _staleAddresses;
+        for (var i = 0; i < addresses.Count; i++)
+            writer.AddAddress(addresses[(queryId + i) % addresses.Count]);
+    }
+
+    private static void WriteApex(ref DnsResponseWriter writer)
+    {
+        writer.AddSoa();
+        writer.AddName(RecordType.Ns, Origin);
+    }
+
+    private static bool IsValidName(string name) =>
+        name.Length <= DnsQuery.MaxNameLength
+        && name.Split('.').All(l => l.Length is > 0 and <= DnsQuery.MaxLabelLength && l.All(DnsQuery.IsNameCharacter));
+}
+
+/// <summary>Identifies the clients of a listener, which determines the names that they can resolve.</summary>
+/// <param name="Address">The listener's address.</param>
+/// <param name="Networks">
+/// The container's networks with <c>dns=on</c> in the order that it joined them, or empty for a listener on the host.
+/// </param>
+internal sealed record DnsScope(Ip Address, ImmutableArray<NetworkId> Networks, bool IsContainer)
+{
+    public static DnsScope ForHost(Ip address) => new(address, [], IsContainer: false);
+
+    public static DnsScope ForContainer(IEnumerable<NetworkId> networks) =>
+        new(ContainerListeners.Address, [.. networks], IsContainer: true);
+}

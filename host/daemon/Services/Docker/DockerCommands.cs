@@ -1,0 +1,37 @@
+using IpvlanActors.Domain.Endpoints;
+
+namespace IpvlanActors.Daemon.Services.Docker;
+
+/// <summary>Sends commands to the node on behalf of Docker.</summary>
+internal sealed class DockerCommands(Node node)
+{
+    private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(55);
+
+    /// <summary>Runs when an endpoint's link has been handed to Docker. It must not block.</summary>
+    public Action<EndpointState>? OnHandedOver { get; init; }
+
+    public async Task<Result<T>> Send<T>(INodeCommand<T> command)
+        where T : notnull
+    {
+        var result = await node.Ask(GetPrincipal(command), command, CommandTimeout);
+        if (result is { Refused: null, Value: HandOverReply reply })
+            OnHandedOver?.Invoke(reply.Endpoint);
+        return result;
+    }
+
+    /// <exception cref="RefusedException">The node refused the command.</exception>
+    public async Task<T> SendOrThrow<T>(INodeCommand<T> command)
+        where T : notnull =>
+        (await Send(command)).Match(reply => reply, refused => throw new RefusedException(refused));
+
+    /// <summary>
+    /// Names the caller by its network sandbox, as shown by docker inspect, because Docker does not send the
+    /// container's ID to plugins.
+    /// </summary>
+    private static Principal GetPrincipal(INodeCommand command) =>
+        new(
+            command is HandOverEndpointCommand { Sandbox: var path }
+                ? $"docker, sandbox {Path.GetFileName(path)}"
+                : "docker"
+        );
+}

@@ -1,0 +1,185 @@
+using Akka.Actor;
+using IpvlanActors.Domain.Hosts;
+using LogLevel = Akka.Event.LogLevel;
+
+namespace IpvlanActors.Daemon.Services.Docker;
+
+/// <summary>
+/// Polls dockerd and releases the resources that it no longer has, because calls lost in a crash of either daemon are
+/// never repeated. Does nothing while dockerd is unreachable, since containers keep running without it.
+/// </summary>
+internal sealed class DockerReconciler : IAsyncDisposable
+{
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// The polling interval while dockerd and ipvland disagree: dockerd lacks one of our endpoints or networks, or has
+    /// released an address that is still in use.
+    /// </summary>
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(3);
+
+    /// <summary>
+    /// How long an endpoint or network may be absent from dockerd's lists before it is released. New ones appear within
+    /// milliseconds, or seconds under load.
+    /// </summary>
+    private static readonly TimeSpan MissingGracePeriod = TimeSpan.FromSeconds(5);
+
+    private readonly DockerCommands _commands;
+    private readonly ReadModels _models;
+    private readonly DockerApi _api;
+    private readonly DockerVersion _version;
+    private readonly DockerNetworkMirror? _networks;
+    private readonly DockerBindingRestorer _bindingRestorer;
+    private readonly DockerStartRetrier _starts;
+    private readonly ILoggingAdapter _log;
+    private readonly CancellationTokenSource _stop = new();
+    private readonly MissingItemTracker<EndpointId> _endpoints = new(MissingGracePeriod);
+    private readonly MissingItemTracker<string> _bindings = new(MissingGracePeriod);
+    private readonly SemaphoreSlim _ended = new(0);
+    private long _nextPoll = TimeProvider.System.GetTimestamp();
+    private string _lastError = "";
+
+    /// <param name="networks">Mirrors the cluster's networks in Docker. Null if auto-create is off.</param>
+    public DockerReconciler(
+        DockerCommands commands,
+        ReadModels models,
+        DockerApi api,
+        string driver,
+        DockerVersion version,
+        DockerNetworkMirror? networks,
+        ILoggingAdapter log
+    )
+    {
+        (_commands, _models, _api, _version, _networks, _log) = (commands, models, api, version, networks, log);
+        _bindingRestorer = new(commands, models, api, driver, log);
+        _starts = new(models, api, log);
+        _ = Run();
+    }
+
+    /// <summary>Schedules an early poll after a suspected inconsistency.</summary>
+    public void RequestResync() => SchedulePoll(RetryInterval);
+
+    public async ValueTask DisposeAsync()
+    {
+        if (_stop.IsCancellationRequested)
+            return;
+        await _stop.CancelAsync();
+        await _ended.WaitAsync(); // Let the current poll finish.
+        _ended.Dispose();
+        _stop.Dispose();
+        _api.Dispose();
+    }
+
+    private void SchedulePoll(TimeSpan delay)
+    {
+        var next =
+            TimeProvider.System.GetTimestamp() + (long)(delay.TotalSeconds * TimeProvider.System.TimestampFrequency);
+        if (next < Volatile.Read(ref _nextPoll))
+            Volatile.Write(ref _nextPoll, next);
+    }
+
+    private async Task Run()
+    {
+        using var timer = new PeriodicTimer(TickInterval);
+        try
+        {
+            while (await timer.WaitForNextTickAsync(_stop.Token))
+            {
+                var needsSync = _starts.DetectChange() || _bindingRestorer.NeedsSync || _networks?.NeedsSync == true;
+                if (TimeProvider.System.GetTimestamp() < Volatile.Read(ref _nextPoll) && !needsSync)
+                    continue;
+                Volatile.Write(ref _nextPoll, long.MaxValue);
+                SchedulePoll(PollInterval);
+                await Poll();
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            // Shutdown was requested.
+        }
+        finally
+        {
+            _ended.Release();
+        }
+    }
+
+    private async Task Poll()
+    {
+        try
+        {
+            if (!await _bindingRestorer.Rebuild())
+                SchedulePoll(RetryInterval);
+            await ReleaseMissing();
+            if (_networks is not null)
+                await _networks.Synchronize();
+            await _starts.Retry(_stop.Token);
+            _lastError = "";
+        }
+        catch (Exception e)
+        {
+            // A failed poll is no evidence that anything is missing.
+            _endpoints.Clear();
+            _bindings.Clear();
+            if (_lastError != e.Message)
+            {
+                _log.Log(
+                    IsTransient(e) ? LogLevel.InfoLevel : LogLevel.ErrorLevel,
+                    e,
+                    "failed to reconcile networks and endpoints with dockerd; will retry"
+                );
+            }
+
+            _lastError = e.Message;
+        }
+
+        if (!_endpoints.IsEmpty || !_bindings.IsEmpty || (_networks is not null && _lastError.Length > 0))
+            SchedulePoll(RetryInterval);
+    }
+
+    /// <summary>Matches connection failures and timeouts. Any other exception is a bug.</summary>
+    private static bool IsTransient(Exception e) =>
+        e is HttpRequestException or TaskCanceledException or AskTimeoutException;
+
+    private async Task ReleaseMissing()
+    {
+        if (await _api.GetVersion() is { } version)
+            _version.Set(version);
+        var view = _models.View.Current; // Read first, so that newer items are not reported missing.
+        var (endpoints, bindings) = (new List<EndpointId>(), new List<string>());
+        foreach (var (id, network) in view.Networks)
+        {
+            if (network.Binding is not { } binding)
+                continue;
+            var known = await _api.ListEndpoints(binding.Key);
+            if (known is null)
+                bindings.Add(binding.Key);
+            endpoints.AddRange(FindMissingEndpoints(view, id, known));
+        }
+
+        var now = TimeProvider.System.GetUtcNow();
+        foreach (var lost in _endpoints.Update(endpoints, now))
+            await SendCommand(new ForgetEndpointCommand(lost));
+        foreach (var lost in _bindings.Update(bindings, now))
+            await SendCommand(new UnbindNetworkCommand(lost));
+    }
+
+    private static IEnumerable<EndpointId> FindMissingEndpoints(
+        HostView view,
+        NetworkId network,
+        IReadOnlyList<string>? known
+    )
+    {
+        var ids = (known ?? []).Select(NetworkDriver.ToEndpointId).ToHashSet();
+        return view.GetEndpoints(network)
+            .Where(e => e.IsOfRuntime && !ids.Contains(e.Endpoint))
+            .Select(e => e.Endpoint);
+    }
+
+    private async Task SendCommand<T>(INodeCommand<T> command)
+        where T : notnull
+    {
+        if (await _commands.Send(command) is { Refused: { } refused })
+            _log.Warning("{Command}: {Refusal}", command, string.Join(" ", refused.Reasons));
+    }
+}

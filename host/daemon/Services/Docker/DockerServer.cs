@@ -1,0 +1,102 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using IpvlanActors.Daemon.Config;
+using IpvlanActors.Daemon.Http;
+using IpvlanActors.Daemon.Machine;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+
+namespace IpvlanActors.Daemon.Services.Docker;
+
+/// <summary>The services that handle plugin requests once the node is ready.</summary>
+internal sealed record DockerService(DockerPlugin Plugin, ILoggingAdapter Log);
+
+/// <summary>
+/// Serves the plugin on a root-only socket. dockerd sends POST requests without a content type, some without a body,
+/// and parses every response as JSON regardless of its content type.
+/// </summary>
+internal static class DockerServer
+{
+    private const UnixFileMode OwnerOnlyMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+    private const string ContentType = "application/vnd.docker.plugins.v1.2+json";
+    private const long MaxBody = ApiServer.MaxBodyBytes;
+
+    /// <param name="service">Completes when the node is ready. Earlier requests wait for it.</param>
+    public static async Task<WebApplication> Start(DockerSettings settings, TaskCompletionSource<DockerService> service)
+    {
+        SocketPath.Prepare(settings.Socket);
+        var builder = MinimalWebHost.CreateBuilder();
+        builder.WebHost.ConfigureKestrel(kestrel =>
+        {
+            kestrel.Limits.MaxRequestBodySize = MaxBody;
+            kestrel.AddServerHeader = false;
+            kestrel.ListenUnixSocket(settings.Socket, o => o.Protocols = HttpProtocols.Http1);
+        });
+        var app = builder.Build();
+        var bodies = app.Services.GetRequiredService<BodyBudget>();
+        app.Run(async context =>
+        {
+            var (plugin, log) = await service.Task.WaitAsync(context.RequestAborted);
+            await HandleRequest(context, bodies, plugin, log);
+        });
+        await app.StartAsync();
+        File.SetUnixFileMode(settings.Socket, OwnerOnlyMode);
+        return app;
+    }
+
+    private static async Task HandleRequest(
+        HttpContext context,
+        BodyBudget bodies,
+        DockerPlugin plugin,
+        ILoggingAdapter log
+    )
+    {
+        var method = context.Request.Path.Value?.TrimStart('/') ?? "";
+        JsonObject? response = null;
+        try
+        {
+            var busy = await bodies.Run(context, async c =>
+                response = await InvokePlugin(plugin, method, await ReadBody(c), log)
+            );
+            if (busy is not null)
+                response = DockerJson.Failure([busy]);
+        }
+        catch (Microsoft.AspNetCore.Http.BadHttpRequestException e)
+            when (e.StatusCode == StatusCodes.Status413PayloadTooLarge)
+        {
+            response = DockerJson.Failure(
+                $"{method}: the request exceeds the limit of {MaxBody} bytes. Use fewer options, labels or ports on "
+                    + "the container or network."
+            );
+        }
+
+        context.Response.StatusCode = response is null ? StatusCodes.Status404NotFound : StatusCodes.Status200OK;
+        context.Response.ContentType = ContentType;
+        await context.Response.WriteAsync(
+            (response ?? DockerJson.Failure($"ipvland does not implement {method}.")).ToJsonString(),
+            CancellationToken.None
+        );
+    }
+
+    private static async Task<string> ReadBody(HttpContext context)
+    {
+        using var reader = new StreamReader(context.Request.Body, Encoding.UTF8);
+        return await reader.ReadToEndAsync(context.RequestAborted);
+    }
+
+    private static async Task<JsonObject?> InvokePlugin(
+        DockerPlugin plugin,
+        string method,
+        string body,
+        ILoggingAdapter log
+    )
+    {
+        try
+        {
+            return await plugin.Handle(method, body);
+        }
+        catch (Exception e)
+        {
+            return DockerJson.Failure([Faults.ToRefusal(log, e, method, isMutating: true)]);
+        }
+    }
+}

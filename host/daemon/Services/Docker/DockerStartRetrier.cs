@@ -1,0 +1,89 @@
+using System.Text.Json.Nodes;
+using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Runtime.Health;
+
+namespace IpvlanActors.Daemon.Services.Docker;
+
+/// <summary>
+/// Starts the containers that have a restart policy but failed to start for lack of a DHCP lease. dockerd applies the
+/// policy when a container exits and once at boot, and never retries a start that failed.
+/// </summary>
+/// <remarks>
+/// dockerd stores the error of a failed start with the container until the next start. That record identifies the
+/// containers, so none is started that a user has stopped, and a restart of ipvland loses nothing.
+/// </remarks>
+internal sealed class DockerStartRetrier(ReadModels models, DockerApi api, ILoggingAdapter log)
+{
+    private const string Source = "docker starts";
+
+    private HashSet<NetworkId> _failing = [];
+
+    /// <summary>Returns whether leases have begun or ceased to fail in a network since the last call.</summary>
+    public bool DetectChange()
+    {
+        var previous = _failing;
+        _failing = [.. GetNetworks().Select(n => n.Network).Where(n => LeaseConditions.IsFailing(n, models))];
+        return !_failing.SetEquals(previous);
+    }
+
+    /// <summary>
+    /// Reports the waiting containers until they run, and starts them unless their network's leases are still failing.
+    /// </summary>
+    /// <exception cref="HttpRequestException">dockerd is unreachable or rejected a query.</exception>
+    public async Task Retry(CancellationToken stop)
+    {
+        var waiting = new Dictionary<string, Task<bool>>();
+        foreach (var network in GetNetworks())
+        {
+            var isFailing = LeaseConditions.IsFailing(network.Network, models);
+            foreach (var id in await api.ListExited(network.Binding!.Key))
+            {
+                if (await api.InspectContainer(id) is not { } container || !IsWaiting(container, network))
+                    continue;
+                var name = GetString(container["Name"]).TrimStart('/');
+                if (!waiting.ContainsKey(name))
+                    waiting[name] = isFailing ? Task.FromResult(false) : Start(id, name);
+            }
+        }
+
+        models.Reported.Set(Source, [.. waiting.Keys.Select(CreateCondition)]);
+        Task starts = Task.WhenAll(waiting.Values);
+        await starts.WaitAsync(stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var stopped = waiting.Where(w => w.Value is not { IsCompletedSuccessfully: true, Result: true });
+        models.Reported.Set(Source, [.. stopped.Select(w => CreateCondition(w.Key))]);
+    }
+
+    internal static bool IsWaiting(JsonNode container, HostNetworkState network) =>
+        GetString(container["HostConfig"]?["RestartPolicy"]?["Name"]) is not ("" or "no")
+        && GetString(container["State"]?["Status"]) == "exited"
+        && GetString(container["State"]?["Error"])
+            .Contains(LeaseConditions.GetFailurePrefix(network), StringComparison.Ordinal);
+
+    private IEnumerable<HostNetworkState> GetNetworks() =>
+        models.View.Current.Networks.Values.Where(n => n is { Spec.UsesDhcp: true, Binding: not null });
+
+    /// <summary>Returns whether the container was started.</summary>
+    private async Task<bool> Start(string id, string name)
+    {
+        try
+        {
+            await api.Start(id);
+            log.Info("started container {Container}, which was waiting for a DHCP lease", name);
+            return true;
+        }
+        catch (Exception e) when (e is HttpRequestException or TaskCanceledException)
+        {
+            log.Warning("failed to start container {Container}: {Cause}", name, e.Message);
+            return false;
+        }
+    }
+
+    private static HealthCondition CreateCondition(string name) =>
+        HealthCondition.Warning(
+            HealthCodes.LeaseFailed,
+            $"container {name} is stopped because it got no DHCP lease",
+            $"ipvland starts it when leases are available. To prevent that, run 'docker update --restart=no {name}'."
+        );
+
+    private static string GetString(JsonNode? node) => node?.GetValue<string>() ?? "";
+}

@@ -1,0 +1,243 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Domain.Networks;
+
+namespace IpvlanActors.Daemon.Services.Docker;
+
+/// <summary>
+/// Implements the IpamDriver methods with addresses that are unique across the cluster. Docker requests an address
+/// before it creates the endpoint, so the address is reserved until then.
+/// </summary>
+internal sealed class IpamDriver(
+    DockerCommands commands,
+    ReadModels models,
+    PendingPools pools,
+    StartingContainers starting,
+    Action requestResync
+)
+{
+    public const string AddressSpace = "ipvland";
+    private const string NetworkKey = "network";
+    private const string TypeKey = "RequestAddressType";
+    private const string ContainerKey = "com.docker.network.endpoint.name";
+    private const string Gateway = "com.docker.network.gateway";
+
+    private readonly ReplayedAddresses _replayed = new();
+
+    public async Task<JsonObject?> Handle(string method, string body) =>
+        method switch
+        {
+            // RequiresRequestReplay makes dockerd load the plugin at startup, so ipvland sees dockerd's startup
+            // cleanup. dockerd also repeats its earlier requests, which return the stored allocations.
+            "GetCapabilities" => new() { ["RequiresMACAddress"] = false, ["RequiresRequestReplay"] = true },
+            "GetDefaultAddressSpaces" => new()
+            {
+                ["LocalDefaultAddressSpace"] = AddressSpace,
+                ["GlobalDefaultAddressSpace"] = AddressSpace + "-global",
+            },
+            "RequestPool" => await RequestPool(
+                JsonSerializer.Deserialize(body, DockerJson.Default.RequestPoolCall) ?? throw new JsonException("null")
+            ),
+            "ReleasePool" => ReleasePool(ParseAddressCall(body)),
+            "RequestAddress" => await RequestAddress(ParseAddressCall(body)),
+            "ReleaseAddress" => await ReleaseAddress(ParseAddressCall(body)),
+            _ => null,
+        };
+
+    private static IpFamily GetFamily(RequestPoolCall call) => call.V6 ? IpFamily.V6 : IpFamily.V4;
+
+    private static AddressCall ParseAddressCall(string body) =>
+        JsonSerializer.Deserialize(body, DockerJson.Default.AddressCall) ?? throw new JsonException("null");
+
+    private async Task<JsonObject> RequestPool(RequestPoolCall call)
+    {
+        var name = call.Options?.GetValueOrDefault(NetworkKey, "") ?? "";
+        var subnet =
+            name.Length > 0 ? SelectExistingSubnet(name, call)
+            : !string.IsNullOrEmpty(call.Pool) ? ParsePrefix(call.Pool)
+            : (await commands.SendOrThrow(new ChooseSubnetCommand(GetFamily(call), [.. pools.Subnets]))).Subnet;
+        Prefix? range = string.IsNullOrEmpty(call.SubPool) ? null : ParsePrefix(call.SubPool);
+        var id = new PoolId(subnet, range, name);
+        if (name.Length == 0 || string.IsNullOrEmpty(call.Pool))
+            pools.Add(id);
+        if (FindNetwork(id) is { } network)
+            ExpectReplay(network);
+        return new()
+        {
+            ["PoolID"] = id.ToString(),
+            ["Pool"] = subnet.ToString(),
+            ["Data"] = new JsonObject(),
+        };
+    }
+
+    private void ExpectReplay(NetworkId network)
+    {
+        var view = models.View.Current;
+        if (view.Networks.GetValueOrDefault(network)?.Binding is not null)
+            _replayed.Expect(view.Endpoints.Values.Where(e => e.Network == network && e.IsHandedOver));
+    }
+
+    /// <summary>
+    /// Returns a subnet of an existing network. If the subnet overlaps a host route, as in L3 mode, dockerd keeps
+    /// asking for another. To end that loop, a repeated request fails and tells the user to pass --subnet.
+    /// </summary>
+    private Prefix SelectExistingSubnet(string name, RequestPoolCall call)
+    {
+        var (id, refusal) = ReferenceResolver.ResolveOwnName(name, models);
+        if (refusal is not null)
+            throw new RefusedException(new(refusal));
+        var family = GetFamily(call);
+        if (family == IpFamily.V4 && FindSpec(id)!.UsesDhcp)
+            throw DockerLeases.CreateIpamError();
+        var subnets = FindSpec(id)!.GetSubnets(family).Select(s => s.Prefix).ToList();
+        if (!string.IsNullOrEmpty(call.Pool))
+        {
+            var requested = ParsePrefix(call.Pool);
+            return subnets.Contains(requested)
+                ? requested
+                : throw Refuse(
+                    RefusalCodes.SubnetInvalid,
+                    $"--subnet {requested} is not a subnet of network {name}. Use one of its subnets: "
+                        + $"{string.Join(", ", subnets)}."
+                );
+        }
+
+        if (subnets.Count == 0)
+            throw Refuse(RefusalCodes.NoFamily, $"network {name} has no {family.Name()} subnet.");
+        var offered = pools.Subnets;
+        var free = subnets.Where(s => !offered.Contains(s)).ToList();
+        return free.Count > 0
+            ? free[0]
+            : throw Refuse(
+                RefusalCodes.SubnetTaken,
+                $"Docker cannot select a subnet of network {name} automatically, because this host already has routes "
+                    + $"to it. Add '--subnet {subnets[0]}'."
+            );
+    }
+
+    private JsonObject ReleasePool(AddressCall call)
+    {
+        if (PoolId.TryParse(call.PoolID, out var pool))
+            pools.Remove(pool.Subnet);
+        return [];
+    }
+
+    private async Task<JsonObject> RequestAddress(AddressCall call)
+    {
+        if (!PoolId.TryParse(call.PoolID, out var pool))
+            throw Refuse(RefusalCodes.NetworkUnknown, $"{call.PoolID} is not an ipvland address pool.");
+        Ip? requested =
+            string.IsNullOrEmpty(call.Address) ? null
+            : Ip.TryParse(call.Address, out var ip) ? ip
+            : throw Refuse(RefusalCodes.AddressInvalid, $"{call.Address} is not an IP address.");
+        var isGateway = call.Options?.GetValueOrDefault(TypeKey) == Gateway;
+        if (
+            FindNetwork(pool) is { } network
+            && FindSpec(network)?.Subnets.FirstOrDefault(s => s.Prefix == pool.Subnet) is { } subnet
+        )
+        {
+            if (isGateway)
+                return CreateAddressResponse(ResolveGateway(subnet, requested), pool.Subnet);
+            if (requested is { } aux && subnet.Reserved.ContainsValue(aux))
+                return CreateAddressResponse(aux, pool.Subnet);
+            if (requested is { } replayed && _replayed.TryConsume(replayed))
+                return CreateAddressResponse(replayed, pool.Subnet);
+            var reserved = await commands.SendOrThrow(
+                new ReserveAddressCommand(network.Value, pool.Subnet.Family, requested)
+                {
+                    Identity = Identify(call, network, pool.Subnet.Family, isFixed: requested is not null),
+                }
+            );
+            return new() { ["Address"] = reserved.Address.ToString(), ["Data"] = new JsonObject() };
+        }
+
+        // Before a network exists, Docker requests only gateway and auxiliary addresses, which are validated when it is
+        // created. Any other request comes from a network of another driver.
+        if (!isGateway && requested is null)
+        {
+            throw Refuse(
+                RefusalCodes.NetworkUnknown,
+                $"no ipvland network has subnet {pool.Subnet}, and the ipvland IPAM driver does not support other "
+                    + "network drivers. Add '-d ipvland', or use another --ipam-driver. If the network was removed or "
+                    + "this host has left its cluster, re-create the Docker network."
+            );
+        }
+
+        if (isGateway && requested is not null)
+            pools.MarkGatewaySpecified(pool.Subnet);
+        return CreateAddressResponse(requested ?? GetFirstUsable(pool.Subnet), pool.Subnet);
+    }
+
+    /// <summary>Returns the container that Docker 29 and later name, or else a guess if one is needed.</summary>
+    private string? Identify(AddressCall call, NetworkId network, IpFamily family, bool isFixed)
+    {
+        if (call.Options?.GetValueOrDefault(ContainerKey) is { } name && NameSyntax.IsValid(name))
+            return ContainerIdentity.OfDocker(name);
+        return !isFixed && models.View.Current.Networks.GetValueOrDefault(network) is { } state
+            ? starting.Guess(state, family)
+            : null;
+    }
+
+    private static Ip ResolveGateway(SubnetSpec subnet, Ip? requested) =>
+        requested is null || requested == subnet.Gateway || subnet.Gateway is null
+            ? requested ?? subnet.Gateway ?? subnet.FirstUsable
+            : throw Refuse(
+                RefusalCodes.GatewayInvalid,
+                $"--gateway {requested} conflicts with the existing gateway {subnet.Gateway} of subnet "
+                    + $"{subnet.Prefix}. Omit --gateway."
+            );
+
+    private static Ip GetFirstUsable(Prefix subnet) =>
+        new SubnetSpec(subnet, null, null, ImmutableSortedDictionary<string, Ip>.Empty, IsDefault: false).FirstUsable;
+
+    private async Task<JsonObject> ReleaseAddress(AddressCall call)
+    {
+        if (
+            !PoolId.TryParse(call.PoolID, out var pool)
+            || !Ip.TryParse(call.Address, out var ip)
+            || FindNetwork(pool) is not { } network
+        )
+        {
+            return [];
+        }
+
+        var state = models.View.Current.Networks.GetValueOrDefault(network);
+        if (state?.FindReservation(ip) is not null)
+            await commands.SendOrThrow(new ReleaseReservationCommand(network.Value, ip));
+        else if (state?.FindBlock(ip)?.Value.Used.ContainsKey(ip) == true)
+            requestResync();
+        return [];
+    }
+
+    private NetworkId? FindNetwork(PoolId pool)
+    {
+        if (pool.Network.Length > 0)
+        {
+            return ReferenceResolver.ResolveOwnName(pool.Network, models) is { Refusal: null } found
+                ? found.Network
+                : null;
+        }
+        foreach (var (id, network) in models.View.Current.Networks)
+        {
+            if (network.Spec!.Subnets.Any(s => s.Prefix == pool.Subnet))
+                return id;
+        }
+
+        return null;
+    }
+
+    private NetworkSpec? FindSpec(NetworkId id) =>
+        models.View.Current.Networks.GetValueOrDefault(id)?.Spec
+        ?? models.Catalogue.Current.Networks.GetValueOrDefault(id)?.Spec;
+
+    private static JsonObject CreateAddressResponse(Ip ip, Prefix subnet) =>
+        new() { ["Address"] = new InterfaceAddress(ip, subnet.Length).ToString(), ["Data"] = new JsonObject() };
+
+    private static Prefix ParsePrefix(string text) =>
+        Prefix.TryParse(text, out var prefix)
+            ? prefix
+            : throw Refuse(RefusalCodes.SubnetInvalid, $"invalid subnet {text}. Use CIDR, such as 192.168.1.0/24.");
+
+    private static RefusedException Refuse(string code, string text) => new(new Refused(new Refusal(code, text)));
+}

@@ -1,0 +1,372 @@
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Networks;
+using Route = IpvlanActors.Domain.Kernel.Route;
+
+namespace IpvlanActors.Daemon.Services.Docker;
+
+/// <summary>
+/// Implements the NetworkDriver methods. Network and endpoint IDs are derived from Docker's, so a request that is
+/// repeated, even after a crash, refers to the same object.
+/// </summary>
+internal sealed class NetworkDriver(
+    DockerCommands commands,
+    ReadModels models,
+    PendingPools pools,
+    DockerVersion version,
+    DockerLeases leases,
+    Action requestResync
+)
+{
+    /// <summary>The option that maps a Docker network to a cluster network: <c>-o network=blue</c>.</summary>
+    public const string NetworkKey = "network";
+    private const int IdDigits = 32;
+
+    public async Task<JsonObject?> Handle(string method, string body) =>
+        method switch
+        {
+            // The scope is local because ipvland coordinates addresses itself and does not need swarm. Global
+            // connectivity lets a swarm share container information between hosts. GwAllocChecker makes Docker check
+            // for gateway=none before it reserves a gateway.
+            "GetCapabilities" => new()
+            {
+                ["Scope"] = "local",
+                ["ConnectivityScope"] = "global",
+                ["GwAllocChecker"] = true,
+            },
+            "GwAllocCheck" => CheckGateway(Read(body, DockerJson.Default.CreateNetworkCall)),
+            "CreateNetwork" => await Create(Read(body, DockerJson.Default.CreateNetworkCall)),
+            "DeleteNetwork" => await Delete(Read(body, DockerJson.Default.CreateNetworkCall)),
+            "CreateEndpoint" => await CreateEndpoint(Read(body, DockerJson.Default.CreateEndpointCall)),
+            "DeleteEndpoint" => await DeleteEndpoint(Read(body, DockerJson.Default.EndpointCall)),
+            "Join" => await Join(Read(body, DockerJson.Default.EndpointCall)),
+            "EndpointOperInfo" => new() { ["Value"] = new JsonObject() },
+            // Nothing to do: at Leave the link is still in the container, and Docker moves it back to the host before
+            // DeleteEndpoint. Ports are published from Join until DeleteEndpoint.
+            "Leave" or "ProgramExternalConnectivity" or "RevokeExternalConnectivity" => [],
+            "AllocateNetwork" or "FreeNetwork" or "DiscoverNew" or "DiscoverDelete" => [],
+            _ => null,
+        };
+
+    public static NetworkId ToNetworkId(string dockerId) => NetworkId.Parse(ShortenId(dockerId));
+
+    public static EndpointId ToEndpointId(string dockerId) => EndpointId.Parse(ShortenId(dockerId));
+
+    private static T Read<T>(string body, System.Text.Json.Serialization.Metadata.JsonTypeInfo<T> type) =>
+        JsonSerializer.Deserialize(body, type) ?? throw new JsonException("null");
+
+    /// <summary>
+    /// Tells Docker whether to skip allocating a gateway address. A new L3 network needs none. An existing ipvland
+    /// network may already have reserved one, which Docker's own IPAM driver must then reserve too.
+    /// </summary>
+    private JsonObject CheckGateway(CreateNetworkCall call)
+    {
+        version.RaiseTo(DockerVersion.Docker28); // Older versions do not make this call.
+        var options = DockerJson.DriverOptions(call.Options);
+        var skip =
+            NetworkOptions.IsGatewayDisabled(options)
+            || (
+                IsRouted(options)
+                && !(
+                    options.TryGetValue(NetworkKey, out var name)
+                    && ReferenceResolver.ResolveOwnName(name, models).Refusal is null
+                )
+            );
+        return new() { ["SkipIPv4"] = skip, ["SkipIPv6"] = skip };
+    }
+
+    private static bool IsRouted(ImmutableSortedDictionary<string, string> options) =>
+        NetworkOptions.Mode.GetValue(options) is "l3" or "l3s";
+
+    private async Task<JsonObject> Create(CreateNetworkCall call)
+    {
+        if (BindRules.Find(call.NetworkID, models.View.Current) is not null)
+            return []; // A retry after a lost response.
+        var options = DockerJson.DriverOptions(call.Options);
+        var name = options.GetValueOrDefault(
+            NetworkKey,
+            NetworkNames.GeneratedPrefix + ShortenId(call.NetworkID)[..12]
+        );
+        var (existing, notFound) = ReferenceResolver.ResolveOwnName(name, models);
+        var exists = notFound is null;
+        var usesDhcp =
+            LanAddressing.IsUsed(options, IpFamily.V4) || (exists && models.GetSpec(existing) is { UsesDhcp: true });
+        var data = usesDhcp ? DockerLeases.RemoveIpv4Pool(call) : [.. call.IPv4Data ?? [], .. call.IPv6Data ?? []];
+        var requested = new RuntimeNetwork(
+            [.. data.Select(ParsePool)],
+            options.Remove(NetworkKey),
+            DockerJson.IsInternal(call.Options)
+        );
+
+        if (IsSwarmId(call.NetworkID) && requested is { Options.IsEmpty: true, Internal: false })
+        {
+            throw Refuse(
+                RefusalCodes.OptionInvalid,
+                "swarm does not pass -o or --subnet to its nodes. Set them on each node with 'docker network create "
+                    + "--config-only', then create the swarm network with --config-from."
+            );
+        }
+
+        if (
+            NetworkOptions.HostAccess.IsEnabled(requested.Options)
+            && data.Any(d => d.AddressSpace != IpamDriver.AddressSpace)
+        )
+        {
+            throw Refuse(
+                RefusalCodes.OptionInvalid,
+                "host_access allocates an address for the host, which Docker's default IPAM driver cannot track. Add "
+                    + "'--ipam-driver ipvland'."
+            );
+        }
+
+        if (!exists && BindRules.Check(name, requested) is { } refusal)
+            throw Refuse(refusal.Code, refusal.Text);
+        var id = ToNetworkId(call.NetworkID);
+        var bind = new BindNetworkCommand(name, call.NetworkID, IsCreator: !exists || existing == id, requested);
+        if (!exists)
+        {
+            var mayShare = !options.ContainsKey(NetworkKey) && !IsBoundHere(requested.Pools);
+            var created = await commands.SendOrThrow(
+                new CreateNetworkCommand(BuildRequest(name, requested, data))
+                {
+                    Id = id,
+                    SharedAs = mayShare ? NetworkUsers.ForDocker(call.NetworkID) : null,
+                }
+            );
+            if (created.Name != name) // An equivalent network, whose options have been compared already.
+                bind = new(created.Network.Value, call.NetworkID, false, requested with { Options = options.Clear() });
+        }
+
+        await commands.SendOrThrow(bind);
+        foreach (var pool in requested.Pools)
+            pools.Remove(pool);
+        return [];
+    }
+
+    /// <summary>Returns whether a Docker network on this host has one of the subnets. Only one can be bound.</summary>
+    private bool IsBoundHere(ImmutableArray<Prefix> subnets) =>
+        models.View.Current.Networks.Values.Any(n =>
+            n.Binding is not null && n.Spec!.Subnets.Any(s => subnets.Contains(s.Prefix))
+        );
+
+    /// <summary>Parses the pool, rejecting the 0.0.0.0/0 that the null IPAM driver sends.</summary>
+    private static Prefix ParsePool(IpamData data) =>
+        Prefix.TryParse(data.Pool, out var pool) && !pool.IsDefault
+            ? pool
+            : throw Refuse(
+                RefusalCodes.NoFamily,
+                "ipv4 pool is empty: use an IPAM driver that allocates addresses, or add '-o addresses=dhcp'."
+            );
+
+    private NetworkRequest BuildRequest(string name, RuntimeNetwork requested, IpamData[] data)
+    {
+        var pending = data.Select(d => GetPendingPool(d)).ToList();
+        var wasSkipped = IsRouted(requested.Options) && data.All(d => string.IsNullOrEmpty(d.Gateway));
+        var noGateway = wasSkipped || NetworkOptions.IsGatewayDisabled(requested.Options);
+        return new()
+        {
+            Name = name,
+            Subnets = [.. data.Select(d => d.Pool!)],
+            // Omit gateways that this plugin chose. The node selects the same ones by default.
+            Gateways = noGateway
+                ? []
+                :
+                [
+                    .. data.Zip(pending)
+                        .Where(d => d.Second is null or { IsGatewaySpecified: true })
+                        .Select(d => StripPrefixLength(d.First.Gateway))
+                        .OfType<string>(),
+                ],
+            Ranges = [.. pending.Select(p => p?.Range).OfType<Prefix>().Select(r => r.ToString())],
+            AuxAddresses =
+            [
+                .. data.SelectMany(d => d.AuxAddresses ?? ImmutableDictionary<string, string>.Empty)
+                    .Select(a => KeyValuePair.Create(a.Key, StripPrefixLength(a.Value)!)),
+            ],
+            Internal = requested.Internal,
+            Ipv4 =
+                requested.Pools.Any(p => p.Family == IpFamily.V4)
+                || LanAddressing.IsUsed(requested.Options, IpFamily.V4),
+            Options = wasSkipped
+                ? requested.Options.SetItem(NetworkOptions.Gateway.Key, NetworkOptions.None)
+                : requested.Options,
+        };
+    }
+
+    /// <summary>
+    /// Returns the pool that Docker requested before creating the network, or null if it used another IPAM driver.
+    /// </summary>
+    private PendingPool? GetPendingPool(IpamData data)
+    {
+        if (data.AddressSpace != IpamDriver.AddressSpace)
+            return null;
+        return pools.Find(Prefix.Parse(data.Pool!))
+            ?? throw Refuse(
+                RefusalCodes.NotReady,
+                $"cannot determine which network subnet {data.Pool} belongs to. If you used '--ipam-opt network=NAME', "
+                    + "also pass '-o network=NAME'. Otherwise ipvland restarted while Docker was creating the network: "
+                    + "retry the command."
+            );
+    }
+
+    private async Task<JsonObject> Delete(CreateNetworkCall call)
+    {
+        await commands.SendOrThrow(new UnbindNetworkCommand(call.NetworkID));
+        return [];
+    }
+
+    private async Task<JsonObject> CreateEndpoint(CreateEndpointCall call)
+    {
+        if (BindRules.Find(call.NetworkID, models.View.Current) is not { } network)
+        {
+            requestResync();
+            throw Refuse(
+                RefusalCodes.NetworkUnknown,
+                $"network id {call.NetworkID} not found: it is not bound to an ipvland network. If this host or "
+                    + "the network has just been recovered, retry in a few seconds. Otherwise remove it with "
+                    + "'docker network rm' and create it again."
+            );
+        }
+
+        var hasNat = models.GetSpec(network) is { HasNat: true };
+        var command = new CreateEndpointCommand(
+            network.Value,
+            ToEndpointId(call.EndpointID),
+            StripPrefixLength(call.Interface?.Address),
+            StripPrefixLength(call.Interface?.AddressIPv6),
+            call.Interface?.MacAddress,
+            WantsDefaultRoute(call)
+        )
+        {
+            Ports = hasNat ? "" : DockerJson.PublishedPorts(call.Options),
+            Publish = hasNat ? DockerJson.PortsToPublish(call.Options) : [],
+        };
+        if (models.View.Current.Networks.GetValueOrDefault(network) is { Spec.UsesDhcp: true } state)
+        {
+            var link = new JsonObject();
+            foreach (var address in await leases.CreateEndpoint(call, command, state))
+                link[address.Address.IsV4 ? "Address" : "AddressIPv6"] = address.ToString();
+            return new() { ["Interface"] = link };
+        }
+
+        var reply = await commands.Send(command);
+        if (
+            reply.Refused is
+            { Reasons: [{ Code: RefusalCodes.AddressInUse or RefusalCodes.AddressElsewhere } conflict, ..] }
+        )
+        {
+            throw Refuse(
+                conflict.Code,
+                $"{conflict.Text} {GetIpamConflictAdvice(models.View.Current.Networks[network].Spec!.Name)}"
+            );
+        }
+
+        if (reply is { Refused: { } refused })
+            throw new RefusedException(refused);
+        return new() { ["Interface"] = new JsonObject() };
+    }
+
+    /// <returns>The endpoint's default_route driver option, or null to use the network's setting.</returns>
+    private static bool? WantsDefaultRoute(CreateEndpointCall call) =>
+        call.Options?.GetValueOrDefault(NetworkOptions.DefaultRoute.Key).ToString() switch
+        {
+            null or "" => null,
+            "yes" => true,
+            "no" => false,
+            var other => throw Refuse(
+                RefusalCodes.OptionInvalid,
+                $"--driver-opt {NetworkOptions.DefaultRoute.Key}={other} must be yes or no."
+            ),
+        };
+
+    /// <summary>
+    /// Returns advice for an "address in use" error. ipvland's IPAM driver never picks a used address, so another
+    /// driver must have chosen it.
+    /// </summary>
+    private static string GetIpamConflictAdvice(string network) =>
+        "The address was chosen by Docker's default IPAM driver, which is unaware of other hosts and of addresses that "
+        + $"containers add. Create the Docker network with '--ipam-driver ipvland --ipam-opt network={network}', or "
+        + "pass a free address with --ip.";
+
+    private async Task<JsonObject> DeleteEndpoint(EndpointCall call)
+    {
+        var id = ToEndpointId(call.EndpointID);
+        if (
+            models.View.Current.Endpoints.ContainsKey(id)
+            && await commands.Send(new RemoveEndpointCommand(id.Value)) is { Refused: { } refused }
+            && refused.Reasons[0].Code != RefusalCodes.EndpointUnknown
+        )
+        {
+            throw new RefusedException(refused);
+        }
+
+        return [];
+    }
+
+    private async Task<JsonObject> Join(EndpointCall call)
+    {
+        var reply = await commands.SendOrThrow(
+            new HandOverEndpointCommand(ToEndpointId(call.EndpointID), call.SandboxKey ?? "")
+            {
+                PicksDefault = version.PicksDefaultRoute,
+            }
+        );
+        var gateways = reply.Routes.Where(r => r is { IsDefault: true, NextHop: not null }).ToList();
+        var response = new JsonObject
+        {
+            ["InterfaceName"] = new JsonObject { ["SrcName"] = reply.Link.Value, ["DstPrefix"] = "eth" },
+            ["StaticRoutes"] = new JsonArray([
+                .. GetGatewayRoutes(reply.Routes)
+                    .Concat(reply.Routes.Except(gateways))
+                    .DistinctBy(r => r.Destination)
+                    .Select(StaticRoute),
+            ]),
+            ["DisableGatewayService"] = true, // Otherwise Docker adds a bridge if there is no gateway.
+        };
+        foreach (var route in gateways)
+        {
+            response[route.Destination.Family == IpFamily.V4 ? "Gateway" : "GatewayIPv6"] =
+                route.NextHop!.Value.ToString();
+        }
+
+        return response;
+    }
+
+    /// <summary>
+    /// Returns an on-link route to each gateway outside the subnets. Without one, dockerd rejects the gateway.
+    /// </summary>
+    private static IEnumerable<Route> GetGatewayRoutes(IEnumerable<Route> routes) =>
+        routes
+            .Where(r => r.OnLink)
+            .Select(r => Route.InContainer(Prefix.Single(r.NextHop!.Value), null, r.Device!.Value));
+
+    private static JsonObject StaticRoute(Route route)
+    {
+        const int ByNextHop = 0,
+            Connected = 1;
+        return new()
+        {
+            ["Destination"] = route.Destination.ToString(),
+            ["RouteType"] = route.NextHop is null ? Connected : ByNextHop,
+            ["NextHop"] = route.NextHop?.ToString() ?? "",
+        };
+    }
+
+    private static bool IsSwarmId(string id) => id.Length < IdDigits || !id.All(char.IsAsciiHexDigitLower);
+
+    private static string? StripPrefixLength(string? address) =>
+        string.IsNullOrEmpty(address) ? null : address.Split('/')[0];
+
+    private static RefusedException Refuse(string code, string text) => new(new Refused(new Refusal(code, text)));
+
+    /// <summary>
+    /// Truncates Docker's 64-digit random hex ID to 32 digits. Swarm IDs are not hex, so they are hashed.
+    /// </summary>
+    private static string ShortenId(string id) =>
+        !IsSwarmId(id)
+            ? id[..IdDigits]
+            : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(id)))[..IdDigits];
+}

@@ -1,0 +1,70 @@
+using System.Buffers.Binary;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+
+namespace IpvlanActors.Daemon.Services.Enrolment;
+
+/// <summary>The server's first message, which the client verifies before it sends anything.</summary>
+/// <param name="Authority">The CA certificate in PEM format.</param>
+/// <param name="Registry">The registry host as ADDRESS:PORT, or null if none is reachable.</param>
+internal sealed record Greeting(string Authority, DateTimeOffset Time, Guid Cluster, string? Registry);
+
+/// <summary>The only request of a connection. All operations except joining require a host certificate.</summary>
+internal sealed record PeerRequest(
+    string Operation,
+    string Name = "",
+    string Secret = "",
+    string SigningRequest = "",
+    string Address = ""
+)
+{
+    public const string Join = "join";
+    public const string Renew = "renew";
+
+    /// <summary>Requests a copy of the CA key.</summary>
+    public const string CopyKey = "copy-key";
+
+    /// <summary>Checks that the server can connect to the client's cluster port.</summary>
+    public const string DialBack = "dial-back";
+
+    public override string ToString() => Operation;
+}
+
+/// <param name="Pem">The requested certificate or key, or empty.</param>
+internal sealed record PeerResponse(string Pem = "", IReadOnlyList<string>? KeyHolders = null, Refusal? Error = null)
+{
+    public override string ToString() => Error?.Text ?? "ok";
+}
+
+/// <summary>Reads and writes JSON messages with a two-byte length prefix, which also limits their size.</summary>
+internal static class EnrolmentProtocol
+{
+    public static async Task Write<T>(Stream stream, T message, JsonTypeInfo<T> type, CancellationToken cancel)
+    {
+        byte[] frame = [0, 0, .. JsonSerializer.SerializeToUtf8Bytes(message, type)];
+        BinaryPrimitives.WriteUInt16BigEndian(frame, checked((ushort)(frame.Length - sizeof(ushort))));
+        await stream.WriteAsync(frame, cancel);
+    }
+
+    public static async Task<T> Read<T>(Stream stream, JsonTypeInfo<T> type, CancellationToken cancel)
+    {
+        var header = new byte[sizeof(ushort)];
+        await stream.ReadExactlyAsync(header, cancel);
+        var body = new byte[BinaryPrimitives.ReadUInt16BigEndian(header)];
+        await stream.ReadExactlyAsync(body, cancel);
+        return JsonSerializer.Deserialize(body, type) ?? throw new JsonException("The message is null.");
+    }
+}
+
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    RespectNullableAnnotations = true,
+    RespectRequiredConstructorParameters = true,
+    WriteIndented = true
+)]
+[JsonSerializable(typeof(Greeting))]
+[JsonSerializable(typeof(PeerRequest))]
+[JsonSerializable(typeof(PeerResponse))]
+[JsonSerializable(typeof(EnrolmentRecord))]
+internal sealed partial class EnrolmentJson : JsonSerializerContext;

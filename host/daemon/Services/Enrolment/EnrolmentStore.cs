@@ -1,0 +1,125 @@
+using System.Net;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using System.Text.Json;
+using IpvlanActors.Daemon.Config;
+
+namespace IpvlanActors.Daemon.Services.Enrolment;
+
+/// <summary>
+/// The keys, certificates and enrolment record in the data directory. Each file is replaced atomically, and the others
+/// have no effect without the record.
+/// </summary>
+internal sealed class EnrolmentStore(string data)
+{
+    public const string FolderName = "cluster";
+
+    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+
+    public string Folder { get; } = Path.Combine(data, FolderName);
+
+    public string RecordPath => Path.Combine(Folder, "enrolment.json");
+
+    public string AuthorityPath => Path.Combine(Folder, "ca.pem");
+
+    public string AuthorityKeyPath => Path.Combine(Folder, "ca.key");
+
+    public string CertificatePath => Path.Combine(Folder, "host.pem");
+
+    public string KeyPath => Path.Combine(Folder, "host.key");
+
+    public bool HasAuthorityKey => File.Exists(AuthorityKeyPath);
+
+    /// <summary>Returns the record, or null if this host has not enrolled.</summary>
+    /// <exception cref="ConfigException">The record is unreadable.</exception>
+    public EnrolmentRecord? Read()
+    {
+        if (!File.Exists(RecordPath))
+            return null;
+        try
+        {
+            var record = JsonSerializer.Deserialize(
+                File.ReadAllBytes(RecordPath),
+                EnrolmentJson.Default.EnrolmentRecord
+            );
+            return IPAddress.TryParse(record?.Address, out _) ? record : throw new JsonException("It has no address.");
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
+        {
+            throw new ConfigException(
+                $"{RecordPath} cannot be read: {e.Message} Restore it from a backup, or delete it and run "
+                    + "'ipvlanctl cluster join' again."
+            );
+        }
+    }
+
+    public void Save(EnrolmentRecord record) =>
+        Write(RecordPath, JsonSerializer.Serialize(record, EnrolmentJson.Default.EnrolmentRecord));
+
+    public X509Certificate2 LoadAuthority() => X509CertificateLoader.LoadCertificateFromFile(AuthorityPath);
+
+    public X509Certificate2 LoadCertificate() => X509Certificate2.CreateFromPemFile(CertificatePath, KeyPath);
+
+    public ECDsa LoadOrCreateKey()
+    {
+        var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        if (File.Exists(KeyPath))
+            key.ImportFromPem(File.ReadAllText(KeyPath));
+        else
+            Write(KeyPath, key.ExportPkcs8PrivateKeyPem());
+        return key;
+    }
+
+    /// <summary>Deletes everything except the host's key, by which the registry recognises a retry.</summary>
+    public void Clear()
+    {
+        foreach (var path in new[] { RecordPath, AuthorityKeyPath, AuthorityPath, CertificatePath }.Where(File.Exists))
+            File.Delete(path);
+    }
+
+    public void Write(string path, string text)
+    {
+        var staged = path + ".new";
+        try
+        {
+            Directory.CreateDirectory(Folder, OwnerOnly | UnixFileMode.UserExecute);
+            var options = new FileStreamOptions
+            {
+                Mode = FileMode.Create,
+                Access = FileAccess.Write,
+                Share = FileShare.ReadWrite,
+                UnixCreateMode = OwnerOnly,
+            };
+            using var file = new FileStream(staged, options);
+            file.Write(Encoding.UTF8.GetBytes(text.TrimEnd() + "\n"));
+            file.Flush(flushToDisk: true);
+            File.Move(staged, path, overwrite: true);
+            file.Flush(flushToDisk: true); // Commits the rename on ext4, XFS and btrfs.
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new EnrolmentException(
+                RefusalCodes.JournalFailed,
+                $"failed to write {path}: {e.Message.TrimEnd('.')}. Free space or repair the disk, then retry."
+            );
+        }
+    }
+}
+
+/// <summary>The stored result of <c>cluster init</c> or <c>cluster join</c>.</summary>
+/// <param name="Name">The name in the host's certificate, which is kept if the machine is renamed.</param>
+/// <param name="Interface">The link on which to find a new address if this one disappears.</param>
+/// <param name="IsFounder">This host created the cluster, and runs the registry until another is promoted.</param>
+/// <param name="Peers">A few other hosts as ADDRESS:PORT, used as seeds.</param>
+/// <param name="KeyHolders">The hosts known to have the CA key. Empty unless this host has it.</param>
+/// <param name="HasLeft">The host has left, and its cluster data must be set aside before the node starts.</param>
+public sealed record EnrolmentRecord(
+    string Name,
+    string Address,
+    string Interface,
+    bool IsFounder,
+    IReadOnlyList<string> Peers,
+    IReadOnlyList<string> KeyHolders,
+    bool HasLeft = false
+);
