@@ -116,9 +116,12 @@ internal sealed class ProblemMiddleware(RequestDelegate next, ILoggingAdapter lo
         {
             await Problems.From(e.Refused).ExecuteAsync(context);
         }
-        catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
+        catch (Exception e)
+            when (e is OperationCanceledException or ObjectDisposedException
+                && context.RequestAborted.IsCancellationRequested
+            )
         {
-            // The client has disconnected, so no response can be sent.
+            // The client has disconnected or the server has shut down, so no response can be sent.
         }
         catch (Exception e) when (!context.Response.HasStarted)
         {

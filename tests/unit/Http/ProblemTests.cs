@@ -99,6 +99,17 @@ public sealed class ProblemTests : IAsyncLifetime
         Assert.Equal((500, "internal-error"), (context.Response.StatusCode, problem.Reasons[0].Code));
     }
 
+    [Fact]
+    public async Task Request_that_outlives_its_server_is_not_an_internal_error()
+    {
+        var context = new DefaultHttpContext { RequestAborted = new(canceled: true) };
+        await new ProblemMiddleware(
+            _ => throw new ObjectDisposedException("server"),
+            _node.Node.System.Log
+        ).InvokeAsync(context);
+        Assert.Equal(200, context.Response.StatusCode);
+    }
+
     /// <summary>Sends random bytes, arbitrary JSON and corrupted versions of valid requests.</summary>
     [Fact]
     public async Task No_request_body_causes_an_internal_error()
