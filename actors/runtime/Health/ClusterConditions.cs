@@ -71,7 +71,13 @@ internal static class ClusterConditions
             );
         }
 
+        // Promoting this host or forgetting the others would do harm if this host is the one that is cut off.
         var cluster = models.Cluster.Current;
+        var caution =
+            cluster.Members.Any(m => !m.IsSelf) && cluster.Members.All(m => m.IsSelf || !m.Reachable)
+                ? "This host reaches no other host, so it may be disconnected or revoked. First run "
+                    + "'ipvlanctl status' on another host. "
+                : "";
         if (cluster.Problem is { } problem)
         {
             yield return Error(HealthCodes.Cluster, problem);
@@ -89,7 +95,8 @@ internal static class ClusterConditions
             yield return Error(
                 HealthCodes.RegistryMissing,
                 "no cluster member is running the registry, so networks cannot be created",
-                "Start the registry's host: the most recently promoted host or, if there is none, the host with "
+                caution
+                    + "Start the registry's host: the most recently promoted host or, if there is none, the host with "
                     + "ipvland.cluster.registry = true, or the first seed. If it is permanently gone, run "
                     + "'ipvlanctl cluster promote' on one other host."
             );

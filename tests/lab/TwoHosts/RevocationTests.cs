@@ -42,6 +42,11 @@ public sealed class RevocationTests : IDisposable
             seconds: 30,
             first
         );
+        await Eventually.Holds(
+            async () => Assert.Matches("disconnected or revoked", string.Concat((await second.Ctl.Status()).Problems)),
+            seconds: 30,
+            second
+        );
         await first.Ctl.RunChecked("access allow H2.example.com");
         Assert.Empty((await first.Ctl.RunChecked("access ls -q")).Trim());
     }
