@@ -5,6 +5,7 @@ using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Networks;
+using IpvlanActors.Tests.Unit.Endpoints;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 
@@ -45,6 +46,18 @@ public sealed class LanAddressCheckTests : IAsyncLifetime
 
         _host.Kernel.SetProbeResponse("10.1.0.5", null);
         Assert.Equal("10.1.0.5", await Join("c", "10.1.0.5"));
+    }
+
+    [Fact]
+    public async Task Refusal_names_the_endpoint_if_another_host_lists_the_requested_address()
+    {
+        _host.Kernel.SetProbeResponse("10.1.0.5", Printer);
+        await CreateLan();
+        var (directory, entry) = (_node.Context.ReadModels.Directory, DirectoryScene.Entry(HostB, 1, "10.1.0.5"));
+        directory.Current = DirectoryScene.Publish(directory.Current, HostB, entry);
+        var text = (await _node.AssertRefused(TestNode.BuildJoin("lan", _host.Container("b"), ip: "10.1.0.5"))).Text;
+        Assert.Contains($"Endpoint {entry.DisplayName} on host ", text, StringComparison.Ordinal);
+        Assert.DoesNotContain("proxy ARP", text, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -219,12 +219,16 @@ internal sealed class LanAddressCheck(IHostNetwork network, NodeContext node, La
         );
     }
 
-    private Refusal InUse(Ip address, string device) =>
-        new(
-            RefusalCodes.AddressInUse,
-            $"Address already in use: {address} is used by {device}. Use a different address, or remove it from that "
-                + $"device. If the device is a proxy ARP router, run {OptOut}."
-        );
+    private Refusal InUse(Ip address, string device)
+    {
+        var holder = node.ReadModels.Directory.Current.FindByAddress(address).FirstOrDefault(e => e.Host != node.Host);
+        var advice = holder is null
+            ? "Use a different address, or remove it from that device. If the device is a proxy ARP router, run "
+                + $"{OptOut}."
+            : $"Endpoint {holder.DisplayName} on host {KnownMembers.GetName(holder.Host, node.ReadModels)} has that "
+                + "address. Use a different address, or remove that endpoint.";
+        return new(RefusalCodes.AddressInUse, $"Address already in use: {address} is used by {device}. {advice}");
+    }
 
     /// <summary>The progress of one allocation across its probes.</summary>
     internal sealed class Attempt(TimeSpan startedAt)
