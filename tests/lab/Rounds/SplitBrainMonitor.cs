@@ -79,6 +79,7 @@ internal sealed class SplitBrainMonitor(IReadOnlyList<LabMachine> machines) : IA
     private void Evaluate((LabMachine Machine, ClusterStatus? Status)[] all)
     {
         var up = all.Where(a => FindMember(a.Status, a.Machine) is { Status: "Up" }).ToList();
+        up.RemoveAll(a => IsCutOff(a.Status!, a.Machine));
         var splits =
             from one in up
             from other in up
@@ -93,6 +94,15 @@ internal sealed class SplitBrainMonitor(IReadOnlyList<LabMachine> machines) : IA
                 EndSplit();
         }
     }
+
+    /// <summary>
+    /// Returns whether a host reaches none of its members and runs no registry. Such a host is not a second cluster,
+    /// but it cannot learn that the others have removed it until it is reconnected.
+    /// </summary>
+    private static bool IsCutOff(ClusterStatus cluster, LabMachine machine) =>
+        FindMember(cluster, machine) is { Registry: false } self
+        && cluster.Members.Any(m => m != self)
+        && cluster.Members.All(m => m == self || !m.Reachable);
 
     private static MemberDetail? FindMember(ClusterStatus? cluster, LabMachine machine) =>
         cluster?.Members.FirstOrDefault(m => ParseAddress(m.Address) == machine.Address);
