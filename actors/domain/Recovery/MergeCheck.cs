@@ -62,6 +62,12 @@ public sealed record MergeCheck(
         && Other.Registry != default
         && (catalogue.Version == 0 || catalogue.Cluster != Other.Cluster);
 
+    /// <summary>
+    /// Whether the contacted host runs a registry that lists this host. A recovering registry publishes nothing until
+    /// this host has reported, so waiting for its state would block both.
+    /// </summary>
+    private bool IsAwaited => IsAutomatic && Other.Registry == Other.Host && Other.KnownHosts.Contains(Own.Host);
+
     private bool IsEstablished => Other.KnownHosts.Length > 1;
 
     /// <summary>Returns the reasons to refuse the merge. It may proceed if there are none.</summary>
@@ -77,7 +83,7 @@ public sealed record MergeCheck(
             return Refuse(RefusalCodes.NotReady, "that host is not a cluster member. Run 'ipvlanctl status' there.");
         if (Incompatibility is not null)
             return Refuse(RefusalCodes.ConfigurationInvalid, Incompatibility);
-        if (IsUnsettled || (hasRegistry && Target.All(r => r.Host != Other.Registry)))
+        if ((IsUnsettled && !IsAwaited) || (hasRegistry && Target.All(r => r.Host != Other.Registry)))
             return Refuse(RefusalCodes.NotReady, "its registry is not ready. Run 'ipvlanctl status' there.");
 
         // A host without seeds can merge only by handing its registry role to the other cluster. It would otherwise

@@ -135,6 +135,9 @@ public sealed record ReadModels(HostViewStore View)
     /// </summary>
     public Latest<string> LostCommits { get; } = new("");
 
+    /// <summary>The hosts in the registry's journal while it recovers on this host. Otherwise empty.</summary>
+    public Latest<ImmutableList<HostId>> RecoveringHosts { get; } = new([]);
+
     /// <summary>
     /// Completes when the registry has confirmed this host's blocks or the wait is no longer needed. No address is
     /// allocated until then.

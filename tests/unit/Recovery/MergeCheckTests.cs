@@ -80,6 +80,23 @@ public sealed class MergeCheckTests
     }
 
     [Fact]
+    public void Standalone_host_joins_a_cluster_without_published_state_only_if_its_registry_lists_the_host()
+    {
+        var awaited = Joiner with
+        {
+            Other = Joiner.Other with { KnownHosts = [One, Two] },
+            Target = [Report(One) with { Catalogue = Catalogue.Empty }],
+        };
+        Assert.True(awaited.IsUnsettled);
+        Assert.Empty(awaited.Evaluate(Clean));
+
+        var stranger = awaited with { Other = awaited.Other with { KnownHosts = [One, new(Guid.NewGuid())] } };
+        Assert.Equal(RefusalCodes.NotReady, Assert.Single(stranger.Evaluate(Clean)).Code);
+        var withPeers = awaited with { Own = awaited.Own with { IsAlone = false } };
+        Assert.Equal(RefusalCodes.NotReady, Assert.Single(withPeers.Evaluate(Clean)).Code);
+    }
+
+    [Fact]
     public void Standalone_host_cannot_join_without_a_merge_even_if_either_cluster_ID_is_missing()
     {
         var unnamed = Joiner.Own with { Cluster = default };

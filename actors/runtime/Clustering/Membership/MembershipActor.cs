@@ -133,7 +133,11 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
             _seats.AddApplicant(address, Now);
         var canJoin = ClusterSearch.CanJoin(own, report) || (own.IsMember && ClusterSearch.CanJoin(report, own));
         if (report.IsMember && !canJoin)
-            ReportOtherCluster(address.ToString(), report.Cluster, _reports.IsListed(address, report));
+        {
+            var (contact, isListed) = (KnownMembers.HostPort(address.ToString()), _reports.IsListed(address, report));
+            supervisor.Tell(new OtherCluster(contact, report.Cluster, isListed, report.Registry == report.Host));
+        }
+
         if (!own.IsMember)
         {
             _finder.OnReport(address.ToString(), report, sentAt, Now);
@@ -159,9 +163,6 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
                 QueryHosts([address.ToString()]);
         }
     }
-
-    private void ReportOtherCluster(string address, Guid cluster, bool isListed) =>
-        supervisor.Tell(new OtherCluster(KnownMembers.HostPort(address), cluster, isListed));
 
     private void Search()
     {
@@ -197,7 +198,7 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
     private void OnLegacyHost(string? join, string? joinInstead)
     {
         if ((join ?? joinInstead) is { } legacy && BuildReport(null) is { IsAlone: true, IsPristine: false })
-            ReportOtherCluster(legacy, default, isListed: true);
+            supervisor.Tell(new OtherCluster(KnownMembers.HostPort(legacy), default, IsListed: true));
         else if (join is not null)
             _joiner.Join(join, Now);
         else if (joinInstead is not null && IsMember)

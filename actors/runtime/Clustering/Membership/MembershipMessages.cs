@@ -51,7 +51,7 @@ internal sealed record SetRegistryAllowed(bool IsAllowed);
 /// <summary>Reports a peer in a different cluster, which this host can join only by merging the clusters.</summary>
 /// <param name="Id">The ID of the peer's cluster, or empty if it has none.</param>
 /// <param name="IsListed">Whether this host or the peer lists the other as a seed or a known member.</param>
-internal sealed record OtherCluster(string Address, Guid Id, bool IsListed);
+internal sealed record OtherCluster(string Address, Guid Id, bool IsListed, bool RunsRegistry = false);
 
 /// <summary>Tells the membership actor to contact the given hosts, so that they discover this cluster.</summary>
 internal sealed record Announce(ImmutableArray<string> Addresses)

@@ -76,15 +76,17 @@ internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster,
         if (catalogue.Cluster != default && catalogue.Cluster != memory?.Id)
             version = 0; // a merge is in progress, and the catalogue is still the previous cluster's
         ImmutableArray<HostId> known = [.. remembered.Select(m => m.Host).Append(node.Host).Distinct()];
+        var registry = members.IsEmpty ? default : roster.Registry?.Host ?? default;
+        var recovering = registry == node.Host ? models.RecoveringHosts.Current : [];
         return new(node.Host, memory?.Id ?? default, term, version)
         {
-            KnownHosts = mayForm ? known : [],
+            KnownHosts = [.. (mayForm ? known : []).Union(recovering)],
 
             // Released hosts join through the peer with the highest count, which must not be an agent.
             ReachableCount = isAgent ? 1 : members.Count(m => m.IsReachable),
             IsAgent = isAgent,
             Referrals = isAgent ? [.. _roster.Uplinks.Select(a => a.ToString())] : [],
-            Registry = members.IsEmpty ? default : roster.Registry?.Host ?? default,
+            Registry = registry,
             OldestMember = members.FirstOrDefault()?.Address.ToString() ?? "",
             RegistryMachine = memory?.Term == term ? memory.RegistryMachine : "",
             Promise = promise,

@@ -27,7 +27,7 @@ internal sealed class ClusterMergeCoordinator(
     private static readonly TimeSpan SurveyInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan IntervalPerHost = TimeSpan.FromMilliseconds(250);
 
-    private readonly Dictionary<string, (Guid Cluster, long At)> _contacts = [];
+    private readonly Dictionary<string, (Guid Cluster, long At, bool RunsRegistry)> _contacts = [];
     private readonly Dictionary<Guid, MergeCandidate> _candidates = [];
     private StartMerge? _merge;
     private bool _isCommitted;
@@ -42,7 +42,7 @@ internal sealed class ClusterMergeCoordinator(
 
     public void OnClusterDetected(OtherCluster other)
     {
-        _contacts[other.Address] = (other.Id, Stopwatch.GetTimestamp());
+        _contacts[other.Address] = (other.Id, Stopwatch.GetTimestamp(), other.RunsRegistry);
         if (!_candidates.TryGetValue(other.Id, out var candidate))
             _candidates[other.Id] = candidate = new();
         candidate.IsListed |= other.IsListed;
@@ -50,7 +50,11 @@ internal sealed class ClusterMergeCoordinator(
         if (candidate.IsSurveying || (candidate.SurveyedAt is { } at && Stopwatch.GetElapsedTime(at) < interval))
             return;
         candidate.IsSurveying = true;
-        var (survey, empty) = (Survey!, new SurveyCompleted(candidate, other.Address));
+
+        // Only the registry's host knows more than a contact that has not received its cluster's state.
+        var registry = _contacts.FirstOrDefault(c => c.Value.Cluster == other.Id && c.Value.RunsRegistry).Key;
+        var address = candidate.Check is { IsUnsettled: true } ? registry ?? other.Address : other.Address;
+        var (survey, empty) = (Survey!, new SurveyCompleted(candidate, address));
         Task.Run(() => RunSurvey(survey, empty)).PipeTo(supervisor, failure: e => empty with { Failure = e });
     }
 
@@ -101,7 +105,7 @@ internal sealed class ClusterMergeCoordinator(
     {
         var (models, own) = (node.ReadModels, node.View.Current.Host.Cluster?.Id ?? default);
         var members = models.Cluster.Current.Members.Where(m => m.Reachable);
-        foreach (var (address, (cluster, at)) in _contacts)
+        foreach (var (address, (cluster, at, _)) in _contacts)
         {
             if (
                 Stopwatch.GetElapsedTime(at) > ContactTimeout

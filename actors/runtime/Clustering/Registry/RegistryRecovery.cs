@@ -83,6 +83,7 @@ internal sealed class RegistryRecovery
     public void Poll(HostId host)
     {
         var isRecovering = _registry.PendingState.IsDoubted;
+        _node.ReadModels.RecoveringHosts.Current = isRecovering ? [.. _registry.PendingState.Hosts.Keys] : [];
         if (isRecovering ? !_reports.ContainsKey(host) : IsInConflict(host))
             _collector.Request(host);
         else if (isRecovering && host == _node.Host)
