@@ -15,6 +15,7 @@ public sealed partial class ManualTests : IAsyncLifetime
     private const string Cluster = "cluster.md";
     private const string Files = "cluster-files.md";
     private const string Recovery = "recovery.md";
+    private const string Upgrade = "upgrade.md";
 
     /// <summary>Stand-ins for the systemctl and scp commands used in the manual.</summary>
     private static readonly Dictionary<string, string> Tools = new()
@@ -130,7 +131,7 @@ public sealed partial class ManualTests : IAsyncLifetime
         await WaitForMembers(_machines);
         await RunBlock(ReadCodeBlocks(Files, "Renew a certificate")[0], all);
         await WaitForMembers(_machines);
-        await RunBlock(ReadCodeBlocks(Cluster, "Upgrade")[0], all);
+        await RunBlock(ReadCodeBlocks(Upgrade, "Upgrade a host")[0], all);
 
         // Restore a backup, then replace a machine.
         await RunBlock(ReadCodeBlocks(Recovery, "Backup and restore")[0], all);
@@ -179,7 +180,7 @@ public sealed partial class ManualTests : IAsyncLifetime
         await AssertNotLogged("TLS handshake failed");
         await AssertNotLogged("[Thread "); // Akka's stdout logger can print this when a connection closes.
         Assert.Equal(
-            ReadCodeBlocks(Cluster).Concat(ReadCodeBlocks(Files)).Concat(ReadCodeBlocks(Recovery)).Order(),
+            new[] { Cluster, Files, Recovery, Upgrade }.SelectMany(page => ReadCodeBlocks(page)).Order(),
             _executedBlocks.Distinct().Order()
         );
     }
