@@ -31,20 +31,7 @@ public sealed partial class IpvlanClient
             DryRun = networks.DryRun,
             Prune = networks.Prune,
         };
-        var reply = Require((await SendWithoutRetry(new() { ApplyNetworks = request }, cancel)).Applied);
-        return new([
-            .. reply.Networks.Select(n => new AppliedNetwork(
-                n.Name,
-                n.Id,
-                n.Action,
-                [.. n.Changes.Select(ToChangeInfo)]
-            )),
-        ])
-        {
-            Kept = reply.Kept,
-            Warnings = [.. reply.Warnings],
-            ChangesOmitted = reply.ChangesOmitted,
-        };
+        return FromWire.Applied(Require((await SendWithoutRetry(new() { ApplyNetworks = request }, cancel)).Applied));
     }
 
     /// <summary>Returns a network's definition. Applying it changes nothing.</summary>

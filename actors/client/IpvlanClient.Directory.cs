@@ -20,7 +20,7 @@ public sealed partial class IpvlanClient
                 Directory = new() { Network = network, After = after },
             };
             var page = Require((await SendQuery(request, cancel)).Directory);
-            endpoints.AddRange(page.Endpoints.Select(DirectoryFromWire.Endpoint));
+            endpoints.AddRange(page.Endpoints.Select(FromWire.ClusterEndpoint));
             warnings.AddRange(page.Warnings);
             after = page.Next;
         } while (after.Length > 0);

@@ -1,3 +1,5 @@
+using IpvlanActors.Client.Messages;
+
 namespace IpvlanActors.Client;
 
 /// <summary>Connectivity diagnosis.</summary>
@@ -23,27 +25,9 @@ public sealed partial class IpvlanClient
         return new()
         {
             Outcome = reply.Outcome,
-            From = ToEnd(Require(reply.From)),
-            To = ToEnd(Require(reply.To)),
-            Steps = [.. reply.Steps.Select(ToStep)],
+            From = FromWire.TraceEnd(Require(reply.From)),
+            To = FromWire.TraceEnd(Require(reply.To)),
+            Steps = [.. reply.Steps.Select(FromWire.TraceStep)],
         };
-
-        static TraceEndInfo ToEnd(Wire.TraceEnd end) =>
-            new()
-            {
-                Name = end.Name,
-                Host = end.Host,
-                Network = end.Network,
-                Address = end.Address,
-            };
-
-        static TraceStepInfo ToStep(Wire.TraceStep step) =>
-            new()
-            {
-                Name = step.Name,
-                Status = step.Status,
-                Text = step.Text,
-                Fix = step.Fix,
-            };
     }
 }

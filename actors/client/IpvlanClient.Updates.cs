@@ -38,7 +38,7 @@ public sealed partial class IpvlanClient
         return new(
             FromWire.Ref(Require(reply.Network)),
             reply.Revision,
-            [.. reply.Changes.Select(ToChangeInfo)],
+            [.. reply.Changes.Select(FromWire.Change)],
             [.. reply.Warnings]
         );
     }
@@ -62,7 +62,4 @@ public sealed partial class IpvlanClient
                     h.HasRevision ? h.Revision : null
                 )),
         ];
-
-    private static NetworkChangeInfo ToChangeInfo(Wire.NetworkChange c) =>
-        new(c.Subject, c.HasBefore ? c.Before : null, c.HasAfter ? c.After : null, c.Effect);
 }

@@ -26,32 +26,6 @@ public sealed partial class IpvlanClient
             whois.Limit = max;
 
         // The host waits for slow peers for longer than the timeout of other queries.
-        var report = Require((await SendIdempotent(new() { Whois = whois }, cancel)).Whois);
-        return new()
-        {
-            Entries = [.. report.Entries.Select(ToWhoisEntry)],
-            Gaps = [.. report.Gaps.Select(g => new WhoisGap(g.Reason, [.. g.Hosts], g.Text))],
-        };
+        return FromWire.Whois(Require((await SendIdempotent(new() { Whois = whois }, cancel)).Whois));
     }
-
-    private static WhoisEntry ToWhoisEntry(Wire.WhoisEntry e) =>
-        new()
-        {
-            Name = e.Name,
-            Addresses = [.. e.Addresses],
-            Host = e.Host,
-            HostId = e.HostId,
-            Network = e.Network,
-            NetworkId = e.NetworkId,
-            Endpoint = e.Endpoint,
-            EndpointId = e.EndpointId,
-            Runtime = e.Runtime,
-            RuntimeNetwork = e.RuntimeNetwork,
-            ContainerId = e.ContainerId,
-            State = e.State,
-            From = FromWire.ToTimestamp(e.FromMs),
-            Until = e.HasUntilMs ? FromWire.ToTimestamp(e.UntilMs) : null,
-            RequestedBy = e.RequestedBy,
-            EndedBy = e.EndedBy,
-        };
 }

@@ -1,18 +1,25 @@
 using Google.Protobuf.Collections;
+using Riok.Mapperly.Abstractions;
 
 namespace IpvlanActors.Client.Messages;
 
 /// <summary>
 /// Converts replies to the public types. Values are not validated, because a newer node may send unfamiliar ones.
 /// </summary>
-internal static class FromWire
+/// <remarks>
+/// Mapperly generates the partial methods by matching names, and an unmatched member is a build error. It does not
+/// know that protobuf fields can be absent, so each <c>optional</c> field needs a method that tests for it. It
+/// also takes the elements of a repeated field to be nullable, and only uses a method for them that does too.
+/// </remarks>
+[Mapper(AutoUserMappings = false)]
+internal static partial class FromWire
 {
     public static IReadOnlyList<RefusalReason> Reasons(Wire.Refused refused) =>
         refused.Reasons.Count > 0
             ? [.. refused.Reasons.Select(r => new RefusalReason(r.Code, r.Text))]
             : [new("not-ready", "the host rejected the request without a reason. Check its log.")];
 
-    public static NetworkRef Ref(Wire.NetworkNamed network) => new(network.Id, network.Name);
+    public static partial NetworkRef Ref(Wire.NetworkNamed network);
 
     public static NetworkDetail Detail(Wire.NetworkDetail d) =>
         new()
@@ -65,147 +72,73 @@ internal static class FromWire
             _ => null,
         };
 
-    public static NodeInfo Node(Wire.Node n, string key) =>
-        new()
-        {
-            Key = key,
-            Name = n.Name,
-            Id = n.Id,
-            Incarnation = n.Incarnation,
-            State = n.State,
-            Problems = [.. n.Problems],
-        };
+    public static partial NodeInfo Node(Wire.Node node, string key);
 
-    public static EndpointInfo Endpoint(Wire.Endpoint e, string key) =>
-        new()
-        {
-            Key = key,
-            Id = e.Id,
-            Name = e.Name,
-            NetworkId = e.NetworkId,
-            Network = e.Network,
-            Addresses = [.. e.Addresses],
-            Interface = e.Interface,
-            Netns = e.Netns,
-            State = e.State,
-            Reason = e.Reason,
-            Created = ToTimestamp(e.CreatedMs),
-            Routes = [.. e.Routes],
-            Differences = e.Differences,
-            Lease = e.Lease is null ? null : Lease(e.Lease),
-            Names = DirectoryFromWire.Names(e.Names),
-        };
+    private static partial HostInfo Host(Wire.Host host, string key);
 
-    private static LeaseInfo Lease(Wire.Lease l) =>
-        new()
-        {
-            State = l.State,
-            Reason = l.Reason,
-            Server = l.Server,
-            ClientId = l.ClientId,
-            HostName = l.HostName,
-            Renews = ToTimestamp(l.RenewsMs),
-            Expires = ToTimestamp(l.ExpiresMs),
-            DnsServers = [.. l.DnsServers],
-            SearchDomains = [.. l.SearchDomains],
-        };
+    [MapPropertyFromSource("DisplayName", Use = nameof(GetDisplayName))]
+    private static partial NetworkInfo Network(Wire.Network network, string key);
 
-    private static HostInfo Host(Wire.Host h, string key) =>
-        new()
-        {
-            Key = key,
-            Name = h.Name,
-            Id = h.Id,
-            Address = h.Address,
-            Status = h.Status,
-            Reachable = h.Reachable,
-            Registry = h.Registry,
-            Blocks = h.Blocks,
-            Routes = h.Routes,
-            CopyOf = h.CopyOf,
-            State = h.State,
-            Why = h.Why,
-        };
+    private static string GetDisplayName(Wire.Network n) => n.DisplayName.Length > 0 ? n.DisplayName : n.Name;
 
-    private static NetworkInfo Network(Wire.Network n, string key) =>
-        new()
-        {
-            Key = key,
-            Id = n.Id,
-            Name = n.Name,
-            DisplayName = n.DisplayName.Length > 0 ? n.DisplayName : n.Name,
-            Mode = n.Mode,
-            Parent = n.Parent,
-            Subnets = [.. n.Subnets],
-            Endpoints = n.Endpoints,
-            State = n.State,
-            Reason = n.Reason,
-        };
+    [MapProperty("DefaultPool", "IsDefault")]
+    private static partial SubnetInfo Subnet(Wire.Subnet subnet);
 
-    private static BlockInfo Block(Wire.Block b, string key) =>
-        new()
-        {
-            Key = key,
-            NetworkId = b.NetworkId,
-            Network = b.Network,
-            Block = b.Prefix,
-            HostId = b.HostId,
-            Host = b.Host,
-            Epoch = b.Epoch,
-            Used = b.HasUsed ? b.Used : null,
-        };
+    [MapProperty("Prefix", "Block")]
+    [MapPropertyFromSource("Used", Use = nameof(GetUsed))]
+    private static partial BlockInfo Block(Wire.Block block, string key);
 
-    private static RouteInfo Route(Wire.Route r, string key) =>
-        new()
-        {
-            Key = key,
-            Prefix = r.Prefix,
-            NetworkId = r.NetworkId,
-            Network = r.Network,
-            HostId = r.HostId,
-            Host = r.Host,
-            NextHop = r.NextHop,
-            Device = r.Device,
-            State = r.State,
-            Kernel = r.Kernel,
-            Reason = r.Reason,
-        };
+    private static int? GetUsed(Wire.Block block) => block.HasUsed ? block.Used : null;
 
-    private static EventInfo Event(Wire.Event e) =>
-        new()
-        {
-            Cursor = e.Cursor,
-            At = ToTimestamp(e.AtMs),
-            By = e.By,
-            PersistenceId = e.PersistenceId,
-            SequenceNr = e.SequenceNr,
-            Name = e.Name,
-            Text = e.Text,
-            Json = e.Json,
-            NetworkId = e.NetworkId,
-            EndpointId = e.EndpointId,
-            AskedBy = e.AskedBy,
-        };
+    [MapProperty("CreatedMs", "Created")]
+    public static partial EndpointInfo Endpoint(Wire.Endpoint endpoint, string key);
 
-    private static SubnetInfo Subnet(Wire.Subnet s) =>
-        new()
-        {
-            Prefix = s.Prefix,
-            Gateway = s.Gateway,
-            IpRange = s.IpRange,
-            AuxAddresses = ToDictionary(s.AuxAddresses),
-            IsDefault = s.DefaultPool,
-        };
+    public static partial ClusterEndpoint ClusterEndpoint(Wire.DirectoryEndpoint endpoint);
+
+    [UserMapping(Default = true)]
+    private static ContainerNames NamesOrEmpty(Wire.ContainerNames? names) => names is null ? new() : Names(names);
+
+    [UserMapping(Default = false)]
+    private static partial ContainerNames Names(Wire.ContainerNames names);
+
+    [MapProperty("RenewsMs", "Renews")]
+    [MapProperty("ExpiresMs", "Expires")]
+    private static partial LeaseInfo Lease(Wire.Lease lease);
+
+    private static partial RouteInfo Route(Wire.Route route, string key);
+
+    [MapProperty("AtMs", "At")]
+    private static partial EventInfo Event(Wire.Event entry);
+
+    public static partial ApplyResult Applied(Wire.Applied applied);
+
+    [UserMapping]
+    public static NetworkChangeInfo Change(Wire.NetworkChange? c) =>
+        new(c!.Subject, c.HasBefore ? c.Before : null, c.HasAfter ? c.After : null, c.Effect);
+
+    public static partial TraceEndInfo TraceEnd(Wire.TraceEnd end);
+
+    public static partial TraceStepInfo TraceStep(Wire.TraceStep step);
+
+    public static partial WhoisReport Whois(Wire.WhoisReport report);
+
+    [MapProperty("FromMs", "From")]
+    [MapPropertyFromSource("Until", Use = nameof(GetUntil))]
+    private static partial WhoisEntry WhoisEntry(Wire.WhoisEntry? entry);
+
+    private static DateTimeOffset? GetUntil(Wire.WhoisEntry e) => e.HasUntilMs ? ToTimestamp(e.UntilMs) : null;
 
     /// <summary>Builds a dictionary. The last value of a duplicate key wins, as in protobuf maps.</summary>
-    private static Dictionary<string, string> ToDictionary(RepeatedField<Wire.Pair> pairs)
+    [UserMapping]
+    private static IReadOnlyDictionary<string, string> ToDictionary(RepeatedField<Wire.Pair?> pairs)
     {
         var map = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var pair in pairs)
-            map[pair.Key] = pair.Value;
+            map[pair!.Key] = pair.Value;
         return map;
     }
 
+    [UserMapping]
     public static DateTimeOffset ToTimestamp(long milliseconds) =>
         DateTimeOffset.FromUnixTimeMilliseconds(
             Math.Clamp(

@@ -1,11 +1,21 @@
 using System.Runtime.Serialization;
 using Google.Protobuf;
 using IpvlanActors.Domain.Tracing;
+using Riok.Mapperly.Abstractions;
 
 namespace IpvlanActors.Runtime.Clustering.Protocol.Mapping;
 
-/// <summary>Maps the host queries of a trace.</summary>
-internal static class TraceMapping
+/// <summary>
+/// Maps the host queries of a trace. Mapperly generates the partial methods, which write. Reading stays hand-written,
+/// because it validates input and must tell absent fields from empty ones.
+/// </summary>
+[Mapper(
+    RequiredMappingStrategy = RequiredMappingStrategy.Target,
+    RequiredEnumMappingStrategy = RequiredMappingStrategy.None,
+    AllowNullPropertyAssignment = false
+)]
+[UseStaticMapper(typeof(ValuesMapping))]
+internal static partial class TraceMapping
 {
     public static Wire.TraceSourceQuery ToProto(TraceSourceQuery query) =>
         new()
@@ -35,35 +45,7 @@ internal static class TraceMapping
     public static TraceTargetQuery ToDomain(Wire.TraceTargetQuery proto) =>
         new(Read(proto.End), ToUInt16(proto.EchoId, "echo ID"), proto.IsAfterProbe);
 
-    public static Wire.TraceFactsReply ToProto(TraceFactsReply reply)
-    {
-        var facts = reply.Facts;
-        var proto = new Wire.TraceFactsReply
-        {
-            Netns = facts.Netns,
-            Mode = (Wire.IpvlanMode)facts.Mode,
-            Flag = (Wire.IpvlanFlag)facts.Flag,
-            IsIsolated = facts.IsIsolated,
-            Link = Write(facts.Link),
-            HasAddress = facts.HasAddress,
-            ParentName = facts.ParentName,
-            Parent = Write(facts.Parent),
-            IsParentInContainer = facts.IsParentInContainer,
-            IsTranslated = facts.IsTranslated,
-            HostAddress = facts.HostAddress.ToBytes(),
-            Block = facts.Block.ToBytes(),
-            IsPeerOwnHost = facts.IsPeerOwnHost,
-            ContainerRoute = Write(facts.ContainerRoute),
-            HostRoute = Write(facts.HostRoute),
-            DeadHop = facts.DeadHop.ToBytes(),
-            RouteRejection = facts.RouteRejection,
-            Echoes = facts.Echoes is { } echoes ? new() { Requests = echoes.Requests, Replies = echoes.Replies } : null,
-            Probe = Write(facts.Probe),
-        };
-        if (facts.Seen is { } seen)
-            proto.Seen = (uint)seen;
-        return proto;
-    }
+    public static Wire.TraceFactsReply ToProto(TraceFactsReply reply) => Write(reply.Facts);
 
     public static TraceFactsReply ToDomain(Wire.TraceFactsReply proto) =>
         new(
@@ -92,6 +74,8 @@ internal static class TraceMapping
             }
         );
 
+    private static partial Wire.TraceFactsReply Write(EndFacts facts);
+
     private static Wire.TracedEndpoint Write(TracedEndpoint end) =>
         new()
         {
@@ -108,38 +92,8 @@ internal static class TraceMapping
             : throw new SerializationException($"endpoint ID must be 16 bytes, got {end.Endpoint.Length}");
     }
 
-    private static Wire.TracedLink? Write(LinkFacts? link) =>
-        link is null
-            ? null
-            : new()
-            {
-                Name = link.Name,
-                IsUp = link.IsUp,
-                HasCarrier = link.HasCarrier,
-                Mtu = link.Mtu,
-                Vlan = link.Vlan,
-            };
-
     private static LinkFacts? Read(Wire.TracedLink? proto) =>
         proto is null ? null : new(proto.Name, proto.IsUp, proto.HasCarrier, proto.Mtu) { Vlan = proto.Vlan };
-
-    private static Wire.TracedRoute? Write(RouteFacts? route)
-    {
-        if (route is null)
-            return null;
-        var proto = new Wire.TracedRoute
-        {
-            Text = route.Text,
-            Device = route.Device,
-            Gateway = route.Gateway.ToBytes(),
-            Discards = route.Discards,
-            IsOwn = route.IsOwn,
-            TunnelPort = route.TunnelPort,
-        };
-        if (route.IsResolved is { } isResolved)
-            proto.IsResolved = isResolved;
-        return proto;
-    }
 
     private static RouteFacts? Read(Wire.TracedRoute? proto) =>
         proto is null
@@ -152,24 +106,12 @@ internal static class TraceMapping
                 TunnelPort = proto.TunnelPort,
             };
 
-    private static Wire.TracedProbe? Write(ProbeFacts? probe)
-    {
-        if (probe is null)
-            return null;
-        var proto = new Wire.TracedProbe
-        {
-            Sent = probe.Sent,
-            SendError = probe.SendError,
-            IcmpError = probe.IcmpError,
-            RepliesToHost = probe.RepliesToHost,
-            ExpectedMtu = probe.ExpectedMtu,
-            LargestPacket = probe.LargestPacket,
-            PortState = (int)probe.Port,
-        };
-        if (probe.RoundTrip is { } time)
-            proto.RoundTripUs = (uint)time.TotalMicroseconds;
-        return proto;
-    }
+    [MapProperty("RoundTrip", "RoundTripUs")]
+    [MapProperty("Port", "PortState")]
+    private static partial Wire.TracedProbe Write(ProbeFacts probe);
+
+    [UserMapping]
+    private static uint ToMicroseconds(TimeSpan time) => (uint)time.TotalMicroseconds;
 
     private static ProbeFacts? Read(Wire.TracedProbe? proto) =>
         proto is null

@@ -1,31 +1,18 @@
+using Riok.Mapperly.Abstractions;
+
 namespace IpvlanActors.Runtime.Clustering.Protocol.Mapping;
 
-/// <summary>Maps searches of a host's journal to and from protobuf.</summary>
-internal static class WhoisMapping
+/// <summary>Maps searches of a host's journal to and from protobuf. Mapperly generates the partial methods.</summary>
+[Mapper(RequiredMappingStrategy = RequiredMappingStrategy.Target, AllowNullPropertyAssignment = false)]
+[UseStaticMapper(typeof(ValuesMapping))]
+internal static partial class WhoisMapping
 {
-    public static Wire.WhoisQuery ToProto(WhoisQuery m)
-    {
-        var proto = new Wire.WhoisQuery { Text = m.Search.Text, Limit = m.Search.Limit };
-        if (m.Search.At is { } at)
-            proto.AtMs = at.ToMilliseconds();
-        return proto;
-    }
+    public static Wire.WhoisQuery ToProto(WhoisQuery m) => ToProto(m.Search);
 
     public static WhoisQuery ToDomain(Wire.WhoisQuery p) =>
         new(new EndpointSearch(p.Text, p.HasAtMs ? p.AtMs.ToTime() : null, p.Limit));
 
-    public static Wire.WhoisReply ToProto(WhoisReply m)
-    {
-        var proto = new Wire.WhoisReply
-        {
-            Records = { m.Matches.Records.Select(ToProto) },
-            HasMore = m.Matches.HasMore,
-            HasUnreadable = m.Matches.HasUnreadable,
-        };
-        if (m.Matches.CompactedUntil is { } until)
-            proto.CompactedUntilMs = until.ToMilliseconds();
-        return proto;
-    }
+    public static Wire.WhoisReply ToProto(WhoisReply m) => ToProto(m.Matches);
 
     public static WhoisReply ToDomain(Wire.WhoisReply p) =>
         new(
@@ -37,28 +24,15 @@ internal static class WhoisMapping
             }
         );
 
-    private static Wire.EndpointRecord ToProto(EndpointRecord m)
-    {
-        var proto = new Wire.EndpointRecord
-        {
-            Endpoint = m.Endpoint.Value,
-            Network = m.Network.ToBytes(),
-            EndpointName = m.EndpointName,
-            Addresses = { m.Addresses.Select(a => a.ToBytes()) },
-            FromMs = m.From.ToMilliseconds(),
-            RequestedBy = m.RequestedBy,
-            Name = m.Name,
-            Runtime = m.Runtime,
-            ContainerId = m.ContainerId,
-            RuntimeNetwork = m.RuntimeNetwork,
-            NetworkName = m.NetworkName,
-            State = m.State,
-            EndedBy = m.EndedBy,
-        };
-        if (m.Until is { } until)
-            proto.UntilMs = until.ToMilliseconds();
-        return proto;
-    }
+    [MapProperty("At", "AtMs")]
+    private static partial Wire.WhoisQuery ToProto(EndpointSearch search);
+
+    [MapProperty("CompactedUntil", "CompactedUntilMs")]
+    private static partial Wire.WhoisReply ToProto(EndpointMatches matches);
+
+    [MapProperty("From", "FromMs")]
+    [MapProperty("Until", "UntilMs")]
+    private static partial Wire.EndpointRecord ToProto(EndpointRecord record);
 
     private static EndpointRecord ToDomain(Wire.EndpointRecord p) =>
         new(
