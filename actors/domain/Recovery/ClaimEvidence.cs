@@ -13,7 +13,7 @@ internal sealed class ClaimEvidence(MergeDraft draft, CatalogueEntry registered,
         .ToLookup(s => s.Report!.Host, s => s.Holding!);
 
     /// <summary>False while the registry may have lost events and is being rebuilt from all hosts' state.</summary>
-    private bool IsRegistryTrusted => !draft.State.IsDoubted;
+    private bool IsRegistryTrusted => !draft.State.IsInRecovery;
 
     public IEnumerable<HostClaim> GetValidClaims()
     {

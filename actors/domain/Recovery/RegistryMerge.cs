@@ -17,7 +17,7 @@ public static class RegistryMerge
     )
     {
         var draft = new MergeDraft(now, registry, reports);
-        if (!draft.State.IsDoubted && draft.Reports.Values.FirstOrDefault(r => IsAhead(r, draft)) is { } ahead)
+        if (!draft.State.IsInRecovery && draft.Reports.Values.FirstOrDefault(r => IsAhead(r, draft)) is { } ahead)
         {
             // Host state collected while the registry was still assigning blocks is incomplete, so collect it again.
             draft.Emit(
@@ -31,7 +31,7 @@ public static class RegistryMerge
         }
 
         HostMerge.MergeHosts(draft, context);
-        if (draft.State.IsDoubted && HostMerge.GetMissingHosts(draft, context) is { IsEmpty: false } missing)
+        if (draft.State.IsInRecovery && HostMerge.GetMissingHosts(draft, context) is { IsEmpty: false } missing)
             return draft.ToResult(missing);
 
         HostMerge.FindSuccessors(draft, context);
@@ -112,7 +112,7 @@ public static class RegistryMerge
             .Reports.Values.Where(r => r.Catalogue.Cluster == default || !draft.IsForeign(r))
             .Select(r => r.Catalogue.Version);
         var gap = Math.Max(0, seen.Append(draft.State.Adopted ?? 0).Max() - draft.Registry.Version);
-        if (draft.State.IsDoubted)
+        if (draft.State.IsInRecovery)
             draft.Emit(new RegistryTrusted(draft.Now, gap));
         else if (gap > 0)
             draft.Emit(new VersionsSkipped(draft.Now, gap));

@@ -71,7 +71,7 @@ public static class EnrolmentRules
     /// </summary>
     private static bool MayReplace(EnrolHost command, RegistryState state, string replaced)
     {
-        var hosts = state.Hosts.Values.Concat(state.IsDoubted ? command.Published.Hosts.Values : []);
+        var hosts = state.Hosts.Values.Concat(state.IsInRecovery ? command.Published.Hosts.Values : []);
         return command.Name == replaced
             || HostNames
                 .Find(replaced, hosts, h => h.Name)
@@ -83,7 +83,7 @@ public static class EnrolmentRules
     /// <summary>Returns the refusal, or null if the host may use the name.</summary>
     private static Decision<RegistryEvent>? CheckName(EnrolHost command, RegistryState state, JoinTokenCreated token)
     {
-        var (name, published) = (command.Name, state.IsDoubted ? command.Published : Catalogue.Empty);
+        var (name, published) = (command.Name, state.IsInRecovery ? command.Published : Catalogue.Empty);
         if (state.Revoked.Keys.Concat(published.Revoked.Keys).FirstOrDefault(Matches) is { } revoked)
         {
             return Refuse(

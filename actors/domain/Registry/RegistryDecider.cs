@@ -24,7 +24,7 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
                 Accept(),
             RegisterHost c => Accept(CreateRegisteredEvent(c, state)),
 
-            BeginRegistryRecovery when state.IsDoubted => Accept(),
+            BeginRegistryRecovery when state.IsInRecovery => Accept(),
             BeginRegistryRecovery c => Accept(new RegistryDoubted(c.Stamp, c.Reason, c.Version)),
             ApplyRegistryMerge c when ReferenceEquals(c.Basis, state) => Accept([.. c.Events]),
             ApplyRegistryMerge => Refuse(RefusalCodes.NotReady, "the registry changed during recovery."),

@@ -80,7 +80,7 @@ public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long Reti
     public bool IsCurrentFor(Guid cluster, long term) =>
         Cluster != default && (cluster == default || (cluster == Cluster && term <= Term));
 
-    public bool IsDoubted => Adopted is not null;
+    public bool IsInRecovery => Adopted is not null;
 
     /// <summary>Returns a host's latest recorded start count, or 0 if there is none.</summary>
     public long GetIncarnation(HostId host) => Hosts.GetValueOrDefault(host)?.Incarnation ?? 0;

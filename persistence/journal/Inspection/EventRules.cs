@@ -43,7 +43,7 @@ internal static class EventRules
             HostForgotten e when !state.Hosts.ContainsKey(e.Id) => [$"host {e.Id} was not registered"],
             AccessRevoked e when state.Revoked.ContainsKey(e.Holder) => [$"{e.Holder} was already revoked"],
             AccessAllowed e when !state.Revoked.ContainsKey(e.Holder) => [$"{e.Holder} was not revoked"],
-            TestimonyAdopted or RegistryTrusted when !state.IsDoubted => ["the registry was not in recovery"],
+            TestimonyAdopted or RegistryTrusted when !state.IsInRecovery => ["the registry was not in recovery"],
             NetworkNameFreed e when !state.Networks.ContainsKey(e.Network) => [$"network {e.Network} was not reserved"],
             NetworkRedefined e when !state.Networks.ContainsKey(e.Network) => [$"network {e.Network} was not reserved"],
             NetworkNameReserved e when state.Networks.ContainsKey(e.Network) =>

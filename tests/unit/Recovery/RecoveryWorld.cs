@@ -100,7 +100,7 @@ internal sealed class RecoveryWorld
             case Act.Register:
                 cluster.Register(host, crashes: choice % 8 == 7);
                 break;
-            case Act.Receive when cluster.Reaches(host) && !cluster.State.IsDoubted:
+            case Act.Receive when cluster.Reaches(host) && !cluster.State.IsInRecovery:
                 host.Accept(cluster.Catalogue, isMerged: false);
                 break;
             case Act.Settle:
@@ -121,7 +121,7 @@ internal sealed class RecoveryWorld
             for (var round = 0; ; round++)
             {
                 Settle(cluster);
-                Assert.False(cluster.State.IsDoubted, "the registry never finished its recovery");
+                Assert.False(cluster.State.IsInRecovery, "the registry never finished its recovery");
                 cluster.Hosts.ForEach(CheckHost);
                 if (cluster.State.Conflicts is not [var conflict, ..])
                     break;
@@ -165,7 +165,7 @@ internal sealed class RecoveryWorld
                 break;
         }
 
-        if (!cluster.State.IsDoubted && choice % 5 != 4)
+        if (!cluster.State.IsInRecovery && choice % 5 != 4)
             host.Accept(cluster.Catalogue, isMerged: false);
     }
 
@@ -223,7 +223,7 @@ internal sealed class RecoveryWorld
             cluster.Hosts.ForEach(h => cluster.Register(h));
             if (round == 0 || before != Progress())
                 continue;
-            if (!cluster.State.IsDoubted && cluster.Hosts.TrueForAll(cluster.Reaches))
+            if (!cluster.State.IsInRecovery && cluster.Hosts.TrueForAll(cluster.Reaches))
             {
                 cluster.IsSplit = false;
                 cluster.Hosts.ForEach(h => h.IsForgotten = false);

@@ -48,7 +48,7 @@ public class RegistryMergeTests
         var result = Merge(BeginRecovery(RegistrySnapshot.Empty), Report(HostA, CatalogueOf(WithWeb)));
 
         Assert.Equal(HostB, Assert.Single(result.Missing));
-        Assert.True(result.After.State.IsDoubted);
+        Assert.True(result.After.State.IsInRecovery);
     }
 
     [Fact]

@@ -51,7 +51,7 @@ public sealed class ReleasedDataTests : IDisposable
                 new([.. reports.Select(r => r.Host)])
             );
 
-            Assert.False(result.After.State.IsDoubted);
+            Assert.False(result.After.State.IsInRecovery);
             Assert.Empty(result.Conflicts);
             Assert.Equal(stored.State.Networks.Values, result.After.State.Networks.Values);
             Assert.Equal(Owners(stored), Owners(result.After));

@@ -53,7 +53,7 @@ internal sealed class SimCluster(SimContext sim, SimHost founder)
     public bool Reaches(SimHost host) => host == RegistryHost || (!host.IsPartitioned && !RegistryHost.IsPartitioned);
 
     public bool Serves(SimHost host) =>
-        Reaches(host) && !State.IsDoubted && _registered.Contains(host.Id) && State.Hosts.ContainsKey(host.Id);
+        Reaches(host) && !State.IsInRecovery && _registered.Contains(host.Id) && State.Hosts.ContainsKey(host.Id);
 
     public void StartRegistry(bool needsRecovery)
     {
@@ -82,7 +82,7 @@ internal sealed class SimCluster(SimContext sim, SimHost founder)
         var isNew = !State.Hosts.ContainsKey(host.Id);
         Try(new RegisterHost(host.Now, host.Name, 1) { Machine = host.Name });
         if (
-            State.IsDoubted
+            State.IsInRecovery
             || isNew
             || State.GetEarlierIdentities(host.Id).Any()
             || !host.Accept(Catalogue, isMerged: false)
@@ -90,11 +90,11 @@ internal sealed class SimCluster(SimContext sim, SimHost founder)
             || CatalogueCheck.FindInconsistentNetworks(host.Disk.Catalogue, host.Disk.View, host.Unjournaled).Any()
         )
         {
-            if (!State.IsDoubted || !_reports.ContainsKey(host.Id))
+            if (!State.IsInRecovery || !_reports.ContainsKey(host.Id))
                 _reports[host.Id] = WithBug(host.InFlight ?? host.Report());
             host.InFlight = null;
             Merge(crashes);
-            if (State.IsDoubted || crashes || !host.Accept(Catalogue, isMerged: true))
+            if (State.IsInRecovery || crashes || !host.Accept(Catalogue, isMerged: true))
                 return;
         }
 
@@ -123,14 +123,14 @@ internal sealed class SimCluster(SimContext sim, SimHost founder)
         Registry = result.After;
         foreach (var @event in result.RegistryEvents.Concat<object>(result.NetworkEvents.SelectMany(n => n)))
             sim.Count(((@event as TombstoneRecorded)?.Tombstone ?? @event).GetType().Name);
-        if (State.IsDoubted)
+        if (State.IsInRecovery)
         {
-            if (!before.State.IsDoubted)
+            if (!before.State.IsInRecovery)
                 DropReports();
             return;
         }
 
-        IsSplit |= before.State.IsDoubted && Hosts.Exists(h => !_reports.ContainsKey(h.Id));
+        IsSplit |= before.State.IsInRecovery && Hosts.Exists(h => !_reports.ContainsKey(h.Id));
         foreach (var (host, _) in _reports.Where(r => !IsInConflict(r.Key) || r.Value.Catalogue.Cluster != Id).ToList())
             _reports.Remove(host);
     }

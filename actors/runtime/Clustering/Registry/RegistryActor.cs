@@ -10,36 +10,14 @@ namespace IpvlanActors.Runtime.Clustering.Registry;
 /// <summary>
 /// The cluster singleton that records network names, subnets and hosts, and supervises the network actors. It assigns
 /// nothing until all networks are loaded, or while its journal may be incomplete. The journal's unique key stops a
-/// second instance at its first write. Helper classes handle the messages (see <see cref="IRegistry"/>).
+/// second instance at its first write. This file dispatches messages to the parts for hosts, networks and recovery.
 /// </summary>
-internal sealed class RegistryActor
-    : DeciderActor<RegistryDecider, RegistryCommand, RegistryEvent, RegistryState>,
-        IRegistry
+internal sealed partial class RegistryActor(NodeContext node, IHostDirectory hosts, IActorRef publisher)
+    : DeciderActor<RegistryDecider, RegistryCommand, RegistryEvent, RegistryState>(PersistenceIds.Registry)
 {
-    private readonly NodeContext _node;
-    private readonly IActorRef _publisher;
-    private readonly NetworkActors _actors;
-
-    private readonly HostRegistration _registration;
-    private readonly HostRemoval _removal;
-    private readonly HostAdmission _admission;
-    private readonly RegistryRecovery _recovery;
-    private readonly RegisteredNetworks _networks;
     private readonly ReportedNetworks _reported = new();
     private long _publishedVersion = -1;
     private bool _isReady;
-
-    public RegistryActor(NodeContext node, IHostDirectory hosts, IActorRef publisher)
-        : base(PersistenceIds.Registry)
-    {
-        (_node, _publisher) = (node, publisher);
-        _actors = new(Context, node, hosts);
-        _recovery = new(this, node, hosts);
-        _admission = new(this, node, hosts);
-        _removal = new(this, node, hosts, _recovery);
-        _registration = new(this, node, hosts, _recovery);
-        _networks = new(this, node, _actors, _registration, _recovery, OnNetworksRecovered);
-    }
 
     /// <summary>
     /// Restarts the registry after a journal failure, which Akka's singleton manager would not do. Messages from the
@@ -59,28 +37,7 @@ internal sealed class RegistryActor
             ),
         };
 
-    RegistryState IRegistry.State => State;
-
-    RegistryState IRegistry.PendingState => PendingState;
-
-    long IRegistry.Version => Version;
-
-    ReportedNetworks IRegistry.Networks => _reported;
-
-    RegistrySnapshot IRegistry.Snapshot => new(State, LastSequenceNr, _reported.Journals);
-
-    IActorRef IRegistry.Self => Self;
-
-    ILoggingAdapter IRegistry.Log => Log;
-
-    IActorRef IRegistry.GetNetworkActor(NetworkId network) => _actors.Get(network);
-
-    void IRegistry.Decide(RegistryCommand command, Action<Refusal?> then) => Decide(command, then);
-
-    void IRegistry.Publish() => Publish();
-
-    void IRegistry.Resume() => Resume();
-
+    /// <summary>The version of the catalogue.</summary>
     private long Version => LastSequenceNr + State.RetiredEvents + _reported.EventCount;
 
     protected override object ToReply(Refusal reason) => RegistryRefused.From(reason);
@@ -90,9 +47,8 @@ internal sealed class RegistryActor
         base.OnRecover(message);
         if (message is not RecoveryCompleted)
             return;
-        _networks.Recover();
-        _node
-            .FindNetworks(State.Networks.ContainsKey)
+        Replay(State.Networks.Keys);
+        node.FindNetworks(State.Networks.ContainsKey)
             .PipeTo(
                 Self,
                 success: found => new NetworksDiscovered(found, null),
@@ -105,12 +61,13 @@ internal sealed class RegistryActor
         if (RegistrySnapshot.GetRetiredNetwork(@event) is { } retired)
         {
             _reported.Remove(retired);
-            _actors.Stop(retired);
+            if (Context.Child(retired.Value) is var child && !child.IsNobody())
+                Context.Stop(Context.Unwatch(child));
         }
 
         if (@event is NetworkNameReserved reserved)
             _reported.UpdateEntry(reserved.Network);
-        _recovery.OnEventPersisted(@event);
+        TrackRecovery(@event);
     }
 
     protected override void OnCommand(object message)
@@ -120,10 +77,11 @@ internal sealed class RegistryActor
             case NetworksDiscovered found:
                 if (found.Failure is { } failure)
                     Log.Error(failure, "failed to scan the journal for networks that are missing from the registry");
-                _networks.RecoverUnnamed(found.Networks);
+                Replay(found.Networks);
+                MarkReplayed(default);
                 break;
             case NetworkChanged changed:
-                _networks.OnNetworkChanged(changed);
+                OnNetworkChanged(changed);
                 break;
             case NetworkStopped stopped:
                 Log.Error(
@@ -135,53 +93,53 @@ internal sealed class RegistryActor
             case Stop:
                 Context.Stop(Self);
                 break;
-            case IClusterMessage when !_isReady || _recovery.Writer.IsBusy:
+            case IClusterMessage when !_isReady || _merge is not null:
                 Stash.Stash();
                 break;
 
             case RegisterHostRequest register:
-                _registration.Register(register, Sender);
+                Register(register, Sender);
                 break;
             case ForgetHostRequest forget:
-                _removal.Forget(forget, Sender);
+                Forget(forget, Sender);
                 break;
             case LeaveClusterRequest leave:
-                _removal.Remove(leave.Stamp, leave.Stamp.Host, Sender);
+                RemoveHost(leave.Stamp, leave.Stamp.Host, Sender);
                 break;
 
-            case ChangeAccessRequest access when !PendingState.IsDoubted:
-                _admission.Handle(access, Sender);
+            case ChangeAccessRequest access when !PendingState.IsInRecovery:
+                ChangeAccess(access, Sender);
                 break;
             case IEnrolmentRequest enrolment:
-                _admission.Handle(enrolment, Sender);
+                HandleEnrolment(enrolment, Sender);
                 break;
 
             case HostReportPart part:
-                _recovery.Receive(part);
+                OnReportPart(part);
                 break;
             case NetworkMergeWritten written:
-                _recovery.Writer.OnNetworkWritten(written);
+                OnNetworkMergeWritten(written);
                 break;
-            case CatalogueRequest when PendingState.IsDoubted:
+            case CatalogueRequest when PendingState.IsInRecovery:
                 break; // an incomplete catalogue is worse than none
-            case IRegistryRequest when PendingState.IsDoubted:
-                Sender.Tell(_recovery.Refuse());
+            case IRegistryRequest when PendingState.IsInRecovery:
+                Sender.Tell(RefuseDuringRecovery());
                 break;
             case CatalogueRequest:
                 Sender.Tell(new CatalogueUpdate(BuildCatalogue()));
                 break;
 
             case IRegistryRequest request:
-                _networks.Handle(request, Sender);
+                HandleNetworkRequest(request, Sender);
                 break;
             case NetworkReady ready:
-                _networks.OnNetworkCreated(ready);
+                OnNetworkCreated(ready);
                 break;
             case NetworkUpdateEnded ended:
-                _networks.Updates.End(ended);
+                EndUpdate(ended);
                 break;
             case NetworkDeleted deleted:
-                _networks.ReleaseName(deleted);
+                ReleaseName(deleted);
                 break;
             default:
                 Unhandled(message);
@@ -189,8 +147,7 @@ internal sealed class RegistryActor
         }
     }
 
-    /// <summary>Called once all networks have been recovered.</summary>
-    private void OnNetworksRecovered()
+    private void OnNetworksReplayed()
     {
         Log.Info(
             "registry ready: {Networks} networks, {Hosts} hosts, version {Version}",
@@ -200,12 +157,12 @@ internal sealed class RegistryActor
         );
 
         // If the registry's journal is new or outdated, reuse this host's cluster ID with a higher generation number.
-        var known = _node.View.Current.Host.Cluster ?? ClusterMemory.Empty;
+        var known = node.View.Current.Host.Cluster ?? ClusterMemory.Empty;
         PersistAsBatch(() =>
         {
-            _recovery.CheckJournal(isTakeover: known.Id != default && !State.IsCurrentFor(known.Id, known.Term));
+            CheckJournal(isTakeover: known.Id != default && !State.IsCurrentFor(known.Id, known.Term));
             Decide(
-                new InitializeCluster(_node.Now(), known.Id, known.Term, Guid.NewGuid()),
+                new InitializeCluster(node.Now(), known.Id, known.Term, Guid.NewGuid()),
                 PersistCallback.OnSuccess(StartServing)
             );
         });
@@ -215,16 +172,17 @@ internal sealed class RegistryActor
     {
         _isReady = true;
         Log.Info("running the registry for cluster {Cluster:N}, term {Term}", State.Cluster, State.Term);
-        _removal.ResumePending();
+        ResumeRemovals();
         var needsMerge = _reported.Journals.Any(n =>
             !State.Networks.ContainsKey(n.Key) || !n.Value.State.Contested.IsEmpty
         );
         if (needsMerge || !State.Conflicts.IsEmpty)
-            _recovery.Merge();
+            Merge();
         else
             Resume();
     }
 
+    /// <summary>Publishes the cluster state and handles the requests that were deferred.</summary>
     private void Resume()
     {
         Publish();
@@ -236,19 +194,23 @@ internal sealed class RegistryActor
     {
         if (
             !_isReady
-            || _recovery.Writer.IsBusy
+            || _merge is not null
             || _publishedVersion == Version
-            || State.IsDoubted
-            || PendingState.IsDoubted
+            || State.IsInRecovery
+            || PendingState.IsInRecovery
         )
         {
             return;
         }
         _publishedVersion = Version;
-        _publisher.Tell(new PublishCatalogue(BuildCatalogue()));
+        publisher.Tell(new PublishCatalogue(BuildCatalogue()));
     }
 
     private Catalogue BuildCatalogue() => State.ToCatalogue(Version, _reported.Entries);
+
+    private static RegistryRefused Refuse(string code, string text) => new(new Refusal(code, text));
+
+    private sealed record NetworkStopped(NetworkId Network);
 
     private sealed record NetworksDiscovered(ImmutableArray<NetworkId> Networks, Exception? Failure);
 
@@ -256,30 +218,20 @@ internal sealed class RegistryActor
     internal sealed record Stop;
 }
 
-/// <summary>Tells the registry that a network actor stopped unexpectedly.</summary>
-internal sealed record NetworkStopped(NetworkId Network);
-
 /// <summary>
-/// Manages the registry's child network actors. If one stops because its journal failed, the registry restarts and
-/// recovers all of them. Otherwise anything waiting for that network would hang.
+/// Creates callbacks that run the next step once a command is persisted. Use them for commands that can fail only in
+/// the journal. On failure, the caller gets an error that states whether the command may have been persisted.
 /// </summary>
-internal sealed class NetworkActors(IActorContext context, NodeContext node, IHostDirectory hosts)
+internal static class PersistCallback
 {
-    /// <summary>Returns a network's actor, starting it if necessary.</summary>
-    public IActorRef Get(NetworkId network)
-    {
-        var child = context.Child(network.Value);
-        return child.IsNobody()
-            ? context.WatchWith(
-                context.ActorOf(Props.Create<NetworkActor>(node, network, hosts), network.Value),
-                new NetworkStopped(network)
-            )
-            : child;
-    }
+    public static Action<Refusal?> OnSuccess(Action next) => OnSuccess(ActorRefs.Nobody, next);
 
-    public void Stop(NetworkId network)
-    {
-        if (context.Child(network.Value) is var child && !child.IsNobody())
-            context.Stop(context.Unwatch(child));
-    }
+    public static Action<Refusal?> OnSuccess(IActorRef replyTo, Action next) =>
+        refusal =>
+        {
+            if (refusal is null)
+                next();
+            else
+                replyTo.Tell(new RegistryRefused(refusal));
+        };
 }

@@ -28,7 +28,8 @@ internal sealed class RelayActor(
 
     private readonly Cluster _cluster = Cluster.Get(Context.System);
     private readonly ClusterRoster _roster = ClusterRoster.Get(Context.System);
-    private readonly RelaySessions _sessions = new(Context.Self, new(Cluster.Get(Context.System)), node.Clock);
+    private readonly RelayTiming _timing = new(Cluster.Get(Context.System));
+    private readonly Dictionary<Address, Session> _sessions = [];
     private readonly RecentNotices _notices = new(node.Clock);
     private readonly AgentTable _table = new();
     private readonly PeerFeed _rosterFeed = new();
@@ -38,16 +39,23 @@ internal sealed class RelayActor(
     private long _publishedAt;
     private long _endpointsPublishedAt;
     private SortedMap<FeedId, Feed> _seen = SortedMap<FeedId, Feed>.Empty;
+    private SortedMap<FeedId, Feed> _forAgents = SortedMap<FeedId, Feed>.Empty;
+    private SortedMap<FeedId, Feed> _forMembers = SortedMap<FeedId, Feed>.Empty;
     private bool _isAdmitted;
     private bool _isServing;
     private bool _havePeersChanged;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
+    /// <summary>The attached agents, including those that have recently announced that they are stopping.</summary>
+    private IEnumerable<Peer> Agents => _sessions.Values.Select(s => s.Caller).Where(c => c.IsAgent);
+
+    private IEnumerable<Session> MembersFirst => _sessions.Values.OrderBy(s => s.Caller.IsAgent);
+
     protected override void PostStop()
     {
         _cluster.Unsubscribe(Self);
-        _sessions.Broadcast(new RelayGone(_cluster.SelfUniqueAddress.Uid), includeMembers: true);
+        Broadcast(new RelayGone(_cluster.SelfUniqueAddress.Uid), includeMembers: true);
     }
 
     /// <summary>Skips <see cref="PostStop"/>, because callers never return to a relay that has stopped.</summary>
@@ -86,11 +94,11 @@ internal sealed class RelayActor(
                 OnPeersChanged();
                 break;
             case FailureNotice notice when _notices.TryAdd(notice.Host):
-                _sessions.Broadcast(notice, includeMembers: true);
+                Broadcast(notice, includeMembers: true);
                 uplink.Tell(notice);
                 break;
             case NotifyAgents notify when _notices.TryAdd(notify.Notice.Host):
-                _sessions.Broadcast(notify.Notice, includeMembers: false);
+                Broadcast(notify.Notice, includeMembers: false);
                 break;
             case FailureNotice or NotifyAgents:
                 break;
@@ -99,7 +107,7 @@ internal sealed class RelayActor(
                 OnFeedsChanged(store.Current);
                 break;
             case Signal.Heartbeat:
-                _sessions.OnHeartbeatDue();
+                OnHeartbeatDue();
                 OnPeersChanged();
                 break;
             case Signal.PublishEndpoints:
@@ -119,7 +127,7 @@ internal sealed class RelayActor(
     {
         if (!_isServing)
             StartServing();
-        if (_sessions.OnRequest(request, Sender))
+        if (UpdateSession(request))
             OnPeersChanged();
         if (request.Caller is { IsAgent: true, Host: { } host })
         {
@@ -185,13 +193,13 @@ internal sealed class RelayActor(
         {
             _havePeersChanged = false;
             var roster = _roster.Current;
-            if (_table.Update(_sessions.Agents.Concat(_listedByOthers), agent => IsExpected(agent, roster)))
+            if (_table.Update(Agents.Concat(_listedByOthers), agent => IsExpected(agent, roster)))
                 _roster.SetAgents([.. _table.Agents]);
-            _agentsFeed.Write(_sessions.Agents);
+            _agentsFeed.Write(Agents);
             _rosterFeed.Write(_roster.Current.Peers);
         }
 
-        if (!_sessions.Publish(store.Current, _rosterFeed.Feed, _agentsFeed.Feed))
+        if (!SendChanges())
             return;
         var wasQuiet = node.Clock.GetElapsedTime(_publishedAt) > 4 * MaxPause;
         _pause =
@@ -214,6 +222,78 @@ internal sealed class RelayActor(
             || (primary.Address != agent.Address && roster.Registry == roster.Self)
         );
 
+    /// <returns>Whether the caller is new or has changed.</returns>
+    private bool UpdateSession(RelayRequest request)
+    {
+        var session = _sessions.GetValueOrDefault(request.Caller.Address);
+        var isNew = session?.Caller != request.Caller;
+        if (session is null || isNew)
+        {
+            var sender = new RelaySender(Random.Shared.NextInt64(long.MaxValue / 2));
+            session = new(request.Caller, sender, _timing.StartDetector(request.Caller.Address));
+            _sessions[request.Caller.Address] = session;
+        }
+
+        session.ReplyTo = request.Caller.IsStaying ? Sender : ActorRefs.Nobody;
+        session.Detector.HeartBeat();
+        // Retries that queued up while the connection was opening arrive together, and need only one reply.
+        if (session.Sender.OnRequest(request.Acknowledged) is not { } lost)
+            Send(session, isHeartbeatDue: false);
+        else if (node.Clock.GetElapsedTime(session.SentAt) >= _timing.Heartbeat / 2)
+            Send(session, lost);
+        return isNew;
+    }
+
+    /// <summary>Sends changes to the waiting callers. Members get the catalogue directly from the registry.</summary>
+    /// <returns>Whether anything other than endpoints changed.</returns>
+    private bool SendChanges()
+    {
+        var all = store.Current;
+        var forAgents = all.SetItem(FeedId.Roster, _rosterFeed.Feed);
+        var hasChanged = forAgents.ChangedSince(_forAgents).Any(id => !id.IsEndpoints);
+        (_forAgents, _forMembers) = (forAgents, all.Remove(FeedId.Catalogue).SetItem(FeedId.Agents, _agentsFeed.Feed));
+        foreach (var session in MembersFirst)
+            Send(session, isHeartbeatDue: false);
+        return hasChanged;
+    }
+
+    /// <summary>Drops the callers that have timed out, and sends a heartbeat to the others.</summary>
+    private void OnHeartbeatDue()
+    {
+        foreach (var (address, session) in _sessions)
+        {
+            if (session.Detector.IsAvailable)
+                Send(session, isHeartbeatDue: true);
+            else
+                _sessions.Remove(address);
+        }
+    }
+
+    private void Broadcast(IClusterMessage message, bool includeMembers)
+    {
+        foreach (var session in MembersFirst.Where(s => includeMembers || s.Caller.IsAgent))
+            session.ReplyTo.Tell(message, Self);
+    }
+
+    private void Send(Session session, bool isHeartbeatDue)
+    {
+        if (session.Sender.Next(session.Caller.IsAgent ? _forAgents : _forMembers, isHeartbeatDue) is { } batch)
+            Send(session, batch);
+    }
+
+    private void Send(Session session, RelayBatch batch)
+    {
+        session.ReplyTo.Tell(new RelayReply(batch), Self);
+        session.SentAt = node.Clock.GetTimestamp();
+    }
+
+    private sealed record Session(Peer Caller, RelaySender Sender, RelayTiming.Detector Detector)
+    {
+        public long SentAt { get; set; }
+
+        public IActorRef ReplyTo { get; set; } = ActorRefs.Nobody;
+    }
+
     private enum Signal
     {
         FeedsChanged,
@@ -222,3 +302,12 @@ internal sealed class RelayActor(
         PublishEndpoints,
     }
 }
+
+/// <summary>Tells the relay which agents the other members list.</summary>
+internal sealed record AgentsListed(ImmutableArray<Peer> Agents);
+
+/// <summary>Tells the relay to drop an unreachable agent, whose host was forgotten or has a new address.</summary>
+internal sealed record DropAgent(Address Agent);
+
+/// <summary>Tells the relay to pass on a notice that it received from another member.</summary>
+internal sealed record NotifyAgents(FailureNotice Notice);

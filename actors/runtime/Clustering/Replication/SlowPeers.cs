@@ -1,5 +1,7 @@
 using System.Runtime.CompilerServices;
 using Akka.Cluster;
+using Akka.Configuration;
+using Akka.Remote;
 using IpvlanActors.Client.Remoting;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
@@ -39,4 +41,27 @@ internal sealed class SlowPeers
     public bool IsSlow(Address peer, long lastMessageAt, long openedBefore = long.MaxValue) =>
         TimeProvider.System.GetElapsedTime(lastMessageAt) < _maxSilence
         && PeerTable.Of(_system).IsAcknowledging(peer, openedBefore);
+}
+
+/// <summary>Extends Akka.Cluster's failure detector to tolerate <see cref="SlowPeers"/> if there are agents.</summary>
+internal sealed class MemberFailureDetector(Config config, EventStream events)
+    : PhiAccrualFailureDetector(config, events)
+{
+    private readonly EventStream _events = events;
+    private long _lastHeartbeatAt;
+
+    public override bool IsAvailable =>
+        base.IsAvailable
+        || (
+            SlowPeers.Find(_events) is { HasAgents: true } peers
+            && Akka.Actor.Address.TryParse(Address, out var peer)
+            && Volatile.Read(ref _lastHeartbeatAt) is var last
+            && peers.IsSlow(peer, last, openedBefore: last)
+        );
+
+    public override void HeartBeat()
+    {
+        Volatile.Write(ref _lastHeartbeatAt, TimeProvider.System.GetTimestamp());
+        base.HeartBeat();
+    }
 }

@@ -213,3 +213,9 @@ internal sealed class UplinkActor(
 
     private sealed record Tick;
 }
+
+/// <summary>Tells the uplink to attach this host to a member, as an agent.</summary>
+internal sealed record Attach(UniqueAddress Member);
+
+/// <summary>Tells a member's uplink that the cluster has agents, so it must request the other members' lists.</summary>
+internal sealed record AgentsPresent;

@@ -1,0 +1,309 @@
+using IpvlanActors.Client.Security;
+using IpvlanActors.Runtime.Clustering.Membership;
+using IpvlanActors.Runtime.Clustering.Protocol;
+
+namespace IpvlanActors.Runtime.Clustering.Registry;
+
+// Hosts: registration, removal, enrolment and revocation.
+internal sealed partial class RegistryActor
+{
+    private static readonly TimeSpan NetworkTimeout = TimeSpan.FromSeconds(20);
+
+    private readonly Dictionary<HostId, (Guid InstanceId, long Incarnation)> _instances = [];
+
+    /// <summary>Handles the registration that a host sends on connecting and every few seconds afterwards.</summary>
+    private void Register(RegisterHostRequest request, IActorRef replyTo)
+    {
+        var host = request.Stamp.Host;
+        if (hosts.GetCertificate(replyTo.Path.Address) is { } certificate && !certificate.IsOfHost(request.Name))
+        {
+            _rejectedHosts.Add(host);
+            replyTo.Tell(new RegistryRefused(NameMismatch(request, replyTo.Path.Address, certificate)));
+            return;
+        }
+
+        if (hosts.FindDuplicate(host, replyTo.Path.Address, request.MustConfirm) is { } other)
+        {
+            replyTo.Tell(new RegistryRefused(DuplicateHostId(request, other)));
+            return;
+        }
+
+        var recorded = PendingState.GetIncarnation(host);
+        var instance = (request.InstanceId, request.Incarnation);
+        var isStale =
+            recorded > request.Incarnation
+            || (recorded == request.Incarnation && _instances.GetValueOrDefault(host) != instance);
+        if (!isStale)
+            _instances[host] = instance;
+        var (laterIncarnation, isKnown) = (isStale ? recorded : 0, PendingState.Hosts.ContainsKey(host));
+        if (isKnown && !IsAwaitingReport(host)) // otherwise the host's version may be from another cluster
+            CheckVersion(request);
+        var hasHistory =
+            (!isKnown && request.SeenVersion > 0)
+            || (request.Cluster != default && request.Cluster != PendingState.Cluster);
+        Decide(
+            new RegisterHost(request.Stamp, request.Name, request.Incarnation)
+            {
+                Machine = request.Machine,
+                FollowsUpdates = request.FollowsUpdates,
+            },
+            PersistCallback.OnSuccess(replyTo, () =>
+                OnRegistered(request, laterIncarnation, request.NeedsMerge || hasHistory, replyTo)
+            )
+        );
+    }
+
+    /// <summary>
+    /// Returns an error if the host is not registered. Such a host must not get address blocks, because an operator
+    /// needs its registered name to free them later.
+    /// </summary>
+    private Refusal? CheckRegistered(HostId host)
+    {
+        if (PendingState.Hosts.ContainsKey(host))
+            return null;
+        return PendingState.Forgotten.Contains(host)
+            ? new(
+                RefusalCodes.Fenced,
+                $"host {host} was removed from the cluster and has not registered again. It registers automatically "
+                    + "after rejoining. Retry in a few seconds."
+            )
+            : new(
+                RefusalCodes.NotReady,
+                $"host {host} has not registered yet. Registration is automatic, so retry in a few seconds."
+            );
+    }
+
+    /// <param name="laterIncarnation">
+    /// How many times the host has started according to the registry. 0 unless the host's own journal is outdated.
+    /// </param>
+    private void OnRegistered(RegisterHostRequest request, long laterIncarnation, bool needsMerge, IActorRef replyTo)
+    {
+        var host = request.Stamp.Host;
+        var isSuccessor = laterIncarnation == 0 && State.GetEarlierIdentities(host).Any(h => hosts.Find(h) is null);
+        if (!PendingState.IsInRecovery && (needsMerge || isSuccessor || IsAwaitingReport(host)))
+            MergeHostReport(host, () => ConfirmRegistration(request, laterIncarnation, replyTo));
+        else
+            ConfirmRegistration(request, laterIncarnation, replyTo);
+    }
+
+    private void ConfirmRegistration(RegisterHostRequest request, long laterIncarnation, IActorRef replyTo)
+    {
+        var host = request.Stamp.Host;
+        if (PendingState.IsInRecovery)
+        {
+            replyTo.Tell(RefuseDuringRecovery());
+        }
+        else
+        {
+            // A restarted registry has no instance IDs, so it reports the start count of every running host as taken.
+            var mayBeSameProcess = laterIncarnation == request.Incarnation && !_instances.ContainsKey(host);
+            if (laterIncarnation == 0 || mayBeSameProcess)
+                hosts.DownUnreachable(host, replyTo.Path.Address);
+            Publish();
+            replyTo.Tell(
+                new HostKnown(host, Version, laterIncarnation, node.Clock.GetUtcNow())
+                {
+                    Cluster = State.Cluster,
+                    Term = State.Term,
+                    RegistryMachine = RegistryRolePolicy.GetMachineId(node),
+                }
+            );
+        }
+
+        RequestReportIfNeeded(host);
+    }
+
+    private static Refusal NameMismatch(RegisterHostRequest request, Address address, PeerCertificate certificate) =>
+        new(
+            RefusalCodes.Fenced,
+            $"address allocation is disabled on the host at {address.HostPort()}: its name is {request.Name}, but its "
+                + $"certificate was issued to {certificate.Name}. Create a certificate for {request.Name} with "
+                + $"'ipvland certs' and install it, or set ipvland.host.name = {certificate.Name} on that host."
+        );
+
+    private static Refusal DuplicateHostId(RegisterHostRequest request, Address other) =>
+        new(
+            RefusalCodes.Fenced,
+            $"address allocation is disabled on {request.Name}: its data directory was copied from the host at "
+                + $"{other.HostPort()}, so both have host ID {request.Stamp.Host}. Stop one of the two. To run the "
+                + "copy as a separate host, give it a new directory with '--data'. If the other host is gone, run "
+                + "'ipvlanctl cluster forget HOST'. If this host has only changed its address, this clears within "
+                + "seconds."
+        );
+
+    private void Forget(ForgetHostRequest request, IActorRef replyTo)
+    {
+        var host = request.Host;
+        if (!PendingState.Hosts.ContainsKey(host) && !PendingState.Forgotten.Contains(host))
+        {
+            replyTo.Tell(
+                Refuse(
+                    RefusalCodes.HostUnknown,
+                    $"host {host} not found in the registry. Run 'ipvlanctl cluster status' to list the hosts."
+                )
+            );
+        }
+        else if (hosts.Find(host) is null)
+        {
+            ForgetLost(request.Stamp, host, replyTo);
+        }
+        else if (hosts.DownUnreachable(host)) // the host moved to another address and keeps its blocks
+        {
+            replyTo.Tell(new HostGone(host));
+        }
+        else
+        {
+            replyTo.Tell(
+                Refuse(
+                    RefusalCodes.HostAlive,
+                    $"cannot forget host {host} because it is a reachable cluster member. Run "
+                        + "'ipvlanctl cluster leave' on that host, or stop it first."
+                )
+            );
+        }
+    }
+
+    /// <summary>
+    /// Removes a host that leaves or that an operator forgets. The removal is journaled first, then each network
+    /// reclaims the host's blocks.
+    /// </summary>
+    private void RemoveHost(Stamp stamp, HostId host, IActorRef replyTo) =>
+        Decide(new ForgetHost(stamp, host), PersistCallback.OnSuccess(replyTo, () =>
+            {
+                node.CrashPoint("host-forget.journaled");
+                Log.Warning(
+                    "removed host {Host} from the cluster at the request of host {Asker}. Releasing its address blocks",
+                    host,
+                    stamp.Host
+                );
+                if (stamp.Host != host)
+                    hosts.DownUnreachable(host);
+                Publish();
+                MergeAgain(() => ReclaimBlocks(stamp, host).PipeTo(replyTo, Self));
+            }));
+
+    /// <summary>Resumes the host removals that a restart interrupted.</summary>
+    private void ResumeRemovals()
+    {
+        foreach (var host in State.Forgotten)
+        {
+            foreach (var network in _reported.OwnedBy(host))
+                GetNetworkActor(network).Tell(new ReclaimHostBlocks(node.Now(), host));
+        }
+    }
+
+    /// <summary>
+    /// Removes an unreachable host. The machine may have lost its data directory and rejoined under a new host ID, with
+    /// its containers still running. In that case, the registry first imports the state that the new host reports.
+    /// </summary>
+    private void ForgetLost(Stamp stamp, HostId host, IActorRef replyTo)
+    {
+        if (PendingState.GetSuccessors(host).Where(h => hosts.Find(h) is not null).ToList() is not [var successor])
+        {
+            RemoveHost(stamp, host, replyTo);
+            return;
+        }
+
+        _declaredLost.Add(host);
+        MergeHostReport(successor, () =>
+            replyTo.Tell(State.Hosts.ContainsKey(host) ? RefuseDuringRecovery() : new HostGone(host))
+        );
+    }
+
+    private async Task<IClusterMessage> ReclaimBlocks(Stamp stamp, HostId host)
+    {
+        var reclaim = new ReclaimHostBlocks(stamp, host);
+        try
+        {
+            var replies = await Task.WhenAll(
+                _reported.Ids.Select(n => GetNetworkActor(n).Request(reclaim, NetworkTimeout))
+            );
+            if (replies.All(r => r.Refusal is null))
+                return new HostGone(host);
+        }
+        catch (Exception e) when (e is AskTimeoutException or TaskCanceledException)
+        {
+            // Reported below.
+        }
+
+        return Refuse(
+            RefusalCodes.NotReady,
+            $"host {host} was removed from the cluster, but some of its address blocks have not been released yet. "
+                + "Retry the command."
+        );
+    }
+
+    private void ChangeAccess(ChangeAccessRequest request, IActorRef replyTo)
+    {
+        if (request.IsRevoked && CheckRevocable(request.Holder) is { } refusal)
+        {
+            replyTo.Tell(new RegistryRefused(refusal));
+            return;
+        }
+
+        PublishAndReply(
+            request.IsRevoked
+                ? new RevokeAccess(request.Stamp, request.Holder)
+                : new AllowAccess(request.Stamp, request.Holder),
+            replyTo,
+            () => new AccessChanged(Version)
+        );
+    }
+
+    /// <summary>Handles a request even during recovery, which may be waiting for a host to enrol again.</summary>
+    private void HandleEnrolment(IEnrolmentRequest request, IActorRef replyTo)
+    {
+        // Only the registry's clock decides when a token expires.
+        var stamp = new Stamp(node.Clock.GetUtcNow(), request.Stamp.Host) { Asker = request.Stamp.Asker };
+        RegistryCommand? command = request switch
+        {
+            CreateJoinTokenRequest r => new CreateJoinToken(stamp, r.Hash, TimeSpan.FromSeconds(r.Seconds), r.Replaces),
+            RevokeJoinTokenRequest r => new RevokeJoinToken(stamp, r.TokenId),
+            EnrolHostRequest r => new EnrolHost(stamp, r.Name, r.KeyHash, r.TokenHash)
+            {
+                Reachable = [.. State.Hosts.Where(h => hosts.IsRunning(h.Key)).Select(h => h.Value.Name)],
+                Published = node.ReadModels.Catalogue.Current,
+            },
+            _ => null,
+        };
+        if (command is null)
+            replyTo.Tell(ListTokens());
+        else
+            PublishAndReply(command, replyTo, ListTokens);
+
+        JoinTokenList ListTokens() => new(State.Enrolment.GetValidTokens(stamp.At));
+    }
+
+    /// <summary>Refuses a revocation that could not be undone, or that would miss the host that it names.</summary>
+    private Refusal? CheckRevocable(string holder)
+    {
+        if (
+            HostNames.Match(holder, node.HostName)
+            || (hosts.GetCertificate(node.Host) is { } own && Revocations.Covers(holder, own))
+        )
+        {
+            return Revocations.RefuseRegistryHost(holder, node.HostName);
+        }
+
+        foreach (var (id, host) in State.Hosts.Where(h => HostNames.Match(holder, h.Value.Name)))
+        {
+            if (hosts.GetCertificate(id) is { Role: CertificateRole.None } used && !Revocations.Covers(holder, used))
+            {
+                return new(
+                    RefusalCodes.RequestInvalid,
+                    $"revoking {holder} would not disconnect host {host.Name}, which uses a certificate issued to "
+                        + $"{used.Name}. Run 'ipvlanctl access revoke {used.Fingerprint}' to revoke that certificate."
+                );
+            }
+        }
+
+        return null;
+    }
+
+    private void PublishAndReply(RegistryCommand command, IActorRef replyTo, Func<IClusterMessage> createReply) =>
+        Decide(command, PersistCallback.OnSuccess(replyTo, () =>
+            {
+                Publish();
+                replyTo.Tell(createReply());
+            }));
+}

@@ -1,0 +1,285 @@
+using System.Runtime.Serialization;
+using IpvlanActors.Domain.Feeds;
+using IpvlanActors.Domain.Recovery;
+using IpvlanActors.Runtime.Clustering.Protocol;
+
+namespace IpvlanActors.Runtime.Clustering.Registry;
+
+// Recovery: repairs the registry from the state that hosts report, using RegistryMerge. Normally one host's state is
+// merged while the registry keeps serving. If the registry has lost events, a full recovery runs instead: no address
+// blocks are assigned until every host has reported.
+internal sealed partial class RegistryActor
+{
+    private const int MaxNamedHosts = 5;
+
+    private readonly Dictionary<HostId, HostReport> _reports = [];
+    private readonly Dictionary<HostId, FeedReassembler> _partialReports = [];
+    private readonly HashSet<HostId> _declaredLost = [];
+
+    /// <summary>Callbacks to run once each host's report is merged. Until then the host gets no blocks.</summary>
+    private readonly Dictionary<HostId, Action?> _afterReport = [];
+
+    /// <summary>Members whose registration was refused. A full recovery does not wait for them.</summary>
+    private readonly HashSet<HostId> _rejectedHosts = [];
+
+    /// <summary>The merge that is being journaled, or null. Meanwhile, nothing is served or published.</summary>
+    private PendingMerge? _merge;
+
+    private bool IsAwaitingReport(HostId host) => _afterReport.ContainsKey(host);
+
+    /// <summary>Starts rebuilding the registry from all hosts' state if its journal appears to be incomplete.</summary>
+    /// <param name="isTakeover">Whether another registry has run since this journal was last used.</param>
+    private void CheckJournal(bool isTakeover)
+    {
+        var models = node.ReadModels;
+        var reason =
+            models.View.Current.Host.MustConfirm ? "its journal was copied, moved or restored"
+            : models.LostCommits.Current is { Length: > 0 } lost ? $"its database has lost commits ({lost})"
+            : isTakeover ? "it replaces an earlier registry"
+            : GetStaleReason(node.HostName, models.Catalogue.Current.Cluster, models.Catalogue.Current.Version);
+        if (reason is null)
+            return;
+        Decide(new RegisterHost(node.Now(), node.HostName) { FollowsUpdates = true }, _ => { });
+        Decide(
+            new BeginRegistryRecovery(node.Now(), reason, Version),
+            PersistCallback.OnSuccess(() => models.LostCommits.Current = "")
+        );
+    }
+
+    /// <summary>
+    /// Starts a full recovery if a registering host has seen newer cluster state than the registry has.
+    /// </summary>
+    private void CheckVersion(RegisterHostRequest request)
+    {
+        if (GetStaleReason(request.Name, request.Cluster, request.SeenVersion) is { } reason)
+            Decide(new BeginRegistryRecovery(node.Now(), reason, Version), _ => { });
+    }
+
+    /// <summary>Fetches and merges a new report from the host.</summary>
+    /// <param name="onMerged">Runs after the merge, which may have started a full recovery.</param>
+    private void MergeHostReport(HostId host, Action? onMerged = null)
+    {
+        _afterReport[host] = _afterReport.GetValueOrDefault(host) + onMerged;
+        RequestReport(host);
+    }
+
+    /// <summary>Requests the host's state if a recovery or a conflict needs it. Called at every registration.</summary>
+    private void RequestReportIfNeeded(HostId host)
+    {
+        var isRecovering = PendingState.IsInRecovery;
+        node.ReadModels.RecoveringHosts.Current = isRecovering ? [.. PendingState.Hosts.Keys] : [];
+        if (isRecovering ? !_reports.ContainsKey(host) : IsInConflict(host))
+            RequestReport(host);
+        else if (isRecovering && host == node.Host)
+            Merge(); // the membership may have changed
+    }
+
+    /// <summary>
+    /// Asks a host for the next missing part of its state report. Called whenever the host re-registers, which retries
+    /// lost messages.
+    /// </summary>
+    private void RequestReport(HostId host)
+    {
+        _partialReports.TryAdd(host, FeedReassembler.Empty);
+        hosts.Find(host)?.Tell(new HostReportRequest(_partialReports[host].Parts.Count) { IsDetailed = true }, Self);
+    }
+
+    private void OnReportPart(HostReportPart message)
+    {
+        var (host, part) = message;
+        if (!_partialReports.TryGetValue(host, out var assembly))
+            return;
+        var isRestart = part.Number == 0 && !assembly.Parts.Any(p => p.Digest == part.Digest);
+        if (!isRestart && part.Number != assembly.Parts.Count)
+            return; // a duplicate
+
+        (_partialReports[host], var delta) = assembly.Add(part, HostReportParts.MaxItems);
+        if (delta is null)
+        {
+            RequestReport(host);
+            return;
+        }
+
+        _partialReports.Remove(host);
+        try
+        {
+            _reports[host] = HostReportParts.Assemble(host, delta);
+        }
+        catch (SerializationException e)
+        {
+            Log.Error("failed to parse the state report from host {Host}: {Reason}", host, e.Message);
+            return;
+        }
+
+        Merge(_afterReport.Remove(host, out var onMerged) ? onMerged : null);
+    }
+
+    /// <summary>Merges the collected reports into the registry. A merge that is in progress starts over.</summary>
+    private void Merge(Action? onMerged = null)
+    {
+        var isRunning = _merge is not null;
+        _merge ??= new();
+        _merge.IsStale = true;
+        _merge.OnMerged += onMerged;
+        if (!isRunning)
+            BeginMerge(_merge);
+    }
+
+    /// <summary>
+    /// Merges the hosts' reported state again. Call after removing a host or network, which may resolve an ownership
+    /// conflict or complete a recovery.
+    /// </summary>
+    private void MergeAgain(Action onMerged)
+    {
+        if (PendingState is { IsInRecovery: false, Conflicts.IsEmpty: true })
+            onMerged();
+        else
+            Merge(onMerged);
+    }
+
+    private void TrackRecovery(RegistryEvent @event)
+    {
+        switch (@event)
+        {
+            case RegistryDoubted e:
+                Log.Error("the registry is suspended until all hosts report their state: {Reason}", e.Why);
+                _reports.Clear();
+                _partialReports.Clear();
+                break;
+            case RegistryTrusted:
+                Log.Warning(
+                    "registry recovery complete: all hosts have reported their state. Resuming at version {Version}",
+                    Version
+                );
+                break;
+            case HostForgotten e:
+                _reports.Remove(e.Id);
+                _afterReport.Remove(e.Id);
+                break;
+            case ConflictsChanged e:
+                foreach (var conflict in e.Conflicts)
+                    Log.Warning("conflict: {Conflict} {Advice}", conflict.Text, conflict.Advice);
+                break;
+        }
+    }
+
+    /// <summary>The reply to requests during a full recovery.</summary>
+    private RegistryRefused RefuseDuringRecovery()
+    {
+        var state = PendingState;
+        var missing = state
+            .Hosts.Where(h => !_reports.ContainsKey(h.Key) && !state.GetSuccessors(h.Key).Any(_reports.ContainsKey))
+            .Select(h => h.Value.Name)
+            .Order(StringComparer.Ordinal)
+            .ToList();
+        var more = missing.Count > MaxNamedHosts ? $" and {missing.Count - MaxNamedHosts} more" : "";
+        var names = missing.Count == 0 ? "the other members" : string.Join(", ", missing.Take(MaxNamedHosts)) + more;
+        return Refuse(
+            RefusalCodes.NotReady,
+            "the registry is recovering and accepts no changes until all hosts report their state. Waiting for "
+                + $"{names}. Start those hosts, or run 'ipvlanctl cluster forget HOST' for any that are "
+                + "permanently gone."
+        );
+    }
+
+    private string? GetStaleReason(string host, Guid cluster, long version) =>
+        (cluster == default || cluster == PendingState.Cluster) && version > Version
+            ? $"host {host} has seen version {version} of the catalogue, and its journal ends at {Version}"
+            : null;
+
+    private bool IsInConflict(HostId host) => State.Conflicts.Any(c => c.Hosts.Contains(host));
+
+    private MergeContext BuildMergeContext()
+    {
+        var members = hosts.Members.ToHashSet();
+        members.UnionWith(State.Hosts.Keys.Where(h => !members.Contains(h) && hosts.Find(h) is not null).ToList());
+        members.RemoveWhere(h => _rejectedHosts.Contains(h) && !State.Hosts.ContainsKey(h));
+        return new([.. members]) { DeclaredLost = [.. _declaredLost] };
+    }
+
+    /// <summary>Waits for pending journal writes by queuing an empty command behind them.</summary>
+    private void BeginMerge(PendingMerge merge) =>
+        Decide(
+            new ApplyRegistryMerge(node.Now(), PendingState, []),
+            PersistCallback.OnSuccess(() => WriteNetworks(merge))
+        );
+
+    /// <summary>
+    /// Journals the networks' events first, then the registry's. A concurrent change repeats the merge. If a write
+    /// fails, the registry restarts and hosts resend their state.
+    /// </summary>
+    private void WriteNetworks(PendingMerge merge)
+    {
+        var snapshot = new RegistrySnapshot(State, LastSequenceNr, _reported.Journals);
+        var result = RegistryMerge.Run(node.Now(), snapshot, _reports.Values, BuildMergeContext());
+        (merge.Basis, merge.Events, merge.IsStale) = (State, result.RegistryEvents, false);
+        foreach (var events in result.NetworkEvents)
+        {
+            merge.Writing.Add(events.Key);
+            GetNetworkActor(events.Key)
+                .Tell(new WriteNetworkMerge(new(node.Now(), snapshot.Journal(events.Key).State, [.. events])));
+        }
+
+        if (merge.Writing.Count == 0)
+            WriteRegistry(merge);
+    }
+
+    private void OnNetworkMergeWritten(NetworkMergeWritten written)
+    {
+        if (_merge is null)
+            return;
+        _merge.IsStale |= !written.IsAccepted;
+        if (_merge.Writing.Remove(written.Network) && _merge.Writing.Count == 0)
+            WriteRegistry(_merge);
+    }
+
+    private void WriteRegistry(PendingMerge merge)
+    {
+        if (merge.IsStale)
+        {
+            BeginMerge(merge);
+            return;
+        }
+
+        Decide(new ApplyRegistryMerge(node.Now(), merge.Basis, merge.Events), refusal =>
+        {
+            if (refusal is null && !merge.IsStale)
+                CompleteMerge(merge);
+            else if (!RefusalCodes.HasStopped(refusal?.Code))
+                BeginMerge(merge);
+        });
+    }
+
+    private void CompleteMerge(PendingMerge merge)
+    {
+        _merge = null;
+        foreach (var forgotten in merge.Events.OfType<HostForgotten>())
+            hosts.DownUnreachable(forgotten.Id);
+
+        // Discard the state that hosts reported, unless it is still needed to resolve an ownership conflict.
+        foreach (var (host, report) in _reports.Where(_ => !State.IsInRecovery).ToList())
+        {
+            if (!IsInConflict(host) || (!report.IsLegacy && report.Catalogue.Cluster != State.Cluster))
+                _reports.Remove(host);
+        }
+
+        Resume();
+        merge.OnMerged?.Invoke();
+    }
+
+    private sealed class PendingMerge
+    {
+        /// <summary>The state from which <see cref="Events"/> were computed.</summary>
+        public RegistryState Basis { get; set; } = RegistryDecider.Initial;
+
+        public ImmutableArray<RegistryEvent> Events { get; set; } = [];
+
+        /// <summary>The networks that have not yet journaled their part.</summary>
+        public HashSet<NetworkId> Writing { get; } = [];
+
+        /// <summary>Whether a report or a network has changed since the merge was computed.</summary>
+        public bool IsStale { get; set; }
+
+        public Action? OnMerged { get; set; }
+    }
+}
