@@ -76,7 +76,7 @@ public sealed record ClusterSearch(TimeSpan StartedAt)
     /// <summary>
     /// How long a host is bound by its vote: long enough to notice that the winner has formed the cluster.
     /// </summary>
-    public static readonly TimeSpan PromiseLifetime = TimeSpan.FromSeconds(4);
+    public static readonly TimeSpan VoteLifetime = TimeSpan.FromSeconds(4);
 
     /// <summary>The latest membership status received from each peer address.</summary>
     public ImmutableDictionary<string, ReceivedReport> Reports { get; init; } = [];
@@ -110,7 +110,7 @@ public sealed record ClusterSearch(TimeSpan StartedAt)
             : this with
             {
                 VotedFor = choice,
-                VoteExpiresAt = now + PromiseLifetime,
+                VoteExpiresAt = now + VoteLifetime,
             };
     }
 
@@ -187,7 +187,7 @@ public sealed record ClusterSearch(TimeSpan StartedAt)
             return SearchStep.KeepSearching;
 
         var voters = fresh
-            .Where(f => f.Value.Report.Promise == facts.Own.Host && f.Value.RequestedAt > now - VoteWindow)
+            .Where(f => f.Value.Report.Vote == facts.Own.Host && f.Value.RequestedAt > now - VoteWindow)
             .Select(f => f.Value.Report.Host)
             .Append(facts.Own.Host)
             .ToHashSet();

@@ -36,7 +36,7 @@ public sealed record MembershipReport(HostId Host, Guid Cluster, long Term, long
     /// <summary>
     /// The sender's vote for the host that should re-form the cluster, or default if it has not voted.
     /// </summary>
-    public HostId Promise { get; init; }
+    public HostId Vote { get; init; }
 
     /// <summary>Whether the sender is in a cluster, as an Akka.Cluster member or as an agent.</summary>
     public bool IsMember => ReachableCount > 0;
@@ -115,6 +115,6 @@ public sealed record MembershipReport(HostId Host, Guid Cluster, long Term, long
             ReachableCount,
             Registry,
             InstanceId,
-            (RecipientIsMember, OldestMember, Promise, IsPristine, IsAlone, Roles, RecipientIsKnown)
+            (RecipientIsMember, OldestMember, Vote, IsPristine, IsAlone, Roles, RecipientIsKnown)
         );
 }

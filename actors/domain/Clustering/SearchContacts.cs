@@ -59,7 +59,7 @@ public static class SearchContacts
             search
                 .Reports.Where(r =>
                     search.HasReplied(r.Key, now)
-                    && (r.Value.Report.Promise == facts.Own.Host || r.Value.Report.Host == search.VotedFor)
+                    && (r.Value.Report.Vote == facts.Own.Host || r.Value.Report.Host == search.VotedFor)
                 )
                 .Select(r => r.Key)
         );

@@ -98,7 +98,7 @@ public sealed class BoundedMeshTests
         Assert.Equal(["h50"], SearchContacts.Select(search, facts, ["h50"], default));
 
         search = search
-            .RecordReport("h90", new(Host(90), default, 1, 1) { Promise = Host(0) }, null, Delay)
+            .RecordReport("h90", new(Host(90), default, 1, 1) { Vote = Host(0) }, null, Delay)
             .RecordReport("h91", new(Host(91), default, 1, 1), null, Delay);
         Assert.Equal(["h50", "h1", "h2", "h3", "h90"], SearchContacts.Select(search, facts, ["h50"], Delay));
     }

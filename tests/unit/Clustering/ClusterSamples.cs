@@ -95,7 +95,7 @@ internal static partial class ClusterSamples
         ReachableCount = 3,
         Registry = OtherHost,
         OldestMember = "akka.tcp://ipvland@10.0.0.1:4053",
-        Promise = OtherHost,
+        Vote = OtherHost,
         IsPristine = true,
         InstanceId = -5,
         RecipientIsMember = true,

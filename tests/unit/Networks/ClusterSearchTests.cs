@@ -147,7 +147,7 @@ public sealed class ClusterSearchTests
         var foreignReport = new MembershipReport(Three, Id(8).Value, 5, 9) { ReachableCount = 4 };
         var search = new ClusterSearch(default).RecordReport("three", foreignReport, now, now).CastVote(facts, now);
         Assert.Equal(SearchStep.KeepSearching, search.Next(facts, now));
-        var agreed = search.RecordReport("two", CreateReport(Two, One, Two) with { Promise = One }, now, now);
+        var agreed = search.RecordReport("two", CreateReport(Two, One, Two) with { Vote = One }, now, now);
         Assert.Equal(SearchStep.Form, agreed.Next(facts, now)); // host three's unrelated cluster is ignored
         Assert.Equal(
             new("two", ShouldForm: false),
@@ -203,7 +203,7 @@ public sealed class ClusterSearchTests
         var alone = new SearchFacts(CreateReport(One, One, Two, Three), ["two", "three"], MayForm: true);
         var search = new ClusterSearch(default)
             .CastVote(alone, now)
-            .RecordReport("two", CreateReport(Two, One, Two, Three) with { Promise = One }, now, now);
+            .RecordReport("two", CreateReport(Two, One, Two, Three) with { Vote = One }, now, now);
         Assert.Equal(SearchStep.KeepSearching, search.Next(alone, now)); // no TCP probe result yet
         Assert.Equal(
             SearchStep.Form,

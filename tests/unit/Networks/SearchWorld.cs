@@ -165,7 +165,7 @@ internal sealed class SearchWorld
             ReachableCount = members.Count,
             Registry = members.Exists(m => m.Number == 0) ? _hosts[0].Id : default,
             OldestMember = members.Count > 0 ? $"{host.Membership}" : "",
-            Promise = host.Search.GetVote(Now),
+            Vote = host.Search.GetVote(Now),
         };
     }
 

@@ -1,62 +1,65 @@
-using Akka.Cluster;
-using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering.Compatibility;
 
+/// <summary>A host that <see cref="LegacyMemberProbe"/> has found, and that this host should join.</summary>
+/// <param name="RunsRegistry">True if this host is a member without a registry, and false if it is no member.</param>
+internal sealed record ProbedHost(string Address, bool RunsRegistry);
+
 /// <summary>
-/// Discovers hosts of older versions, which have no <see cref="MembershipActor"/> and respond only to Akka's messages.
-/// If such a host has formed a separate cluster, the cluster that runs the registry is the one to keep. Runs inside the
-/// membership actor.
+/// Discovers hosts that run the first build of version 0.9 (463c514), which has no membership actor and responds only
+/// to Akka's messages. If such a host has formed a separate cluster, the cluster that runs the registry is the one to
+/// keep. Runs inside the membership actor.
 /// </summary>
-internal sealed class LegacyMemberProbe(Cluster cluster, IActorContext context)
+/// <param name="settleTime">How long a host must lack a membership actor. One that is starting also does.</param>
+internal sealed class LegacyMemberProbe(IActorContext context, TimeSpan settleTime)
 {
+    /// <summary>How long to try joining such a host before searching again.</summary>
+    public static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(10);
+
     private const string RegistryProbePrefix = "registry ";
     private const string MemberProbePrefix = "cluster ";
 
     /// <summary>An Akka system actor that exists in every version.</summary>
     private const string AkkaClusterPath = "/system/cluster";
 
-    /// <summary>When each address was first found to run an older version.</summary>
-    private readonly Dictionary<string, TimeSpan> _legacySince = [];
+    /// <summary>When each address was first found to run that build.</summary>
+    private readonly Dictionary<string, TimeSpan> _foundAt = [];
 
-    /// <summary>Checks whether a host that ignores membership queries is down or just runs an older version.</summary>
-    public void Probe(string address) =>
-        context.ActorSelection(address + AkkaClusterPath).Tell(new Identify(MemberProbePrefix + address), context.Self);
+    /// <summary>Discards the results for a host that has a membership actor.</summary>
+    public void Reset(string address) => _foundAt.Remove(address);
 
-    public void MarkUpgraded(string address) => _legacySince.Remove(address);
-
-    /// <returns>Whether the reply belongs to one of this class's probes, and the address to join, if any.</returns>
-    public (bool IsOurs, string? Join, string? JoinInstead) OnReply(ActorIdentity reply, bool isMember, TimeSpan now)
+    /// <summary>Handles the reply to a probe, or to a lookup that did not find a host's membership actor.</summary>
+    /// <returns>The host to join, or null.</returns>
+    public ProbedHost? OnReply(ActorIdentity reply, bool isMember, TimeSpan now)
     {
-        if (reply.MessageId is not string id)
-            return default;
-        var exists = reply.Subject is not null;
+        var (id, exists) = (reply.MessageId as string ?? "", reply.Subject is not null);
         if (id.StartsWith(RegistryProbePrefix, StringComparison.Ordinal))
-            return (true, null, exists ? id[RegistryProbePrefix.Length..] : null);
-        if (!id.StartsWith(MemberProbePrefix, StringComparison.Ordinal))
-            return default;
-        return (true, GetJoinAddress(id[MemberProbePrefix.Length..], exists, isMember, now), null);
+            return exists ? new(id[RegistryProbePrefix.Length..], RunsRegistry: true) : null;
+        if (id.StartsWith(MemberProbePrefix, StringComparison.Ordinal))
+            return OnMemberProbed(id[MemberProbePrefix.Length..], exists, isMember, now);
+        if (id.Length > 0) // the host is down or runs that build
+            Probe(id, AkkaClusterPath, MemberProbePrefix);
+        return null;
     }
 
-    private string? GetJoinAddress(string address, bool exists, bool isMember, TimeSpan now)
+    private ProbedHost? OnMemberProbed(string address, bool exists, bool isMember, TimeSpan now)
     {
         if (!exists)
         {
-            _legacySince.Remove(address);
+            Reset(address);
             return null;
         }
 
-        if (_legacySince.TryAdd(address, now) || now - _legacySince[address] < PartitionResolver.SettleTime)
+        if (_foundAt.TryAdd(address, now) || now - _foundAt[address] < settleTime)
             return null;
         if (!isMember)
-            return address;
-        if (ClusterRoster.Get(cluster.System).Current.Registry is null)
-        {
-            context
-                .ActorSelection(address + ClusterPaths.Registry)
-                .Tell(new Identify(RegistryProbePrefix + address), context.Self);
-        }
+            return new(address, RunsRegistry: false);
+        if (ClusterRoster.Get(context.System).Current.Registry is null)
+            Probe(address, ClusterPaths.Registry, RegistryProbePrefix);
         return null;
     }
+
+    private void Probe(string address, string path, string prefix) =>
+        context.ActorSelection(address + path).Tell(new Identify(prefix + address), context.Self);
 }

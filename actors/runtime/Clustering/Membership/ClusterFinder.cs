@@ -3,13 +3,12 @@ using IpvlanActors.Domain.Clustering;
 namespace IpvlanActors.Runtime.Clustering.Membership;
 
 /// <summary>
-/// Runs a <see cref="ClusterSearch"/>: supplies its facts and queries the peers. Runs inside
+/// Runs a <see cref="ClusterSearch"/>: supplies its facts and selects the peers to query. Runs inside
 /// <see cref="MembershipActor"/>.
 /// </summary>
 internal sealed class ClusterFinder(
     MembershipSettings settings,
     MembershipReportBuilder reports,
-    PeerQueries queries,
     PortProbe ports,
     string self
 )
@@ -36,7 +35,7 @@ internal sealed class ClusterFinder(
             Search = Search.CastVote(reports.BuildSearchFacts(Search.GetVote(now)), now);
     }
 
-    /// <summary>Decides the next step, and sends the queries for the following round.</summary>
+    /// <summary>Decides the next step. The caller queries the peers in the facts for the following round.</summary>
     public (SearchStep Step, SearchFacts Facts) RunRound(TimeSpan now)
     {
         var facts = reports.BuildSearchFacts(Search.GetVote(now)) with
@@ -59,7 +58,6 @@ internal sealed class ClusterFinder(
             };
         }
         ports.Probe(facts.Peers.Where(peer => !Search.HasReplied(peer, now)), now);
-        queries.Send(facts.Peers, now);
         return (Search.Next(facts, now), facts);
     }
 

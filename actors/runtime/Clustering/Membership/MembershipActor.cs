@@ -3,6 +3,7 @@ using IpvlanActors.Client.Remoting;
 using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Clustering.Replication;
 
 namespace IpvlanActors.Runtime.Clustering.Membership;
 
@@ -21,25 +22,35 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
 
     private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>How long to try joining a host whose version is too old to answer membership queries.</summary>
-    private static readonly TimeSpan LegacyJoinTimeout = TimeSpan.FromSeconds(10);
+    /// <summary>Less than a tick, so that the first retries are not delayed.</summary>
+    private static readonly TimeSpan MinQueryDelay = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan MaxQueryDelay = TimeSpan.FromSeconds(3);
+
+    /// <summary>Akka retries a join only for a limited time.</summary>
+    private static readonly TimeSpan JoinRetryInterval = TimeSpan.FromSeconds(5);
+
+    /// <summary>How long a downed member may await removal, which blocks its host from rejoining.</summary>
+    private static readonly TimeSpan RemovalTimeout = TimeSpan.FromSeconds(3);
 
     private readonly Cluster _cluster = Cluster.Get(Context.System);
     private readonly MembershipSettings _settings = MembershipSettings.From(Context.System.Settings.Config);
     private readonly ClusterRoster _roster = ClusterRoster.Get(Context.System);
+    private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly long _start = node.Clock.GetTimestamp();
-
+    private readonly Dictionary<string, (int Unanswered, TimeSpan DueAt)> _queries = [];
     private readonly PortProbe _ports = new(Context.Self, PeerTable.Of(Context.System));
+    private readonly LegacyMemberProbe _probe = new(Context, PartitionResolver.SettleTime);
     private MembershipReportBuilder _reports = null!;
     private PartitionResolver _partitions = null!;
-    private LegacyMemberProbe _legacy = null!;
-    private UnreachableMemberEvictor _evictor = null!;
-    private PeerQueries _queries = null!;
     private RegistryRolePolicy _registry = null!;
     private ClusterFinder _finder = null!;
-    private ClusterJoiner _joiner = null!;
     private MemberSeats _seats = null!;
+    private (string Address, TimeSpan At)? _joinAttempt;
+    private TimeSpan? _downSince;
     private bool _wasMember;
+
+    /// <summary>The cluster that this host has attached to as an agent, or default if none.</summary>
+    private Guid _attachedCluster;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -47,16 +58,17 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
 
     private bool IsMember => _cluster.State.Members.Any(m => m.UniqueAddress == _cluster.SelfUniqueAddress);
 
+    /// <summary>The registry runs only on members, and all hosts connect to the seeds anyway.</summary>
+    private bool MustBeMember =>
+        _cluster.SelfRoles.Contains(MemberRoles.Registry)
+        || _settings.Seeds.Take(SearchContacts.MaxSeeds).Contains(_cluster.SelfAddress.ToString());
+
     protected override void PreStart()
     {
         _reports = new(node, _cluster, _settings);
         _partitions = new(_cluster, supervisor);
-        _legacy = new(_cluster, Context);
-        _evictor = new(_cluster, _settings.HasResolver, Context.GetLogger());
-        _queries = new(Context, to => new(BuildReport(to), Now));
         _registry = new(node, _settings, supervisor, host);
-        _finder = new(_settings, _reports, _queries, _ports, _cluster.SelfAddress.ToString());
-        _joiner = new(_cluster, _settings, uplink, Context.GetLogger());
+        _finder = new(_settings, _reports, _ports, _cluster.SelfAddress.ToString());
         _seats = new(_settings.MaxMembers, _settings.VacancyDelay);
         Self.Tell(new Tick());
         Timers.StartPeriodicTimer(nameof(Tick), new Tick(), TickInterval);
@@ -75,10 +87,10 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
             case Tick when _roster.Current is { Self: not null } roster:
                 _finder.Reset(Now);
                 if (_seats.ShouldTakeSeat(roster, Now) && _roster.Uplinks is [var member, ..])
-                    _joiner.Join(member.ToString(), Now);
+                    TryJoin(member.ToString());
                 break;
-            case Tick when _settings.PreferredSeed is { } first && Now < LegacyJoinTimeout:
-                _joiner.Join(first, Now);
+            case Tick when _settings.PreferredSeed is { } first && Now < LegacyMemberProbe.JoinTimeout:
+                TryJoin(first);
                 break;
             case Tick:
                 Search();
@@ -87,7 +99,7 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
                 Sender.Tell(false);
                 break;
             case FormMembership:
-                _joiner.Form("requested by an operator", Now);
+                Form("requested by an operator");
                 Sender.Tell(true);
                 break;
             case Announce announce:
@@ -96,15 +108,13 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
             case PortProbed probed:
                 _ports.OnResult(probed, Now);
                 break;
-            case ActorIdentity identity when _legacy.OnReply(identity, IsMember, Now) is { IsOurs: true } legacy:
-                OnLegacyHost(legacy.Join, legacy.JoinInstead);
+            case ActorIdentity { MessageId: string address, Subject: { Path.Name: Name } other }:
+                _probe.Reset(address);
+                other.Tell(BuildQuery(address));
                 break;
-            case ActorIdentity { MessageId: string address, Subject: { } other }:
-                _legacy.MarkUpgraded(address);
-                other.Tell(new MembershipQuestion(BuildReport(Address.Parse(address)), Now));
-                break;
-            case ActorIdentity { MessageId: string address }:
-                _legacy.Probe(address);
+            case ActorIdentity identity:
+                if (_probe.OnReply(identity, IsMember, Now) is { } found)
+                    OnHostProbed(found);
                 break;
             case MembershipQuestion query:
                 OnReport(query.Report, sentAt: null);
@@ -128,7 +138,10 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
     private void OnReport(MembershipReport report, TimeSpan? sentAt)
     {
         var (address, own) = (Sender.Path.Address, BuildReport(null));
-        _queries.OnReport(address.ToString(), sentAt, Now);
+
+        // The peer is up. Delay the next query by the time that its reply took.
+        var roundTrip = (Now - sentAt) ?? TimeSpan.Zero;
+        _queries[address.ToString()] = (0, Now + (roundTrip < MaxQueryDelay ? roundTrip : MaxQueryDelay));
         if (!report.IsMember)
             _seats.AddApplicant(address, Now);
         var canJoin = ClusterSearch.CanJoin(own, report) || (own.IsMember && ClusterSearch.CanJoin(report, own));
@@ -168,8 +181,9 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
     {
         var now = Now;
         var (step, facts) = _finder.RunRound(now);
+        QueryHosts(facts.Peers);
         if (step.ShouldForm)
-            _joiner.Form(facts.Peers.IsEmpty ? "this is the only host" : "elected by the reachable hosts", now);
+            Form(facts.Peers.IsEmpty ? "this is the only host" : "elected by the reachable hosts");
         else if (step.Join is { } address)
             Join(address, _finder.Search.Reports[address].Report);
 
@@ -185,24 +199,50 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
     private void Join(string address, MembershipReport member)
     {
         var mayJoin = _registry.MayJoin(member, _finder.Search, Now);
-        var attached = _joiner.AttachedCluster;
         if (mayJoin == false)
             supervisor.Tell(new RegistryReplaced(address, _registry.GetSuccessor(member)));
-        else if (attached != default && member.Cluster != default && member.Cluster != attached)
+        else if (_attachedCluster != default && member.Cluster != default && member.Cluster != _attachedCluster)
             supervisor.Tell(new JoinInstead(Address.Parse(address))); // discards the previous cluster's feeds
-        else if (mayJoin == true && _joiner.Enter(address, member, Now) && member.Cluster != default)
+        else if (mayJoin == true && Enter(address, member) && member.Cluster != default)
             host.Tell(new ClusterDiscovered(member.Cluster, member.Term, member.RegistryMachine));
     }
 
-    /// <summary>Handles the discovery of a host that runs an older version.</summary>
-    private void OnLegacyHost(string? join, string? joinInstead)
+    private void Form(string reason)
     {
-        if ((join ?? joinInstead) is { } legacy && BuildReport(null) is { IsAlone: true, IsPristine: false })
-            supervisor.Tell(new OtherCluster(KnownMembers.HostPort(legacy), default, IsListed: true));
-        else if (join is not null)
-            _joiner.Join(join, Now);
-        else if (joinInstead is not null && IsMember)
-            _partitions.JoinLegacyWhenSettled(joinInstead, Now);
+        if (TryJoin(_cluster.SelfAddress.ToString()))
+            _log.Info("forming the cluster on this host: {Why}", reason);
+    }
+
+    /// <summary>Joins through a member, or attaches to it if its cluster has enough members.</summary>
+    /// <returns>False if this join was already in progress.</returns>
+    private bool Enter(string address, MembershipReport member)
+    {
+        if (!member.IsFull || MustBeMember)
+            return TryJoin(address);
+        _attachedCluster = member.Cluster;
+        uplink.Tell(new Attach(new(Address.Parse(address), member.InstanceId)));
+        return true;
+    }
+
+    /// <returns>False if this join was already in progress.</returns>
+    private bool TryJoin(string address)
+    {
+        if (_joinAttempt is { } attempt && attempt.Address == address && Now - attempt.At < JoinRetryInterval)
+            return false;
+        _joinAttempt = (address, Now);
+        _cluster.JoinSeedNodes([Address.Parse(address)]);
+        return true;
+    }
+
+    /// <summary>Joins a host that does not answer membership queries, unless that would merge two clusters.</summary>
+    private void OnHostProbed(ProbedHost found)
+    {
+        if (BuildReport(null) is { IsAlone: true, IsPristine: false })
+            supervisor.Tell(new OtherCluster(KnownMembers.HostPort(found.Address), default, IsListed: true));
+        else if (!found.RunsRegistry)
+            TryJoin(found.Address);
+        else if (IsMember)
+            _partitions.JoinWhenSettled(found.Address, Now);
     }
 
     private void MonitorMembers()
@@ -210,14 +250,74 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
         _wasMember = true;
         var reachable = GetReachable();
         _partitions.RemoveRejoined(reachable, Now);
-        _queries.SendToSome([.. _reports.GetPeerAddresses().Where(o => !reachable.Contains(o))], _settings, Now);
-        _evictor.DownBlockingMembers(Now);
+
+        // Query all missing hosts if there are few, and otherwise the seeds and one random host.
+        var missing = _reports.GetPeerAddresses().RemoveAll(reachable.Contains);
+        QueryHosts(
+            missing.Length < _settings.MaxMembers
+                ? missing
+                : _settings
+                    .Seeds.Intersect(missing)
+                    .Take(SearchContacts.MaxSeeds)
+                    .Append(missing[Random.Shared.Next(missing.Length)])
+        );
+        DownBlockingMembers();
+    }
+
+    /// <summary>
+    /// Marks unreachable members as down if they block a rejoin and there is no split brain resolver. Akka removes no
+    /// member while another is unreachable, and does not admit a host until its previous instance is removed. Hosts
+    /// marked as down rejoin when they return.
+    /// </summary>
+    private void DownBlockingMembers()
+    {
+        var state = _cluster.State;
+        if (_settings.HasResolver || state.Members.All(m => m.Status != MemberStatus.Down))
+        {
+            _downSince = null;
+            return;
+        }
+
+        _downSince ??= Now;
+        if (Now - _downSince < RemovalTimeout)
+            return;
+        foreach (
+            var member in state.Unreachable.Where(m => m.Status is not (MemberStatus.Down or MemberStatus.Exiting))
+        )
+        {
+            _log.Warning(
+                "marking unreachable member {Member} as down because it prevents another host from rejoining. It will "
+                    + "rejoin when it is reachable again",
+                member.Address
+            );
+            _cluster.Down(member.Address);
+        }
     }
 
     private HashSet<string> GetReachable() =>
         [.. _roster.Current.Peers.Where(p => p.IsReachable).Select(p => p.Address.ToString())];
 
-    private void QueryHosts(IEnumerable<string> addresses) => _queries.Send(addresses, Now);
+    /// <summary>Queries the peers that are due. Backs off from slow ones, so as not to add to an overload.</summary>
+    private void QueryHosts(IEnumerable<string> addresses)
+    {
+        foreach (var address in addresses)
+        {
+            var isKnown = _queries.TryGetValue(address, out var peer);
+            if (Now < peer.DueAt)
+                continue;
+            _queries[address] = (
+                peer.Unanswered + 1,
+                Now + Backoff.GetDelay(peer.Unanswered, MinQueryDelay, MaxQueryDelay)
+            );
+
+            // A host without a membership actor logs an error for each query, so check that the peer has one.
+            Context
+                .ActorSelection($"{address}/user/{Name}")
+                .Tell(isKnown && peer.Unanswered == 0 ? BuildQuery(address) : new Identify(address));
+        }
+    }
+
+    private MembershipQuestion BuildQuery(string address) => new(BuildReport(Address.Parse(address)), Now);
 
     private sealed record Tick;
 }

@@ -22,8 +22,8 @@ internal sealed record RemovedFromCluster;
 internal sealed record QuarantinedByPeer(Address By);
 
 /// <summary>Tells the cluster supervisor to leave this side of a split cluster and join the given peer.</summary>
-/// <param name="IsLegacy">The peer runs an older version that responds only to Akka's own messages.</param>
-internal sealed record JoinInstead(Address Address, bool IsLegacy = false);
+/// <param name="SkipsSearch">The peer responds only to Akka's own messages, so a search would not find it.</param>
+internal sealed record JoinInstead(Address Address, bool SkipsSearch = false);
 
 /// <summary>Tells the cluster supervisor that another host now runs the registry instead of this one.</summary>
 /// <param name="ReportedBy">The source of this information.</param>

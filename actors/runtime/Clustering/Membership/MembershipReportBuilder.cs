@@ -42,10 +42,10 @@ internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster,
             .Distinct()
             .Where(a => a != cluster.SelfAddress.ToString());
 
-    /// <param name="promise">This host's vote for the host that should re-form the cluster, or default if none.</param>
-    public SearchFacts BuildSearchFacts(HostId promise)
+    /// <param name="vote">This host's vote for the host that should re-form the cluster, or default if none.</param>
+    public SearchFacts BuildSearchFacts(HostId vote)
     {
-        var own = Build(promise, null);
+        var own = Build(vote, null);
         var isRegistryShared = settings.HasResolver; // the registry's journal is in a database
         return new(own, IsStandalone ? [] : GetPeerAddresses(), MayForm: own.KnownHosts.Length > 0)
         {
@@ -58,10 +58,10 @@ internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster,
         };
     }
 
-    /// <param name="promise">This host's vote for the host that should re-form the cluster, or default if none.</param>
+    /// <param name="vote">This host's vote for the host that should re-form the cluster, or default if none.</param>
     /// <param name="recipient">The address of the peer that will receive the report, if any.</param>
     /// <param name="instance">The recipient's instance ID, or null if unknown.</param>
-    public MembershipReport Build(HostId promise, Address? recipient, int? instance = null)
+    public MembershipReport Build(HostId vote, Address? recipient, int? instance = null)
     {
         var (roster, models) = (_roster.Current, node.ReadModels);
         var (memory, catalogue) = (models.View.Current.Host.Cluster, models.Catalogue.Current);
@@ -89,7 +89,7 @@ internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster,
             Registry = registry,
             OldestMember = members.FirstOrDefault()?.Address.ToString() ?? "",
             RegistryMachine = memory?.Term == term ? memory.RegistryMachine : "",
-            Promise = promise,
+            Vote = vote,
             IsAlone = known.Length == 1 && members.Length <= 1 && !roster.HasAgents,
             Roles = string.Join(' ', cluster.SelfRoles.Where(MemberRoles.MustMatch).Order(StringComparer.Ordinal)),
             IsPristine =

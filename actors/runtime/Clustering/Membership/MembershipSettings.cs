@@ -75,7 +75,7 @@ internal sealed record MembershipSettings(
                 {SeedsKey} = [{QuoteList(
                     config.GetStringList(AkkaSeedsKey).Concat(other is null ? [] : [other.Address.ToString()])
                 )}]
-                {PreferredSeedKey} = "{(other is { IsLegacy: true } ? other.Address : null)}"
+                {PreferredSeedKey} = "{(other is { SkipsSearch: true } ? other.Address : null)}"
                 {JoinTargetKey} = "{other?.Address}"
                 """
             )

@@ -21,11 +21,11 @@ internal sealed class PartitionResolver(Cluster cluster, IActorRef supervisor)
     /// <summary>When each of those addresses last reported that it is in another partition.</summary>
     private readonly Dictionary<string, TimeSpan> _lastSeenAt = [];
 
-    /// <summary>Joins a partition that runs an older ipvland version, if the split has lasted long enough.</summary>
-    public void JoinLegacyWhenSettled(string address, TimeSpan now)
+    /// <summary>Joins a partition that does not answer queries, if the split has lasted long enough.</summary>
+    public void JoinWhenSettled(string address, TimeSpan now)
     {
         if (!_firstSeenAt.TryAdd(address, now) && now - _firstSeenAt[address] >= SettleTime * 2)
-            supervisor.Tell(new JoinInstead(Address.Parse(address), IsLegacy: true));
+            supervisor.Tell(new JoinInstead(Address.Parse(address), SkipsSearch: true));
     }
 
     /// <param name="reachable">The reachable members of this host's own partition.</param>
