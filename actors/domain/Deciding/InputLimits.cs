@@ -38,4 +38,52 @@ public static class InputLimits
 
     /// <summary>The maximum length of an idempotency key.</summary>
     public const int MaxKeyLength = 255;
+
+    public static Refusal? CheckLength(params ReadOnlySpan<(string What, string? Text)> values)
+    {
+        foreach (var (fieldName, text) in values)
+        {
+            if (text?.Length > MaxTextLength)
+            {
+                return new(
+                    RefusalCodes.RequestInvalid,
+                    $"{fieldName}: value is too long ({text.Length} characters, maximum {MaxTextLength})."
+                );
+            }
+        }
+
+        return null;
+    }
+
+    public static Refusal? CheckAddresses(ImmutableArray<string> addresses) =>
+        CheckList(
+            RefusalCodes.AddressInvalid,
+            "addresses",
+            addresses,
+            MaxAddresses,
+            "Join a second network, or create another endpoint"
+        );
+
+    public static Refusal? CheckRoutes(ImmutableArray<string> routes) =>
+        CheckList(RefusalCodes.RouteInvalid, "routes", routes, MaxRoutes, "Combine them into larger prefixes");
+
+    internal static Refusal? CheckList(
+        string code,
+        string fieldName,
+        ImmutableArray<string> values,
+        int maxCount,
+        string remedy,
+        string example = "10.1.0.9 or 10.0.0.0/8"
+    )
+    {
+        if (values.Length > maxCount)
+            return new(code, $"{fieldName}: {values.Length} exceeds the limit of {maxCount} per endpoint. {remedy}.");
+        return values.FirstOrDefault(t => t.Length > MaxAddressLength) is { } text
+            ? new(
+                code,
+                $"{fieldName}: an entry is too long ({text.Length} characters, maximum "
+                    + $"{MaxAddressLength}). Use a value such as {example}."
+            )
+            : null;
+    }
 }

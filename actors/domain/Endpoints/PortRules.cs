@@ -9,6 +9,9 @@ public static class PortRules
     /// <summary>The most ports per endpoint. Each needs one nftables rule per address family.</summary>
     public const int MaxPorts = 1024;
 
+    public static Refusal? CheckLimits(ImmutableArray<string> ports) =>
+        InputLimits.CheckList(RefusalCodes.PortInvalid, "ports", ports, MaxPorts, "Publish fewer ports", "8080:80");
+
     /// <returns>The ports, or null if there are none or an error was added to <paramref name="refusals"/>.</returns>
     public static PortList? Read(ImmutableArray<string> values, List<Refusal> refusals)
     {

@@ -3,7 +3,10 @@ namespace IpvlanActors.Domain.Networks;
 /// <summary>The configuration that a caller expects a network to have.</summary>
 /// <param name="Definition">The expected settings. Unspecified settings match any value.</param>
 /// <param name="CreateIfMissing">Whether to create the network with these settings if it does not exist.</param>
-public sealed record ExpectedNetwork(NetworkRequest Definition, bool CreateIfMissing);
+public sealed record ExpectedNetwork(NetworkRequest Definition, bool CreateIfMissing)
+{
+    public Refusal? CheckLimits() => NetworkSpecReader.CheckLimits(Definition);
+}
 
 /// <summary>Compares an existing network with a caller's expected configuration.</summary>
 public static class NetworkComparison

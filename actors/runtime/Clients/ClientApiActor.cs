@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using IpvlanActors.Client.Messages;
 using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Commands;
 using Wire = IpvlanActors.Client.Wire;
 
 namespace IpvlanActors.Runtime.Clients;
@@ -106,9 +107,8 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
         catch (Exception e)
         {
             var operation = $"{request.AskCase} on host {node.HostName}";
-            return ClientReplies.Refused(
-                Faults.ToRefusal(_log, e, operation, isMutating: ClientCommands.FromProto(request) is not null)
-            );
+            var isMutating = ClientCommands.Find(request)?.Read(request).IsMutating ?? false;
+            return ClientReplies.Refused(Faults.ToRefusal(_log, e, operation, isMutating));
         }
     }
 
@@ -116,30 +116,16 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
     {
         if (request.AskCase == Wire.Request.AskOneofCase.Follow)
             return await RunWatch(request.Follow);
-        if (request.AskCase == Wire.Request.AskOneofCase.Whois)
-            return await ClientWhois.Handle(request.Whois, node);
-        return ClientCommands.FromProto(request) switch
-        {
-            INodeCommand<NetworkReply> command => await Run(command, ClientReplies.ToProto),
-            TraceCommand command => await Run(command, ClientTraces.ToProto),
-            INodeCommand<NetworkUpdatedReply> command => await Run(command, ClientUpdates.ToProto),
-            INodeCommand<NetworkHostsReply> command => await Run(command, ClientUpdates.ToProto),
-            ApplyNetworksCommand command => await Run(command, plan => ClientApply.ToProto(plan, command.IsDryRun)),
-            INodeCommand<EndpointReply> command => await Run(command, r => ClientReplies.ToProto(r, node.ReadModels)),
-            _ => ClientQueryHandler.Handle(request, node),
-        };
-
-        async Task<Wire.Reply> Run<T>(INodeCommand<T> command, Func<T, Wire.Reply> toProto)
-            where T : notnull
-        {
-            var result = await commands.Request(WithCallerContext(request, command), CommandTimeout);
-            return result.Match(toProto, ClientReplies.ToProto);
-        }
+        if (ClientCommands.Find(request) is not { } binding)
+            return ClientQueryHandler.Handle(request, node);
+        var reply = await commands.Ask(WithCallerContext(request, binding.Read(request)), CommandTimeout);
+        return reply is Refused refused
+            ? ClientReplies.ToProto(refused)
+            : binding.Write(reply, request, node.ReadModels);
     }
 
     /// <summary>Attaches the caller and trace context. An invalid traceparent is ignored.</summary>
-    private static CommandEnvelope<T> WithCallerContext<T>(Wire.Request request, INodeCommand<T> command)
-        where T : notnull =>
+    private static CommandEnvelope WithCallerContext(Wire.Request request, INodeCommand command) =>
         new(
             command,
             ActivityContext.TryParse(request.Traceparent, null, isRemote: true, out var parent) ? parent : default

@@ -4,20 +4,9 @@ using Wire = IpvlanActors.Client.Wire;
 
 namespace IpvlanActors.Runtime.Clients;
 
-/// <summary>Maps <see cref="ApplyNetworksCommand"/> and its reply to and from the client protocol.</summary>
+/// <summary>Maps the result of an apply to the client protocol.</summary>
 internal static class ClientApply
 {
-    public static ApplyNetworksCommand FromProto(Wire.ApplyNetworks request) =>
-        new(
-            new([.. request.Networks.Select(n => ClientCommands.FromProto(n).Request)])
-            {
-                External = [.. request.External],
-                Project = request.Project.Length > 0 ? request.Project : DesiredNetworks.DefaultProject,
-                Prune = request.Prune,
-            },
-            request.DryRun
-        );
-
     public static Wire.Reply ToProto(ApplyPlan plan, bool isDryRun)
     {
         var networks = plan.Steps.Select(step => new Wire.AppliedNetwork

@@ -1,35 +1,39 @@
 using Google.Protobuf.Collections;
 using IpvlanActors.Client.Messages;
+using IpvlanActors.Runtime.Commands;
 using IpvlanActors.Runtime.Watching;
 using Wire = IpvlanActors.Client.Wire;
 
 namespace IpvlanActors.Runtime.Clients;
 
-/// <summary>Maps client protocol requests to node commands.</summary>
+/// <summary>
+/// Maps client protocol requests to commands. Each command adds its own binding in a module initializer, which runs
+/// before any other code of this assembly.
+/// </summary>
 internal static class ClientCommands
 {
     /// <summary>The maximum number of events or items per reply. More would rarely fit in one message.</summary>
     private const int MaxLimit = 100;
 
-    /// <returns>The command, or null if the request is not a command.</returns>
-    public static INodeCommand? FromProto(Wire.Request request) =>
-        request.AskCase switch
-        {
-            Wire.Request.AskOneofCase.CreateNetwork => FromProto(request.CreateNetwork),
-            Wire.Request.AskOneofCase.UpdateNetwork => ClientUpdates.FromProto(
-                request.UpdateNetwork,
-                FromProto(request.UpdateNetwork.Add ?? new()).Request
-            ),
-            Wire.Request.AskOneofCase.NetworkHosts => new ListNetworkHostsCommand(request.NetworkHosts.Network),
-            Wire.Request.AskOneofCase.ApplyNetworks => ClientApply.FromProto(request.ApplyNetworks),
-            Wire.Request.AskOneofCase.RemoveNetwork => new RemoveNetworkCommand(request.RemoveNetwork.Network),
-            Wire.Request.AskOneofCase.JoinEndpoint => FromProto(request.JoinEndpoint),
-            Wire.Request.AskOneofCase.LeaveEndpoint => new LeaveEndpointCommand(request.LeaveEndpoint.Endpoint),
-            Wire.Request.AskOneofCase.RemoveEndpoint => new RemoveEndpointCommand(request.RemoveEndpoint.Endpoint),
-            Wire.Request.AskOneofCase.RepairEndpoint => new RepairEndpointCommand(request.RepairEndpoint.Endpoint),
-            Wire.Request.AskOneofCase.Trace => ClientTraces.FromProto(request.Trace),
-            _ => null,
-        };
+    private static readonly Dictionary<Wire.Request.AskOneofCase, Binding> Bindings = [];
+
+    /// <summary>Returns the binding for a request, or null if the request is not a command.</summary>
+    public static Binding? Find(Wire.Request request) => Bindings.GetValueOrDefault(request.AskCase);
+
+    public static void Add<TReply>(
+        Wire.Request.AskOneofCase kind,
+        Func<Wire.Request, INodeCommand<TReply>> read,
+        Func<TReply, Wire.Reply> write
+    )
+        where TReply : notnull => Add(kind, read, (reply, _, _) => write(reply));
+
+    public static void Add<TReply>(
+        Wire.Request.AskOneofCase kind,
+        Func<Wire.Request, INodeCommand<TReply>> read,
+        Func<TReply, Wire.Request, ReadModels, Wire.Reply> write
+    )
+        where TReply : notnull =>
+        Bindings.Add(kind, new(read, (reply, request, models) => write((TReply)reply, request, models)));
 
     /// <summary>
     /// Maps a watch request. A request for events "from now" does not wait, so that the client gets a cursor
@@ -54,51 +58,30 @@ internal static class ClientCommands
                     : TimeSpan.FromMilliseconds(Math.Min(f.WaitMs, WatchCommand.MaxWait.TotalMilliseconds)),
         };
 
-    public static CreateNetworkCommand FromProto(Wire.CreateNetwork n) =>
-        new(
-            new()
-            {
-                Name = n.Name,
-                Subnets = [.. n.Subnets],
-                Gateways = [.. n.Gateways],
-                Ranges = [.. n.IpRanges],
-                AuxAddresses = [.. n.AuxAddresses.Select(p => KeyValuePair.Create(p.Key, p.Value))],
-                Internal = n.Internal,
-                Ipv4 = !n.NoIpv4,
-                Options = ToSortedDictionary(n.Options),
-                Labels = ToSortedDictionary(n.Labels),
-            }
-        )
+    public static NetworkRequest FromProto(Wire.CreateNetwork n) =>
+        new()
         {
-            Key = NullIfEmpty(n.Key),
+            Name = n.Name,
+            Subnets = [.. n.Subnets],
+            Gateways = [.. n.Gateways],
+            Ranges = [.. n.IpRanges],
+            AuxAddresses = [.. n.AuxAddresses.Select(p => KeyValuePair.Create(p.Key, p.Value))],
+            Internal = n.Internal,
+            Ipv4 = !n.NoIpv4,
+            Options = ToSortedDictionary(n.Options),
+            Labels = ToSortedDictionary(n.Labels),
         };
 
-    private static JoinEndpointCommand FromProto(Wire.JoinEndpoint e) =>
-        new(
-            e.Network,
-            e.Netns,
-            NullIfEmpty(e.Name),
-            NullIfEmpty(e.Ip),
-            NullIfEmpty(e.Ip6),
-            e.Interface.Length > 0 ? e.Interface : "eth0"
-        )
-        {
-            Addresses = [.. e.Addresses],
-            Publish = [.. e.Publish],
-            Names = new() { Aliases = [.. e.Aliases] },
-            Spec = new()
-            {
-                BringsDefault = e.HasDefaultRoute ? e.DefaultRoute : null,
-                Bandwidth = Bandwidth.Create(e.IngressRate, e.IngressBurst, e.EgressRate, e.EgressBurst),
-            },
-            Key = NullIfEmpty(e.Key),
-        };
-
-    private static string? NullIfEmpty(string text) => text.Length > 0 ? text : null;
+    public static string? NullIfEmpty(string text) => text.Length > 0 ? text : null;
 
     /// <summary>Builds a sorted dictionary. The last value wins for duplicate keys.</summary>
     private static ImmutableSortedDictionary<string, string> ToSortedDictionary(RepeatedField<Wire.Pair> pairs) =>
         ImmutableSortedDictionary<string, string>
             .Empty.WithComparers(StringComparer.Ordinal)
             .SetItems(pairs.Select(p => KeyValuePair.Create(p.Key, p.Value)));
+
+    internal sealed record Binding(
+        Func<Wire.Request, INodeCommand> Read,
+        Func<object, Wire.Request, ReadModels, Wire.Reply> Write
+    );
 }

@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Dhcp;
+using IpvlanActors.Runtime.Commands;
 using IpvlanActors.Runtime.Watching;
 using Wire = IpvlanActors.Client.Wire;
 

@@ -3,12 +3,9 @@ using Wire = IpvlanActors.Client.Wire;
 
 namespace IpvlanActors.Runtime.Clients;
 
-/// <summary>Maps traces to and from the client protocol.</summary>
+/// <summary>Maps traces to the client protocol.</summary>
 internal static class ClientTraces
 {
-    public static TraceCommand FromProto(Wire.Trace request) =>
-        new(request.From, request.To, request.HasPort ? request.Port : null);
-
     public static Wire.Reply ToProto(TraceReport report) =>
         new()
         {

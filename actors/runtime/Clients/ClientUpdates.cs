@@ -1,3 +1,4 @@
+using IpvlanActors.Runtime.Commands;
 using Wire = IpvlanActors.Client.Wire;
 
 namespace IpvlanActors.Runtime.Clients;
@@ -5,25 +6,6 @@ namespace IpvlanActors.Runtime.Clients;
 /// <summary>Maps the client protocol's messages about network updates.</summary>
 internal static class ClientUpdates
 {
-    /// <param name="add">The values to add, and the reference to the network as the name.</param>
-    public static UpdateNetworkCommand FromProto(Wire.UpdateNetwork update, NetworkRequest add) =>
-        new(
-            add.Name,
-            new()
-            {
-                Add = add,
-                RemoveSubnets = [.. update.RemoveSubnets],
-                RemoveRanges = [.. update.RemoveIpRanges],
-                RemoveAuxAddresses = [.. update.RemoveAuxAddresses],
-                RemoveOptions = [.. update.RemoveOptions],
-                RemoveLabels = [.. update.RemoveLabels],
-            }
-        )
-        {
-            IsDryRun = update.DryRun,
-            ExpectedRevision = update.HasRevision ? update.Revision : null,
-        };
-
     public static Wire.Reply ToProto(NetworkUpdatedReply reply) =>
         new()
         {

@@ -1,23 +1,12 @@
-using IpvlanActors.Client.Messages;
 using IpvlanActors.Runtime.Directory;
 using Wire = IpvlanActors.Client.Wire;
 
 namespace IpvlanActors.Runtime.Clients;
 
-/// <summary>Handles the client protocol's whois request, which every role may send.</summary>
+/// <summary>Maps the result of <c>whois</c> to the client protocol.</summary>
 internal static class ClientWhois
 {
-    public static async Task<Wire.Reply> Handle(Wire.Whois request, NodeContext node)
-    {
-        var search = new EndpointSearch(
-            request.Text,
-            request.HasAtMs ? FromWire.ToTimestamp(request.AtMs) : null,
-            request.HasLimit ? request.Limit : EndpointSearch.DefaultLimit
-        );
-        return (await WhoisSearch.Run(node, search)).Match(ToProto, ClientReplies.ToProto);
-    }
-
-    private static Wire.Reply ToProto(WhoisResult result) =>
+    public static Wire.Reply ToProto(WhoisResult result) =>
         new()
         {
             Whois = new() { Entries = { result.Entries.Select(ToProto) }, Gaps = { result.Gaps.Select(ToProto) } },

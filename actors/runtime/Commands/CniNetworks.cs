@@ -1,16 +1,10 @@
 using System.Collections.Concurrent;
 using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Runtime.Networks;
 
 namespace IpvlanActors.Runtime.Commands;
 
 /// <summary>Finds, creates or updates the network for a CNI definition. See <see cref="CniPlanner"/>.</summary>
-internal sealed class CniNetworks(
-    NodeContext node,
-    NetworkServices services,
-    ExpectedNetworks expected,
-    UpdateNetworkHandler updates
-)
+internal sealed class CniNetworks(CommandContext context)
 {
     /// <summary>A step is repeated only if another request changed the networks first.</summary>
     private const int MaxSteps = 20;
@@ -21,13 +15,15 @@ internal sealed class CniNetworks(
     /// <summary>The network that each definition last shared, to avoid searching all networks per join.</summary>
     private readonly ConcurrentDictionary<string, string> _sharedNetworks = new(StringComparer.Ordinal);
 
-    public CniHost Host => new(node.HostName, GetLink, services.DefaultLink, HasEndpoints);
+    public CniHost Host => new(context.Node.HostName, GetLink, context.Services.DefaultLink, HasEndpoints);
 
     public CniPlan Plan(CniDefinition definition)
     {
-        var likely = expected.Find(definition.Name);
+        var likely = context.ExpectedNetworks.Find(definition.Name);
         if (!Covers(likely) && !definition.Spec.Subnets.IsEmpty)
-            likely = _sharedNetworks.TryGetValue(definition.Name, out var name) ? expected.Find(name) : null;
+            likely = _sharedNetworks.TryGetValue(definition.Name, out var name)
+                ? context.ExpectedNetworks.Find(name)
+                : null;
         return CniPlanner.Plan(definition, Covers(likely) ? [likely!] : ListNetworks(), Host);
 
         bool Covers(NetworkSpec? network) => network is not null && definition.IsCoveredBy(network);
@@ -45,7 +41,7 @@ internal sealed class CniNetworks(
                 if (!CniEndpointResolver.MayChange(name))
                     return Forbid(name);
                 awaited = name;
-                if (await expected.WaitIfPending(name))
+                if (await context.ExpectedNetworks.WaitIfPending(name))
                     continue;
             }
 
@@ -80,13 +76,13 @@ internal sealed class CniNetworks(
     /// <returns>A refusal, or null to plan again.</returns>
     private async Task<Refused?> Create(CniDefinition definition, NetworkRequest request)
     {
-        var refused = await expected.Ensure(definition.Name, new(request, CreateIfMissing: true));
+        var refused = await context.ExpectedNetworks.Ensure(definition.Name, new(request, CreateIfMissing: true));
         var hasLostRace =
             refused?.Reasons[0].Code
                 is RefusalCodes.SubnetTaken
                     or RefusalCodes.NetworkExists
                     or RefusalCodes.NetworkDiffers
-            && await node.ReadModels.WaitUntil(() => Plan(definition).Creation is null, CatalogueTimeout);
+            && await context.Models.WaitUntil(() => Plan(definition).Creation is null, CatalogueTimeout);
         return hasLostRace ? null : refused;
     }
 
@@ -94,7 +90,7 @@ internal sealed class CniNetworks(
     private async Task<Refused?> Update(CniDefinition definition, CniPlan plan)
     {
         var network = plan.Network!;
-        var result = await updates.Handle(new(network.Name, plan.Change!));
+        var result = await context.NetworkUpdates.Handle(new(network.Name, plan.Change!));
         var mayBeOutdated =
             result.Refusal?.Code
             is null
@@ -102,7 +98,7 @@ internal sealed class CniNetworks(
                 or RefusalCodes.NotReady
                 or RefusalCodes.Busy
                 or RefusalCodes.SubnetTaken;
-        if (mayBeOutdated && await node.ReadModels.WaitUntil(IsSuperseded, CatalogueTimeout))
+        if (mayBeOutdated && await context.Models.WaitUntil(IsSuperseded, CatalogueTimeout))
             return null;
         return result.Refused switch
         {
@@ -126,9 +122,9 @@ internal sealed class CniNetworks(
 
     private List<NetworkSpec> ListNetworks() =>
         [
-            .. node
-                .View.Current.Networks.Keys.Union(node.ReadModels.Catalogue.Current.Networks.Keys)
-                .Select(node.ReadModels.GetSpec)
+            .. context
+                .Models.View.Current.Networks.Keys.Union(context.Models.Catalogue.Current.Networks.Keys)
+                .Select(context.Models.GetSpec)
                 .OfType<NetworkSpec>()
                 .DistinctBy(n => n.Name),
         ];
@@ -138,8 +134,8 @@ internal sealed class CniNetworks(
     private bool HasEndpoints(NetworkSpec network) => FindAttached(network) is { Holders.IsEmpty: false };
 
     private HostNetworkState? FindAttached(NetworkSpec network) =>
-        node
-            .ReadModels.FindNetworksByName(network.Name)
-            .Select(id => node.View.Current.Networks.GetValueOrDefault(id))
+        context
+            .Models.FindNetworksByName(network.Name)
+            .Select(id => context.Models.View.Current.Networks.GetValueOrDefault(id))
             .FirstOrDefault(state => state is not null);
 }

@@ -1,5 +1,4 @@
 using IpvlanActors.Domain.Reconciling;
-using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.Commands;
 
@@ -7,12 +6,7 @@ namespace IpvlanActors.Runtime.Commands;
 internal sealed record CniJoin(JoinEndpointCommand Command, ImmutableArray<Prefix> Subnets);
 
 /// <summary>Translates the requests that carry a CNI definition into requests for one network.</summary>
-internal sealed class CniRequests(
-    NodeContext node,
-    NetlinkWorkerPool kernel,
-    CniNetworks networks,
-    CheckNetworkHandler checks
-)
+internal sealed class CniRequests(CommandContext context, CniNetworks networks)
 {
     /// <summary>Runtimes give this name to a container's first interface, so no other routes exist yet.</summary>
     private const string FirstInterface = "eth0";
@@ -63,7 +57,7 @@ internal sealed class CniRequests(
         {
             return command;
         }
-        var models = node.ReadModels;
+        var models = context.Models;
         var (endpoint, _) = CniEndpointResolver.Resolve(command.Endpoint, command.Network, models);
         if (endpoint is null || models.GetSpec(endpoint.Network) is not { } network)
             return command with { Expected = null };
@@ -87,11 +81,11 @@ internal sealed class CniRequests(
             || Read(command.Network, command.Expected!, []).Definition is not { } definition
         )
         {
-            return await checks.Handle(command);
+            return await command.Check(context);
         }
         var plan = networks.Plan(definition);
         if (plan.Creation is not null || plan.Change is not null)
-            return await checks.CheckDefinition(definition.Request);
+            return await CheckNetworkCommand.CheckDefinition(definition.Request, context);
         if (!plan.Differences.IsEmpty)
             return new Refused(plan.Differences);
 
@@ -100,10 +94,10 @@ internal sealed class CniRequests(
             command.Addresses.IsEmpty ? OnePerFamily : command.Addresses,
             network
         );
-        var result = await checks.Handle(new(network.Name, null) { Addresses = addresses });
+        var result = await new CheckNetworkCommand(network.Name, null) { Addresses = addresses }.Check(context);
         // The network grows with the addresses of another plugin, so it is never full.
         return definition.IsDelegated && result.Refusal?.Code == RefusalCodes.AddressesExhausted
-            ? new NetworkReply(node.ReadModels.FindNetworksByName(network.Name).FirstOrDefault(), network.Name)
+            ? new NetworkReply(context.Models.FindNetworksByName(network.Name).FirstOrDefault(), network.Name)
             : result;
     }
 
@@ -125,7 +119,7 @@ internal sealed class CniRequests(
         if (networks.Host.GetLink(network) is not { } name)
             return null;
         if (!network.Parents.InContainer)
-            return node.ReadModels.Kernel.Current.Observed.Link(name) ?? (await kernel.GetLinks()).Link(name);
+            return context.Models.Kernel.Current.Observed.Link(name) ?? (await context.Kernel.GetLinks()).Link(name);
         return (await ReadSandbox(netns))?.Link(name);
     }
 
@@ -137,5 +131,7 @@ internal sealed class CniRequests(
 
     /// <returns>Null if the namespace is invalid, which the join then reports.</returns>
     private async Task<ObservedSandbox?> ReadSandbox(string netns) =>
-        await SandboxLookup.Find(netns, kernel) is ({ } sandbox, _) ? await kernel.ReadSandbox(sandbox) : null;
+        await SandboxLookup.Find(netns, context.Kernel) is ({ } sandbox, _)
+            ? await context.Kernel.ReadSandbox(sandbox)
+            : null;
 }

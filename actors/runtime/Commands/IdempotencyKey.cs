@@ -45,6 +45,82 @@ internal readonly record struct IdempotencyKey(string Key, string Request)
     /// <summary>Returns whether the ID was generated for an identical request.</summary>
     public bool IsSameRequest(string id) => id.AsSpan(KeyDigits).StartsWith(Request, StringComparison.Ordinal);
 
+    public static Refusal RefuseReuse(string key, string resource) =>
+        new(
+            RefusalCodes.KeyReused,
+            $"idempotency key '{key}' was already used for {resource} by a different request. Use a new key for each "
+                + "new request."
+        );
+
+    /// <summary>
+    /// Builds the text that is hashed to recognize a retried command. Never change the format of either Serialize
+    /// overload: existing endpoint and network IDs contain the hash. The text begins with what the command's ToString()
+    /// originally returned.
+    /// </summary>
+    public static string Serialize(JoinEndpointCommand c) =>
+        string.Join(
+            '\n',
+            [
+                $"JoinEndpointCommand {{ Network = {c.Network}, Netns = {c.Netns}, Name = {c.Name}, Ip = {c.Ip}, "
+                    + $"Ip6 = {c.Ip6}, Interface = {c.Interface}, Wish = , MustBeNew = {c.MustBeNew}, Routes = "
+                    + $", Key =  }}",
+                c.Expected is { } expected ? Serialize(expected.Definition) : "",
+                .. c.Routes ?? [],
+                .. (c.Addresses ?? []).Select(a => $"address {a}"),
+                .. c.Spec.Fingerprint(),
+                .. c.Publish.Select(p => $"publish {p}"),
+                .. c.Names.Fingerprint(),
+            ]
+        );
+
+    public static string Serialize(NetworkRequest r) =>
+        string.Join(
+            '\n',
+            [
+                r.Name,
+                .. r.Subnets.Prepend("subnets"),
+                .. r.Gateways.Prepend("gateways"),
+                .. r.Ranges.Prepend("ranges"),
+                .. r
+                    .AuxAddresses.OrderBy(a => a.Key, StringComparer.Ordinal)
+                    .Select(a => $"reserved {a.Key}={a.Value}"),
+                $"internal {r.Internal}",
+                $"ipv4 {r.Ipv4}",
+                .. r.Options.Select(o => $"option {o.Key}={o.Value}"),
+                .. r.Labels.Select(l => $"label {l.Key}={l.Value}"),
+            ]
+        );
+
     private static string HashPrefix(string text, int count) =>
         Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)))[..count];
+}
+
+/// <summary>Runs one request at a time for each idempotency key.</summary>
+internal sealed class ActiveIdempotencyKeys
+{
+    private ImmutableHashSet<string> _running = [];
+
+    public async Task<Result<T>> Run<T>(string key, string request, Func<IdempotencyKey, Task<Result<T>>> handle)
+        where T : notnull
+    {
+        if (IdempotencyKey.Validate(key) is { } problem)
+            return problem;
+        var hashed = IdempotencyKey.Create(key, request);
+        if (!ImmutableInterlocked.Update(ref _running, (running, k) => running.Add(k), hashed.Key))
+        {
+            return new Refusal(
+                RefusalCodes.NotReady,
+                $"a request with idempotency key '{key}' is already in progress. Retry shortly."
+            );
+        }
+
+        try
+        {
+            return await handle(hashed);
+        }
+        finally
+        {
+            ImmutableInterlocked.Update(ref _running, (running, k) => running.Remove(k), hashed.Key);
+        }
+    }
 }

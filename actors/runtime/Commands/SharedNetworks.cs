@@ -3,7 +3,7 @@ namespace IpvlanActors.Runtime.Commands;
 /// <summary>
 /// Lets container runtimes on several hosts share one network, and keeps that network until none of them uses it.
 /// </summary>
-internal sealed class SharedNetworks(NodeContext node, UpdateNetworkHandler updates, RemoveNetworkHandler removal)
+internal sealed class SharedNetworks(CommandContext context)
 {
     /// <summary>An update loses only to another host's, so this many hosts can join or leave concurrently.</summary>
     private const int MaxAttempts = 20;
@@ -11,7 +11,7 @@ internal sealed class SharedNetworks(NodeContext node, UpdateNetworkHandler upda
     private static readonly TimeSpan CatalogueTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan AttachTimeout = TimeSpan.FromSeconds(10);
 
-    private ReadModels Models => node.ReadModels;
+    private ReadModels Models => context.Models;
 
     /// <summary>Adds a user to the network that is equivalent to a definition whose subnets are taken.</summary>
     /// <param name="parent">The link that the definition selects on this host.</param>
@@ -37,8 +37,8 @@ internal sealed class SharedNetworks(NodeContext node, UpdateNetworkHandler upda
         }
 
         await Models.WaitUntil(() => IsAttachFinished(id), AttachTimeout);
-        var attached = node.View.Current.Networks.GetValueOrDefault(id)?.Parent?.Name.Value;
-        var parents = (parent, attached ?? existing.Parents.ForHost(node.HostName));
+        var attached = Models.View.Current.Networks.GetValueOrDefault(id)?.Parent?.Name.Value;
+        var parents = (parent, attached ?? existing.Parents.ForHost(context.Node.HostName));
         if (NetworkEquivalence.FindDifferences(request, requested, existing, parents).ToList() is [_, ..] differences)
         {
             return overlap with
@@ -83,7 +83,7 @@ internal sealed class SharedNetworks(NodeContext node, UpdateNetworkHandler upda
         foreach (var (id, spec) in candidates)
         {
             if (
-                node.View.Current.Networks.GetValueOrDefault(id) is { Parent.Name.Value: { } attached } state
+                Models.View.Current.Networks.GetValueOrDefault(id) is { Parent.Name.Value: { } attached } state
                 && (state.Binding is null || !NetworkUsers.IsDocker(user)) // Only one Docker network can be bound.
                 && !NetworkEquivalence.FindDifferences(request, requested, spec, (parent, attached)).Any()
             )
@@ -106,7 +106,7 @@ internal sealed class SharedNetworks(NodeContext node, UpdateNetworkHandler upda
 
     /// <returns>The refusal, or null on success.</returns>
     public Task<Refusal?> AddUser(NetworkId id, string user) =>
-        RetryOnConflict(id, spec => Update(id, spec, NetworkUsers.Add(user, node.HostName)));
+        RetryOnConflict(id, spec => Update(id, spec, NetworkUsers.Add(user, context.Node.HostName)));
 
     /// <summary>
     /// Records that a runtime has removed its network. Removes the network from the cluster if a runtime created it and
@@ -118,12 +118,12 @@ internal sealed class SharedNetworks(NodeContext node, UpdateNetworkHandler upda
             if (NetworkUsers.IsLast(spec, user, isCreator))
             {
                 // Another host may have joined since this host received the catalogue.
-                var refusal = await removal.Remove(id, spec.Revision);
+                var refusal = await RemoveNetworkCommand.Remove(id, context, spec.Revision);
                 if (refusal?.Code != RefusalCodes.NetworkInUse)
                     return refusal;
             }
 
-            var change = NetworkUsers.Remove(spec, user, isCreator, node.HostName);
+            var change = NetworkUsers.Remove(spec, user, isCreator, context.Node.HostName);
             return change is null ? null : await Update(id, spec, change);
         });
 
@@ -131,12 +131,10 @@ internal sealed class SharedNetworks(NodeContext node, UpdateNetworkHandler upda
         Principal.Current.Networks.IsEmpty || Principal.Current.MayChangeNetwork(spec.Name);
 
     private bool IsAttachFinished(NetworkId id) =>
-        node.View.Current.Networks.ContainsKey(id) || Models.AttachFailures.Current.ContainsKey(id);
+        Models.View.Current.Networks.ContainsKey(id) || Models.AttachFailures.Current.ContainsKey(id);
 
     private async Task<Refusal?> Update(NetworkId id, NetworkSpec basis, NetworkChange change) =>
-        (
-            await updates.Handle(new UpdateNetworkCommand(id.Value, change) { ExpectedRevision = basis.Revision })
-        ).Refusal;
+        (await context.NetworkUpdates.Handle(new(id.Value, change) { ExpectedRevision = basis.Revision })).Refusal;
 
     private async Task<Refusal?> RetryOnConflict(NetworkId id, Func<NetworkSpec, Task<Refusal?>> change)
     {

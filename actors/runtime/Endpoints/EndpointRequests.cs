@@ -35,7 +35,7 @@ public sealed record Remove(NetworkId Network, EndpointId Endpoint)
         IEndpointMessage;
 
 /// <summary>Creates the endpoint's link for a container runtime to move into the sandbox.</summary>
-/// <param name="PicksDefault">See <see cref="HandOverEndpointCommand.PicksDefault"/>.</param>
+/// <param name="PicksDefault">See <see cref="Commands.HandOverEndpointCommand.PicksDefault"/>.</param>
 public sealed record HandOver(NetworkId Network, EndpointId Endpoint, Sandbox Sandbox, bool PicksDefault = false)
     : AuditedNetworkRequest<EndpointState>(Network),
         IEndpointMessage;
@@ -45,7 +45,7 @@ public sealed record SetNames(NetworkId Network, EndpointId Endpoint, EndpointNa
     : AuditedNetworkRequest<EndpointState>(Network),
         IEndpointMessage;
 
-/// <inheritdoc cref="RecordSlaacCommand"/>
+/// <inheritdoc cref="Commands.RecordSlaacCommand"/>
 public sealed record RecordSlaac(NetworkId Network, EndpointId Endpoint, Sandbox Sandbox, SlaacAddresses? Addresses)
     : AuditedNetworkRequest<EndpointState>(Network),
         IEndpointMessage;

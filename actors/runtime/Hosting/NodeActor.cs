@@ -2,6 +2,7 @@ using Akka.Actor.Setup;
 using Akka.Configuration;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Runtime.Clients;
 using IpvlanActors.Runtime.Clustering.Connection;
 using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Protocol;
@@ -41,7 +42,7 @@ public sealed record NodeMachine(
 
     public ProbeSettings Probe { get; init; } = ProbeSettings.Off;
 
-    /// <summary>Whether the cluster port accepts client commands. See <see cref="Clients.ClientApiActor"/>.</summary>
+    /// <summary>Whether the cluster port accepts client commands. See <see cref="ClientApiActor"/>.</summary>
     public bool ServesClients { get; init; }
 
     /// <summary>Returns the current cluster settings. Null if they never change.</summary>
@@ -160,7 +161,10 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
         cluster.Tell(
             new ClusterListeners(networks, routes, host)
             {
-                Commands = machine.ServesClients || machine.ClusterOptions is not null ? commands : null,
+                ClientApi =
+                    machine.ServesClients || machine.ClusterOptions is not null
+                        ? Props.Create<ClientApiActor>(node, commands)
+                        : null,
                 Catalogue = Context.Child(CatalogueName),
                 Directory = directory,
                 OwnEndpoints = ownEndpoints,

@@ -106,13 +106,13 @@ public static class Instruments
     /// <param name="span">
     /// The command's span, if traced. It becomes the exemplar that links the metric to a trace.
     /// </param>
-    public static void RecordCommand(INodeCommand command, string outcome, TimeSpan duration, Activity? span)
+    public static void RecordCommand(string command, string outcome, TimeSpan duration, Activity? span)
     {
         var current = Activity.Current;
         Activity.Current = span;
         CommandDuration.Record(
             duration.TotalSeconds,
-            new KeyValuePair<string, object?>(CommandTag, command.GetType().Name),
+            new KeyValuePair<string, object?>(CommandTag, command),
             new KeyValuePair<string, object?>(OutcomeTag, outcome)
         );
         Activity.Current = current;

@@ -10,7 +10,7 @@ namespace IpvlanActors.Runtime.Watching;
 /// <b>State</b> covers hosts, networks, blocks, endpoints, routes and the node, whether or not they are journaled
 /// locally. It starts with a full listing and then delivers only the latest value of each changed item.
 /// </remarks>
-public sealed record WatchCommand : INodeCommand<WatchReply>
+public sealed record WatchCommand : IRequest<WatchReply>
 {
     /// <summary>From the beginning of the journal.</summary>
     public const string Beginning = "0";
@@ -48,6 +48,14 @@ public sealed record WatchCommand : INodeCommand<WatchReply>
     public TimeSpan Wait { get; init; }
 
     public static TimeSpan MaxWait { get; } = TimeSpan.FromSeconds(30);
+
+    public Refusal? CheckLimits() =>
+        InputLimits.CheckLength(
+            ("event cursor", Events),
+            ("state cursor", State),
+            ("network", Network),
+            ("endpoint", Endpoint)
+        );
 }
 
 /// <param name="Events">All events that match the filter, in journal order.</param>

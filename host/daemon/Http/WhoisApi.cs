@@ -27,7 +27,10 @@ internal static class WhoisApi
         var (time, error) = TimeParameter.Parse("at", at, node);
         if (error is not null)
             return Problems.From(RefusalCodes.RequestInvalid, error);
-        var result = await WhoisSearch.Run(node.Context, new(text, time, limit ?? EndpointSearch.DefaultLimit));
+        var result = await node.Ask(
+            new WhoisCommand(new EndpointSearch(text, time, limit ?? EndpointSearch.DefaultLimit)),
+            NetworkApi.CommandTimeout
+        );
         return result.Match(
             found => Results.Json(ToReport(found), ContractJson.Default.WhoisReport),
             refused => Problems.From(refused)

@@ -88,12 +88,11 @@ public class WallTests
             ["Routes"],
             ["Endpoints"],
             ["Networks"],
-            ["Clients"],
             ["Clustering.Replication"],
             ["Clustering.Membership", "Clustering.Compatibility"],
             ["Clustering.Registry"],
             ["Clustering.Connection", "Clustering.Merge"],
-            ["Commands"],
+            ["Commands", "Clients"],
             ["Hosting"],
         ];
         var sources = Path.Combine(Repository.Root, "actors", "runtime");

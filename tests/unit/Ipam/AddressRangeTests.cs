@@ -61,7 +61,7 @@ public sealed class AddressRangeTests
         await using var host = new TestHost();
         var node = await host.Start();
         var create = TestNode.BuildCreate("lan", "10.1.0.0/24", ("parent", "eth0"));
-        await node.AssertSuccess<IpvlanActors.Runtime.NetworkReply>(
+        await node.AssertSuccess<NetworkReply>(
             create with
             {
                 Request = create.Request with { Ranges = ["10.1.0.62-10.1.0.64"] },

@@ -5,7 +5,7 @@ using System.Runtime.CompilerServices;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.Commands;
+using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
@@ -47,12 +47,12 @@ public class CommandLimitsTests
             instance,
             propertyInfo.PropertyType == typeof(string) ? text : (object)ImmutableArray.Create(text)
         );
-        Assert.Contains($"{Huge} characters", CommandLimits.Check(instance)?.Text, StringComparison.Ordinal);
+        Assert.Contains($"{Huge} characters", CheckLimits(instance)?.Text, StringComparison.Ordinal);
 
         if (propertyInfo.PropertyType == typeof(string))
             return;
         propertyInfo.SetValue(instance, ImmutableArray.CreateRange(Enumerable.Repeat("10.0.0.0/8", Huge)));
-        Assert.Contains($"{Huge} exceeds the limit", CommandLimits.Check(instance)?.Text, StringComparison.Ordinal);
+        Assert.Contains($"{Huge} exceeds the limit", CheckLimits(instance)?.Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -91,7 +91,7 @@ public class CommandLimitsTests
         ];
         Assert.All(large, l =>
         {
-            var refusal = CommandLimits.Check(new CreateNetworkCommand(l));
+            var refusal = CheckLimits(new CreateNetworkCommand(l));
             Domains.Refused(
                 RefusalCodes.RequestInvalid,
                 refusal,
@@ -99,12 +99,10 @@ public class CommandLimitsTests
                 "Split it into several networks"
             );
             Assert.Single(NetworkSpecReader.Read(l).Refusals);
-            Assert.NotNull(
-                CommandLimits.Check(TestNode.BuildJoin("n", "c") with { Expected = new(l, CreateIfMissing: true) })
-            );
+            Assert.NotNull(CheckLimits(TestNode.BuildJoin("n", "c") with { Expected = new(l, CreateIfMissing: true) }));
         });
         var longName = new CreateNetworkCommand(network with { Name = new('n', Huge) });
-        Domains.Refused(RefusalCodes.NameInvalid, CommandLimits.Check(longName), $"{Huge} characters");
+        Domains.Refused(RefusalCodes.NameInvalid, CheckLimits(longName), $"{Huge} characters");
     }
 
     [Fact]
@@ -124,11 +122,17 @@ public class CommandLimitsTests
     }
 
     private static IEnumerable<Type> Commands() =>
-        typeof(INodeCommand).Assembly.GetTypes().Where(t => t.IsClass && typeof(INodeCommand).IsAssignableFrom(t));
+        typeof(INodeCommand)
+            .Assembly.GetTypes()
+            .Where(t => !t.IsAbstract && t.IsAssignableTo(typeof(INodeCommand)))
+            .Append(typeof(WatchCommand));
 
-    private static INodeCommand Empty(Type type)
+    private static Refusal? CheckLimits(object command) =>
+        command is WatchCommand watch ? watch.CheckLimits() : ((INodeCommand)command).CheckLimits();
+
+    private static object Empty(Type type)
     {
-        var command = (INodeCommand)RuntimeHelpers.GetUninitializedObject(type);
+        var command = RuntimeHelpers.GetUninitializedObject(type);
         if (command is CreateNetworkCommand)
             type.GetProperty(nameof(CreateNetworkCommand.Request))!.SetValue(command, Domains.Request());
         foreach (var list in type.GetProperties().Where(p => GetElementType(p) == typeof(string)))

@@ -54,10 +54,10 @@ public class FaultsTests()
             );
 
     [Fact]
-    public async Task A_command_without_a_handler_is_an_internal_error()
+    public async Task Exception_in_a_handler_is_an_internal_error()
     {
         await using var host = new TestHost();
-        var refusal = await (await host.Start()).AssertRefusedWithoutChanges(new UnhandledCommand());
+        var refusal = await (await host.Start()).AssertRefusedWithoutChanges(new FailingCommand());
         Assert.Equal(RefusalCodes.InternalError, refusal.Code);
         Assert.Contains("the command failed with an internal error", refusal.Text, StringComparison.Ordinal);
     }
@@ -71,5 +71,10 @@ public class FaultsTests()
         Assert.False(FailureReplies.IsNotStarted(FailureReplies.Interrupted));
     }
 
-    private sealed record UnhandledCommand : INodeCommand;
+    private sealed record FailingCommand() : AdminCommand<Done>(CommandQueue.Endpoints)
+    {
+        public override Refusal? CheckLimits() => null;
+
+        public override Task<Result<Done>> Handle(CommandContext context) => throw new InvalidCastException();
+    }
 }

@@ -14,7 +14,6 @@ using IpvlanActors.Journal;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering.Connection;
 using IpvlanActors.Runtime.Clustering.Protocol;
-using IpvlanActors.Runtime.Commands;
 using IpvlanActors.Runtime.Hosting;
 using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.Networks;
@@ -121,7 +120,7 @@ internal sealed class TestNode
         await _system.Terminate().WaitAsync(WaitTimeout);
     }
 
-    public Task<object> Ask(INodeCommand command) => Commands.Ask<object>(command, WaitTimeout);
+    public Task<object> Ask(object command) => Commands.Ask<object>(command, WaitTimeout);
 
     public async Task<NetworkId> Create(string name, string subnet, params (string Key, string Value)[] options) =>
         (await AssertSuccess<NetworkReply>(BuildCreate(name, subnet, options))).Network;
@@ -150,7 +149,7 @@ internal sealed class TestNode
         string? ip = null
     ) => new(network, container, name ?? container, ip, null, Interface);
 
-    public async Task<T> AssertSuccess<T>(INodeCommand command) =>
+    public async Task<T> AssertSuccess<T>(object command) =>
         await Ask(command) switch
         {
             T reply => reply,
@@ -163,7 +162,7 @@ internal sealed class TestNode
     /// <summary>
     /// Asserts that the command is refused for exactly one reason and changes neither journal nor kernel.
     /// </summary>
-    public async Task<Refusal> AssertRefusedWithoutChanges(INodeCommand command)
+    public async Task<Refusal> AssertRefusedWithoutChanges(object command)
     {
         var (kernel, events) = (_host.Kernel.ToString(), View.Events);
         var refusal = await AssertRefused(command);
@@ -172,7 +171,7 @@ internal sealed class TestNode
         return refusal;
     }
 
-    public async Task<Refusal> AssertRefused(INodeCommand command) =>
+    public async Task<Refusal> AssertRefused(object command) =>
         Assert.Single(Assert.IsType<Refused>(await Ask(command)).Reasons);
 
     /// <summary>Runs a reconciler pass that scans every container and returns its report.</summary>

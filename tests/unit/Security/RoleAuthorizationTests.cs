@@ -8,9 +8,8 @@ using IpvlanActors.Client;
 using IpvlanActors.Client.Security;
 using IpvlanActors.Daemon.Security;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.Commands;
-using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Tests.Unit.Http;
 using IpvlanActors.Tests.Unit.Runtime;
 using Microsoft.AspNetCore.Routing;
@@ -44,7 +43,7 @@ public sealed class RoleAuthorizationTests : IAsyncLifetime
         new(Reader, "GET /v1/directory/hosts"),
         new(Reader, "GET /v1/endpoints"),
         new(Reader, "GET /v1/endpoints/{name}", null, Ask.Endpoint),
-        new(Reader, "GET /v1/events", new WatchCommand(), Ask.Follow),
+        new(Reader, "GET /v1/events", null, Ask.Follow),
         new(Reader, "GET /v1/journal"),
         new(Reader, "GET /v1/journal/{id}"),
         new(Reader, "GET /v1/journal/{id}/state"),
@@ -54,12 +53,10 @@ public sealed class RoleAuthorizationTests : IAsyncLifetime
         new(Reader, "GET /v1/routes"),
         new(Reader, "GET /v1/status"),
         new(Reader, "GET /v1/version"),
-        new(Reader, "GET /v1/whois", null, Ask.Whois),
-        new(Reader, null, new CheckNetworkCommand(Name, null)),
-        new(Reader, null, new CheckEndpointCommand(Name, Name)),
+        new(Reader, "GET /v1/whois", new WhoisCommand(new EndpointSearch(Name, null, 1)), Ask.Whois),
         new(Reader, null, new ListNetworkHostsCommand(Name), Ask.NetworkHosts),
-        new(Client, "POST /v1/networks/{name}/check"),
-        new(Client, "POST /v1/endpoints/{name}/check"),
+        new(Client, "POST /v1/networks/{name}/check", new CheckNetworkCommand(Name, null)),
+        new(Client, "POST /v1/endpoints/{name}/check", new CheckEndpointCommand(Name, Name)),
         new(Client, "POST /v1/networks", TestNode.BuildCreate(Name, "10.1.0.0/24"), Ask.CreateNetwork),
         new(Client, "PATCH /v1/networks/{name}", new UpdateNetworkCommand(Name, new()), Ask.UpdateNetwork),
         new(Client, "POST /v1/apply", new ApplyNetworksCommand(new([])), Ask.ApplyNetworks),
@@ -125,15 +122,13 @@ public sealed class RoleAuthorizationTests : IAsyncLifetime
             .Assembly.GetTypes()
             .Where(t => !t.IsAbstract && t.IsAssignableTo(typeof(INodeCommand)))
             .Where(t => Table.All(r => r.Command?.GetType() != t))
-            .Append(typeof(FutureCommand))
             .Select(t => new Row(Admin, null, (INodeCommand)RuntimeHelpers.GetUninitializedObject(t)));
-        var authorizer = new CommandAuthorizer(_host.Host.ReadModels);
         foreach (var row in Table.Where(r => r.Command is not null).Concat(unlisted))
         {
             foreach (var role in Enum.GetValues<CallerRole>())
             {
                 var (caller, command) = (new Principal("caller") { Role = role }, row.Command!);
-                var refusal = authorizer.Check(command, caller);
+                var refusal = command.Authorize(caller, _host.Host.ReadModels);
                 Assert.True((refusal is null) == (role >= row.Required), $"{role}: {command.GetType().Name}");
                 var request = new CommandEnvelope(command, default) { Principal = caller };
                 if (refusal is not null)
@@ -145,6 +140,15 @@ public sealed class RoleAuthorizationTests : IAsyncLifetime
                 }
             }
         }
+    }
+
+    [Fact]
+    public void Checks_are_allowed_for_networks_that_the_caller_may_not_change()
+    {
+        var (caller, models) = (new Principal("caller") { Networks = ["other"] }, _host.Host.ReadModels);
+        Assert.Null(new CheckNetworkCommand(Name, null).Authorize(caller, models));
+        Assert.Null(new CheckEndpointCommand(Name, Name).Authorize(caller, models));
+        Assert.Equal(RefusalCodes.Forbidden, new RemoveNetworkCommand(Name).Authorize(caller, models)?.Code);
     }
 
     [Fact]
@@ -259,6 +263,4 @@ public sealed class RoleAuthorizationTests : IAsyncLifetime
             : SecuredHost.Authority.IssueForRole(role, "caller", networks).Certificate;
 
     private sealed record Row(CallerRole Required, string? Route, INodeCommand? Command = null, Ask Request = Ask.None);
-
-    private sealed record FutureCommand : INodeCommand;
 }

@@ -126,11 +126,7 @@ public sealed class WireTests() : TestKit(Quiet.WithFallback(IpvlanClient.Config
         Assert.Equal("not-ready", Assert.Single(FromWire.Reasons(new())).Code);
         Assert.Equal(
             "eth0",
-            Assert
-                .IsType<IpvlanActors.Runtime.JoinEndpointCommand>(
-                    ClientCommands.FromProto(new Wire.Request { JoinEndpoint = new() })
-                )
-                .Interface
+            Assert.IsType<JoinEndpointCommand>(ToCommand(new Wire.Request { JoinEndpoint = new() })).Interface
         );
     }
 
@@ -166,6 +162,8 @@ public sealed class WireTests() : TestKit(Quiet.WithFallback(IpvlanClient.Config
             .Sample(AssertReadsOrRejects, iter: 5_000);
     }
 
+    private static INodeCommand? ToCommand(Wire.Request request) => ClientCommands.Find(request)?.Read(request);
+
     private void AssertReadsOrRejects(string manifest, byte[] bytes)
     {
         switch (Serializer().FromBinary(bytes, manifest))
@@ -174,7 +172,7 @@ public sealed class WireTests() : TestKit(Quiet.WithFallback(IpvlanClient.Config
                 Assert.InRange(ClientCommands.FromProto(request.Follow).Limit, 1, 100);
                 break;
             case Wire.Request request:
-                _ = ClientCommands.FromProto(request);
+                _ = ToCommand(request);
                 break;
             case Wire.Reply reply:
                 _ = reply.News is null ? null : FromWire.News(reply.News, new());

@@ -102,7 +102,7 @@ internal sealed class ClusterConnectionStarter(
         var next = MembershipSettings.WithoutAkkaSeeds(placement.Apply(baseConfig), _joinTarget);
         _joinTarget = null;
         node.ReadModels.HasSeeds = !MembershipSettings.From(next).IsSingle;
-        var active = options().ServesClients ? listeners : listeners with { Commands = null };
+        var active = options().ServesClients ? listeners : listeners with { ClientApi = null };
         connection.Open(() => ClusterSystem.Start(next, setup(), node, supervisor, active));
     }
 }

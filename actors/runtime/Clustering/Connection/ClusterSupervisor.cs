@@ -161,7 +161,7 @@ public sealed class ClusterSupervisor(
         _database = database is null ? null : new(database, node, _status, Self, Timers);
         _placement = new(node, _connection, listeners.Host, MembershipSettings.HasSharedRegistry(config));
         _promotions = new(node, _connection, _placement, listeners.Host, Self);
-        var current = options ?? (() => new(config, listeners.Commands is not null));
+        var current = options ?? (() => new(config, listeners.ClientApi is not null));
         _starter = new(node, current, setup, _database, _connection, _placement, listeners, Self, _log);
         _mergeJournal = new(node, listeners);
         _otherClusters = new(

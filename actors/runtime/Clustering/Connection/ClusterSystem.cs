@@ -6,7 +6,6 @@ using Akka.Configuration;
 using IpvlanActors.Client.Messages;
 using IpvlanActors.Client.Remoting;
 using IpvlanActors.Domain.Feeds;
-using IpvlanActors.Runtime.Clients;
 using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Clustering.Registry;
@@ -66,14 +65,8 @@ internal sealed record ClusterSystem(
         system.EventStream.Subscribe(supervisor, typeof(RosterChanged));
         if (Cluster.Get(system).SelfRoles.Contains(MemberRoles.Registry))
             StartRegistry(system, node, feeds);
-        if (host.Commands is { } commands)
-        {
-            ClusterClientReceptionist
-                .Get(system)
-                .RegisterService(
-                    system.ActorOf(Props.Create<ClientApiActor>(node, commands), ClientProtocol.ActorName)
-                );
-        }
+        if (host.ClientApi is { } clientApi)
+            ClusterClientReceptionist.Get(system).RegisterService(system.ActorOf(clientApi, ClientProtocol.ActorName));
 
         var membership = system.ActorOf(
             Props.Create<MembershipActor>(node, supervisor, host.Host, uplink),

@@ -5,8 +5,8 @@ namespace IpvlanActors.Runtime.Clustering.Protocol;
 /// <summary>The actors in the host system that receive cluster messages.</summary>
 public sealed record ClusterListeners(IActorRef Networks, IActorRef Routes, IActorRef Host)
 {
-    /// <summary>Handles requests from cluster client services. Null if they are not allowed.</summary>
-    public IActorRef? Commands { get; init; }
+    /// <summary>Creates the actor that serves the .NET client. Null if clients are not allowed.</summary>
+    public Props? ClientApi { get; init; }
 
     /// <summary>The actor that caches the registry's state on disk for the next start.</summary>
     public IActorRef Catalogue { get; init; } = ActorRefs.Nobody;

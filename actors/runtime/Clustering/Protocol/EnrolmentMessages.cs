@@ -20,6 +20,3 @@ public sealed record JoinTokenList(ImmutableArray<JoinTokenCreated> Tokens) : IC
 
     public override int GetHashCode() => Tokens.Length;
 }
-
-/// <summary>Sends an enrolment request to the registry.</summary>
-public sealed record EnrolmentCommand(IEnrolmentRequest Request) : INodeCommand<JoinTokenList>;

@@ -180,7 +180,7 @@ internal sealed class UplinkActor(
         _log.Info("attached to the cluster as an agent");
 
         // The receptionist refers clients only to the members that it knows, and Akka reports none to an agent.
-        if (host.Commands is not null)
+        if (host.ClientApi is not null)
         {
             ClusterClientReceptionist
                 .Get(Context.System)

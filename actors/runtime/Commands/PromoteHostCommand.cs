@@ -3,6 +3,18 @@ using IpvlanActors.Runtime.Clustering.Connection;
 
 namespace IpvlanActors.Runtime.Commands;
 
+/// <summary>Moves the registry to this host.</summary>
+public sealed record PromoteHostCommand() : AdminCommand<PromotedReply>(CommandQueue.None)
+{
+    public override Refusal? CheckLimits() => null;
+
+    public override Task<Result<PromotedReply>> Handle(CommandContext context) =>
+        new PromoteHandler(context.Node, context.Services.Registry).Handle();
+}
+
+/// <param name="WaitingFor">Absent hosts that must return or be removed before the registry accepts changes.</param>
+public sealed record PromotedReply(string Host, ImmutableArray<string> WaitingFor);
+
 /// <summary>
 /// Moves the cluster's registry to this host. Returns once the registry is ready, or is blocked by an unreachable host.
 /// </summary>

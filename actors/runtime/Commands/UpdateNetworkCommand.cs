@@ -1,14 +1,77 @@
+using System.Runtime.CompilerServices;
 using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Runtime.Clients;
 using IpvlanActors.Runtime.Clustering.Protocol;
-using IpvlanActors.Runtime.Networks;
+using Wire = IpvlanActors.Client.Wire;
 
 namespace IpvlanActors.Runtime.Commands;
+
+/// <summary>
+/// Changes a network in place. Replies once the registry has journaled the change and this host has applied it. The
+/// other hosts follow, including those that are down.
+/// </summary>
+/// <param name="Network">A name, an ID or a unique ID prefix.</param>
+public sealed record UpdateNetworkCommand(string Network, NetworkChange Change)
+    : ClientCommand<NetworkUpdatedReply>(CommandQueue.Networks)
+{
+    /// <summary>Whether to run every check, including those on other hosts, without changing anything.</summary>
+    public bool IsDryRun { get; init; }
+
+    /// <summary>The revision that the network must have, or null for any.</summary>
+    public long? ExpectedRevision { get; init; }
+
+    protected override Result<string>? GetTargetNetwork(ReadModels models) => ResolveNetwork(Network, models);
+
+    public override Refusal? CheckLimits() =>
+        InputLimits.CheckLength(("network", Network))
+        ?? NetworkSpecReader.CheckLimits(Change.Definition ?? Change.Add)
+        ?? NetworkSpecReader.CheckLimits(new() { Name = Network, Subnets = [.. Change.Removals] });
+
+    public override Task<Result<NetworkUpdatedReply>> Handle(CommandContext context) =>
+        context.NetworkUpdates.Handle(this);
+
+    [ModuleInitializer]
+    internal static void ServeClients() =>
+        ClientCommands.Add(
+            Wire.Request.AskOneofCase.UpdateNetwork,
+            request => FromProto(request.UpdateNetwork, ClientCommands.FromProto(request.UpdateNetwork.Add ?? new())),
+            ClientUpdates.ToProto
+        );
+
+    /// <param name="add">The values to add, and the reference to the network as the name.</param>
+    private static UpdateNetworkCommand FromProto(Wire.UpdateNetwork update, NetworkRequest add) =>
+        new(
+            add.Name,
+            new()
+            {
+                Add = add,
+                RemoveSubnets = [.. update.RemoveSubnets],
+                RemoveRanges = [.. update.RemoveIpRanges],
+                RemoveAuxAddresses = [.. update.RemoveAuxAddresses],
+                RemoveOptions = [.. update.RemoveOptions],
+                RemoveLabels = [.. update.RemoveLabels],
+            }
+        )
+        {
+            IsDryRun = update.DryRun,
+            ExpectedRevision = update.HasRevision ? update.Revision : null,
+        };
+}
+
+/// <param name="Changes">The differences. Empty if the network already matched.</param>
+public sealed record NetworkUpdatedReply(NetworkId Network, string Name, ImmutableArray<SpecChange> Changes)
+{
+    /// <summary>The network's revision afterwards.</summary>
+    public long Revision { get; init; }
+
+    public ImmutableArray<string> Warnings { get; init; } = [];
+}
 
 /// <summary>
 /// Updates a network: this host computes and checks the next revision, the registry journals it, and this host waits
 /// until it has applied it.
 /// </summary>
-internal sealed class UpdateNetworkHandler(NodeContext node, NetworkServices services, CommandBackend backend)
+internal sealed class UpdateNetworkHandler(CommandContext context)
 {
     private static readonly TimeSpan CatalogueTimeout = TimeSpan.FromSeconds(10);
 
@@ -17,14 +80,14 @@ internal sealed class UpdateNetworkHandler(NodeContext node, NetworkServices ser
 
     public async Task<Result<NetworkUpdatedReply>> Handle(UpdateNetworkCommand command)
     {
-        var (id, notFound) = ReferenceResolver.ResolveNetwork(command.Network, node.ReadModels);
+        var (id, notFound) = ReferenceResolver.ResolveNetwork(command.Network, context.Models);
         return notFound ?? await _updates.Run(id, () => Update(id, command));
     }
 
     private async Task<Result<NetworkUpdatedReply>> Update(NetworkId id, UpdateNetworkCommand command)
     {
-        var catalogue = node.ReadModels.Catalogue.Current;
-        if ((catalogue.Networks.GetValueOrDefault(id)?.Spec ?? node.ReadModels.GetSpec(id)) is not { } current)
+        var catalogue = context.Models.Catalogue.Current;
+        if ((catalogue.Networks.GetValueOrDefault(id)?.Spec ?? context.Models.GetSpec(id)) is not { } current)
             return new Refusal(RefusalCodes.NetworkUnknown, $"network {command.Network} has been removed.");
         if (command.ExpectedRevision is { } expected && expected != current.Revision)
         {
@@ -42,7 +105,7 @@ internal sealed class UpdateNetworkHandler(NodeContext node, NetworkServices ser
             Revision = current.Revision,
             Warnings =
             [
-                .. NetworkHostsHandler.GetWarnings(id, next, node),
+                .. ListNetworkHostsCommand.GetWarnings(id, next, context.Node),
                 .. WarnAboutOtherHosts(current, next),
                 .. WarnAboutDocker(id, current, next),
             ],
@@ -52,9 +115,7 @@ internal sealed class UpdateNetworkHandler(NodeContext node, NetworkServices ser
         if ((CheckRegistryVersion() ?? await CheckThisHost(id, current, next)) is { } refusal)
             return ExplainNatChange(refusal, current, next);
 
-        var granted = await backend.AskRegistry(
-            new UpdateNetworkRequest(node.Now(Principal.Current.Name), id, next, command.IsDryRun)
-        );
+        var granted = await context.AskRegistry(new UpdateNetworkRequest(context.Now(), id, next, command.IsDryRun));
         if (granted.Refused is { } refused)
             return new Refused([.. refused.Reasons.Select(r => ExplainNatChange(r, current, next))]);
         return command.IsDryRun ? reply : await ApplyHere(granted.Value with { Network = id }, reply);
@@ -75,8 +136,8 @@ internal sealed class UpdateNetworkHandler(NodeContext node, NetworkServices ser
     }
 
     private IEnumerable<string> WarnAboutOtherHosts(NetworkSpec current, NetworkSpec next) =>
-        node.ReadModels.Catalogue.Current.Hosts.Any(h =>
-            h.Key != node.Host && UpdateImpact.ChangesParent(current, next, h.Value.Name)
+        context.Models.Catalogue.Current.Hosts.Any(h =>
+            h.Key != context.Node.Host && UpdateImpact.ChangesParent(current, next, h.Value.Name)
         )
             ? [$"other hosts check their new parent when they apply it. See 'ipvlanctl network inspect {next.Name}'."]
             : [];
@@ -85,13 +146,13 @@ internal sealed class UpdateNetworkHandler(NodeContext node, NetworkServices ser
         current
             .Subnets.Select(s => s.Prefix)
             .Except(next.Subnets.Select(s => s.Prefix))
-            .Where(_ => node.View.Current.Networks.GetValueOrDefault(id)?.Binding is not null)
+            .Where(_ => context.Models.View.Current.Networks.GetValueOrDefault(id)?.Binding is not null)
             .Select(subnet =>
                 $"a Docker network that lists subnet {subnet} cannot start containers any more. Re-create it."
             );
 
     private Refusal? CheckRegistryVersion() =>
-        node.ReadModels.Catalogue.Current is { Version: > 0, RecordsRemovals: false }
+        context.Models.Catalogue.Current is { Version: > 0, RecordsRemovals: false }
             ? new(
                 RefusalCodes.ConfigurationInvalid,
                 "cannot update a network: the registry's host runs ipvland 0.9 or older. Upgrade every host."
@@ -101,27 +162,32 @@ internal sealed class UpdateNetworkHandler(NodeContext node, NetworkServices ser
     /// <summary>Checks the parent and subnets, unless an unrelated problem keeps the network unattached.</summary>
     private async Task<Refusal?> CheckThisHost(NetworkId id, NetworkSpec current, NetworkSpec next)
     {
-        var view = node.View.Current;
-        if (!view.Networks.ContainsKey(id) && !UpdateImpact.ChangesParent(current, next, node.HostName))
+        var view = context.Models.View.Current;
+        if (!view.Networks.ContainsKey(id) && !UpdateImpact.ChangesParent(current, next, context.Node.HostName))
             return null;
-        var (auto, kernel) = (services.GetAutoParent(next, node.HostName), await services.Netlink.GetLinks());
-        var (parent, refusal) = AttachRules.Check(id, next, node.HostName, auto, view, kernel);
+        var (auto, kernel) = (
+            context.Services.GetAutoParent(next, context.Node.HostName),
+            await context.Kernel.GetLinks()
+        );
+        var (parent, refusal) = AttachRules.Check(id, next, context.Node.HostName, auto, view, kernel);
         var changesUse =
             (current.Mode, current.Flag) != (next.Mode, next.Flag)
-            || UpdateImpact.ChangesParent(current, next, node.HostName);
-        return parent is not null && changesUse ? await ParentCheck.Run(services.Netlink, parent, next) : refusal;
+            || UpdateImpact.ChangesParent(current, next, context.Node.HostName);
+        return parent is not null && changesUse ? await ParentCheck.Run(context.Kernel, parent, next) : refusal;
     }
 
     /// <summary>The update stands even if this host cannot apply it, so a failure is only a warning.</summary>
     private async Task<NetworkUpdatedReply> ApplyHere(NetworkGranted granted, NetworkUpdatedReply reply)
     {
-        var models = node.ReadModels;
+        var models = context.Models;
         await models.WaitUntil(() => models.Catalogue.Current.Version >= granted.Version, CatalogueTimeout);
         reply = reply with { Revision = granted.Spec.Revision };
-        return await backend.Attach(granted) is { } failure
+        return await context.Attach(granted) is { } failure
             ? reply with
             {
-                Warnings = reply.Warnings.Add($"the network is not ready on host {node.HostName}: {failure.Text}"),
+                Warnings = reply.Warnings.Add(
+                    $"the network is not ready on host {context.Node.HostName}: {failure.Text}"
+                ),
             }
             : reply;
     }

@@ -1,19 +1,51 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Reconciling;
-using IpvlanActors.Runtime.Networks;
+using IpvlanActors.Runtime.Clients;
+using Wire = IpvlanActors.Client.Wire;
 
 namespace IpvlanActors.Runtime.Commands;
 
+/// <summary>
+/// Creates, updates and optionally removes networks to match a list. All steps are checked before the first one runs.
+/// If a step still fails, the refusal <c>apply-incomplete</c> lists the steps that took effect.
+/// </summary>
+/// <remarks>The reply is the plan that was carried out, or that a dry run would carry out.</remarks>
+public sealed record ApplyNetworksCommand(DesiredNetworks Desired, bool IsDryRun = false)
+    : ClientCommand<ApplyPlan>(CommandQueue.Networks)
+{
+    /// <summary>Returns null, because the handler authorizes the command of each step.</summary>
+    protected override Result<string>? GetTargetNetwork(ReadModels models) => null;
+
+    public override Refusal? CheckLimits() => Desired.CheckLimits();
+
+    public override Task<Result<ApplyPlan>> Handle(CommandContext context) =>
+        new ApplyNetworksHandler(context).Handle(this);
+
+    [ModuleInitializer]
+    internal static void ServeClients() =>
+        ClientCommands.Add(
+            Wire.Request.AskOneofCase.ApplyNetworks,
+            request => FromProto(request.ApplyNetworks),
+            (plan, request, _) => ClientApply.ToProto(plan, request.ApplyNetworks.DryRun)
+        );
+
+    private static ApplyNetworksCommand FromProto(Wire.ApplyNetworks request) =>
+        new(
+            new([.. request.Networks.Select(ClientCommands.FromProto)])
+            {
+                External = [.. request.External],
+                Project = request.Project.Length > 0 ? request.Project : DesiredNetworks.DefaultProject,
+                Prune = request.Prune,
+            },
+            request.DryRun
+        );
+}
+
 /// <summary>Plans an apply, checks every step against this host and the cluster, and then runs the steps.</summary>
-/// <param name="dispatch">Runs the command of one step, without authorizing it.</param>
-internal sealed class ApplyNetworksHandler(
-    NodeContext node,
-    NetworkServices services,
-    Func<INodeCommand, Task<Result>> dispatch,
-    ILoggingAdapter log
-)
+internal sealed class ApplyNetworksHandler(CommandContext context)
 {
     private const int MaxErrors = 100;
     private const int MaxListedEndpoints = 5;
@@ -23,12 +55,10 @@ internal sealed class ApplyNetworksHandler(
 
     private static readonly TimeSpan CatalogueTimeout = TimeSpan.FromSeconds(2);
 
-    private readonly CommandAuthorizer _authorizer = new(node.ReadModels);
-
     public async Task<Result<ApplyPlan>> Handle(ApplyNetworksCommand command)
     {
         var started = Stopwatch.GetTimestamp();
-        var (desired, models) = (command.Desired, node.ReadModels);
+        var (desired, models) = (command.Desired, context.Models);
         if (desired.Names.FirstOrDefault() is { } first)
         {
             if (ReferenceResolver.CheckCatalogueAvailable(first, models) is { } unavailable)
@@ -36,7 +66,7 @@ internal sealed class ApplyNetworksHandler(
         }
 
         var existing = ClusterNetworks.GetAll(models);
-        var plan = ApplyPlanner.Plan(desired, existing, node.Pools, () => NetworkId.From(Guid.NewGuid()));
+        var plan = ApplyPlanner.Plan(desired, existing, context.Node.Pools, () => NetworkId.From(Guid.NewGuid()));
         var forbidden = CheckRights(plan).ToList();
         List<Refusal> errors = [.. forbidden, .. plan.Errors, .. CheckRemovals(plan), .. await CheckHost(plan)];
         if (forbidden.Count == 0)
@@ -46,7 +76,9 @@ internal sealed class ApplyNetworksHandler(
         var warnings = plan
             .Steps.Where(step => step.Action != ApplyAction.Remove)
             .SelectMany(step =>
-                NetworkHostsHandler.GetWarnings(step.Network, step.Spec, node).Select(w => FormatWarning(step, w))
+                ListNetworkHostsCommand
+                    .GetWarnings(step.Network, step.Spec, context.Node)
+                    .Select(w => FormatWarning(step, w))
             )
             .ToList();
         if (!command.IsDryRun && await Execute([.. GetChanges(plan)], started, warnings) is { } failure)
@@ -73,7 +105,7 @@ internal sealed class ApplyNetworksHandler(
 
     private IEnumerable<Refusal> CheckRights(ApplyPlan plan) =>
         from step in GetChanges(plan)
-        let refusal = _authorizer.Check(ToCommand(step), Principal.Current)
+        let refusal = ToCommand(step).Authorize(Principal.Current, context.Models)
         where refusal is not null
         select ApplyPlan.ForNetwork(step.Spec.Name, refusal);
 
@@ -83,10 +115,12 @@ internal sealed class ApplyNetworksHandler(
         var removed = plan.Steps.Where(s => s.Action == ApplyAction.Remove).ToDictionary(s => s.Network);
         if (removed.Count == 0)
             yield break;
-        var (catalogue, directory) = (node.ReadModels.Catalogue.Current, node.ReadModels.Directory.Current);
-        var local = node.View.Current.Endpoints.Values.Select(e => DirectoryEntry.From(node.Host, e, ""));
+        var (catalogue, directory) = (context.Models.Catalogue.Current, context.Models.Directory.Current);
+        var local = context.Models.View.Current.Endpoints.Values.Select(e =>
+            DirectoryEntry.From(context.Node.Host, e, "")
+        );
         var endpoints = directory
-            .Hosts.Where(host => host != node.Host)
+            .Hosts.Where(host => host != context.Node.Host)
             .SelectMany(directory.GetEndpoints)
             .Concat(local)
             .Where(e => e.Name != HostEndpoint.Name && removed.ContainsKey(catalogue.GetKey(e.Network)));
@@ -108,7 +142,7 @@ internal sealed class ApplyNetworksHandler(
     /// <summary>Checks each network's parent and subnets on this host, taking earlier steps into account.</summary>
     private async Task<List<Refusal>> CheckHost(ApplyPlan plan)
     {
-        var (kernel, view) = (await services.Netlink.GetLinks(), node.View.Current);
+        var (kernel, view) = (await context.Kernel.GetLinks(), context.Models.View.Current);
         var errors = new List<Refusal>();
         foreach (var (action, id, spec) in GetChanges(plan))
         {
@@ -118,10 +152,10 @@ internal sealed class ApplyNetworksHandler(
                 continue;
             }
 
-            var auto = services.GetAutoParent(spec, node.HostName);
-            var (parent, refusal) = AttachRules.Check(id, spec, node.HostName, auto, view, kernel);
+            var auto = context.Services.GetAutoParent(spec, context.Node.HostName);
+            var (parent, refusal) = AttachRules.Check(id, spec, context.Node.HostName, auto, view, kernel);
             if (parent is not null && action == ApplyAction.Create)
-                refusal = await ParentCheck.Run(services.Netlink, parent, spec);
+                refusal = await ParentCheck.Run(context.Kernel, parent, spec);
             if (parent is not null && refusal is null)
                 view = view.With(id, HostNetworkDecider.Initial).WithAttaching(id, spec, parent);
             else if (action == ApplyAction.Create) // CheckUpdates reports the errors of updates.
@@ -159,7 +193,7 @@ internal sealed class ApplyNetworksHandler(
         }
 
         // Without this wait, an immediate second apply could still find the removed networks.
-        var models = node.ReadModels;
+        var models = context.Models;
         var removed = steps.Where(s => s.Action == ApplyAction.Remove).Select(s => s.Network).ToList();
         await models.WaitUntil(() => !removed.Any(models.Catalogue.Current.Networks.ContainsKey), CatalogueTimeout);
         return null;
@@ -171,14 +205,14 @@ internal sealed class ApplyNetworksHandler(
         ImmutableArray<Refusal> reasons;
         try
         {
-            var result = await dispatch(ToCommand(step, isDryRun));
+            var result = await ToCommand(step, isDryRun).Run(context);
             reasons = result.Refused?.Reasons ?? [];
             if (result.Message is NetworkUpdatedReply updated)
                 warnings.AddRange(updated.Warnings.Select(warning => FormatWarning(step, warning)));
         }
         catch (Exception e)
         {
-            reasons = [Faults.ToRefusal(log, e, Describe(step), isMutating: !isDryRun)];
+            reasons = [Faults.ToRefusal(context.Log, e, Describe(step), isMutating: !isDryRun)];
         }
 
         return [.. reasons.Select(reason => ApplyPlan.ForNetwork(step.Spec.Name, reason))];

@@ -2,22 +2,25 @@ using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.Commands;
 
-/// <summary>Restores a removed network from the registry's history.</summary>
-internal sealed class RecoverNetworkHandler(NodeContext node, CommandBackend backend)
+/// <summary>Restores a removed network.</summary>
+/// <param name="Network">Its name, its ID, or a unique prefix of the ID.</param>
+public sealed record RecoverNetworkCommand(string Network) : AdminCommand<NetworkReply>(CommandQueue.Endpoints)
 {
     private static readonly TimeSpan ReportTimeout = TimeSpan.FromSeconds(20);
 
-    public async Task<Result<NetworkReply>> Handle(RecoverNetworkCommand command)
+    public override Refusal? CheckLimits() => InputLimits.CheckLength(("network", Network));
+
+    public override async Task<Result<NetworkReply>> Handle(CommandContext context)
     {
-        var models = node.ReadModels;
-        var (removed, notFound) = ReferenceResolver.ResolveRemovedNetwork(command.Network, models.Catalogue.Current);
+        var models = context.Models;
+        var (removed, notFound) = ReferenceResolver.ResolveRemovedNetwork(Network, models.Catalogue.Current);
         if (removed is null)
             return notFound!;
-        if (CheckHostsReachable() is { } absent)
+        if (CheckHostsReachable(context.Node) is { } absent)
             return absent;
 
-        var granted = await backend.AskRegistry(
-            new RecoverNetworkRequest(node.Now(Principal.Current.Name), removed.Network, NetworkId.From(Guid.NewGuid()))
+        var granted = await context.AskRegistry(
+            new RecoverNetworkRequest(context.Now(), removed.Network, NetworkId.From(Guid.NewGuid()))
         );
         if (granted.Refused is { } refused)
             return refused;
@@ -36,7 +39,7 @@ internal sealed class RecoverNetworkHandler(NodeContext node, CommandBackend bac
     /// Returns an error if any host is down. Restoring a network suspends the registry until every host has sent its
     /// state.
     /// </summary>
-    private Refusal? CheckHostsReachable()
+    private static Refusal? CheckHostsReachable(NodeContext node)
     {
         var reachable = node
             .ReadModels.Cluster.Current.Members.Where(m => m.Reachable)

@@ -3,33 +3,36 @@ using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.Commands;
 
-/// <summary>Revokes certificates and tokens in the whole cluster, and allows them again.</summary>
-internal sealed class AccessHandler(NodeContext node, CommandBackend backend)
+/// <summary>
+/// Revokes or restores a credential holder's access on all hosts. Replies once this node enforces the change. The other
+/// hosts follow immediately.
+/// </summary>
+/// <param name="Holder">A name, or the hexadecimal SHA-256 hash of one certificate or token.</param>
+public sealed record ChangeAccessCommand(string Holder, bool IsRevoked) : AdminCommand<AccessReply>(CommandQueue.None)
 {
     private static readonly TimeSpan CatalogueTimeout = TimeSpan.FromSeconds(10);
 
-    public Task<Result<JoinTokenList>> Handle(EnrolmentCommand command) => backend.AskRegistry(command.Request);
+    public override Refusal? CheckLimits() => InputLimits.CheckLength(("holder", Holder));
 
-    public async Task<Result<AccessReply>> Handle(ChangeAccessCommand command)
+    public override async Task<Result<AccessReply>> Handle(CommandContext context)
     {
-        var holder = NormalizeHolder(command.Holder);
+        var holder = NormalizeHolder(Holder);
         if (holder.Length == 0 || holder.Any(char.IsWhiteSpace))
         {
-            return Refuse(
-                $"'{command.Holder}' is not a valid name or SHA-256 fingerprint. Specify the name in the certificate "
+            return new Refusal(
+                RefusalCodes.RequestInvalid,
+                $"'{Holder}' is not a valid name or SHA-256 fingerprint. Specify the name in the certificate "
                     + "or token, or the output of 'openssl x509 -fingerprint -sha256'."
             );
         }
 
-        if (command.IsRevoked && CheckCanBeUndone(holder) is { } irreversible)
+        if (IsRevoked && CheckCanBeUndone(holder, context.Node) is { } irreversible)
             return irreversible;
 
-        var changed = await backend.AskRegistry(
-            new ChangeAccessRequest(node.Now(Principal.Current.Name), holder, command.IsRevoked)
-        );
+        var changed = await context.AskRegistry(new ChangeAccessRequest(context.Now(), holder, IsRevoked));
         if (changed.Refused is { } refused)
             return refused;
-        var models = node.ReadModels;
+        var models = context.Models;
         return await models.WaitUntil(() => models.Catalogue.Current.Version >= changed.Value.Version, CatalogueTimeout)
             ? new AccessReply(holder)
             : new Refusal(
@@ -40,7 +43,7 @@ internal sealed class AccessHandler(NodeContext node, CommandBackend backend)
     }
 
     /// <summary>Checks names only. The registry also checks its certificate, but not before version 0.11.</summary>
-    private Refusal? CheckCanBeUndone(string holder)
+    private static Refusal? CheckCanBeUndone(string holder, NodeContext node)
     {
         var cluster = node.ReadModels.Cluster.Current;
         var registry =
@@ -67,6 +70,14 @@ internal sealed class AccessHandler(NodeContext node, CommandBackend backend)
             ? hex.ToLowerInvariant()
             : holder;
     }
+}
 
-    private static Refused Refuse(string reason) => new(new Refusal(RefusalCodes.RequestInvalid, reason));
+public sealed record AccessReply(string Holder);
+
+/// <summary>Sends a request about join tokens to the registry.</summary>
+public sealed record EnrolmentCommand(IEnrolmentRequest Request) : AdminCommand<JoinTokenList>(CommandQueue.None)
+{
+    public override Refusal? CheckLimits() => null;
+
+    public override Task<Result<JoinTokenList>> Handle(CommandContext context) => context.AskRegistry(Request);
 }

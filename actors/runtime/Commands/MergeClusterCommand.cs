@@ -6,6 +6,24 @@ using IpvlanActors.Runtime.Clustering.Merge;
 
 namespace IpvlanActors.Runtime.Commands;
 
+/// <summary>Merges this host's cluster into another one.</summary>
+/// <param name="Address">A host of the cluster to join, or null to join the cluster already discovered.</param>
+public sealed record MergeClusterCommand(string? Address = null, bool IsDryRun = false)
+    : AdminCommand<MergedReply>(CommandQueue.None)
+{
+    public override Refusal? CheckLimits() => InputLimits.CheckLength(("address", Address));
+
+    public override Task<Result<MergedReply>> Handle(CommandContext context) =>
+        new MergeHandler(context.Node, context.Services.Registry).Handle(this);
+}
+
+/// <param name="Hosts">Names of the joining hosts. Empty if the clusters were already merged.</param>
+public sealed record MergedReply(
+    ImmutableArray<string> Imported,
+    ImmutableArray<string> Unified,
+    ImmutableArray<string> Hosts
+);
+
 /// <summary>Previews a merge into another cluster, starts it, and waits until all reachable hosts have moved.</summary>
 internal sealed class MergeHandler(NodeContext node, IActorRef cluster)
 {

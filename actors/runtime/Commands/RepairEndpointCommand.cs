@@ -1,16 +1,23 @@
+using System.Runtime.CompilerServices;
+using IpvlanActors.Runtime.Clients;
 using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.Networks;
 using IpvlanActors.Runtime.Watching;
+using Wire = IpvlanActors.Client.Wire;
 
 namespace IpvlanActors.Runtime.Commands;
 
-/// <summary>Undoes changes to an endpoint's link inside its container, through one reconciliation.</summary>
-internal sealed class RepairEndpointHandler(NodeContext node, NetworkServices services, LinkDetails details)
+/// <summary>Restores the configuration of an endpoint's link, or re-creates the link if it is missing.</summary>
+public sealed record RepairEndpointCommand(string Endpoint) : ClientCommand<EndpointReply>(CommandQueue.Endpoints)
 {
-    public async Task<Result<EndpointReply>> Handle(RepairEndpointCommand command)
+    protected override Result<string>? GetTargetNetwork(ReadModels models) => ResolveEndpointNetwork(Endpoint, models);
+
+    public override Refusal? CheckLimits() => InputLimits.CheckLength(("endpoint", Endpoint));
+
+    public override async Task<Result<EndpointReply>> Handle(CommandContext context)
     {
-        var (endpoint, notFound) = ReferenceResolver.ResolveEndpoint(command.Endpoint, node.ReadModels);
+        var (endpoint, notFound) = ReferenceResolver.ResolveEndpoint(Endpoint, context.Models);
         if (endpoint is null)
             return notFound!;
         if (!endpoint.IsJoined)
@@ -22,14 +29,22 @@ internal sealed class RepairEndpointHandler(NodeContext node, NetworkServices se
             );
         }
 
-        if (endpoint.IsHandedOver && (await services.Netlink.Identify(endpoint.Sandbox!.Path)).Sandbox is null)
+        if (endpoint.IsHandedOver && (await context.Kernel.Identify(endpoint.Sandbox!.Path)).Sandbox is null)
             return NamespaceGone(endpoint);
-        var report = await services.Reconciler.Ask<KernelReport>(
+        var report = await context.Services.Reconciler.Ask<KernelReport>(
             new Reconcile(WithSandboxes: true) { Repairs = [endpoint.Endpoint] },
             NetworkServices.KernelTimeout
         );
-        return GetFailure(endpoint, report) is { } failure ? failure : await details.AddTo(new(endpoint));
+        return GetFailure(endpoint, report) is { } failure ? failure : await context.Links.AddTo(new(endpoint));
     }
+
+    [ModuleInitializer]
+    internal static void ServeClients() =>
+        ClientCommands.Add(
+            Wire.Request.AskOneofCase.RepairEndpoint,
+            request => new RepairEndpointCommand(request.RepairEndpoint.Endpoint),
+            (reply, _, models) => ClientReplies.ToProto(reply, models)
+        );
 
     private static Refusal? GetFailure(EndpointState endpoint, KernelReport report)
     {

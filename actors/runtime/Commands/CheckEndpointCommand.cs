@@ -1,40 +1,43 @@
 using IpvlanActors.Domain.Reconciling;
-using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.Commands;
 
 /// <summary>
-/// Checks that the kernel has the link of an endpoint, with its addresses and routes. Changes nothing.
+/// Checks that an endpoint is joined and fully configured in the kernel, without repairing it. The reply is
+/// <see cref="EndpointReply"/>, or a refusal if anything is missing.
 /// </summary>
-internal sealed class CheckEndpointHandler(
-    NodeContext node,
-    NetlinkWorkerPool kernel,
-    ExpectedNetworks expected,
-    LinkDetails details
-)
+/// <param name="Network">The network to search for the endpoint.</param>
+public sealed record CheckEndpointCommand(string Endpoint, string Network)
+    : ClientCommand<EndpointReply>(CommandQueue.Endpoints, IsMutating: false)
 {
-    public async Task<Result<EndpointReply>> Handle(CheckEndpointCommand command)
+    /// <summary>The expected network configuration, or null to accept any.</summary>
+    public ExpectedNetwork? Expected { get; init; }
+
+    /// <summary>Returns null, because a check changes no network.</summary>
+    protected override Result<string>? GetTargetNetwork(ReadModels models) => null;
+
+    public override Refusal? CheckLimits() =>
+        InputLimits.CheckLength(("endpoint", Endpoint), ("network", Network)) ?? Expected?.CheckLimits();
+
+    public override async Task<Result<EndpointReply>> Handle(CommandContext context)
     {
-        var (endpoint, notFound) = ReferenceResolver.ResolveEndpoint(
-            command.Endpoint,
-            command.Network,
-            node.ReadModels
-        );
+        var command = context.Cni.Translate(this);
+        var (endpoint, notFound) = ReferenceResolver.ResolveEndpoint(command.Endpoint, command.Network, context.Models);
         if (endpoint is null)
             return notFound!;
         if (
             command.Expected is { } expectedNetwork
-            && expected.Find(command.Network) is { } spec
-            && expected.Compare(expectedNetwork, spec) is { } mismatch
+            && context.ExpectedNetworks.Find(command.Network) is { } spec
+            && context.ExpectedNetworks.Compare(expectedNetwork, spec) is { } mismatch
         )
         {
             return mismatch;
         }
 
-        if (DesiredKernel.GetSlave(endpoint, node.View.Current) is not { } link)
+        if (DesiredKernel.GetSlave(endpoint, context.Models.View.Current) is not { } link)
             return NoLinkRefusal(endpoint);
-        var observed = await kernel.Observe([link.Sandbox]);
-        return CheckLink(link, observed) is { } missing ? missing : await details.AddTo(new(endpoint));
+        var observed = await context.Kernel.Observe([link.Sandbox]);
+        return CheckLink(link, observed) is { } missing ? missing : await context.Links.AddTo(new(endpoint));
     }
 
     private static Refusal NoLinkRefusal(EndpointState endpoint)

@@ -1,0 +1,120 @@
+using System.Diagnostics;
+using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Endpoints;
+using IpvlanActors.Runtime.Kernel;
+using IpvlanActors.Runtime.Networks;
+using IpvlanActors.Runtime.Networks.Lan;
+
+namespace IpvlanActors.Runtime.Commands;
+
+/// <summary>
+/// Gives a handler access to the node and to the state that concurrent commands share. Each command receives a copy
+/// with its own <see cref="Trace"/> and <see cref="Cancellation"/>.
+/// </summary>
+public sealed record CommandContext
+{
+    /// <summary>Shorter than the client timeouts, so that clients always receive a response.</summary>
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(50);
+
+    private readonly IActorRef _networks;
+
+    /// <param name="getHostPrefixes">Routes and name servers that a default subnet must not overlap.</param>
+    internal CommandContext(
+        NodeContext node,
+        NetworkServices services,
+        IActorRef networks,
+        Func<ImmutableArray<Prefix>> getHostPrefixes,
+        ILoggingAdapter log
+    )
+    {
+        (Node, Services, _networks, Log) = (node, services, networks, log);
+        Links = new(node, Kernel);
+        Ports = new(node, Kernel);
+        AddedAddresses = new(node, Kernel);
+        DefaultSubnets = new(node, Kernel, getHostPrefixes);
+        NetworkCreation = new(this);
+        NetworkUpdates = new(this);
+        SharedNetworks = new(this);
+        ExpectedNetworks = new(node, NetworkCreation);
+        Cni = new(this, new CniNetworks(this));
+        Joins = new(this);
+    }
+
+    /// <summary>The parent of the spans that the command starts.</summary>
+    public ActivityContext Trace { get; init; }
+
+    /// <inheritdoc cref="CommandEnvelope.Cancellation"/>
+    public CancellationToken Cancellation { get; init; }
+
+    internal NodeContext Node { get; }
+    internal NetworkServices Services { get; }
+    internal ILoggingAdapter Log { get; }
+    internal ReadModels Models => Node.ReadModels;
+    internal NetlinkWorkerPool Kernel => Services.Netlink;
+
+    internal ActiveIdempotencyKeys Keys { get; } = new();
+    internal LinkDetails Links { get; }
+    internal PortAdmission Ports { get; }
+    internal AddedAddresses AddedAddresses { get; }
+    internal DefaultSubnets DefaultSubnets { get; }
+    internal CreateNetworkHandler NetworkCreation { get; }
+    internal UpdateNetworkHandler NetworkUpdates { get; }
+    internal SharedNetworks SharedNetworks { get; }
+    internal ExpectedNetworks ExpectedNetworks { get; }
+    internal CniRequests Cni { get; }
+    internal JoinEndpointHandler Joins { get; }
+
+    /// <summary>Returns the stamp for a change by the current caller.</summary>
+    internal Stamp Now() => Node.Now(Principal.Current.Name);
+
+    /// <summary>Returns the name of a network, or null if it is not attached to this host.</summary>
+    internal string? GetLocalName(NetworkId id) => Node.View.Current.Networks.GetValueOrDefault(id)?.Spec?.Name;
+
+    internal EndpointState? FindEndpoint(EndpointId id) => Node.View.Current.Endpoints.GetValueOrDefault(id);
+
+    internal static Refusal EndpointNotFound(EndpointId id) =>
+        new(
+            RefusalCodes.EndpointUnknown,
+            $"endpoint {id.Short} not found on this host: it was removed, or never created."
+        );
+
+    /// <summary>Sends a request to one local network on behalf of the current caller.</summary>
+    internal Task<Result<T>> AskNetwork<T>(AuditedNetworkRequest<T> request)
+        where T : notnull => Ask(_networks, request with { Caller = Principal.Current.Name });
+
+    internal async Task<Result<EndpointReply>> AskEndpoint(AuditedNetworkRequest<EndpointState> request) =>
+        (await AskNetwork(request)).Map(endpoint => new EndpointReply(endpoint));
+
+    /// <summary>Sends a request to the network of a local endpoint.</summary>
+    internal async Task<Result<EndpointReply>> AskEndpoint(
+        EndpointId id,
+        Func<NetworkId, AuditedNetworkRequest<EndpointState>> createRequest
+    ) => FindEndpoint(id) is { } endpoint ? await AskEndpoint(createRequest(endpoint.Network)) : EndpointNotFound(id);
+
+    internal Task<Result<T>> AskRegistry<T>(IRegistryRequest<T> request)
+        where T : IClusterMessage => Ask(Services.Registry, request);
+
+    internal Task<Result<Done>> DetachAll() => Ask(_networks, new LeaveAll());
+
+    /// <summary>Sets up a cluster network on this host. Returns the error, or null on success.</summary>
+    internal async Task<Refusal?> Attach(NetworkGranted network) =>
+        (await _networks.Ask<AttachResult>(network, Timeout)).Refusal;
+
+    internal Task Detach(NetworkId network) => _networks.Ask<DetachResult>(new Detach(network), Timeout);
+
+    /// <summary>Sends a request, and replaces the host IDs in its refusal with host names.</summary>
+    private async Task<Result<T>> Ask<T>(IActorRef actor, IRequest<T> request)
+        where T : notnull
+    {
+        var result = await actor.Request(request, Timeout);
+        return result.Refusal is { } refusal ? WithHostNames(refusal) : result;
+    }
+
+    private Refusal WithHostNames(Refusal refusal)
+    {
+        var text = refusal.Text;
+        foreach (var (host, known) in Models.Catalogue.Current.Hosts)
+            text = text.Replace(host.ToString(), known.Name, StringComparison.Ordinal);
+        return refusal with { Text = text };
+    }
+}

@@ -1,0 +1,237 @@
+using System.Runtime.CompilerServices;
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Runtime.Clients;
+using IpvlanActors.Runtime.Clustering.Protocol;
+using Wire = IpvlanActors.Client.Wire;
+
+namespace IpvlanActors.Runtime.Commands;
+
+/// <summary>Creates a network. Replies once it is journaled and its parent link exists on this node.</summary>
+public sealed record CreateNetworkCommand(NetworkRequest Request) : ClientCommand<NetworkReply>(CommandQueue.Networks)
+{
+    /// <summary>The network ID, or null to generate one. Repeating an existing ID and name changes nothing.</summary>
+    public NetworkId? Id { get; init; }
+
+    /// <summary>
+    /// The idempotency key, valid while the network exists. An identical request with the same key returns the original
+    /// result, and a different request is refused.
+    /// </summary>
+    public string? Key { get; init; }
+
+    /// <summary>
+    /// The name under which the caller shares an equivalent network if one exists, or null to refuse any overlap. The
+    /// reply then names the existing network.
+    /// </summary>
+    public string? SharedAs { get; init; }
+
+    protected override Result<string>? GetTargetNetwork(ReadModels models) => Request.Name;
+
+    public override Refusal? CheckLimits() =>
+        NetworkSpecReader.CheckLimits(Request)
+        ?? InputLimits.CheckLength(("idempotency key", Key), ("sharedAs", SharedAs));
+
+    public override Task<Result<NetworkReply>> Handle(CommandContext context) =>
+        Key is null ? context.NetworkCreation.Handle(this) : context.NetworkCreation.HandleOnce(this);
+
+    [ModuleInitializer]
+    internal static void ServeClients() =>
+        ClientCommands.Add(
+            Wire.Request.AskOneofCase.CreateNetwork,
+            request => new CreateNetworkCommand(ClientCommands.FromProto(request.CreateNetwork))
+            {
+                Key = ClientCommands.NullIfEmpty(request.CreateNetwork.Key),
+            },
+            ClientReplies.ToProto
+        );
+}
+
+public sealed record NetworkReply(NetworkId Network, string Name)
+{
+    /// <summary>Likely mistakes in the definition of a new network.</summary>
+    public ImmutableArray<string> Warnings { get; init; } = [];
+}
+
+/// <summary>
+/// Creates a network: this host checks the request, the registry grants the name and the subnets, and this host
+/// attaches the network. If it cannot, the network is removed again.
+/// </summary>
+internal sealed class CreateNetworkHandler(CommandContext context)
+{
+    private static readonly TimeSpan AttachTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>Creates the network unless an earlier request with the same key did.</summary>
+    public Task<Result<NetworkReply>> HandleOnce(CreateNetworkCommand command) =>
+        context.Keys.Run<NetworkReply>(command.Key!, IdempotencyKey.Serialize(command.Request), async key =>
+        {
+            if (FindNetwork(key) is not { } network)
+            {
+                var reply = await Handle(command with { Id = NetworkId.From(key.NewId()) });
+                if (reply.Refused is not { Reasons: [{ Code: RefusalCodes.NetworkExists }] })
+                    return reply;
+                // The network may have been created with the same key and not be visible on this host yet.
+                await WaitUntil(() =>
+                    ReferenceResolver.ResolveOwnName(command.Request.Name, context.Models).Refusal is null
+                );
+                if (FindNetwork(key) is not { } created)
+                    return reply;
+                network = created;
+            }
+
+            if (!key.IsSameRequest(network.Value))
+                return IdempotencyKey.RefuseReuse(command.Key!, $"network {network.Short}");
+            if (await WaitUntil(() => context.Models.View.Current.Networks.ContainsKey(network)))
+                return new NetworkReply(network, command.Request.Name);
+            return new Refused(
+                context.Models.AttachFailures.Current.GetValueOrDefault(network)
+                    ?? new(
+                        RefusalCodes.NotReady,
+                        $"network {network.Short} exists, but is not attached to this host yet. Retry shortly."
+                    )
+            );
+        });
+
+    public async Task<Result<NetworkReply>> Handle(CreateNetworkCommand command)
+    {
+        var request = command.Request;
+        if (command.Id is { } existingId && context.Models.GetSpec(existingId)?.Name == request.Name)
+            return new NetworkReply(existingId, request.Name);
+
+        if (
+            request.Ipv6
+            && !LanAddressing.IsUsed(request.Options, IpFamily.V6)
+            && !request.Subnets.Any(s => s.Contains(':', StringComparison.Ordinal))
+        )
+        {
+            var (subnet, exhausted) = await context.DefaultSubnets.Choose(IpFamily.V6, []);
+            if (subnet is null)
+                return exhausted!;
+            request = request with { Subnets = request.Subnets.Add(subnet.Value.ToString()) };
+        }
+
+        // Validate before writing to any journal, so that common errors have no side effects.
+        var id = command.Id ?? NetworkId.From(Guid.NewGuid());
+        var kernel = await context.Kernel.GetLinks();
+        var (spec, refusals) = await Check(request, id, kernel);
+        if (spec is null)
+            return new Refused(refusals);
+
+        if (
+            command.SharedAs is { } sharedAs
+            && NetworkEquivalence.IsIdentifiedByParent(spec)
+            && await context.SharedNetworks.FindByParent(request, spec, ResolveParent(id, spec, kernel), sharedAs)
+                is { } equivalent
+        )
+        {
+            return await context.SharedNetworks.Share(equivalent.Id, equivalent.Spec, sharedAs);
+        }
+
+        var avoid = spec.WantsDefaultSubnet ? context.DefaultSubnets.GetLocalPrefixes(kernel) : [];
+        var granted = await context.AskRegistry(
+            new CreateNetworkRequest(context.Now(), id, spec, avoid) { Pools = context.Node.Pools }
+        );
+        if (command.SharedAs is { } user && granted.Refusal is { Code: RefusalCodes.SubnetTaken } overlap)
+            return await context.SharedNetworks.Join(request, spec, ResolveParent(id, spec, kernel), user, overlap);
+        if (granted.Refused is { } refused)
+            return refused;
+
+        if (await context.Attach(granted.Value) is not { } reason)
+            return new NetworkReply(id, spec.Name)
+            {
+                Warnings = ListNetworkHostsCommand.GetWarnings(id, spec, context.Node),
+            };
+        return await RemoveNetworkCommand.Remove(id, context) is { } rollbackFailure
+            ? new Refused([
+                reason,
+                rollbackFailure with
+                {
+                    Text =
+                        $"Network {spec.Name} still exists because rolling back its creation failed: "
+                        + $"{rollbackFailure.Text}",
+                },
+            ])
+            : reason;
+    }
+
+    /// <summary>
+    /// Checks whether this host could create the network. Only the registry can check that the name and subnets are
+    /// free.
+    /// </summary>
+    public async Task<Result<NetworkReply>> Check(NetworkRequest request)
+    {
+        var id = NetworkId.From(Guid.NewGuid());
+        var (spec, refusals) = await Check(request, id, await context.Kernel.GetLinks());
+        return spec is null ? new Refused(refusals) : new NetworkReply(id, spec.Name);
+    }
+
+    private async Task<(NetworkSpec? Spec, ImmutableArray<Refusal> Refusals)> Check(
+        NetworkRequest request,
+        NetworkId id,
+        ObservedKernel kernel
+    )
+    {
+        var (spec, refusals) = NetworkSpecReader.Read(request);
+        if (spec is null)
+            return (null, [.. refusals, .. CheckParent(request, kernel)]);
+        if (spec.UsesDhcp && context.Models.Cluster.Current.Members.Any(m => m.IsLegacy))
+        {
+            const string Text =
+                "addresses=dhcp requires version 0.10 on every host, because older hosts would connect containers "
+                + "without an IPv4 address. Upgrade them first.";
+            return (null, [new(RefusalCodes.OptionInvalid, Text)]);
+        }
+
+        var auto = context.Services.GetAutoParent(spec, context.Node.HostName);
+        var (parent, refusal) = AttachRules.Check(
+            id,
+            spec,
+            context.Node.HostName,
+            auto,
+            context.Models.View.Current,
+            kernel
+        );
+        refusal ??= await ParentCheck.Run(context.Kernel, parent!, spec);
+        return refusal is null ? (spec, []) : (null, [refusal]);
+    }
+
+    private string ResolveParent(NetworkId id, NetworkSpec spec, ObservedKernel kernel) =>
+        ParentRules
+            .Resolve(
+                id,
+                spec,
+                context.Node.HostName,
+                context.Services.GetAutoParent(spec, context.Node.HostName),
+                kernel
+            )
+            .Link?.Name.Value
+        ?? spec.Parents.ForHost(context.Node.HostName);
+
+    /// <summary>Validates the parent of an invalid request, so that all errors are reported together.</summary>
+    private static ImmutableArray<Refusal> CheckParent(NetworkRequest request, ObservedKernel kernel)
+    {
+        var parent = request.Options.GetValueOrDefault("parent");
+        var isOnHost = !request.Internal && request.Options.GetValueOrDefault("parent_in") != "container";
+        if (
+            !isOnHost
+            || parent is null or "lo"
+            || ParentSelector.Parse(parent) is not null
+            || !LinkName.TryParse(parent, out _)
+        )
+        {
+            return []; // No named parent, or option validation has already rejected it.
+        }
+        return ParentRules.ResolveByName(parent, kernel) is (_, { } refusal) ? [refusal] : [];
+    }
+
+    private NetworkId? FindNetwork(IdempotencyKey key)
+    {
+        var first = NetworkId.From(key.FirstId);
+        NetworkId?[] candidates =
+        [
+            context.Models.View.Current.Networks.FindCeiling(first)?.Key,
+            context.Models.Catalogue.Current.Networks.FindCeiling(first)?.Key,
+        ];
+        return candidates.FirstOrDefault(id => id is { } network && key.MatchesId(network.Value));
+    }
+
+    private Task<bool> WaitUntil(Func<bool> condition) => context.Models.WaitUntil(condition, AttachTimeout);
+}

@@ -1,0 +1,192 @@
+using System.Diagnostics;
+using System.Runtime.CompilerServices;
+using IpvlanActors.Runtime.Clients;
+using IpvlanActors.Runtime.Networks.Lan;
+using Wire = IpvlanActors.Client.Wire;
+
+namespace IpvlanActors.Runtime.Commands;
+
+/// <summary>
+/// Creates an endpoint, allocates its addresses and joins it. Replies once the container has its link. Idempotent for
+/// the same name and namespace.
+/// </summary>
+/// <param name="Netns">A path, a name under /run/netns, or <c>pid:N</c>, resolved on the receiving node.</param>
+/// <param name="Name">The endpoint name, or null for the first 12 digits of the new ID.</param>
+public sealed record JoinEndpointCommand(
+    string Network,
+    string Netns,
+    string? Name,
+    string? Ip,
+    string? Ip6,
+    string Interface
+) : ClientCommand<EndpointReply>(CommandQueue.Endpoints)
+{
+    /// <summary>
+    /// The expected network configuration, and whether to create a missing network. If null, the network must exist and
+    /// any configuration is accepted.
+    /// </summary>
+    public ExpectedNetwork? Expected { get; init; }
+
+    /// <summary>Whether the command fails if an endpoint with this name already exists.</summary>
+    public bool MustBeNew { get; init; }
+
+    /// <summary>
+    /// All requested addresses, replacing <see cref="Ip"/> and <see cref="Ip6"/>. Each entry is an address, a subnet to
+    /// allocate from, or 0.0.0.0/0 or ::/0 for any address of that family.
+    /// </summary>
+    public ImmutableArray<string>? Addresses { get; init; }
+
+    /// <summary>
+    /// Routes in iproute2 syntax (<c>10.0.0.0/8 via 10.1.0.1</c>) that replace the network's routes, or null to keep
+    /// them.
+    /// </summary>
+    public ImmutableArray<string>? Routes { get; init; }
+
+    /// <summary>The ports to publish, as <c>[ADDRESS:]HOST_PORT:PORT[/tcp|/udp]</c>.</summary>
+    public ImmutableArray<string> Publish { get; init; } = [];
+
+    /// <summary>The endpoint's options. The parsed <see cref="Routes"/> are added to them.</summary>
+    public EndpointSpec Spec { get; init; } = EndpointSpec.Default;
+
+    /// <summary>The aliases and other names of the container.</summary>
+    public EndpointNames Names { get; init; } = EndpointNames.None;
+
+    /// <summary>The idempotency key, valid while the endpoint exists. See <see cref="CreateNetworkCommand"/>.</summary>
+    public string? Key { get; init; }
+
+    /// <summary>A missing network is created under the literal name, even if that also refers to another one.</summary>
+    protected override Result<string>? GetTargetNetwork(ReadModels models) =>
+        Expected is { CreateIfMissing: true } ? Network : ResolveNetwork(Network, models);
+
+    public override Refusal? CheckLimits() =>
+        InputLimits.CheckLength(
+            ("network", Network),
+            ("netns", Netns),
+            ("name", Name),
+            ("ip", Ip),
+            ("ip6", Ip6),
+            ("ifname", Interface),
+            ("idempotency key", Key)
+        )
+        ?? InputLimits.CheckAddresses(Addresses ?? [])
+        ?? PortRules.CheckLimits(Publish)
+        ?? InputLimits.CheckRoutes(Routes ?? [])
+        ?? Expected?.CheckLimits();
+
+    public override Task<Result<EndpointReply>> Handle(CommandContext context) =>
+        Key is null
+            ? context.Joins.Handle(this, EndpointId.From(Guid.NewGuid()), context.Trace)
+            : context.Joins.HandleOnce(this, context.Trace);
+
+    [ModuleInitializer]
+    internal static void ServeClients() =>
+        ClientCommands.Add(
+            Wire.Request.AskOneofCase.JoinEndpoint,
+            request => FromProto(request.JoinEndpoint),
+            (reply, _, models) => ClientReplies.ToProto(reply, models)
+        );
+
+    private static JoinEndpointCommand FromProto(Wire.JoinEndpoint e) =>
+        new(
+            e.Network,
+            e.Netns,
+            ClientCommands.NullIfEmpty(e.Name),
+            ClientCommands.NullIfEmpty(e.Ip),
+            ClientCommands.NullIfEmpty(e.Ip6),
+            e.Interface.Length > 0 ? e.Interface : "eth0"
+        )
+        {
+            Addresses = [.. e.Addresses],
+            Publish = [.. e.Publish],
+            Names = new() { Aliases = [.. e.Aliases] },
+            Spec = new()
+            {
+                BringsDefault = e.HasDefaultRoute ? e.DefaultRoute : null,
+                Bandwidth = Bandwidth.Create(e.IngressRate, e.IngressBurst, e.EgressRate, e.EgressBurst),
+            },
+            Key = ClientCommands.NullIfEmpty(e.Key),
+        };
+}
+
+/// <summary>The current state of an endpoint, or its last state if it was removed.</summary>
+public sealed record EndpointReply(EndpointState Endpoint)
+{
+    /// <summary>The link's MAC address, inherited from its parent, or empty if not known yet.</summary>
+    public string Mac { get; init; } = "";
+
+    /// <summary>The link's MTU, or 0 if not known yet.</summary>
+    public int Mtu { get; init; }
+}
+
+/// <summary>
+/// Joins a container to a network: finds or creates the network, finds the container's network namespace, and has the
+/// network create the endpoint, its addresses and its link.
+/// </summary>
+internal sealed class JoinEndpointHandler(CommandContext context)
+{
+    /// <summary>
+    /// Connects each container (keyed by namespace inode) to one network at a time, because the routes for its second
+    /// network depend on those of its first.
+    /// </summary>
+    private readonly KeyedLock<ulong> _joins = new();
+
+    private readonly AddedAddresses _added = new(context.Node, context.Kernel);
+
+    /// <summary>Joins the container unless an earlier request with the same key did.</summary>
+    public Task<Result<EndpointReply>> HandleOnce(JoinEndpointCommand command, ActivityContext trace) =>
+        context.Keys.Run<EndpointReply>(command.Key!, IdempotencyKey.Serialize(command), async key =>
+        {
+            var first = context.Models.View.Current.Endpoints.FindCeiling(EndpointId.From(key.FirstId));
+            if (first is not { Value: var endpoint } || !key.MatchesId(endpoint.Endpoint.Value))
+                return await Handle(command, EndpointId.From(key.NewId()), trace);
+            if (!key.IsSameRequest(endpoint.Endpoint.Value))
+                return IdempotencyKey.RefuseReuse(command.Key!, $"endpoint {endpoint.Endpoint.Short}");
+            if (endpoint.IsJoined)
+                return await context.Links.AddTo(new(endpoint));
+            // The earlier attempt was interrupted, so complete it.
+            var retry = command with { Name = endpoint.Name, MustBeNew = false };
+            return await Handle(retry, endpoint.Endpoint, trace);
+        });
+
+    /// <param name="id">The ID for a new endpoint. An existing endpoint with the same name keeps its ID.</param>
+    public async Task<Result<EndpointReply>> Handle(JoinEndpointCommand command, EndpointId id, ActivityContext trace)
+    {
+        ImmutableArray<Prefix> linkPrefixes = [];
+        if (CniDefinition.IsDescribedBy(command.Expected))
+        {
+            var translated = await context.Cni.Translate(command);
+            if (translated.Refused is { } unsuitable)
+                return unsuitable;
+            (command, linkPrefixes) = translated.Value;
+        }
+
+        if (
+            command.Expected is { } expectedNetwork
+            && await context.ExpectedNetworks.Ensure(command.Network, expectedNetwork) is { } refused
+        )
+        {
+            return refused;
+        }
+        var (network, notFound) = ReferenceResolver.ResolveNetwork(command.Network, context.Models);
+        if (notFound is not null)
+            return notFound;
+        var (join, refusals) = EndpointRequestReader.Read(command, network, id);
+        if (join is null)
+            return new Refused(refusals);
+        if (BandwidthReader.Check(join.Spec.Bandwidth, context.Models.GetSpec(network)) is { } unsupported)
+            return unsupported;
+        if (context.Ports.CheckNetwork(join.Spec.Published, network) is { } unpublishable)
+            return unpublishable;
+        var (sandbox, refusal) = await SandboxLookup.Find(command.Netns, context.Kernel);
+        if (sandbox is null)
+            return refusal!;
+
+        join = join with { Sandbox = sandbox, LinkPrefixes = linkPrefixes, Trace = trace };
+        var result = await context.Ports.Run(join, () =>
+            _joins.Run(sandbox.Inode, () =>
+                _added.Join(join, context.AskEndpoint, () => IdempotencyKey.Of(id.Value).NewId())
+            )
+        );
+        return result.Refused is null ? await context.Links.AddTo(result.Value) : result;
+    }
+}

@@ -1,0 +1,116 @@
+using System.Diagnostics;
+using Akka.Cluster;
+using IpvlanActors.Runtime.Clustering.Membership;
+using IpvlanActors.Runtime.Clustering.Protocol;
+
+namespace IpvlanActors.Runtime.Commands;
+
+/// <summary>
+/// Removes a dead host. Other hosts may claim its blocks after a cooldown. Refused while the host is reachable.
+/// </summary>
+/// <param name="Host">A name or an ID.</param>
+public sealed record ForgetHostCommand(string Host) : AdminCommand<HostReply>(CommandQueue.None)
+{
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan StopInterval = TimeSpan.FromMilliseconds(200);
+
+    public override Refusal? CheckLimits() => InputLimits.CheckLength(("host", Host));
+
+    public override async Task<Result<HostReply>> Handle(CommandContext context)
+    {
+        var (host, notFound) = ReferenceResolver.ResolveHost(Host, context.Models);
+        if (notFound is not null)
+            return notFound;
+        var (name, stopwatch) = (KnownMembers.GetName(host, context.Models), Stopwatch.StartNew());
+        while (true)
+        {
+            var refusal = (await context.AskRegistry(new ForgetHostRequest(context.Now(), host))).Refusal;
+            if (refusal is null)
+                return new HostReply(host, name);
+            if (
+                refusal.Code != RefusalCodes.HostAlive
+                || !IsStopping(host, context.Models)
+                || stopwatch.Elapsed > StopTimeout
+            )
+                return refusal;
+            await Task.Delay(StopInterval);
+        }
+    }
+
+    /// <summary>
+    /// Returns whether the host is leaving the cluster or has left, as seen locally. The registry may still consider it
+    /// a member for a few seconds.
+    /// </summary>
+    private static bool IsStopping(HostId host, ReadModels models) =>
+        models
+            .Cluster.Current.Members.Where(m => m.Host == host)
+            .All(m => m.Status is nameof(MemberStatus.Leaving) or nameof(MemberStatus.Exiting));
+}
+
+/// <summary>
+/// Releases this node's resources and leaves the cluster until the next start. Refused while the node has endpoints.
+/// </summary>
+public sealed record LeaveClusterCommand() : AdminCommand<HostReply>(CommandQueue.None)
+{
+    public override Refusal? CheckLimits() => null;
+
+    /// <summary>Detaches all networks first, so that this host owns nothing when the registry removes it.</summary>
+    public override async Task<Result<HostReply>> Handle(CommandContext context)
+    {
+        var members = context.Models.Cluster.Current.Members;
+        if (
+            members.Any(m => m is { IsSelf: true, CanRunRegistry: true })
+            && !members.Any(m => m is { IsSelf: false, CanRunRegistry: true })
+        )
+        {
+            var missing = KnownMembers.GetMissingNames(context.Models);
+            var advice =
+                members.Any(m => m is { IsSelf: false, Reachable: true })
+                    ? "Move the registry by running 'ipvlanctl cluster promote' on another host."
+                : missing.IsEmpty ? "There is no other host, so there is no cluster to leave."
+                : $"Start the other hosts ({string.Join(", ", missing)}), or run 'ipvlanctl cluster forget' for each.";
+            return new Refusal(
+                RefusalCodes.RegistryHere,
+                "this host cannot leave the cluster: it is the only host that can run the registry, which is "
+                    + $"required to create networks and assign address blocks. {advice} To take this host offline "
+                    + "temporarily, stop ipvland instead."
+            );
+        }
+
+        if (await context.DetachAll() is { Refused: { } refused })
+            return refused;
+        var refusal = (await context.AskRegistry(new LeaveClusterRequest(context.Now()))).Refusal;
+        context.Node.CrashPoint("cluster-leave.forgotten");
+        if (refusal is not null)
+        {
+            return new Refused(
+                refusal with
+                {
+                    Text = $"{refusal.Text} This host has already detached its networks and allocates no addresses.",
+                }
+            );
+        }
+
+        context.Services.Registry.Tell(new EndMembership());
+        return new HostReply(context.Node.Host, context.Node.HostName);
+    }
+}
+
+/// <summary>Re-forms the cluster on this node without waiting for the other hosts to be found.</summary>
+public sealed record FormClusterCommand() : AdminCommand<HostReply>(CommandQueue.None)
+{
+    private static readonly TimeSpan FormTimeout = TimeSpan.FromSeconds(50);
+
+    public override Refusal? CheckLimits() => null;
+
+    public override async Task<Result<HostReply>> Handle(CommandContext context) =>
+        await context.Services.Registry.Ask<bool>(new FormMembership(), FormTimeout)
+            ? new HostReply(context.Node.Host, context.Node.HostName)
+            : new Refusal(
+                RefusalCodes.HostAlive,
+                "cannot re-form the cluster: this host is already a member, or its cluster connection is still "
+                    + "starting. Check 'ipvlanctl cluster status'."
+            );
+}
+
+public sealed record HostReply(HostId Host, string Name);

@@ -1,0 +1,106 @@
+using System.Runtime.CompilerServices;
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Reconciling;
+using IpvlanActors.Runtime.Clients;
+using IpvlanActors.Runtime.Endpoints;
+using IpvlanActors.Runtime.Kernel;
+using IpvlanActors.Runtime.Watching;
+using Wire = IpvlanActors.Client.Wire;
+
+namespace IpvlanActors.Runtime.Commands;
+
+/// <summary>Deletes an endpoint's link but keeps its addresses.</summary>
+public sealed record LeaveEndpointCommand(string Endpoint) : ClientCommand<EndpointReply>(CommandQueue.Removals)
+{
+    protected override Result<string>? GetTargetNetwork(ReadModels models) => ResolveEndpointNetwork(Endpoint, models);
+
+    public override Refusal? CheckLimits() => InputLimits.CheckLength(("endpoint", Endpoint));
+
+    public override async Task<Result<EndpointReply>> Handle(CommandContext context)
+    {
+        var (endpoint, notFound) = ReferenceResolver.ResolveEndpointToRemove(Endpoint, context.Models);
+        return endpoint is null
+            ? notFound!
+            : await Disconnection.Run(context, endpoint, new Leave(endpoint.Network, endpoint.Endpoint));
+    }
+
+    [ModuleInitializer]
+    internal static void ServeClients() =>
+        ClientCommands.Add(
+            Wire.Request.AskOneofCase.LeaveEndpoint,
+            request => new LeaveEndpointCommand(request.LeaveEndpoint.Endpoint),
+            (reply, _, models) => ClientReplies.ToProto(reply, models)
+        );
+}
+
+/// <summary>Removes an endpoint and releases its addresses.</summary>
+public sealed record RemoveEndpointCommand(string Endpoint) : ClientCommand<EndpointReply>(CommandQueue.Removals)
+{
+    /// <summary>The network to search for the endpoint, or null for all networks.</summary>
+    public string? Network { get; init; }
+
+    protected override Result<string>? GetTargetNetwork(ReadModels models) =>
+        Network is null ? ResolveEndpointNetwork(Endpoint, models) : ResolveNetwork(Network, models);
+
+    public override Refusal? CheckLimits() => InputLimits.CheckLength(("endpoint", Endpoint), ("network", Network));
+
+    public override async Task<Result<EndpointReply>> Handle(CommandContext context)
+    {
+        var (endpoint, notFound) = Network is { } network
+            ? CniEndpointResolver.Resolve(Endpoint, network, context.Models)
+            : ReferenceResolver.ResolveEndpointToRemove(Endpoint, context.Models);
+        return endpoint is null
+            ? notFound!
+            : await Disconnection.Run(context, endpoint, new Remove(endpoint.Network, endpoint.Endpoint));
+    }
+
+    [ModuleInitializer]
+    internal static void ServeClients() =>
+        ClientCommands.Add(
+            Wire.Request.AskOneofCase.RemoveEndpoint,
+            request => new RemoveEndpointCommand(request.RemoveEndpoint.Endpoint),
+            (reply, _, models) => ClientReplies.ToProto(reply, models)
+        );
+}
+
+/// <summary>Disconnects a container, and either keeps or removes its endpoint and addresses.</summary>
+file static class Disconnection
+{
+    private static readonly TimeSpan ReconcileTimeout = TimeSpan.FromSeconds(50);
+
+    public static async Task<Result<EndpointReply>> Run(
+        CommandContext context,
+        EndpointState endpoint,
+        AuditedNetworkRequest<EndpointState> request
+    )
+    {
+        if (endpoint.Name == HostEndpoint.Name)
+            return HostEndpointRefusal(endpoint, context.Models);
+        var reply = await context.AskEndpoint(request);
+        if (endpoint.Sandbox is { } sandbox && NeedsDefaultRoute(endpoint, sandbox, context.Models.View.Current))
+            await context.Services.Reconciler.Ask<KernelReport>(new Reconcile(WithSandboxes: true), ReconcileTimeout);
+        return reply;
+    }
+
+    /// <summary>
+    /// Returns whether another endpoint must now provide the container's default route. The reconciler would otherwise
+    /// take up to a minute to install it.
+    /// </summary>
+    private static bool NeedsDefaultRoute(EndpointState disconnected, Sandbox sandbox, HostView view) =>
+        view.GetEndpointsIn(sandbox)
+            .Any(e => disconnected.Spec.BringsDefault == true || !ContainerRoutes.GetInheritedRoutes(e, view).IsEmpty);
+
+    /// <summary>
+    /// Refuses to remove the host's own endpoint, which would be re-created immediately with another address.
+    /// </summary>
+    private static Refusal HostEndpointRefusal(EndpointState endpoint, ReadModels models)
+    {
+        var network = StateItems.GetNetworkName(endpoint.Network, models);
+        return new(
+            RefusalCodes.RequestInvalid,
+            $"endpoint {endpoint.Name} connects this host to network {network} (option host_access) and is removed "
+                + $"automatically with the last local container. To disable it, run 'ipvlanctl network update -o "
+                + $"host_access=false {network}'."
+        );
+    }
+}

@@ -1,0 +1,121 @@
+using IpvlanActors.Domain.Reconciling;
+using IpvlanActors.Runtime.Endpoints;
+
+namespace IpvlanActors.Runtime.Commands;
+
+// Commands for container runtimes such as Docker that use their own endpoint IDs and move links themselves.
+
+/// <summary>
+/// Creates an endpoint with exactly these reserved or free addresses, without joining it. Idempotent.
+/// </summary>
+/// <param name="Mac">Rejected if set, because ipvlan links share their parent's MAC address.</param>
+/// <param name="BringsDefault">
+/// Whether the endpoint provides the container's default route, or null to use the network's setting.
+/// </param>
+public sealed record CreateEndpointCommand(
+    string Network,
+    EndpointId Endpoint,
+    string? Ip,
+    string? Ip6,
+    string? Mac,
+    bool? BringsDefault
+) : AdminCommand<EndpointReply>(CommandQueue.Endpoints)
+{
+    /// <inheritdoc cref="EndpointCreated.Ports"/>
+    public string Ports { get; init; } = "";
+
+    /// <summary>The ports to publish, as <c>[ADDRESS:]HOST_PORT:PORT[/tcp|/udp]</c>.</summary>
+    public ImmutableArray<string> Publish { get; init; } = [];
+
+    public override Refusal? CheckLimits() =>
+        InputLimits.CheckLength(("network", Network), ("ip", Ip), ("ip6", Ip6), ("mac", Mac), ("ports", Ports))
+        ?? PortRules.CheckLimits(Publish);
+
+    public override async Task<Result<EndpointReply>> Handle(CommandContext context)
+    {
+        var (id, notFound) = ReferenceResolver.ResolveNetwork(Network, context.Models);
+        if (notFound is not null)
+            return notFound;
+        var (create, refusals) = EndpointRequestReader.Read(this, id);
+        if (create is null)
+            return new Refused(refusals);
+        if (context.Ports.CheckNetwork(create.Published, id) is { } refusal)
+            return refusal;
+        await context.AddedAddresses.SearchIfUnreserved(create);
+        return await context.AskEndpoint(create);
+    }
+}
+
+/// <summary>
+/// Creates the endpoint's link in the host namespace. The runtime moves it into the sandbox, sets its name and
+/// addresses, and moves it back before removing the endpoint. Idempotent.
+/// </summary>
+/// <param name="Sandbox">The path of the container's namespace, which may not exist yet.</param>
+public sealed record HandOverEndpointCommand(EndpointId Endpoint, string Sandbox)
+    : AdminCommand<HandOverReply>(CommandQueue.Endpoints)
+{
+    /// <summary>
+    /// Whether the container runtime itself chooses among the default routes of a container's networks.
+    /// </summary>
+    public bool PicksDefault { get; init; }
+
+    public override Refusal? CheckLimits() => InputLimits.CheckLength(("sandbox path", Sandbox));
+
+    public override async Task<Result<HandOverReply>> Handle(CommandContext context)
+    {
+        if (context.FindEndpoint(Endpoint) is not { } endpoint)
+            return CommandContext.EndpointNotFound(Endpoint);
+        var sandbox = new Sandbox(Sandbox, 0, context.Node.BootId);
+        var result = await context.Ports.Run(endpoint, sandbox, () =>
+            context.AskNetwork(new HandOver(endpoint.Network, endpoint.Endpoint, sandbox, PicksDefault))
+        );
+        if (result.Refused is { } refused)
+            return refused;
+        var handedOver = result.Value;
+        return context.Models.View.Current.Networks.GetValueOrDefault(endpoint.Network)?.Spec is { } spec
+            ? new HandOverReply(
+                handedOver,
+                handedOver.Interface,
+                PicksDefault
+                    ? ContainerRoutes.ForRuntime(handedOver, spec)
+                    : ContainerRoutes.ForEndpoint(handedOver, spec)
+            )
+            : CommandContext.EndpointNotFound(Endpoint);
+    }
+}
+
+/// <param name="Routes">Routes that the runtime must install in addition to the connected routes.</param>
+public sealed record HandOverReply(EndpointState Endpoint, LinkName Link, ImmutableArray<Route> Routes);
+
+/// <summary>
+/// Records the names of a runtime's endpoint, which became known or changed after its link was handed over. Idempotent.
+/// </summary>
+public sealed record NameEndpointCommand(EndpointId Endpoint, EndpointNames Names)
+    : AdminCommand<EndpointReply>(CommandQueue.Endpoints)
+{
+    public override Refusal? CheckLimits() => null;
+
+    public override async Task<Result<EndpointReply>> Handle(CommandContext context) =>
+        EndpointNameRules.Check(Names).FirstOrDefault()
+        ?? await context.AskEndpoint(Endpoint, network => new SetNames(network, Endpoint, Names));
+}
+
+/// <summary>Records an endpoint's current SLAAC addresses, unless it has left the namespace. Idempotent.</summary>
+/// <param name="Addresses">The addresses, or null if the link has none.</param>
+public sealed record RecordSlaacCommand(EndpointId Endpoint, Sandbox Sandbox, SlaacAddresses? Addresses)
+    : AdminCommand<EndpointReply>(CommandQueue.Endpoints)
+{
+    public override Refusal? CheckLimits() => null;
+
+    public override Task<Result<EndpointReply>> Handle(CommandContext context) =>
+        context.AskEndpoint(Endpoint, network => new RecordSlaac(network, Endpoint, Sandbox, Addresses));
+}
+
+/// <summary>Removes an endpoint that the runtime deleted without notifying the node.</summary>
+public sealed record ForgetEndpointCommand(EndpointId Endpoint) : AdminCommand<EndpointReply>(CommandQueue.Removals)
+{
+    public override Refusal? CheckLimits() => null;
+
+    public override Task<Result<EndpointReply>> Handle(CommandContext context) =>
+        context.AskEndpoint(Endpoint, network => new Forget(network, Endpoint));
+}

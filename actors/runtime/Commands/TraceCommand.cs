@@ -1,0 +1,114 @@
+using System.Runtime.CompilerServices;
+using IpvlanActors.Domain.Tracing;
+using IpvlanActors.Runtime.Clients;
+using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Watching;
+using Wire = IpvlanActors.Client.Wire;
+
+namespace IpvlanActors.Runtime.Commands;
+
+/// <summary>Checks the path from a container on any host to a container or an address. Changes nothing.</summary>
+/// <param name="From">A container's name or address.</param>
+/// <param name="To">A container's name, or any unicast address.</param>
+/// <param name="Port">A TCP port to connect to as well, or null.</param>
+public sealed record TraceCommand(string From, string To, int? Port = null)
+    : ClientCommand<TraceReport>(CommandQueue.Traces, IsMutating: false)
+{
+    private static readonly TimeSpan TargetTimeout = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan SourceTimeout = TimeSpan.FromSeconds(12);
+
+    /// <summary>Returns the network that the probe is sent from.</summary>
+    protected override Result<string>? GetTargetNetwork(ReadModels models)
+    {
+        var (selection, refusal) = Select(models);
+        return selection is null ? refusal! : StateItems.GetNetworkName(selection.Source.Network, models);
+    }
+
+    public override Refusal? CheckLimits() => InputLimits.CheckLength(("from", From), ("to", To));
+
+    /// <summary>
+    /// Starts a capture on the target's host, probes from the source's host, collects the capture and diagnoses the
+    /// result. A host that cannot be queried leaves its steps unverified.
+    /// </summary>
+    public override async Task<Result<TraceReport>> Handle(CommandContext context)
+    {
+        if (Port is < 1 or > ushort.MaxValue)
+            return new Refusal(RefusalCodes.RequestInvalid, $"port {Port} is invalid. Use 1 to 65535.");
+        var (selection, refusal) = Select(context.Models);
+        if (selection is not var (source, sourceAddress, target, targetAddress))
+            return refusal!;
+
+        var echoId = (ushort)Random.Shared.Next();
+        var watch = target is null
+            ? null
+            : new TraceTargetQuery(new(target.Endpoint, targetAddress, sourceAddress), echoId, false);
+        var targetEnd = watch is null
+            ? TraceEnd.ForAddress(targetAddress)
+            : await Query(context.Node, target!, targetAddress, watch, TargetTimeout);
+        var mtu = Math.Clamp(targetEnd.Facts?.Link?.Mtu ?? 0, 0, ushort.MaxValue);
+        var probe = new TraceSourceQuery(
+            new(source.Endpoint, sourceAddress, targetAddress),
+            new(echoId, mtu, (ushort)(Port ?? 0)),
+            PingsFromHost: target is null
+        );
+        var sourceEnd = await Query(context.Node, source, sourceAddress, probe, SourceTimeout);
+        if (watch is not null && targetEnd.Facts is not null)
+            targetEnd = await Query(
+                context.Node,
+                target!,
+                targetAddress,
+                watch with
+                {
+                    IsAfterProbe = true,
+                },
+                TargetTimeout
+            );
+        return TraceDiagnosis.Diagnose(sourceEnd, targetEnd, Port ?? 0);
+    }
+
+    [ModuleInitializer]
+    internal static void ServeClients() =>
+        ClientCommands.Add(
+            Wire.Request.AskOneofCase.Trace,
+            request => new TraceCommand(
+                request.Trace.From,
+                request.Trace.To,
+                request.Trace.HasPort ? request.Trace.Port : null
+            ),
+            ClientTraces.ToProto
+        );
+
+    private (TraceSelection? Selection, Refusal? Refusal) Select(ReadModels models)
+    {
+        var directory = models.Directory.Current;
+        return TraceSelection.Select(From, To, text =>
+            Ip.TryParse(text, out var address) ? directory.FindByAddress(address) : directory.FindByName(text)
+        );
+    }
+
+    private static async Task<TraceEnd> Query(
+        NodeContext node,
+        DirectoryEntry entry,
+        Ip address,
+        IHostQuery<TraceFactsReply> query,
+        TimeSpan timeout
+    )
+    {
+        var end = new TraceEnd(
+            entry.DisplayName,
+            entry.Host == node.Host ? node.HostName : KnownMembers.GetName(entry.Host, node.ReadModels),
+            StateItems.GetNetworkName(entry.Network, node.ReadModels),
+            address
+        );
+        var result = await node.Queries.Ask(entry.Host, query, timeout);
+        return result.Refusal is { } refusal
+            ? end with
+            {
+                Failure = refusal.Text,
+            }
+            : end with
+            {
+                Facts = result.Value.Facts,
+            };
+    }
+}
