@@ -142,14 +142,13 @@ public readonly record struct Ip : IComparable<Ip>, IParsable<Ip>
         return true;
     }
 
-    public override string ToString()
+    public IPAddress ToIPAddress()
     {
-        if (Family == default)
-            return "none";
         Span<byte> bytes = stackalloc byte[16];
-        var length = WriteNetworkBytes(bytes);
-        return new IPAddress(bytes[..length]).ToString();
+        return new(bytes[..WriteNetworkBytes(bytes)]);
     }
+
+    public override string ToString() => Family == default ? "none" : ToIPAddress().ToString();
 }
 
 /// <summary>Address families. The values match the kernel's AF_INET and AF_INET6.</summary>

@@ -108,13 +108,13 @@ public sealed record DhcpRequest(DhcpMessageType Type, uint Transaction, DhcpIde
         WriteUInt16BigEndian(ip[2..], (ushort)ip.Length);
         CurrentAddress?.WriteNetworkBytes(ip[12..]);
         WriteUInt32BigEndian(ip[16..], Recipient is null ? uint.MaxValue : (uint)Recipient.Server.Low);
-        WriteUInt16BigEndian(ip[10..], GetChecksum(ip[..IpLength], 0));
+        WriteUInt16BigEndian(ip[10..], InternetChecksum.Compute(ip[..IpLength]));
 
         WriteUInt16BigEndian(udp, ClientPort);
         WriteUInt16BigEndian(udp[2..], ServerPort);
         WriteUInt16BigEndian(udp[4..], (ushort)udp.Length);
         // The two addresses of the pseudo-header directly precede the UDP header. A checksum of 0 would mean none.
-        var checksum = GetChecksum(ip[12..], (uint)(ProtocolUdp + udp.Length));
+        var checksum = InternetChecksum.Compute(ip[12..], (uint)(ProtocolUdp + udp.Length));
         WriteUInt16BigEndian(udp[6..], checksum == 0 ? ushort.MaxValue : checksum);
     }
 
@@ -144,15 +144,6 @@ public sealed record DhcpRequest(DhcpMessageType Type, uint Transaction, DhcpIde
             if (address?.WriteNetworkBytes(bytes) is not null)
                 Add(option, bytes);
         }
-    }
-
-    private static ushort GetChecksum(ReadOnlySpan<byte> bytes, uint sum)
-    {
-        for (var n = 0; n < bytes.Length; n++)
-            sum += (uint)(n % 2 == 0 ? bytes[n] << 8 : bytes[n]);
-        while (sum > ushort.MaxValue)
-            sum = (sum & ushort.MaxValue) + (sum >> 16);
-        return (ushort)(sum ^ ushort.MaxValue);
     }
 }
 

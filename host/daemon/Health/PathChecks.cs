@@ -1,5 +1,5 @@
-using IpvlanActors.Daemon.Health.Probes;
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Netlink.Icmp;
 using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Health;
@@ -13,6 +13,26 @@ internal sealed record PathProbeTarget(string Host, Ip Address, LinkName Link, i
 /// </summary>
 internal static class PathChecks
 {
+    /// <summary>
+    /// Common MTUs: jumbo frames, VXLAN over jumbo frames, Ethernet, PPPoE, tunnels over Ethernet and the IPv6 minimum.
+    /// </summary>
+    private static readonly int[] CommonMtus =
+    [
+        9000,
+        8950,
+        4000,
+        1500,
+        1492,
+        1480,
+        1450,
+        1420,
+        1400,
+        1380,
+        1280,
+        576,
+        100,
+    ];
+
     /// <summary>Returns the probe targets: route next hops and on-link cluster members.</summary>
     public static IReadOnlyList<PathProbeTarget> GetTargets(ReadModels models)
     {
@@ -32,9 +52,7 @@ internal static class PathChecks
 
     public static async Task<IReadOnlyList<DoctorFinding>> Run(IReadOnlyList<PathProbeTarget> targets)
     {
-        var results = await Task.WhenAll(
-            targets.Select(async end => (end, await PathProbe.MeasureMtu(end.Address, end.Link, end.Mtu)))
-        );
+        var results = await Task.WhenAll(targets.Select(async end => (end, await MeasureMtu(end))));
         return [.. Evaluate(results)];
     }
 
@@ -69,6 +87,13 @@ internal static class PathChecks
                 "If that host is up, allow ICMP echo between the hosts to test the path."
             );
         }
+    }
+
+    /// <summary>Rounds down to a common MTU, because links often pass a few more bytes for VLAN tags.</summary>
+    private static async Task<int> MeasureMtu(PathProbeTarget target)
+    {
+        var largest = await Pinger.MeasureMtu(target.Address, target.Link, target.Mtu);
+        return largest == target.Mtu ? largest : CommonMtus.FirstOrDefault(mtu => mtu <= largest);
     }
 
     private static PathProbeTarget? CreateTarget(string host, Ip address, ObservedLink? link) =>

@@ -1,8 +1,6 @@
-using System.Buffers.Binary;
 using System.Diagnostics;
-using System.Net;
 using System.Net.Sockets;
-using System.Security.Cryptography;
+using IpvlanActors.Netlink.Icmp;
 
 namespace IpvlanActors.Netlink.Neighbours;
 
@@ -19,18 +17,17 @@ internal sealed class PingProber(NetlinkConnection connection) : IDisposable
     private const int PacketSize = 60;
     private const int MaxHosts = 10_000;
 
-    private readonly ushort _id = BinaryPrimitives.ReadUInt16LittleEndian(RandomNumberGenerator.GetBytes(2));
+    private readonly ushort _id = Pinger.CreateId();
     private readonly Dictionary<Ip, PingState> _pings = [];
     private readonly Dictionary<ushort, Ip> _bySequence = [];
-    private readonly Dictionary<IpFamily, Socket?> _sockets = [];
-    private readonly byte[] _buffer = new byte[EchoRequest.MaxPacket];
+    private readonly Dictionary<IpFamily, EchoSocket?> _sockets = [];
     private ushort _lastSequence;
 
     public NeighbourState Check(Ip host)
     {
         if (GetSocket(host.Family) is not { } socket)
             return NeighbourState.Permanent;
-        ReceiveReplies(socket, host.IsV6);
+        ReceiveReplies(socket);
         var last = _pings.GetValueOrDefault(host);
         SendPing(socket, host, last?.HasEverReplied == true);
         return last switch
@@ -48,7 +45,7 @@ internal sealed class PingProber(NetlinkConnection connection) : IDisposable
             socket?.Dispose();
     }
 
-    private void SendPing(Socket socket, Ip host, bool hasEverReplied)
+    private void SendPing(EchoSocket socket, Ip host, bool hasEverReplied)
     {
         if (_pings.Count >= MaxHosts)
         {
@@ -61,52 +58,26 @@ internal sealed class PingProber(NetlinkConnection connection) : IDisposable
         var sequence = ++_lastSequence;
         _pings[host] = new(sequence, Stopwatch.GetTimestamp()) { HasEverReplied = hasEverReplied };
         _bySequence[sequence] = host;
-        Span<byte> address = stackalloc byte[16];
-        try
-        {
-            var destination = new IPEndPoint(new IPAddress(address[..host.WriteNetworkBytes(address)]), 0);
-            socket.SendTo(EchoRequest.CreatePacket(host.IsV6, _id, sequence, PacketSize), destination);
-        }
-        catch (SocketException)
-        {
-            // There is no route. Treat the ping as lost.
-        }
+        socket.Send(host, _id, sequence, PacketSize); // Without a route, the ping counts as lost.
     }
 
-    private void ReceiveReplies(Socket socket, bool isV6)
+    private void ReceiveReplies(EchoSocket socket)
     {
-        while (socket.Poll(0, SelectMode.SelectRead))
+        foreach (var reply in socket.Drain(_id).Where(r => r.Error is null))
         {
-            try
-            {
-                var length = socket.Receive(_buffer);
-                if (
-                    EchoRequest.IsReply(_buffer.AsSpan(0, length), isV6, _id, out var sequence)
-                    && _bySequence.TryGetValue(sequence, out var host)
-                )
-                {
-                    (_pings[host].HasReplied, _pings[host].HasEverReplied) = (true, true);
-                }
-            }
-            catch (SocketException)
-            {
-                return; // an ICMP error for one of our pings
-            }
+            if (_bySequence.TryGetValue(reply.Sequence, out var host))
+                (_pings[host].HasReplied, _pings[host].HasEverReplied) = (true, true);
         }
     }
 
     /// <returns>Null if the address family is unavailable or raw sockets are not permitted.</returns>
-    private Socket? GetSocket(IpFamily family)
+    private EchoSocket? GetSocket(IpFamily family)
     {
         if (_sockets.TryGetValue(family, out var socket))
             return socket;
         try
         {
-            socket = connection.RunInHost(() =>
-                family == IpFamily.V6
-                    ? new Socket(AddressFamily.InterNetworkV6, SocketType.Raw, ProtocolType.IcmpV6)
-                    : new Socket(AddressFamily.InterNetwork, SocketType.Raw, ProtocolType.Icmp)
-            );
+            socket = connection.RunInHost(() => new EchoSocket(family));
         }
         catch (SocketException)
         {

@@ -126,10 +126,10 @@ internal static class ProbeFrames
         ip[9] = Icmp;
         source.WriteNetworkBytes(ip[12..]);
         target.WriteNetworkBytes(ip[16..]);
-        BinaryPrimitives.WriteUInt16BigEndian(ip[10..], Checksum(ip));
+        BinaryPrimitives.WriteUInt16BigEndian(ip[10..], InternetChecksum.Compute(ip));
         icmp[0] = EchoRequest4;
         BinaryPrimitives.WriteUInt16BigEndian(icmp[4..], identifier);
-        BinaryPrimitives.WriteUInt16BigEndian(icmp[2..], Checksum(icmp));
+        BinaryPrimitives.WriteUInt16BigEndian(icmp[2..], InternetChecksum.Compute(icmp));
         return frame;
     }
 
@@ -200,30 +200,9 @@ internal static class ProbeFrames
     private static void WriteChecksum6(byte[] frame)
     {
         var message = frame.AsSpan(EthernetHeader + Ipv6Header);
-        byte[] all =
-        [
-            .. frame.AsSpan(EthernetHeader + 8, 32),
-            0,
-            0,
-            0,
-            (byte)message.Length,
-            0,
-            0,
-            0,
-            Icmpv6,
-            .. message,
-        ];
-        BinaryPrimitives.WriteUInt16BigEndian(message[2..], Checksum(all));
-    }
 
-    /// <summary>Computes the RFC 1071 checksum. The length must be even.</summary>
-    private static ushort Checksum(ReadOnlySpan<byte> bytes)
-    {
-        var sum = 0u;
-        for (var n = 0; n < bytes.Length; n += 2)
-            sum += BinaryPrimitives.ReadUInt16BigEndian(bytes[n..]);
-        while (sum > ushort.MaxValue)
-            sum = (sum & ushort.MaxValue) + (sum >> 16);
-        return (ushort)~sum;
+        // The two addresses directly precede the message.
+        var checksum = InternetChecksum.Compute(frame.AsSpan(EthernetHeader + 8), (uint)(message.Length + Icmpv6));
+        BinaryPrimitives.WriteUInt16BigEndian(message[2..], checksum);
     }
 }

@@ -1,7 +1,7 @@
 using IpvlanActors.Domain.Tracing;
+using IpvlanActors.Netlink.Icmp;
 using IpvlanActors.Netlink.Links;
 using IpvlanActors.Netlink.Namespaces;
-using IpvlanActors.Netlink.Neighbours;
 using IpvlanActors.Netlink.Tunnels;
 
 namespace IpvlanActors.Netlink.Tracing;
@@ -12,8 +12,6 @@ namespace IpvlanActors.Netlink.Tracing;
 /// </summary>
 public sealed class PathInspector : IPathInspector
 {
-    private const int HostPingRounds = 3;
-
     public EndFacts Inspect(InspectedEndpoint endpoint, EndFacts known)
     {
         using var connection = new NetlinkConnection();
@@ -37,38 +35,36 @@ public sealed class PathInspector : IPathInspector
         using var container = FindContainer(connection, endpoint);
         if (container is null)
             return null;
-        using var echo = connection.RunIn(container.Namespace, () => new EchoSocket(endpoint.Peer));
+        using var echo = connection.RunIn(container.Namespace, () => new EchoSocket(endpoint.Peer.Family));
         echo.Bind(endpoint.Address);
-        var facts = ReachabilityProbe.Ping(echo, plan.EchoId, ReachabilityProbe.Rounds);
-        if (facts.RoundTrip is { } roundTrip)
+        var result = Wait(Pinger.Ping(echo, endpoint.Peer, plan.EchoId, Pinger.Rounds));
+        if (result.RoundTrip is { } roundTrip)
         {
             var mtu = Math.Min(container.Link.Mtu, plan.Mtu > 0 ? plan.Mtu : int.MaxValue);
 
             // Another identifier keeps the large packets out of the captures.
-            var (expected, largest) = ReachabilityProbe.MeasureMtu(
-                echo,
-                (ushort)~plan.EchoId,
-                Math.Min(mtu, EchoRequest.MaxPacket),
-                roundTrip
+            var (expected, largest) = Wait(
+                Pinger.MeasureMtu(echo, endpoint.Peer, (ushort)~plan.EchoId, mtu, roundTrip)
             );
-            facts = facts with { ExpectedMtu = expected, LargestPacket = largest };
+            result = result with { ExpectedMtu = expected, LargestPacket = largest };
         }
 
         if (plan.Port == 0)
-            return facts;
-        using var tcp = connection.RunIn(container.Namespace, () => ReachabilityProbe.OpenTcp(endpoint.Address));
-        var peer = EchoSocket.ToEndPoint(endpoint.Peer, plan.Port);
-        return facts with { Port = ReachabilityProbe.Connect(tcp, endpoint.Address, peer) };
+            return result;
+        using var tcp = connection.RunIn(container.Namespace, () => TcpProbe.Open(endpoint.Address));
+        return result with
+        {
+            Port = TcpProbe.Connect(tcp, endpoint.Address, new(endpoint.Peer.ToIPAddress(), plan.Port)),
+        };
     }
 
-    public bool PingFromHost(InspectedEndpoint endpoint)
-    {
-        using var echo = new EchoSocket(endpoint.Peer);
-        echo.Bind(endpoint.Parent);
-        return ReachabilityProbe.Ping(echo, (ushort)Random.Shared.Next(), HostPingRounds).RoundTrip is not null;
-    }
+    public bool PingFromHost(InspectedEndpoint endpoint) => Wait(Pinger.IsReachable(endpoint.Peer, endpoint.Parent));
 
     public IProbeCapture? StartCapture(IpFamily family, ushort echoId) => EchoCapture.TryStart(family, echoId);
+
+#pragma warning disable VSTHRD002 // Each trace runs on a thread of its own
+    private static T Wait<T>(Task<T> probe) => probe.GetAwaiter().GetResult();
+#pragma warning restore VSTHRD002
 
     private static EndFacts InspectContainer(
         NetlinkConnection connection,

@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Netlink.Icmp;
 using IpvlanActors.Netlink.Tracing;
 using Xunit;
 
@@ -23,10 +24,10 @@ public sealed class TraceParsingTests
     {
         var packet = Convert.FromHexString(hex);
 
-        Assert.Equal(new EchoResponse(1500, error, mtu), EchoResponse.Parse(packet, isV6, 0x1234));
-        Assert.Null(EchoResponse.Parse(packet, isV6, 0x1235));
+        Assert.Equal(new EchoResponse(1500, error, mtu), IcmpEcho.ParseResponse(packet, isV6, 0x1234));
+        Assert.Null(IcmpEcho.ParseResponse(packet, isV6, 0x1235));
         for (var length = 0; length < packet.Length; length++)
-            Assert.Null(EchoResponse.Parse(packet.AsSpan(0, length), isV6, 0x1234));
+            Assert.Null(IcmpEcho.ParseResponse(packet.AsSpan(0, length), isV6, 0x1234));
     }
 
     [Fact]

@@ -1,8 +1,7 @@
-using System.Net;
-using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Netlink.Icmp;
 
 namespace IpvlanActors.Daemon.Health.Probes;
 
@@ -27,7 +26,6 @@ internal enum TunnelProbeResult
 internal static class TunnelProbe
 {
     private const int PayloadBytes = 256 * 1024;
-    private static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan ExchangeTimeout = TimeSpan.FromSeconds(2);
 
@@ -43,20 +41,19 @@ internal static class TunnelProbe
         }
         catch (Exception e) when (e is SocketException or OperationCanceledException)
         {
-            return await TryPing(host.Address) ? TunnelProbeResult.PingsOnly : TunnelProbeResult.Nothing;
+            return await TryPing(end.InnerAddress) ? TunnelProbeResult.PingsOnly : TunnelProbeResult.Nothing;
         }
 
         return await Exchange(client.GetStream()) ? TunnelProbeResult.Everything : TunnelProbeResult.SmallPackets;
     }
 
-    private static async Task<bool> TryPing(IPAddress host)
+    private static async Task<bool> TryPing(Ip host)
     {
         try
         {
-            using var ping = new Ping();
-            return (await ping.SendPingAsync(host, PingTimeout)).Status == IPStatus.Success;
+            return await Pinger.IsReachable(host, Ownership.TunnelBridge);
         }
-        catch (PingException)
+        catch (SocketException)
         {
             return false;
         }

@@ -142,10 +142,6 @@ public sealed class UdpEcho : IEcho
     // sin_port and sin6_port have the same offset and use network byte order.
     private static int GetPort(SocketAddress address) => BinaryPrimitives.ReadUInt16BigEndian(address.Buffer.Span[2..]);
 
-    private static IPAddress ToIPAddress(Ip ip, int link)
-    {
-        Span<byte> bytes = stackalloc byte[16];
-        var length = ip.WriteNetworkBytes(bytes);
-        return ip.IsV6 && ip.IsLinkLocal ? new(bytes[..length], link) : new(bytes[..length]);
-    }
+    private static IPAddress ToIPAddress(Ip ip, int link) =>
+        ip.IsV6 && ip.IsLinkLocal ? new(ip.ToIPAddress().GetAddressBytes(), link) : ip.ToIPAddress();
 }
