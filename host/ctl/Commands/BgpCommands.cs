@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Net;
 using IpvlanActors.Ctl.Bgp;
-using IpvlanActors.Domain.Addressing;
 
 namespace IpvlanActors.Ctl.Commands;
 

@@ -44,7 +44,7 @@ internal static class DockerCommands
                     {
                         var path = ResolveSocket(s.Get(socket), s.Environment.GetVariable("DOCKER_HOST"));
                         using var exclusive = Migration.Lock(path, s.Get(network));
-                        using var docker = new DockerClient(path, s.Environment.RequestTimeout);
+                        using var docker = new MigrationApi(path, s.Environment.RequestTimeout);
                         return await new Migration(s, docker, s.Get(network), s.Get(rollback)).Run(
                             s.Get(driver),
                             s.Get(dryRun)

@@ -1,5 +1,7 @@
+using System.CommandLine.Parsing;
 using System.Globalization;
 using IpvlanActors.Ctl.Node;
+using IpvlanActors.Daemon.Cli;
 
 namespace IpvlanActors.Ctl.Commands;
 
@@ -23,122 +25,67 @@ internal static class JournalCommands
                 + "PostgreSQL, use 'ipvlanctl journal export'",
             "ipvlanctl journal ls"
         ).With(data);
+        var syntax = new JournalSyntax("ipvlanctl");
+        Flags.RejectBlank(syntax.By);
+        Flags.RejectBlank(syntax.Config);
+        syntax.From.Validators.Add(ValidateSequenceNumber);
+        syntax.To.Validators.Add(ValidateSequenceNumber);
         return verb.With(
-            CreateForwardedCommand(
-                globals,
-                "ls",
-                "List event streams with their persistence ID, event count and last write, or list one caller's "
-                    + "changes",
-                [CreateByOption()],
-                "ipvlanctl journal ls",
-                "ipvlanctl journal ls --by ops"
-            ),
-            CreateForwardedCommand(
-                globals,
-                "show",
-                "Show a stream's events",
-                [CreateIdArgument(), CreateSequenceOption("--from")],
-                "ipvlanctl journal show db_net --from 10"
-            ),
-            CreateForwardedCommand(
-                globals,
-                "replay",
-                "Replay a stream's events and show the resulting state",
-                [CreateIdArgument(), CreateSequenceOption("--to")],
-                "ipvlanctl journal replay db_net --to 12"
-            ),
-            CreateForwardedCommand(
-                globals,
-                "verify",
-                "Check that every event can be read and decoded",
-                [],
-                "ipvlanctl journal verify --data /var/lib/ipvland"
-            ),
-            CreateForwardedCommand(
-                globals,
-                "backup",
-                "Back up the journal, even while ipvland is running",
-                [CreateOutputArgument()],
-                "ipvlanctl journal backup /root/journal.db"
-            ),
-            CreateForwardedCommand(
-                globals,
-                "restore",
-                "Restore a stopped node's journal from a backup, keeping a copy of the current journal",
-                [new Argument<string>("FILE") { Description = "A file written by 'ipvlanctl journal backup'" }],
-                "ipvlanctl journal restore /root/journal.db"
-            ),
+            Forward(syntax.List),
+            Forward(syntax.Show),
+            Forward(syntax.Replay),
+            Forward(JournalSyntax.Verify),
+            Forward(syntax.Backup),
+            Forward(syntax.Restore),
             JournalCompactCommand.Build(globals, data),
-            CreateForwardedCommand(
-                globals,
-                "export",
-                "Export events to a file for 'ipvlanctl journal import'",
-                [
-                    CreateOutputArgument(),
-                    Flags.Switch("--registry", "Export only the registry and its networks"),
-                    CreateConfigOption(),
-                ],
-                "ipvlanctl journal export --registry /root/registry.jsonl"
-            ),
-            CreateForwardedCommand(
-                globals,
-                "import",
-                "Import exported events. First stop every ipvland that uses the journal",
-                [CreateInputArgument(), CreateConfigOption()],
-                "ipvlanctl journal import --config /etc/ipvland/ipvland.conf /root/registry.jsonl"
-            )
+            Forward(syntax.Export),
+            Forward(syntax.Import)
         );
+
+        Verb Forward(JournalVerb command) =>
+            new Verb(command.Name, command.Description, [.. command.Examples.Select(e => $"ipvlanctl journal {e}")])
+            {
+                IsForwarded = true,
+            }
+                .With(command.Symbols)
+                .WithAction(globals, s => ForwardCommand(s, globals));
     }
 
-    private static Verb CreateForwardedCommand(
-        GlobalOptions globals,
-        string name,
-        string description,
-        Symbol[] symbols,
-        params string[] examples
-    ) =>
-        new Verb(name, description, examples) { IsForwarded = true }
-            .With(symbols)
-            .WithAction(globals, s => JournalLocation.ForwardCommand(s, globals));
-
-    private static Argument<string> CreateIdArgument() =>
-        new("PERSISTENCE-ID")
-        {
-            Description = "A stream listed by 'ipvlanctl journal ls', or a network or endpoint name",
-        };
-
-    private static Option<string?> CreateByOption() =>
-        Flags.One(
-            "--by",
-            "NAME",
-            "List changes requested by this user, token, certificate or container. Partial names match"
-        );
-
-    private static Argument<string> CreateOutputArgument() =>
-        new("FILE") { Description = "Output file, which must not already exist" };
-
-    private static Argument<string> CreateInputArgument() =>
-        new("FILE") { Description = "A file written by 'journal export'" };
-
-    private static Option<string?> CreateConfigOption() =>
-        Flags.One(
-            "--config",
-            "FILE",
-            "The ipvland configuration file. If it stores the registry in PostgreSQL, that database is used"
-        );
-
-    private static Option<string?> CreateSequenceOption(string name)
+    private static void ValidateSequenceNumber(OptionResult result)
     {
-        var option = Flags.One(name, "N", $"{(name == "--to" ? "Last" : "First")} sequence number");
-        option.Validators.Add(result =>
+        foreach (var token in result.Tokens.Where(t => !ulong.TryParse(t.Value, CultureInfo.InvariantCulture, out _)))
+            result.AddError($"{result.Option.Name}: '{token.Value}' is not a number");
+    }
+
+    /// <summary>Runs a journal command on the journal of the node that the user selected by its socket.</summary>
+    private static async Task<int> ForwardCommand(Session session, GlobalOptions globals)
+    {
+        var option = session.Get(globals.Socket);
+        var socket = option ?? session.Environment.GetVariable(GlobalOptions.SocketVariable);
+        if (string.IsNullOrEmpty(socket) || session.Parsed.Tokens.Any(t => t.Value is "--data" or "--config"))
+            return DaemonCommandForwarder.Exec(session);
+        if (await session.Send(HttpMethod.Get, "v1/status") is NodeCallSuccess(var body))
         {
-            foreach (
-                var token in result.Tokens.Where(t => !ulong.TryParse(t.Value, CultureInfo.InvariantCulture, out _))
-            )
-            {
-                result.AddError($"{name}: '{token.Value}' is not a number");
-            }
-        });
-        return option;
+            return session.CatchInvalidResponse(() =>
+                DaemonCommandForwarder.Exec(session, "--data", Session.Read(body, c => c.NodeStatus).DataDirectory)
+            );
+        }
+
+        // The node did not report its data directory. The one in the configuration may belong to another node, and
+        // backing up or replacing the wrong journal loses data.
+        var command = session.Parsed.CommandResult.Command.Name;
+        if (
+            socket != GlobalOptions.DefaultSocket
+            && (command == "restore" || (command == "backup" && option is not null))
+        )
+        {
+            return session.ReportError(
+                $"the node at {socket} did not report its data directory. Specify it with '--data DIR'",
+                "unreachable",
+                ExitCode.Unreachable
+            );
+        }
+
+        return DaemonCommandForwarder.Exec(session);
     }
 }

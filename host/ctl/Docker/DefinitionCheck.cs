@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Addressing;
-
 namespace IpvlanActors.Ctl.Docker;
 
 /// <summary>
@@ -12,7 +10,7 @@ namespace IpvlanActors.Ctl.Docker;
 /// driver gets a real network instead, unless the original still holds its parent and subnets.
 /// <see cref="MigrationTarget"/> checks ipvland's own rules.
 /// </remarks>
-internal sealed class DefinitionCheck(DockerClient docker, MigrationPlan plan)
+internal sealed class DefinitionCheck(MigrationApi docker, MigrationPlan plan)
 {
     private const string Label = "ipvland.migration.check";
 

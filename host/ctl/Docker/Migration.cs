@@ -4,7 +4,7 @@ using IpvlanActors.Ctl.Node;
 namespace IpvlanActors.Ctl.Docker;
 
 /// <summary>Runs one invocation of <c>docker migrate</c>: plans or resumes, and rolls back if a step fails.</summary>
-internal sealed class Migration(Session session, DockerClient docker, string network, bool isRollback)
+internal sealed class Migration(Session session, MigrationApi docker, string network, bool isRollback)
 {
     private readonly MigrationTarget _target = new(session);
 
@@ -104,7 +104,7 @@ internal sealed class Migration(Session session, DockerClient docker, string net
 }
 
 /// <summary>Ends a migration with an error for the user.</summary>
-internal sealed class MigrationException(NodeCallResult error) : Exception
+internal sealed class MigrationException(NodeCallResult error, Exception? cause = null) : Exception(null, cause)
 {
     /// <summary>The error code of a migration that changed nothing.</summary>
     public const string RefusedCode = "migration-refused";
@@ -117,5 +117,6 @@ internal sealed class MigrationException(NodeCallResult error) : Exception
     public static MigrationException Refuse(params IEnumerable<string> reasons) =>
         new(new NodeCallError([.. reasons.Select(text => new ProblemReason(RefusedCode, text))]));
 
-    public static MigrationException Fail(string text) => new(new NodeCallError([new(FailedCode, text)]));
+    public static MigrationException Fail(string text, Exception? cause = null) =>
+        new(new NodeCallError([new(FailedCode, text)]), cause);
 }

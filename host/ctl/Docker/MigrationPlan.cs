@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Serialization;
 
 namespace IpvlanActors.Ctl.Docker;
 
@@ -19,7 +20,7 @@ internal sealed record MigrationPlan(
     private const string Label = "ipvland.migration";
 
     /// <summary>Returns the plan of an unfinished migration, or null if there is none.</summary>
-    public static async Task<MigrationPlan?> Load(DockerClient docker, string network)
+    public static async Task<MigrationPlan?> Load(MigrationApi docker, string network)
     {
         if (await docker.FindNetwork(GetStoreName(network)) is not { } store)
             return null;
@@ -38,16 +39,16 @@ internal sealed record MigrationPlan(
             );
     }
 
-    public Task Save(DockerClient docker) =>
+    public Task Save(MigrationApi docker) =>
         docker.CreateNetwork(
             new(GetStoreName(BuiltIn.Name), "null")
             {
                 ConfigOnly = true,
-                Labels = new() { [Label] = JsonSerializer.Serialize(this, DockerJson.Default.MigrationPlan) },
+                Labels = new() { [Label] = JsonSerializer.Serialize(this, MigrationJson.Default.MigrationPlan) },
             }
         );
 
-    public async Task Delete(DockerClient docker)
+    public async Task Delete(MigrationApi docker)
     {
         if (await docker.FindNetwork(GetStoreName(BuiltIn.Name)) is { } store)
             await docker.RemoveNetwork(store);
@@ -59,7 +60,7 @@ internal sealed record MigrationPlan(
     {
         try
         {
-            return JsonSerializer.Deserialize(json, DockerJson.Default.MigrationPlan);
+            return JsonSerializer.Deserialize(json, MigrationJson.Default.MigrationPlan);
         }
         catch (JsonException)
         {
@@ -70,3 +71,7 @@ internal sealed record MigrationPlan(
 
 /// <param name="Settings">The container's settings for the network, with its current addresses as fixed ones.</param>
 internal sealed record MigratedContainer(string Id, string Name, bool WasRunning, DockerEndpoint Settings);
+
+[JsonSourceGenerationOptions(DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+[JsonSerializable(typeof(MigrationPlan))]
+internal sealed partial class MigrationJson : JsonSerializerContext;

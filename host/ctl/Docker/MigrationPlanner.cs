@@ -4,7 +4,7 @@ namespace IpvlanActors.Ctl.Docker;
 
 /// <summary>Builds and validates the plan of a migration. Changes nothing.</summary>
 /// <param name="driver">Docker's name for the ipvland driver, or null to detect it.</param>
-internal sealed class MigrationPlanner(DockerClient docker, MigrationTarget target, string? driver)
+internal sealed class MigrationPlanner(MigrationApi docker, MigrationTarget target, string? driver)
 {
     private const string DefaultDriver = "ipvland";
 
@@ -100,5 +100,5 @@ internal sealed class MigrationPlanner(DockerClient docker, MigrationTarget targ
 
     /// <summary>Also matches a managed plugin, such as <c>registry/team/ipvland:latest</c>.</summary>
     private bool IsIpvland(string name) =>
-        driver is null ? name.Split('/')[^1].Split(':')[0] == DefaultDriver : name == driver;
+        driver is null ? DockerApi.GetPluginName(name) == DefaultDriver : name == driver;
 }

@@ -14,7 +14,7 @@ namespace IpvlanActors.Ctl.Docker;
 /// </remarks>
 /// <param name="waitUntilUsable">Runs before containers are connected to the ipvland network.</param>
 internal sealed class MigrationRunner(
-    DockerClient docker,
+    MigrationApi docker,
     MigrationPlan plan,
     Func<DockerNetwork, Task> waitUntilUsable
 )
@@ -86,7 +86,7 @@ internal sealed class MigrationRunner(
         var pending = new ConcurrentDictionary<string, bool>(StringComparer.Ordinal);
         await ForEach(plan.Containers, async container =>
         {
-            if (await docker.FindContainer(container.Id) is not { } current)
+            if (await docker.InspectContainer(container.Id) is not { } current)
             {
                 _outcomes[container.Id] = ContainerOutcome.Of(container, ContainerOutcome.Removed);
                 return;
@@ -155,7 +155,7 @@ internal sealed class MigrationRunner(
             }
             catch (MigrationException e) when (e.Error is NodeCallError error)
             {
-                if (await docker.FindContainer(container.Id) is null)
+                if (await docker.InspectContainer(container.Id) is null)
                     _outcomes[container.Id] = ContainerOutcome.Of(container, ContainerOutcome.Removed);
                 else
                     errors.Enqueue(error);

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Ctl.Docker;
@@ -42,6 +41,7 @@ internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<Doc
         {
             Id = null,
             Scope = null,
+            Created = null,
             ConfigFrom = null,
             Containers = null,
             // Docker names the dummy link of a network without a parent after the network's ID.

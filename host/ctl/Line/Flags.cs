@@ -10,9 +10,11 @@ namespace IpvlanActors.Ctl.Line;
 /// </summary>
 internal static class Flags
 {
-    public static Option<string?> One(string name, string helpName, string description)
+    public static Option<string?> One(string name, string helpName, string description) =>
+        RejectBlank(new(name) { HelpName = helpName, Description = description });
+
+    public static Option<string?> RejectBlank(Option<string?> option)
     {
-        var option = new Option<string?>(name) { HelpName = helpName, Description = description };
         option.Validators.Add(result => ValidateNotBlank(result, t => [t]));
         return option;
     }

@@ -165,27 +165,12 @@ internal sealed class NodeClient : IDisposable
         {
             try
             {
-                return await ConnectOnce(path, cancel);
+                return await UnixSocketStream.Open(path, cancel);
             }
             catch (SocketException error) when (error.SocketErrorCode == SocketError.WouldBlock)
             {
                 await Task.Delay(ConnectRetryInterval, cancel);
             }
-        }
-    }
-
-    private static async Task<Stream> ConnectOnce(string path, CancellationToken cancel)
-    {
-        var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        try
-        {
-            await socket.ConnectAsync(new UnixDomainSocketEndPoint(path), cancel);
-            return new NetworkStream(socket, ownsSocket: true);
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
         }
     }
 

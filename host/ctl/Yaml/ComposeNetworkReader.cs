@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl.Yaml;

@@ -4,6 +4,9 @@ using System.Diagnostics;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Journal;
 using IpvlanActors.Journal.Inspection;
+using IpvlanActors.Journal.Retention;
+using IpvlanActors.Journal.Transfer;
+using IpvlanActors.Sqlite;
 using Microsoft.Data.Sqlite;
 
 namespace IpvlanActors.Daemon.Cli;
@@ -31,11 +34,7 @@ public sealed class JournalCommand
         Recursive = true,
     }.AcceptOnlyFromAmong("table", "json");
 
-    private readonly Argument<string> _id = new("ID")
-    {
-        Description = "Persistence ID from 'journal ls', a unique prefix of one, or a network or endpoint name",
-    };
-
+    private readonly JournalSyntax _syntax = new("ipvland");
     private readonly ProgressLine _progress;
     private readonly TextWriter _error;
     private readonly TextWriter _output;
@@ -90,155 +89,201 @@ public sealed class JournalCommand
         root.Options.Remove(root.Options.First(o => o is VersionOption));
         root.Add(_data);
         root.Add(_format);
-        root.Add(BuildList());
-        root.Add(BuildShow());
-        root.Add(BuildReplay());
-        root.Add(BuildVerify());
-        root.Add(BuildBackup());
-        root.Add(BuildRestore());
-        root.Add(
-            CompactCommand.Build(GetJournalPath, _progress, (parsed, report) => CreatePrinter(parsed).Print(report))
-        );
-        var transfer = new TransferCommands(_data, _progress, (parsed, report) => CreatePrinter(parsed).Print(report));
-        root.Add(transfer.BuildExport());
-        root.Add(transfer.BuildImport());
+        root.Add(Build(_syntax.List, List));
+        root.Add(Build(_syntax.Show, Show));
+        root.Add(Build(_syntax.Replay, Replay));
+        root.Add(Build(JournalSyntax.Verify, Verify));
+        root.Add(Build(_syntax.Backup, Backup));
+        root.Add(Build(_syntax.Restore, Restore));
+        root.Add(BuildCompact());
+        root.Add(Build(_syntax.Export, Export));
+        root.Add(Build(_syntax.Import, Import));
         return root;
     }
 
-    private Command BuildList()
+    private static Command Build(JournalVerb verb, Func<ParseResult, int> run)
     {
-        var by = new Option<string?>("--by")
-        {
-            Description =
-                "List the changes requested by this user, token, certificate or container (partial names match)",
-            HelpName = "NAME",
-        };
-        var command = new Command(
-            "ls",
-            "List all persistence IDs, or the changes made by one caller. Example: ipvland journal ls --by ops"
-        )
-        {
-            by,
-        };
-        command.SetAction(parsed =>
-        {
-            if (parsed.GetValue(by) is { } name)
-                CreatePrinter(parsed).Print(JournalChanges.Load(GetJournalPath(parsed), name));
-            else
-                CreatePrinter(parsed).Print(JournalListing.Load(GetJournalPath(parsed)));
-        });
+        var command = Declare(verb);
+        command.SetAction(run);
         return command;
     }
 
-    private Command BuildShow()
+    private static Command Build(JournalVerb verb, Func<ParseResult, Task> run)
     {
-        var from = new Option<long>("--from")
+        var command = Declare(verb);
+        command.SetAction((parsed, _) => run(parsed));
+        return command;
+    }
+
+    private static Command Declare(JournalVerb verb)
+    {
+        var command = new Command(verb.Name, $"{verb.Description}. Example: ipvland journal {verb.Examples[^1]}");
+        foreach (var argument in verb.Symbols.OfType<Argument>())
+            command.Add(argument);
+        foreach (var option in verb.Symbols.OfType<Option>())
+            command.Add(option);
+        return command;
+    }
+
+    /// <summary>Not in <see cref="JournalSyntax"/>, because ipvlanctl's command compacts a running node.</summary>
+    private Command BuildCompact()
+    {
+        var keep = new Option<string>("--keep")
         {
-            Description = "Sequence number of the first event to show",
-            HelpName = "N",
-            DefaultValueFactory = _ => 1,
+            Description = $"History to keep, as a {RetentionPeriod.Syntax}",
+            HelpName = "PERIOD",
+            Required = true,
         };
-        var command = new Command("show", "Show the events of one ID. Example: ipvland journal show db_net --from 10")
-        {
-            _id,
-            from,
-        };
-        command.SetAction(parsed =>
-            WithId(parsed, id =>
-                CreatePrinter(parsed)
-                    .Print(
-                        id,
-                        JournalReader
-                            .Read(GetJournalPath(parsed), id)
-                            .Where(e => e.Row.SequenceNr >= parsed.GetValue(from))
-                    )
-            )
+        return Build(
+            new("compact", "Delete old history from the journal of a stopped node", [keep], "compact --keep 30d"),
+            async parsed =>
+            {
+                var report = await Compact(GetJournalPath(parsed), parsed.GetRequiredValue(keep));
+                CreatePrinter(parsed).Print(report);
+            }
         );
-        return command;
     }
 
-    private Command BuildReplay()
+    private int List(ParseResult parsed)
     {
-        var to = new Option<long?>("--to") { Description = "Last event to replay (default: all)", HelpName = "N" };
-        var command = new Command(
-            "replay",
-            "Replay the events of one ID and show the resulting state. Example: ipvland journal replay host --to 3"
-        )
-        {
-            _id,
-            to,
-        };
-        command.SetAction(parsed =>
-            WithId(parsed, id =>
-                CreatePrinter(parsed)
-                    .Print(JournalReplay.Run(GetJournalPath(parsed), id, parsed.GetValue(to) ?? long.MaxValue))
-            )
-        );
-        return command;
+        if (parsed.GetValue(_syntax.By) is { } name)
+            CreatePrinter(parsed).Print(JournalChanges.Load(GetJournalPath(parsed), name));
+        else
+            CreatePrinter(parsed).Print(JournalListing.Load(GetJournalPath(parsed)));
+        return 0;
     }
 
-    private Command BuildVerify()
-    {
-        var command = new Command(
-            "verify",
-            "Check that all events are valid and consistent. Exits with 1 on problems. Example: ipvland journal verify"
-        );
-        command.SetAction(parsed =>
+    private int Show(ParseResult parsed) => WithId(parsed, id =>
         {
-            var report = JournalCheck.Run(GetJournalPath(parsed), _progress);
-            CreatePrinter(parsed).Print(report);
-            return report.IsSound ? 0 : FailureExitCode;
+            var from = parsed.GetValue(_syntax.From) ?? 1;
+            CreatePrinter(parsed)
+                .Print(id, JournalReader.Read(GetJournalPath(parsed), id).Where(e => e.Row.SequenceNr >= from));
         });
-        return command;
+
+    private int Replay(ParseResult parsed) =>
+        WithId(parsed, id =>
+            CreatePrinter(parsed)
+                .Print(JournalReplay.Run(GetJournalPath(parsed), id, parsed.GetValue(_syntax.To) ?? long.MaxValue))
+        );
+
+    private int Verify(ParseResult parsed)
+    {
+        var report = JournalCheck.Run(GetJournalPath(parsed), _progress);
+        CreatePrinter(parsed).Print(report);
+        return report.IsSound ? 0 : FailureExitCode;
     }
 
-    private Command BuildBackup()
+    private int Backup(ParseResult parsed)
     {
-        var file = new Argument<string>("FILE") { Description = "Backup file to create; must not exist" };
-        var command = new Command(
-            "backup",
-            "Create a point-in-time backup of the journal. Example: ipvland journal backup /root/journal-monday.db"
-        )
-        {
-            file,
-        };
-        command.SetAction(parsed =>
-        {
-            var copy = JournalBackup.Create(GetJournalPath(parsed), parsed.GetRequiredValue(file), _progress);
-            CreatePrinter(parsed).Print(copy);
-        });
-        return command;
+        var copy = JournalBackup.Create(GetJournalPath(parsed), parsed.GetRequiredValue(_syntax.Output), _progress);
+        CreatePrinter(parsed).Print(copy);
+        return 0;
     }
 
-    private Command BuildRestore()
+    private int Restore(ParseResult parsed)
     {
-        var file = new Argument<string>("FILE") { Description = "A file written by 'journal backup'" };
-        var command = new Command(
-            "restore",
-            "Replace the journal of a stopped node with a backup, keeping the current journal aside. Example: "
-                + "ipvland journal restore /root/journal-monday.db"
-        )
+        var file = parsed.GetRequiredValue(_syntax.BackupFile);
+        var result = JournalRestore.Run(GetJournalPath(parsed), file, DateTimeOffset.UtcNow, _progress);
+        CreatePrinter(parsed).Print(result);
+        return 0;
+    }
+
+    private async Task<CompactionReport> Compact(string path, string keep)
+    {
+        if (RetentionPeriod.Parse(keep) is not { } period)
+            throw new ArgumentException($"invalid retention period '{keep}'. Specify a {RetentionPeriod.Syntax}.");
+        if (!SqliteJournalFile.Exists(path))
+            throw new FileNotFoundException($"Journal {path} not found.", path);
+        try
         {
-            file,
-        };
-        command.SetAction(parsed =>
-        {
-            var result = JournalRestore.Run(
-                GetJournalPath(parsed),
-                parsed.GetRequiredValue(file),
+            using var database = SqliteDatabase.Open(path);
+            var compactor = new JournalCompactor(database) { Progress = _progress };
+            return await compactor.Run(
+                period,
                 DateTimeOffset.UtcNow,
-                _progress
+                $"user {Environment.UserName}",
+                CancellationToken.None
             );
-            CreatePrinter(parsed).Print(result);
-        });
-        return command;
+        }
+        catch (DatabaseInUseException e)
+        {
+            throw new IOException(
+                $"{path} is in use. To compact a running node, run 'ipvlanctl journal compact' without --data.",
+                e
+            );
+        }
+        finally
+        {
+            await SqliteDatabase.WhenClosed(path);
+        }
+    }
+
+    private async Task Export(ParseResult parsed)
+    {
+        var (journal, path) = ResolveJournal(parsed);
+        var (file, isRegistryOnly) = (parsed.GetRequiredValue(_syntax.Output), parsed.GetValue(_syntax.Registry));
+        // A running registry could assign more address blocks, which the export would miss.
+        if (!journal.IsShared && isRegistryOnly && File.Exists(path))
+            await EnsureNotInUse(path);
+        var report = journal.IsShared
+            ? await JournalTransfer.Export(journal.GetPersistenceConfig(path), file, _progress)
+            : JournalTransfer.Export(path, file, isRegistryOnly, _progress);
+        CreatePrinter(parsed).Print(report);
+    }
+
+    private async Task Import(ParseResult parsed)
+    {
+        var (journal, path) = ResolveJournal(parsed);
+        var file = parsed.GetRequiredValue(_syntax.ExportFile);
+        if (journal.IsShared)
+            RejectHostEvents(file);
+        else
+            await EnsureNotInUse(path);
+        var report = await JournalTransfer.Import(file, journal.GetPersistenceConfig(path), _progress);
+        CreatePrinter(parsed).Print(report);
+    }
+
+    /// <summary>Selects the journal from --config, or else the file in the data directory.</summary>
+    private (RegistryJournal Journal, string Path) ResolveJournal(ParseResult parsed)
+    {
+        if (parsed.GetValue(_syntax.Config) is not { } config)
+            return (RegistryJournal.InFile, GetJournalPath(parsed));
+        var settings = DaemonSettings.Read(
+            HoconFiles.Load(config, Environment.GetEnvironmentVariables()),
+            parsed.GetValue(_data),
+            socket: null
+        );
+        settings.Journal.Validate(runsHere: true);
+        return (settings.Journal, settings.JournalPath);
+    }
+
+    private static void RejectHostEvents(string file)
+    {
+        if (ExportFile.Read(file).FirstOrDefault(e => !ExportedEvent.IsRegistryStream(e.PersistenceId)) is { } other)
+        {
+            throw new IOException(
+                $"{file} contains host events ({other.PersistenceId}), which cannot be imported into the registry "
+                    + "database. Export again with --registry."
+            );
+        }
+    }
+
+    /// <exception cref="DatabaseInUseException">A running node is using the journal.</exception>
+    private static async Task EnsureNotInUse(string path)
+    {
+        Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
+        using (var journal = SqliteDatabase.Open(path))
+            await journal.WhenReady();
+        await SqliteDatabase.WhenClosed(path);
     }
 
     private int WithId(ParseResult parsed, Action<string> action)
     {
-        var (id, reason) = JournalReader.Find(GetJournalPath(parsed), parsed.GetRequiredValue(_id));
+        var (id, reason) = JournalReader.Find(GetJournalPath(parsed), parsed.GetRequiredValue(_syntax.Id));
         if (id is null)
-            return Fail((reason ?? throw new UnreachableException()) + GetPostgresHint(parsed.GetRequiredValue(_id)));
+            return Fail(
+                (reason ?? throw new UnreachableException()) + GetPostgresHint(parsed.GetRequiredValue(_syntax.Id))
+            );
         action(id);
         return 0;
     }
@@ -256,11 +301,8 @@ public sealed class JournalCommand
         return new(_output, parsed.GetRequiredValue(_format) == "json");
     }
 
-    private string GetJournalPath(ParseResult parsed) => ResolveJournalPath(parsed.GetValue(_data));
-
-    /// <param name="data">The --data option, or null to use the configured directory.</param>
-    internal static string ResolveJournalPath(string? data) =>
-        Path.Combine(data ?? DaemonSettings.GetConfiguredDataDirectory(), FileName);
+    private string GetJournalPath(ParseResult parsed) =>
+        Path.Combine(parsed.GetValue(_data) ?? DaemonSettings.GetConfiguredDataDirectory(), FileName);
 
     /// <summary>Reports expected file and journal errors as messages instead of stack traces.</summary>
     private int RunWithErrorHandling(Func<int> action)

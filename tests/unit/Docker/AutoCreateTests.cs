@@ -16,9 +16,6 @@ public class AutoCreateTests
     {
         var spec = NetworkSpecReader.Read(Request(subnets) with { Ipv4 = ipv4 }).Spec!;
         var creation = DockerNetworkMirror.BuildCreateRequest(Network('1'), spec, "ipvland");
-        Assert.Equal(
-            (ipv4, ipv6),
-            (creation["EnableIPv4"]!.GetValue<bool>(), creation["EnableIPv6"]!.GetValue<bool>())
-        );
+        Assert.Equal((ipv4, ipv6), (creation.EnableIPv4!.Value, creation.EnableIPv6));
     }
 }

@@ -1,4 +1,5 @@
 using IpvlanActors.Daemon.Services.Docker;
+using IpvlanActors.Daemon.Services.Docker.Engine;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Registry;

@@ -1,4 +1,5 @@
 using IpvlanActors.Daemon.Services.Docker;
+using IpvlanActors.Daemon.Services.Docker.Engine;
 using IpvlanActors.Tests.Unit.Ctl;
 using IpvlanActors.Tests.Unit.Runtime;
 using Microsoft.AspNetCore.Http;
@@ -15,7 +16,8 @@ public sealed class DockerNameWatcherTests : DockerPluginTestBase
         await StartContainer(pool, 'a', 'b', "10.1.0.2/24");
         var connected =
             $$"""{"Type":"network","Action":"connect","Actor":{"ID":"{{Id('a')}}","Attributes":{"container":"c"} } }""";
-        var container = $$"""{"Name":"/db","NetworkSettings":{"Networks":{"dn":{"EndpointID":"{{Id('b')}}"} } } }""";
+        var container =
+            $$"""{"Id":"c","Name":"/db","NetworkSettings":{"Networks":{"dn":{"EndpointID":"{{Id('b')}}"} } } }""";
         var inspections = 0;
         await using var dockerd = await FakeNode.Start();
         dockerd.On("GET /networks", "[]");

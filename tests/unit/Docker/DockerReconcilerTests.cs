@@ -1,4 +1,5 @@
 using IpvlanActors.Daemon.Services.Docker;
+using IpvlanActors.Daemon.Services.Docker.Engine;
 using IpvlanActors.Tests.Unit.Ctl;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;

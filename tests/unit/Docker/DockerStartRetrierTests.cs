@@ -1,5 +1,7 @@
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using IpvlanActors.Daemon.Services.Docker;
+using IpvlanActors.Daemon.Services.Docker.Engine;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Runtime.Health;
 using Xunit;
@@ -29,6 +31,9 @@ public class DockerStartRetrierTests
             ["State"] = new JsonObject { ["Status"] = status, ["Error"] = $"failed to create endpoint: {cause}" },
         };
 
-        Assert.Equal(expected, DockerStartRetrier.IsWaiting(container, network));
+        Assert.Equal(
+            expected,
+            DockerStartRetrier.IsWaiting(container.Deserialize(EngineJson.Default.DockerContainer)!, network)
+        );
     }
 }

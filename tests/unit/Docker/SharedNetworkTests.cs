@@ -1,5 +1,6 @@
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Services.Docker;
+using IpvlanActors.Daemon.Services.Docker.Engine;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;

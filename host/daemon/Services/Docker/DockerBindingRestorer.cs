@@ -1,3 +1,4 @@
+using IpvlanActors.Daemon.Services.Docker.Engine;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
@@ -34,16 +35,16 @@ internal sealed class DockerBindingRestorer(
         var isComplete = true;
         foreach (var docker in await api.ListNetworks())
         {
-            if (DockerApi.GetPluginName(docker.Driver) != driver || BindRules.Find(docker.Id, view) is not null)
+            if (DockerApi.GetPluginName(docker.Driver) != driver || BindRules.Find(docker.Id!, view) is not null)
                 continue;
             if (Identify(docker, view) is not { } id || !_unbound.Contains(id))
                 continue;
-            var requested = new RuntimeNetwork(docker.Subnets, DockerJson.DriverOptions(null), Internal: false);
-            if (BindRules.Check(id, docker.Id, requested, view) is not null)
+            var requested = new RuntimeNetwork([.. docker.Subnets], DockerJson.DriverOptions(null), Internal: false);
+            if (BindRules.Check(id, docker.Id!, requested, view) is not null)
                 continue;
-            var isCreator = id == NetworkDriver.ToNetworkId(docker.Id);
+            var isCreator = id == NetworkDriver.ToNetworkId(docker.Id!);
             if (
-                await commands.Send(new BindNetworkCommand(id.Value, docker.Id, isCreator, requested)) is
+                await commands.Send(new BindNetworkCommand(id.Value, docker.Id!, isCreator, requested)) is
                 { Refused: { } refused }
             )
             {
@@ -89,14 +90,15 @@ internal sealed class DockerBindingRestorer(
             return labelled;
         foreach (var (id, entry) in catalogue.Networks)
         {
-            if (NetworkUsers.Contains(entry.Spec, NetworkUsers.ForDocker(docker.Id)))
+            if (NetworkUsers.Contains(entry.Spec, NetworkUsers.ForDocker(docker.Id!)))
                 return id;
         }
 
-        var own = catalogue.GetKey(NetworkDriver.ToNetworkId(docker.Id));
-        if (docker.Reference is null || view.Networks.ContainsKey(own) || catalogue.Tombstones.IsRemoved(own))
+        var own = catalogue.GetKey(NetworkDriver.ToNetworkId(docker.Id!));
+        var reference = docker.Options?.GetValueOrDefault(NetworkDriver.NetworkKey);
+        if (reference is null || view.Networks.ContainsKey(own) || catalogue.Tombstones.IsRemoved(own))
             return own;
-        var (named, refusal) = ReferenceResolver.ResolveOwnName(docker.Reference, models);
-        return refusal is null && HadNameAt(named, docker.Created, catalogue) ? named : null;
+        var (named, refusal) = ReferenceResolver.ResolveOwnName(reference, models);
+        return refusal is null && HadNameAt(named, docker.Created ?? default, catalogue) ? named : null;
     }
 }

@@ -1,4 +1,5 @@
 using IpvlanActors.Daemon.Config;
+using IpvlanActors.Daemon.Services.Docker.Engine;
 
 namespace IpvlanActors.Daemon.Services.Docker;
 

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using IpvlanActors.Daemon.Services.Docker.Engine;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
 
@@ -89,7 +90,7 @@ internal sealed class DockerNameWatcher : IAsyncDisposable
         var networks = await _api.ListNetworks();
         _networks.Clear();
         foreach (var network in networks)
-            _networks[network.Id] = network.Name;
+            _networks[network.Id!] = network.Name;
         PublishNetworkNames();
         using var subscription = new CancellationTokenSource();
         foreach (var binding in _models.View.Current.Networks.Values.Select(n => n.Binding?.Key).OfType<string>())
@@ -163,7 +164,7 @@ internal sealed class DockerNameWatcher : IAsyncDisposable
     /// <summary>Catches up on the containers that connected or were renamed while no events were received.</summary>
     private async Task NameContainersOf(string network)
     {
-        foreach (var (container, name, endpoint) in await _api.ListContainers(network) ?? [])
+        foreach (var (container, (name, endpoint)) in (await _api.InspectNetwork(network))?.Containers ?? [])
         {
             if (FindEndpoint(endpoint) is { } known && known.Names.Container != name)
                 await NameContainer(container);
@@ -174,11 +175,30 @@ internal sealed class DockerNameWatcher : IAsyncDisposable
     {
         if (await _api.InspectContainer(id) is not { } container)
             return;
-        foreach (var (endpoint, names) in DockerContainer.ReadNames(container))
+        foreach (var (network, settings) in container.NetworkSettings.Networks ?? [])
         {
-            if (FindEndpoint(endpoint) is { } known && known.Names != names)
+            if (settings?.EndpointID is not { Length: > 0 } endpoint || FindEndpoint(endpoint) is not { } known)
+                continue;
+            var names = GetNames(container, network, settings);
+            if (known.Names != names)
                 await _commands.Send(new NameEndpointCommand(known.Endpoint, names));
         }
+    }
+
+    private static EndpointNames GetNames(DockerContainer container, string network, DockerEndpoint settings)
+    {
+        var (name, id) = (container.Name.TrimStart('/'), string.Concat(container.Id.Take(EndpointNames.ShortIdLength)));
+        var labels = container.Config?.Labels ?? [];
+        return new()
+        {
+            Runtime = EndpointNames.Docker,
+            Container = NameSyntax.KeepIfValid(name),
+            ContainerId = NameSyntax.KeepIfValid(id),
+            Network = NameSyntax.KeepIfValid(network),
+            Aliases = [.. NameSyntax.SelectAliases(settings.Aliases ?? [], name, id)],
+            Service = NameSyntax.KeepIfValid(labels.GetValueOrDefault("com.docker.compose.service", "")),
+            Project = NameSyntax.KeepIfValid(labels.GetValueOrDefault("com.docker.compose.project", "")),
+        };
     }
 
     private EndpointState? FindEndpoint(string dockerId) =>

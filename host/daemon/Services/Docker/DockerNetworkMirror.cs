@@ -1,4 +1,4 @@
-using System.Text.Json.Nodes;
+using IpvlanActors.Daemon.Services.Docker.Engine;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
@@ -32,7 +32,7 @@ internal sealed class DockerNetworkMirror(ReadModels models, DockerApi api, stri
     {
         var view = models.View.Current;
         _lastFingerprint = GetFingerprint(view);
-        var mirrored = (await api.ListNetworks()).Where(n => n.Labels.ContainsKey(Label)).ToList();
+        var mirrored = (await api.ListNetworks()).Where(n => n.GetLabel(Label) is not null).ToList();
         var catalogue = models.Catalogue.Current;
         var unbound = view
             .Networks.Where(n =>
@@ -47,7 +47,7 @@ internal sealed class DockerNetworkMirror(ReadModels models, DockerApi api, stri
         foreach (var id in overdue)
         {
             await RunStep(view.Networks[id].Spec!.Name, () =>
-                api.Create(BuildCreateRequest(id, view.Networks[id].Spec!, driver))
+                api.CreateNetwork(BuildCreateRequest(id, view.Networks[id].Spec!, driver))
             );
         }
         foreach (
@@ -59,39 +59,33 @@ internal sealed class DockerNetworkMirror(ReadModels models, DockerApi api, stri
             )
         )
         {
-            await RunStep(obsolete.Name, () => api.Remove(obsolete.Id));
+            await RunStep(obsolete.Name, () => api.RemoveNetwork(obsolete));
         }
     }
 
     /// <summary>Returns the network that an auto-created Docker network mirrors, or null for any other.</summary>
     public static NetworkId? GetLabelledId(DockerNetwork docker, Catalogue catalogue) =>
-        NetworkId.TryParse(docker.Labels.GetValueOrDefault(Label, ""), out var id) ? catalogue.GetKey(id) : null;
+        NetworkId.TryParse(docker.GetLabel(Label) ?? "", out var id) ? catalogue.GetKey(id) : null;
 
     private static string GetFingerprint(HostView view) =>
         string.Join(' ', view.Networks.Select(n => $"{n.Key}{(n.Value.Binding is null ? '-' : '+')}"));
 
-    internal static JsonObject BuildCreateRequest(NetworkId id, NetworkSpec spec, string driver) =>
-        new()
+    internal static DockerNetwork BuildCreateRequest(NetworkId id, NetworkSpec spec, string driver) =>
+        new(spec.Name, driver)
         {
-            ["Name"] = spec.Name,
-            ["CheckDuplicate"] = true,
-            ["Driver"] = driver,
-            ["Internal"] = spec.Internal,
+            Internal = spec.Internal,
             // Docker enables IPv4 by default. Versions before 28 ignore this field.
-            ["EnableIPv4"] = spec.UsesDhcp || spec.GetSubnets(IpFamily.V4).Any(),
-            ["EnableIPv6"] = !spec.UsesDhcp && spec.GetSubnets(IpFamily.V6).Any(),
-            ["IPAM"] = spec.UsesDhcp
-                ? new JsonObject { ["Driver"] = DockerLeases.NullIpamDriver }
-                : new JsonObject
-                {
-                    ["Driver"] = driver,
-                    ["Options"] = new JsonObject { ["network"] = spec.Name },
-                    ["Config"] = new JsonArray([
-                        .. spec.Subnets.Select(s => new JsonObject { ["Subnet"] = s.Prefix.ToString() }),
-                    ]),
-                },
-            ["Options"] = new JsonObject { ["network"] = spec.Name },
-            ["Labels"] = new JsonObject { [Label] = id.Value },
+            EnableIPv4 = spec.UsesDhcp || spec.GetSubnets(IpFamily.V4).Any(),
+            EnableIPv6 = !spec.UsesDhcp && spec.GetSubnets(IpFamily.V6).Any(),
+            IPAM = spec.UsesDhcp
+                ? new(DockerLeases.NullIpamDriver, null)
+                : new(
+                    driver,
+                    [.. spec.Subnets.Select(s => new DockerPool($"{s.Prefix}"))],
+                    new() { ["network"] = spec.Name }
+                ),
+            Options = new() { ["network"] = spec.Name },
+            Labels = new() { [Label] = id.Value },
         };
 
     /// <summary>

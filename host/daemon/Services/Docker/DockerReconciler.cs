@@ -1,4 +1,5 @@
 using Akka.Actor;
+using IpvlanActors.Daemon.Services.Docker.Engine;
 using IpvlanActors.Domain.Hosts;
 using LogLevel = Akka.Event.LogLevel;
 
@@ -151,7 +152,7 @@ internal sealed class DockerReconciler : IAsyncDisposable
         {
             if (network.Binding is not { } binding)
                 continue;
-            var known = await _api.ListEndpoints(binding.Key);
+            var known = await _api.InspectNetwork(binding.Key);
             if (known is null)
                 bindings.Add(binding.Key);
             endpoints.AddRange(FindMissingEndpoints(view, id, known));
@@ -164,13 +165,9 @@ internal sealed class DockerReconciler : IAsyncDisposable
             await SendCommand(new UnbindNetworkCommand(lost));
     }
 
-    private static IEnumerable<EndpointId> FindMissingEndpoints(
-        HostView view,
-        NetworkId network,
-        IReadOnlyList<string>? known
-    )
+    private static IEnumerable<EndpointId> FindMissingEndpoints(HostView view, NetworkId network, DockerNetwork? known)
     {
-        var ids = (known ?? []).Select(NetworkDriver.ToEndpointId).ToHashSet();
+        var ids = (known?.Containers ?? []).Select(c => NetworkDriver.ToEndpointId(c.Value.EndpointID)).ToHashSet();
         return view.GetEndpoints(network)
             .Where(e => e.IsOfRuntime && !ids.Contains(e.Endpoint))
             .Select(e => e.Endpoint);

@@ -1,4 +1,4 @@
-using System.Text.Json.Nodes;
+using IpvlanActors.Daemon.Services.Docker.Engine;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Runtime.Health;
 
@@ -36,11 +36,12 @@ internal sealed class DockerStartRetrier(ReadModels models, DockerApi api, ILogg
         foreach (var network in GetNetworks())
         {
             var isFailing = LeaseConditions.IsFailing(network.Network, models);
-            foreach (var id in await api.ListExited(network.Binding!.Key))
+            var exited = $$"""{"status":["exited"],"network":["{{network.Binding!.Key}}"]}""";
+            foreach (var (id, _) in await api.ListContainers(exited))
             {
                 if (await api.InspectContainer(id) is not { } container || !IsWaiting(container, network))
                     continue;
-                var name = GetString(container["Name"]).TrimStart('/');
+                var name = container.Name.TrimStart('/');
                 if (!waiting.ContainsKey(name))
                     waiting[name] = isFailing ? Task.FromResult(false) : Start(id, name);
             }
@@ -53,11 +54,10 @@ internal sealed class DockerStartRetrier(ReadModels models, DockerApi api, ILogg
         models.Reported.Set(Source, [.. stopped.Select(w => CreateCondition(w.Key))]);
     }
 
-    internal static bool IsWaiting(JsonNode container, HostNetworkState network) =>
-        GetString(container["HostConfig"]?["RestartPolicy"]?["Name"]) is not ("" or "no")
-        && GetString(container["State"]?["Status"]) == "exited"
-        && GetString(container["State"]?["Error"])
-            .Contains(LeaseConditions.GetFailurePrefix(network), StringComparison.Ordinal);
+    internal static bool IsWaiting(DockerContainer container, HostNetworkState network) =>
+        container.HostConfig.RestartPolicy?.Name is not (null or "" or "no")
+        && container.State is { Status: "exited", Error: { } error }
+        && error.Contains(LeaseConditions.GetFailurePrefix(network), StringComparison.Ordinal);
 
     private IEnumerable<HostNetworkState> GetNetworks() =>
         models.View.Current.Networks.Values.Where(n => n is { Spec.UsesDhcp: true, Binding: not null });
@@ -67,7 +67,7 @@ internal sealed class DockerStartRetrier(ReadModels models, DockerApi api, ILogg
     {
         try
         {
-            await api.Start(id);
+            await api.StartContainer(id);
             log.Info("started container {Container}, which was waiting for a DHCP lease", name);
             return true;
         }
@@ -84,6 +84,4 @@ internal sealed class DockerStartRetrier(ReadModels models, DockerApi api, ILogg
             $"container {name} is stopped because it got no DHCP lease",
             $"ipvland starts it when leases are available. To prevent that, run 'docker update --restart=no {name}'."
         );
-
-    private static string GetString(JsonNode? node) => node?.GetValue<string>() ?? "";
 }

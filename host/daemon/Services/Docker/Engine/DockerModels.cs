@@ -1,9 +1,8 @@
 using System.Text.Json.Serialization;
-using IpvlanActors.Domain.Addressing;
 
-namespace IpvlanActors.Ctl.Docker;
+namespace IpvlanActors.Daemon.Services.Docker.Engine;
 
-// The parts of the Docker Engine API that a migration reads and writes. Property names are Docker's.
+// The parts of the Docker Engine API that ipvland and ipvlanctl use. Property names are Docker's.
 
 /// <summary>A network as dockerd reports it, or a request to create one.</summary>
 internal sealed record DockerNetwork(string Name, string Driver)
@@ -11,6 +10,8 @@ internal sealed record DockerNetwork(string Name, string Driver)
     public string? Id { get; init; }
 
     public string? Scope { get; init; }
+
+    public DateTimeOffset? Created { get; init; }
 
     public DockerIpam? IPAM { get; init; }
 
@@ -40,7 +41,12 @@ internal sealed record DockerNetwork(string Name, string Driver)
     /// <summary>The pools in use. Without IPv6 enabled, dockerd lists IPv6 pools but ignores them.</summary>
     [JsonIgnore]
     public IEnumerable<DockerPool> Pools =>
-        (IPAM?.Config ?? []).Where(p => EnableIPv6 || !p.Subnet.Contains(':', StringComparison.Ordinal));
+        (IPAM?.Config ?? []).Where(p => EnableIPv6 || p.Subnet?.Contains(':', StringComparison.Ordinal) != true);
+
+    /// <summary>The subnets in use. The null IPAM driver's 0.0.0.0/0 is not a subnet.</summary>
+    [JsonIgnore]
+    public IEnumerable<Prefix> Subnets =>
+        Pools.SelectMany<DockerPool, Prefix>(p => Prefix.TryParse(p.Subnet, out var s) && !s.IsDefault ? [s] : []);
 
     /// <summary>Returns the network with its pools in the form that every Docker version accepts.</summary>
     public DockerNetwork Normalize() =>
@@ -50,6 +56,8 @@ internal sealed record DockerNetwork(string Name, string Driver)
         };
 
     public string GetOption(string key) => Options?.GetValueOrDefault(key) ?? "";
+
+    public string? GetLabel(string key) => Labels?.GetValueOrDefault(key);
 
     public bool HasActiveEndpoint(string container) => Containers?.ContainsKey(container) == true;
 }
@@ -82,7 +90,7 @@ internal sealed record DockerPool(
 
 internal sealed record DockerConfigReference(string? Network);
 
-internal sealed record DockerActiveEndpoint(string Name);
+internal sealed record DockerActiveEndpoint(string Name, string EndpointID);
 
 internal sealed record DockerContainerSummary(string Id, DockerNetworkSettings? NetworkSettings);
 
@@ -90,13 +98,18 @@ internal sealed record DockerContainer(
     string Id,
     string Name,
     DockerContainerState State,
+    DockerContainerConfig? Config,
     DockerHostConfig HostConfig,
     DockerNetworkSettings NetworkSettings
 );
 
-internal sealed record DockerContainerState(string Status, bool Running);
+internal sealed record DockerContainerState(string Status, bool Running, string? Error);
 
-internal sealed record DockerHostConfig(string NetworkMode);
+internal sealed record DockerContainerConfig(Dictionary<string, string>? Labels);
+
+internal sealed record DockerHostConfig(string NetworkMode, DockerRestartPolicy? RestartPolicy);
+
+internal sealed record DockerRestartPolicy(string? Name);
 
 internal sealed record DockerNetworkSettings(Dictionary<string, DockerEndpoint>? Networks)
 {
@@ -116,6 +129,7 @@ internal sealed record DockerEndpoint(
     List<string>? Links = null,
     Dictionary<string, string>? DriverOpts = null,
     int? GwPriority = null,
+    string? EndpointID = null,
     string? IPAddress = null,
     string? GlobalIPv6Address = null,
     string? Gateway = null,
@@ -161,5 +175,4 @@ internal sealed record DockerError([property: JsonPropertyName("message")] strin
 [JsonSerializable(typeof(DockerConnection))]
 [JsonSerializable(typeof(DockerInfo))]
 [JsonSerializable(typeof(DockerError))]
-[JsonSerializable(typeof(MigrationPlan))]
-internal sealed partial class DockerJson : JsonSerializerContext;
+internal sealed partial class EngineJson : JsonSerializerContext;
