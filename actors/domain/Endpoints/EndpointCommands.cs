@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Kernel;
 
@@ -36,6 +37,9 @@ public sealed record JoinEndpoint(
 
     /// <inheritdoc cref="EndpointCreated.Lease"/>
     public LeaseOptions? Lease { get; init; }
+
+    /// <summary>The tracing context of the request. It does not affect the decision.</summary>
+    public ActivityContext Trace { get; init; }
 }
 
 /// <summary>Creates the endpoint with already allocated addresses, without connecting it to a container.</summary>

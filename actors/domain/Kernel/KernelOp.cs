@@ -1,3 +1,5 @@
+using System.Diagnostics;
+
 namespace IpvlanActors.Domain.Kernel;
 
 /// <summary>
@@ -32,7 +34,11 @@ public sealed record SetLinkMtu(LinkName Name, int Mtu) : KernelOp;
 public sealed record DeleteLink(LinkName Name, string Alias) : KernelOp;
 
 /// <summary>Creates a slave directly in its namespace and configures its addresses and routes.</summary>
-public sealed record PlugSlave(Slave Slave) : KernelOp;
+public sealed record PlugSlave(Slave Slave) : KernelOp
+{
+    /// <summary>The tracing context of the join, or default if a reconciliation creates the link.</summary>
+    public ActivityContext Trace { get; init; }
+}
 
 /// <summary>
 /// Restores the name, alias, MTU, addresses, up state and routes of a slave, found by alias or temporary name. Existing

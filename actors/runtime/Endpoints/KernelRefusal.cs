@@ -3,21 +3,12 @@ namespace IpvlanActors.Runtime.Endpoints;
 /// <summary>Maps a kernel error on an endpoint's link to an error for the caller.</summary>
 internal static class KernelRefusal
 {
-    private const string AddressTakenAdvice =
-        "Another ipvlan link on the parent has it, such as that of a container that added the address itself. Remove "
-        + "it there, or use a different address.";
-
-    /// <summary>Tells the kernel's EADDRINUSE from the allocator's refusals, which have the same code.</summary>
-    public static bool IsAddressTaken(Refusal? refusal) =>
-        refusal is { Code: RefusalCodes.AddressInUse }
-        && refusal.Text.EndsWith(AddressTakenAdvice, StringComparison.Ordinal);
-
     public static Refusal FromFault(KernelFault fault) =>
         fault.Class switch
         {
-            FaultClass.Exists when fault.Errno == Errno.EADDRINUSE => new(
-                RefusalCodes.AddressInUse,
-                $"Address already in use: {fault.Text.TrimEnd('.')}. {AddressTakenAdvice}"
+            FaultClass.Exists when fault.Errno == Errno.EADDRINUSE => new AddressTaken(
+                $"Address already in use: {fault.Text.TrimEnd('.')}. Another ipvlan link on the parent has it, such as "
+                    + "that of a container that added the address itself. Remove it there, or use a different address."
             ),
             FaultClass.Exists when fault is { SuggestedFix: null, Detail: { } detail } => new(
                 RefusalCodes.InterfaceExists,
@@ -35,6 +26,9 @@ internal static class KernelRefusal
                     ? $"{fault.Text}. {fix}"
                     : $"{fault.Text}: this kernel lacks a required feature. Run 'ipvlanctl doctor'."
             ),
-            _ => new(RefusalCodes.KernelRefused, fault.Text),
+            _ => new Refusal(RefusalCodes.KernelRefused, fault.Text),
         };
 }
+
+/// <summary>The kernel's EADDRINUSE, as opposed to the allocator's refusals with the same code.</summary>
+internal sealed record AddressTaken(string Text) : Refusal(RefusalCodes.AddressInUse, Text);

@@ -29,10 +29,10 @@ public abstract class DeciderActor<TDecider, TCommand, TEvent, TState>(string pe
     private Refusal? _stopRefusal;
 
     /// <summary>The persisted state.</summary>
-    protected TState State { get; private set; } = TDecider.Initial;
+    protected internal TState State { get; private set; } = TDecider.Initial;
 
-    /// <summary>The state including pending writes.</summary>
-    protected TState PendingState => _pendingState;
+    /// <summary>The state including pending writes. Commands are validated against this state.</summary>
+    protected internal TState PendingState => _pendingState;
 
     /// <summary>
     /// The caller of the current operation. It is also notified if a later asynchronous step of the operation fails.
@@ -77,7 +77,7 @@ public abstract class DeciderActor<TDecider, TCommand, TEvent, TState>(string pe
     }
 
     /// <summary>Persists all commands decided in the callback as one write. Their replies follow that write.</summary>
-    protected void PersistAsBatch(Action decide)
+    protected internal void PersistAsBatch(Action decide)
     {
         _isBatching = true;
         try

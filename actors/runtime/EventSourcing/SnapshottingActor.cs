@@ -12,7 +12,7 @@ public abstract class SnapshottingActor<TState>(string persistenceId) : UntypedP
 
     public override string PersistenceId { get; } = persistenceId;
 
-    protected new ILoggingAdapter Log { get; } = Context.GetLogger();
+    protected internal new ILoggingAdapter Log { get; } = Context.GetLogger();
 
     /// <summary>The number of events between snapshots, or 0 to disable snapshots.</summary>
     protected virtual int SnapshotInterval => 0;

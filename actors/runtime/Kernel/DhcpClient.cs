@@ -4,11 +4,6 @@ using IpvlanActors.Domain.Dhcp;
 
 namespace IpvlanActors.Runtime.Kernel;
 
-/// <summary>Opens a channel for DHCP on a parent link. The reply is <see cref="DhcpChannelOpened"/>.</summary>
-public sealed record OpenDhcpChannel(LinkName Parent);
-
-public sealed record DhcpChannelOpened(IDhcpChannel Channel);
-
 /// <summary>
 /// Carries the messages of DHCP exchanges over a parent link. It runs outside actors, and its methods throw
 /// <see cref="IOException"/> if the link is unusable.

@@ -1,12 +1,12 @@
-using System.Diagnostics;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Runtime.Telemetry;
 
 namespace IpvlanActors.Runtime.Kernel;
 
 /// <summary>
-/// Creates, changes and deletes individual links without a full scan. Runs inside <see cref="ReconcilerActor"/>, which
-/// receives a <see cref="SlaveHandled"/> for each completed request.
+/// Creates, changes and deletes individual links without a full scan, and keeps the nftables table and conntrack in
+/// step. Runs inside <see cref="ReconcilerActor"/>, which receives a <see cref="SlaveHandled"/> for each completed
+/// request. A <see cref="ReconcileRun"/> uses this object without a lock, because runs and requests never overlap.
 /// </summary>
 internal sealed class LinkRequests(NodeContext node, NetlinkWorkerPool netlink, IActorRef reconciler)
 {
@@ -15,13 +15,16 @@ internal sealed class LinkRequests(NodeContext node, NetlinkWorkerPool netlink, 
     /// <summary>Endpoints whose link is deleted or being deleted, but whose leave is not yet persisted.</summary>
     private readonly HashSet<EndpointId> _leaving = [];
 
-    public ContainerLinkState State { get; } = new(node, netlink, new(node, netlink, reconciler));
+    public ConfiguredLinks Configured { get; set; } = ConfiguredLinks.From(node.View.Current);
+
+    public RuntimeLinkMonitor RuntimeLinks { get; } = new(node, netlink);
 
     public bool HasPending => _callers.Count > 0;
 
     public IEnumerable<IActorRef> Callers => _callers.Values;
 
-    public void Create(PlugEndpoint plug, IActorRef replyTo)
+    /// <param name="isFresh">Whether the link cannot exist yet. Otherwise it is read first.</param>
+    public void Create(PlugSlave plug, bool isFresh, IActorRef replyTo)
     {
         var slave = plug.Slave;
         if (!IsJoined(slave))
@@ -32,16 +35,14 @@ internal sealed class LinkRequests(NodeContext node, NetlinkWorkerPool netlink, 
         }
 
         _leaving.Remove(slave.Endpoint);
-        State.Configured = State.Configured.With(slave, node.View.Current);
-        var created = State.Nat.Publish(slave.Endpoint, _leaving, () => Create(slave, plug.Fresh, plug.Trace));
-        Track(slave.Endpoint, replyTo, created);
+        Configured = Configured.With(slave, node.View.Current);
+        Track(slave.Endpoint, replyTo, Publish(slave.Endpoint, () => Create(plug, isFresh)));
     }
 
     public void Create(PrepareRuntimeLink request, IActorRef replyTo)
     {
         _leaving.Remove(request.Slave.Endpoint);
-        var created = State.Nat.Publish(request.Slave.Endpoint, _leaving, () => RuntimeLinks.Create(netlink, request));
-        Track(request.Slave.Endpoint, replyTo, created);
+        Track(request.Slave.Endpoint, replyTo, Publish(request.Slave.Endpoint, () => CreateForRuntime(request)));
     }
 
     public void Delete(UnplugEndpoint unplug, IActorRef replyTo)
@@ -49,14 +50,14 @@ internal sealed class LinkRequests(NodeContext node, NetlinkWorkerPool netlink, 
         _leaving.Add(unplug.Endpoint);
         var deletion =
             unplug.IsLinkGone ? Task.FromResult(new OpsApplied([], []))
-            : unplug.IsHandedOver ? RuntimeLinks.Delete(netlink, unplug)
+            : unplug.IsHandedOver ? DeleteHandedOver(unplug)
             : netlink.Unplug([
                 new UnplugSlave(unplug.Network, unplug.Endpoint, unplug.Sandbox)
                 {
                     Discards = ContainerRoutes.GetUnsharedDiscards(unplug.Endpoint, node.View.Current),
                 },
             ]);
-        Track(unplug.Endpoint, replyTo, State.Nat.Withdraw(unplug.Endpoint, _leaving, deletion));
+        Track(unplug.Endpoint, replyTo, Withdraw(unplug.Endpoint, deletion));
     }
 
     public void Readdress(ReaddressLink request, IActorRef replyTo) =>
@@ -79,6 +80,17 @@ internal sealed class LinkRequests(NodeContext node, NetlinkWorkerPool netlink, 
         _leaving.RemoveWhere(e => node.View.Current.Endpoints.GetValueOrDefault(e) is not { IsJoined: true });
         return [.. _leaving];
     }
+
+    /// <summary>
+    /// Reads the nftables table if one is desired or may remain. Other hosts never run nft or load its kernel
+    /// modules.
+    /// </summary>
+    public async Task<NatRules?> ObserveNat(DesiredKernel desired, ObservedKernel observed) =>
+        desired.Nat is not null
+        || node.ReadModels.Kernel.Current.HasNat
+        || observed.Links.Any(l => l.Alias == CreateNatLink.Alias)
+            ? await netlink.ReadNat(reconciler)
+            : null;
 
     /// <summary>
     /// Notifies the reconciler when the link operation ends, even on failure. Full reconciliations wait until then.
@@ -104,11 +116,12 @@ internal sealed class LinkRequests(NodeContext node, NetlinkWorkerPool netlink, 
         node.View.Current.Endpoints.GetValueOrDefault(slave.Endpoint) is { IsJoined: true } endpoint
         && endpoint.Sandbox == slave.Sandbox;
 
-    private async Task<OpsApplied> Create(Slave slave, bool fresh, ActivityContext trace)
+    private async Task<OpsApplied> Create(PlugSlave plug, bool isFresh)
     {
-        using var span = Spans.Start("kernel", trace);
-        var applied = fresh ? await netlink.Apply([new PlugSlave(slave)]) : await CreateOrRepair(slave);
-        if (fresh && applied.Faults is [{ Class: FaultClass.Exists }])
+        using var span = Spans.Start("kernel", plug.Trace);
+        var slave = plug.Slave;
+        var applied = isFresh ? await netlink.Apply([plug]) : await CreateOrRepair(slave);
+        if (isFresh && applied.Faults is [{ Class: FaultClass.Exists }])
             applied = await CreateOrRepair(slave); // the reconciler created it after the join was persisted
         if (!IsJoined(slave)) // the caller gave up while the link was being created
             await netlink.Unplug([new UnplugSlave(slave.Network, slave.Endpoint, slave.Sandbox)]);
@@ -143,4 +156,77 @@ internal sealed class LinkRequests(NodeContext node, NetlinkWorkerPool netlink, 
         var ops = KernelDelta.ForSlave(slave, await netlink.ReadSandbox(slave.Sandbox), []);
         return await netlink.Apply([.. ops]);
     }
+
+    /// <summary>Creates a link in the host namespace, for a container runtime to move.</summary>
+    private async Task<OpsApplied> CreateForRuntime(PrepareRuntimeLink request)
+    {
+        if (!request.Fresh && (await FindOnHost(request.Slave.Alias) is not null || await IsInSandbox(request)))
+        {
+            return new([], []);
+        }
+        return await netlink.Apply([new CreateRuntimeLink(request.Slave)]);
+    }
+
+    /// <summary>
+    /// Deletes a runtime's link from whichever namespace holds it. Tries its name first, which saves a scan, then its
+    /// alias, because a runtime that crashed may have left the link renamed.
+    /// </summary>
+    private async Task<OpsApplied> DeleteHandedOver(UnplugEndpoint unplug)
+    {
+        var alias = Ownership.SlaveAlias(unplug.Network, unplug.Endpoint);
+        var deleted = await netlink.Unplug([new DeleteLink(Ownership.TemporaryName(unplug.Endpoint), alias)]);
+        if (deleted.Faults is [null])
+            return deleted;
+        if (await FindOnHost(alias) is { } name)
+            return await netlink.Unplug([new DeleteLink(name, alias)]);
+        var found = await netlink.Identify(unplug.Sandbox.Path);
+        if (found.Sandbox is { } sandbox)
+            return await netlink.Unplug([new UnplugSlave(unplug.Network, unplug.Endpoint, sandbox)]);
+        // A transient failure does not prove that the namespace is gone.
+        return found.Fault is { Class: FaultClass.Transient } fault ? new([], [fault]) : new([], []);
+    }
+
+    private async Task<LinkName?> FindOnHost(string alias) =>
+        (await netlink.Observe([])).Links.FirstOrDefault(l => l.Alias == alias)?.Name;
+
+    private async Task<bool> IsInSandbox(PrepareRuntimeLink request) =>
+        (await netlink.Identify(request.Sandbox.Path)).Sandbox is { } sandbox
+        && (await netlink.ReadSandbox(sandbox)).Slaves.Any(s => s.Link.Alias == request.Slave.Alias);
+
+    /// <summary>Publishes an endpoint's ports, if any, and creates its link unless that fails.</summary>
+    private async Task<OpsApplied> Publish(EndpointId endpoint, Func<Task<OpsApplied>> createLink) =>
+        HasPorts(endpoint) && await SetTable() is { Faults: [not null] } failed ? failed : await createLink();
+
+    /// <summary>
+    /// Closes a leaving endpoint's ports and, once its link is deleted, deletes its conntrack entries. Only the link
+    /// determines the result: the next reconciliation retries the table, and conntrack entries expire.
+    /// </summary>
+    private Task<OpsApplied> Withdraw(EndpointId endpoint, Task<OpsApplied> deletion)
+    {
+        var view = node.View.Current;
+        return
+            view.Endpoints.GetValueOrDefault(endpoint) is { } state
+            && view.Networks.GetValueOrDefault(state.Network) is { Spec.HasNat: true }
+            ? Run([.. state.Addresses.Select(a => a.Address)])
+            : deletion;
+
+        async Task<OpsApplied> Run(ImmutableArray<Ip> addresses)
+        {
+            if (HasPorts(endpoint))
+                await SetTable();
+            var result = await deletion;
+            await netlink.Unplug([new DeleteConnections(addresses)]);
+            return result;
+        }
+    }
+
+    private bool HasPorts(EndpointId endpoint) =>
+        node.View.Current.Endpoints.GetValueOrDefault(endpoint) is { Spec.Published: not null };
+
+    /// <summary>
+    /// Sends the nftables table. Call this before the first await, so that the netlink worker applies tables in the
+    /// order in which they were derived.
+    /// </summary>
+    private Task<OpsApplied> SetTable() =>
+        netlink.Apply([new SetNat(DesiredNat.GetRules(node.View.Current, node.Fabric, _leaving))]);
 }

@@ -3,57 +3,20 @@ using IpvlanActors.Runtime.Telemetry;
 
 namespace IpvlanActors.Runtime.Kernel;
 
-/// <summary>Applies kernel operations. The reply is <see cref="OpsApplied"/>.</summary>
-public sealed record ApplyOps(ImmutableArray<KernelOp> Ops);
-
 /// <param name="Faults">The error of each operation, in order, or null where it succeeded.</param>
 public sealed record OpsApplied(ImmutableArray<KernelOp> Ops, ImmutableArray<KernelFault?> Faults);
 
+/// <summary>Reads the kernel on the worker's thread. The reply is <see cref="QueryResult"/>.</summary>
+/// <param name="FollowsOps">Whether the result must reflect the operations that were sent earlier.</param>
+internal sealed record KernelQuery(Func<IKernel, object?> Read, bool FollowsOps);
+
+internal sealed record QueryResult(object? Value);
+
 /// <summary>
-/// Reads the host namespace and the given container namespaces. The reply is <see cref="ObservedKernel"/>.
+/// Reads the nftables table. The reply is <see cref="QueryResult"/>. The first request also subscribes
+/// <paramref name="Subscriber"/> to changes of the table.
 /// </summary>
-public sealed record ObserveKernel(ImmutableArray<Sandbox> Sandboxes);
-
-/// <summary>Reads the host's links and addresses. The reply is <see cref="ObservedKernel"/>.</summary>
-public sealed record ObserveLinks;
-
-/// <summary>Finds a host link by name. The reply is <see cref="LinkFound"/>.</summary>
-public sealed record FindLink(LinkName Name);
-
-/// <param name="Link">The link, or null if it does not exist.</param>
-public sealed record LinkFound(ObservedLink? Link);
-
-/// <summary>Searches a parent for other programs' ipvlan links. The reply is <see cref="ModeConflictFound"/>.</summary>
-public sealed record FindModeConflict(LinkName Parent, IpvlanMode Mode, IpvlanFlag Flag);
-
-/// <param name="Link">A link with another mode or flag, or null if there is none.</param>
-public sealed record ModeConflictFound(ForeignLink? Link);
-
-/// <summary>Searches all namespaces for links on a parent. The reply is <see cref="ObstacleFound"/>.</summary>
-public sealed record FindObstacle(LinkName Parent);
-
-public sealed record ObstacleFound(ParentObstacle? Obstacle);
-
-/// <summary>Searches ipvlan links for addresses. The reply is <see cref="AddressesFound"/>.</summary>
-public sealed record FindAddresses(AddressSearch Search);
-
-public sealed record AddressesFound(ImmutableArray<LinkAddress> Addresses);
-
-/// <summary>Reads a single container namespace. The reply is <see cref="ObservedSandbox"/>.</summary>
-public sealed record ObserveOneSandbox(Sandbox Sandbox);
-
-/// <summary>Reads these sandboxes. The reply is <see cref="SandboxesObserved"/>.</summary>
-public sealed record ObserveSandboxes(ImmutableArray<Sandbox> Sandboxes);
-
-public sealed record SandboxesObserved(ImmutableArray<ObservedSandbox> Sandboxes);
-
-/// <summary>Scans all namespaces for our ipvlan links. The reply is <see cref="SandboxesFound"/>.</summary>
-public sealed record DiscoverSandboxes(ImmutableHashSet<ulong> ExcludedInodes);
-
-public sealed record SandboxesFound(ImmutableArray<ObservedSandbox> Sandboxes);
-
-/// <summary>Reads the neighbour state of next hops. The reply is <see cref="NeighboursObserved"/>.</summary>
-public sealed record ObserveNeighbours(ImmutableArray<Hop> Hops);
+internal sealed record ObserveNat(IActorRef Subscriber);
 
 public sealed record NeighboursObserved(ImmutableArray<(Hop Hop, NeighbourState State)> Neighbours);
 
@@ -67,13 +30,6 @@ public sealed record AddressProbeRequest(
 
 public sealed record AddressProbeResult(ImmutableArray<ProbeReply> Replies);
 
-/// <summary>
-/// Finds the given routes that another program's routes override. The reply is <see cref="ShadowedRoutesFound"/>.
-/// </summary>
-public sealed record ShadowedRoutesRequest(ImmutableArray<Route> Routes);
-
-public sealed record ShadowedRoutesFound(ImmutableArray<ShadowedRoute> Routes);
-
 /// <summary>Identifies the namespace at a path. The reply is <see cref="SandboxIdentified"/>.</summary>
 public sealed record IdentifySandbox(string Path);
 
@@ -83,12 +39,12 @@ public sealed record SandboxIdentified(Sandbox? Sandbox, KernelFault? Fault);
 public sealed record ProbeKernel;
 
 /// <summary>
-/// A netlink worker with a dedicated thread, and the only user of its <see cref="IKernel"/>. Applies all queued
-/// operations as one batch.
+/// A netlink worker with a dedicated thread, and the only user of its <see cref="IKernel"/>. A message that
+/// is an array of operations gets the reply <see cref="OpsApplied"/>. All queued operations are applied as one batch.
 /// </summary>
 public sealed class NetlinkActor(Func<IKernel> openKernel) : UntypedActor
 {
-    private readonly List<(IActorRef Asker, ApplyOps Request)> _pending = [];
+    private readonly List<(IActorRef ReplyTo, ImmutableArray<KernelOp> Ops)> _pending = [];
     private readonly IKernel _kernel = openKernel();
     private IDisposable? _natWatch;
 
@@ -96,72 +52,28 @@ public sealed class NetlinkActor(Func<IKernel> openKernel) : UntypedActor
     {
         switch (message)
         {
-            case ApplyOps apply:
+            case ImmutableArray<KernelOp> ops:
                 // Requests already in the mailbox precede the Flush and so join this batch.
                 if (_pending.Count == 0)
                     Self.Tell(new Flush());
-                _pending.Add((Sender, apply));
+                _pending.Add((Sender, ops));
                 break;
             case Flush:
                 ApplyPending();
                 break;
-            case ObserveKernel observe:
-                ApplyPending();
-                Sender.Tell(Read(() => _kernel.Observe(observe.Sandboxes)));
-                break;
-            case ObserveLinks:
-                ApplyPending();
-                Sender.Tell(Read(_kernel.ObserveLinks));
-                break;
-            case FindLink find:
-                ApplyPending();
-                Sender.Tell(Read(() => new LinkFound(_kernel.Find(find.Name))));
-                break;
-            case FindModeConflict query:
-                Sender.Tell(
-                    Read(() => new ModeConflictFound(_kernel.FindModeConflict(query.Parent, query.Mode, query.Flag)))
-                );
-                break;
-            case FindObstacle query:
-                Sender.Tell(Read(() => new ObstacleFound(_kernel.FindObstacles([query.Parent]).FirstOrDefault())));
-                break;
-            case FindAddresses query:
-                Sender.Tell(Read(() => new AddressesFound(_kernel.FindAddresses(query.Search))));
-                break;
-            case ObserveOneSandbox query:
-                ApplyPending();
-                Sender.Tell(Read(() => _kernel.ObserveSandbox(query.Sandbox)));
-                break;
-            case ObserveSandboxes query:
-                ApplyPending();
-                Sender.Tell(Read(() => new SandboxesObserved([.. query.Sandboxes.Select(_kernel.ObserveSandbox)])));
-                break;
-            case DiscoverSandboxes survey:
-                Sender.Tell(Read(() => new SandboxesFound(_kernel.ScanNamespaces(survey.ExcludedInodes))));
-                break;
-            case ObserveNeighbours query:
-                Sender.Tell(
-                    Read(() => new NeighboursObserved([.. query.Hops.Zip(_kernel.CheckNeighbours(query.Hops))]))
-                );
+            case KernelQuery query:
+                if (query.FollowsOps)
+                    ApplyPending();
+                Sender.Tell(Read(query.Read));
                 break;
             case AddressProbeRequest probe:
                 ProbeAddresses(probe).PipeTo(Sender);
-                break;
-            case OpenDhcpChannel open:
-                Sender.Tell(Read(() => new DhcpChannelOpened(_kernel.OpenDhcp(open.Parent))));
-                break;
-            case ShadowedRoutesRequest query:
-                ApplyPending();
-                Sender.Tell(Read(() => new ShadowedRoutesFound(_kernel.FindShadowedRoutes(query.Routes))));
                 break;
             case ObserveNat(var subscriber):
                 ApplyPending();
                 // The reconciler treats the table like routes: it reads the host again, but not the containers.
                 _natWatch ??= _kernel.WatchNat(() => subscriber.Tell(new KernelChanged(KernelChanges.Routes), null));
-                Sender.Tell(Read(() => new NatObserved(_kernel.ReadNat())));
-                break;
-            case FindBoundPort query:
-                Sender.Tell(Read(() => new BoundPortFound(_kernel.FindBoundPort(query.Ports))));
+                Sender.Tell(Read(static kernel => kernel.ReadNat()));
                 break;
             case IdentifySandbox identify:
                 var (sandbox, fault) = _kernel.ResolveSandbox(identify.Path);
@@ -179,7 +91,7 @@ public sealed class NetlinkActor(Func<IKernel> openKernel) : UntypedActor
     /// <summary>Fails pending requests before a restart. The actor has no other state to preserve.</summary>
     protected override void PreRestart(Exception reason, object message)
     {
-        foreach (var replyTo in _pending.Select(w => w.Asker).Append(Sender))
+        foreach (var replyTo in _pending.Select(p => p.ReplyTo).Append(Sender))
             FailureReplies.Tell(replyTo, FailureReplies.ToLocalReply(FailureReplies.Interrupted));
         base.PreRestart(reason, message);
     }
@@ -191,11 +103,11 @@ public sealed class NetlinkActor(Func<IKernel> openKernel) : UntypedActor
     }
 
     /// <summary>Runs a read and returns an I/O error to the caller instead of failing the actor.</summary>
-    private static object Read(Func<object> read)
+    private object Read(Func<IKernel, object?> read)
     {
         try
         {
-            return read();
+            return new QueryResult(read(_kernel));
         }
         catch (IOException e)
         {
@@ -211,7 +123,7 @@ public sealed class NetlinkActor(Func<IKernel> openKernel) : UntypedActor
         if (_pending.Count == 0)
             return;
         var batch = _pending.ToImmutableArray();
-        ImmutableArray<KernelOp> ops = [.. batch.SelectMany(b => b.Request.Ops)];
+        ImmutableArray<KernelOp> ops = [.. batch.SelectMany(b => b.Ops)];
         var started = Stopwatch.GetTimestamp();
         var faults = _kernel.Apply(ops);
         Instruments.RecordKernelBatch(ops, faults, Stopwatch.GetElapsedTime(started));
@@ -219,8 +131,8 @@ public sealed class NetlinkActor(Func<IKernel> openKernel) : UntypedActor
         var next = 0;
         foreach (var (replyTo, request) in batch)
         {
-            replyTo.Tell(new OpsApplied(request.Ops, faults.Slice(next, request.Ops.Length)));
-            next += request.Ops.Length;
+            replyTo.Tell(new OpsApplied(request, faults.Slice(next, request.Length)));
+            next += request.Length;
         }
     }
 

@@ -20,47 +20,49 @@ public sealed class NetlinkWorkerPool(IActorRef requestWorker, ImmutableArray<IA
     public async Task<ObservedKernel> Observe(ImmutableArray<Sandbox> sandboxes)
     {
         if (sandboxes.Length <= MaxSandboxesPerWorker)
-            return await requestWorker.Ask<ObservedKernel>(new ObserveKernel(sandboxes), RequestTimeout);
-        var host = requestWorker.Ask<ObservedKernel>(new ObserveKernel([]), RequestTimeout);
+            return await ReadAfterOps(requestWorker, kernel => kernel.Observe(sandboxes));
+        var host = ReadAfterOps(requestWorker, kernel => kernel.Observe([]));
         var scans = sandboxes
             .Chunk((sandboxes.Length + deleteWorkers.Length - 1) / deleteWorkers.Length)
             .Select(
                 (chunk, worker) =>
-                    deleteWorkers[worker].Ask<SandboxesObserved>(new ObserveSandboxes([.. chunk]), RequestTimeout)
+                    ReadAfterOps(deleteWorkers[worker], kernel => chunk.Select(kernel.ObserveSandbox).ToList())
             );
         var results = await Task.WhenAll([.. scans]);
-        return await host with { Sandboxes = [.. results.SelectMany(s => s.Sandboxes)] };
+        return await host with { Sandboxes = [.. results.SelectMany(chunk => chunk)] };
     }
 
     /// <summary>Links and addresses of the host.</summary>
-    public Task<ObservedKernel> GetLinks() => requestWorker.Ask<ObservedKernel>(new ObserveLinks(), RequestTimeout);
+    public Task<ObservedKernel> GetLinks() => ReadAfterOps(requestWorker, kernel => kernel.ObserveLinks());
 
-    public async Task<ObservedLink?> Find(LinkName link) =>
-        (await requestWorker.Ask<LinkFound>(new FindLink(link), RequestTimeout)).Link;
+    /// <summary>Finds a host link by name, or returns null.</summary>
+    public Task<ObservedLink?> Find(LinkName link) => ReadAfterOps(requestWorker, kernel => kernel.Find(link));
 
     /// <summary>Finds a conflicting link. This may search all namespaces, so it runs on a deletion worker.</summary>
-    public async Task<ForeignLink?> FindModeConflict(LinkName parent, IpvlanMode mode, IpvlanFlag flag) =>
-        (await deleteWorkers[0].Ask<ModeConflictFound>(new FindModeConflict(parent, mode, flag), RequestTimeout)).Link;
+    public Task<ForeignLink?> FindModeConflict(LinkName parent, IpvlanMode mode, IpvlanFlag flag) =>
+        Read(deleteWorkers[0], kernel => kernel.FindModeConflict(parent, mode, flag));
 
     /// <summary>Uses the worker of <see cref="FindModeConflict"/>, which may already know that there is none.</summary>
-    public async Task<ParentObstacle?> FindObstacle(LinkName parent) =>
-        (await deleteWorkers[0].Ask<ObstacleFound>(new FindObstacle(parent), RequestTimeout)).Obstacle;
+    public Task<ParentObstacle?> FindObstacle(LinkName parent) =>
+        Read(deleteWorkers[0], kernel => kernel.FindObstacles([parent]).FirstOrDefault());
 
     /// <summary>Reads the nftables table on the worker that writes it, which remembers its contents.</summary>
-    public async Task<NatRules?> ReadNat(IActorRef subscriber) =>
-        (await requestWorker.Ask<NatObserved>(new ObserveNat(subscriber), RequestTimeout)).Rules;
+    public Task<NatRules?> ReadNat(IActorRef subscriber) =>
+        Query<NatRules?>(requestWorker, new ObserveNat(subscriber), RequestTimeout);
 
-    public async Task<PublishedPort?> FindBoundPort(PortList ports) =>
-        (await NextDeleteWorker().Ask<BoundPortFound>(new FindBoundPort(ports), RequestTimeout)).Port;
+    /// <summary>Finds a port that a process on the host has bound, or returns null.</summary>
+    public Task<PublishedPort?> FindBoundPort(PortList ports) =>
+        Read(NextDeleteWorker(), kernel => kernel.FindBoundPort(ports));
 
     public Task<ObservedSandbox> ReadSandbox(Sandbox sandbox) =>
-        requestWorker.Ask<ObservedSandbox>(new ObserveOneSandbox(sandbox), RequestTimeout);
+        ReadAfterOps(requestWorker, kernel => kernel.ObserveSandbox(sandbox));
 
-    public Task<SandboxesFound> ScanNamespaces(ImmutableHashSet<ulong> excludedInodes) =>
-        requestWorker.Ask<SandboxesFound>(new DiscoverSandboxes(excludedInodes), RequestTimeout);
+    /// <summary>Scans all namespaces for our ipvlan links.</summary>
+    public Task<ImmutableArray<ObservedSandbox>> ScanNamespaces(ImmutableHashSet<ulong> excludedInodes) =>
+        Read(requestWorker, kernel => kernel.ScanNamespaces(excludedInodes));
 
     public Task<NeighboursObserved> GetNeighbours(ImmutableArray<Hop> hops) =>
-        requestWorker.Ask<NeighboursObserved>(new ObserveNeighbours(hops), RequestTimeout);
+        Read(requestWorker, kernel => new NeighboursObserved([.. hops.Zip(kernel.CheckNeighbours(hops))]));
 
     public Task<SandboxIdentified> Identify(string path) =>
         requestWorker.Ask<SandboxIdentified>(new IdentifySandbox(path), RequestTimeout);
@@ -71,13 +73,7 @@ public sealed class NetlinkWorkerPool(IActorRef requestWorker, ImmutableArray<IA
         const int ChunkSize = 200;
         var all = ImmutableArray.CreateBuilder<ShadowedRoute>();
         foreach (var chunk in routes.Chunk(ChunkSize))
-        {
-            all.AddRange(
-                (
-                    await requestWorker.Ask<ShadowedRoutesFound>(new ShadowedRoutesRequest([.. chunk]), RequestTimeout)
-                ).Routes
-            );
-        }
+            all.AddRange(await ReadAfterOps(requestWorker, kernel => kernel.FindShadowedRoutes([.. chunk])));
         return all.DrainToImmutable();
     }
 
@@ -102,9 +98,7 @@ public sealed class NetlinkWorkerPool(IActorRef requestWorker, ImmutableArray<IA
     }
 
     public Task<OpsApplied> Apply(ImmutableArray<KernelOp> ops) =>
-        ops.IsEmpty
-            ? Task.FromResult(new OpsApplied([], []))
-            : requestWorker.Ask<OpsApplied>(new ApplyOps(ops), RequestTimeout);
+        ops.IsEmpty ? Task.FromResult(new OpsApplied([], [])) : requestWorker.Ask<OpsApplied>(ops, RequestTimeout);
 
     /// <summary>
     /// Probes for addresses in use. The setup may scan namespaces, so it runs on a deletion worker.
@@ -113,11 +107,10 @@ public sealed class NetlinkWorkerPool(IActorRef requestWorker, ImmutableArray<IA
         NextDeleteWorker().Ask<AddressProbeResult>(request, ProbeTimeout);
 
     /// <summary>Searches containers for addresses. It runs on a deletion worker, so that joins do not wait.</summary>
-    public Task<AddressesFound> FindAddresses(AddressSearch search) =>
-        NextDeleteWorker().Ask<AddressesFound>(new FindAddresses(search), ProbeTimeout);
+    public Task<ImmutableArray<LinkAddress>> FindAddresses(AddressSearch search) =>
+        Read(NextDeleteWorker(), kernel => kernel.FindAddresses(search), ProbeTimeout);
 
-    public async Task<IDhcpChannel> OpenDhcp(LinkName parent) =>
-        (await NextDeleteWorker().Ask<DhcpChannelOpened>(new OpenDhcpChannel(parent), RequestTimeout)).Channel;
+    public Task<IDhcpChannel> OpenDhcp(LinkName parent) => Read(NextDeleteWorker(), kernel => kernel.OpenDhcp(parent));
 
     /// <summary>Deletes links, spread across the deletion workers.</summary>
     public async Task<OpsApplied> Unplug(ImmutableArray<KernelOp> ops)
@@ -125,12 +118,21 @@ public sealed class NetlinkWorkerPool(IActorRef requestWorker, ImmutableArray<IA
         var tasks = new List<Task<OpsApplied>>();
         foreach (var chunk in ops.Chunk(Math.Max(1, (ops.Length + deleteWorkers.Length - 1) / deleteWorkers.Length)))
         {
-            tasks.Add(NextDeleteWorker().Ask<OpsApplied>(new ApplyOps([.. chunk]), RequestTimeout));
+            tasks.Add(NextDeleteWorker().Ask<OpsApplied>(chunk.ToImmutableArray(), RequestTimeout));
         }
 
         var applied = await Task.WhenAll(tasks);
         return new([.. applied.SelectMany(a => a.Ops)], [.. applied.SelectMany(a => a.Faults)]);
     }
+
+    private static Task<T> Read<T>(IActorRef worker, Func<IKernel, T> read, TimeSpan? timeout = null) =>
+        Query<T>(worker, new KernelQuery(kernel => read(kernel), FollowsOps: false), timeout ?? RequestTimeout);
+
+    private static Task<T> ReadAfterOps<T>(IActorRef worker, Func<IKernel, T> read) =>
+        Query<T>(worker, new KernelQuery(kernel => read(kernel), FollowsOps: true), RequestTimeout);
+
+    private static async Task<T> Query<T>(IActorRef worker, object query, TimeSpan timeout) =>
+        (T)(await worker.Ask<QueryResult>(query, timeout)).Value!;
 
     private IActorRef NextDeleteWorker() =>
         deleteWorkers[(int)((uint)Interlocked.Increment(ref _next) % deleteWorkers.Length)];

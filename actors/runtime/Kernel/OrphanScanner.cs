@@ -24,7 +24,7 @@ internal static class OrphanScanner
         if (!last.IsScanComplete)
         {
             var discovered = await netlink.ScanNamespaces(GetKnownInodes(node));
-            return [.. discovered.Sandboxes.ExceptBy(scanned.Select(s => s.Sandbox), s => s.Sandbox)];
+            return [.. discovered.ExceptBy(scanned.Select(s => s.Sandbox), s => s.Sandbox)];
         }
 
         if (!isFullScan || last.Orphans.All.IsEmpty)

@@ -8,24 +8,23 @@ namespace IpvlanActors.Runtime.Kernel;
 
 /// <summary>One reconciliation run: compares desired and observed state and applies the difference.</summary>
 /// <param name="peerRoutes">The routes to peers. Installed routes are kept until these are known.</param>
-/// <param name="leaving">
-/// Endpoints whose links are being deleted, but that the journal still shows as connected.
-/// </param>
+/// <param name="repairs">Endpoints whose link must be restored even if it was changed inside the container.</param>
 internal sealed class ReconcileRun(
     NetlinkWorkerPool netlink,
     NodeContext node,
     ILoggingAdapter log,
     PeerRouteTable peerRoutes,
-    ImmutableHashSet<EndpointId> leaving,
-    ContainerLinkState links
+    LinkRequests links,
+    ImmutableHashSet<EndpointId> repairs
 )
 {
-    private readonly ImmutableHashSet<EndpointId> _repairs = links.TakeRepairs();
+    /// <summary>Endpoints whose links are being deleted, but that the journal still shows as connected.</summary>
+    private readonly ImmutableHashSet<EndpointId> _leaving = links.GetLeavingEndpoints();
 
-    public async Task<KernelReport> Run(bool withSandboxes, ReconcileRetries retries)
+    public async Task<KernelReport> Run(bool withSandboxes, ChangeBackoff backoff, ITimeProvider clock)
     {
         var startedAt = Stopwatch.GetTimestamp();
-        var report = await Reconcile(withSandboxes, retries);
+        var report = await Reconcile(withSandboxes, backoff, clock);
         Instruments.RecordReconcile(report.Writes, Stopwatch.GetElapsedTime(startedAt));
         if (report.Writes > 0)
             log.Info("reconciled: {Writes} applied, {Failed} failed", report.Writes, report.Failed.Length);
@@ -34,7 +33,7 @@ internal sealed class ReconcileRun(
         return report;
     }
 
-    private async Task<KernelReport> Reconcile(bool withSandboxes, ReconcileRetries retries)
+    private async Task<KernelReport> Reconcile(bool withSandboxes, ChangeBackoff backoff, ITimeProvider clock)
     {
         var (destroyed, stale, previous) = (
             node.ReadModels.Kernel.Current.DestroyedSandboxes,
@@ -64,29 +63,29 @@ internal sealed class ReconcileRun(
                 ?.WithHostAddresses(observed),
             Slaves =
             [
-                .. desired.Slaves.Where(s => !leaving.Contains(s.Endpoint) && stale?.Contains(s.Endpoint) != true),
+                .. desired.Slaves.Where(s => !_leaving.Contains(s.Endpoint) && stale?.Contains(s.Endpoint) != true),
             ],
             Routes = node.Announcements.Apply(desired.Routes),
-            Nat = desired.Nat is null ? null : DesiredNat.GetRules(view, node.Fabric, leaving),
+            Nat = desired.Nat is null ? null : DesiredNat.GetRules(view, node.Fabric, _leaving),
             Configured = links.Configured,
-            EndpointsToRepair = desired.EndpointsToRepair.Union(_repairs),
+            EndpointsToRepair = desired.EndpointsToRepair.Union(repairs),
         };
         desired = desired with
         {
             Orphans = await OrphanScanner.FindOrphans(observed.Sandboxes, node, view, withSandboxes),
         };
         desired = PolicyRouting.AddTo(desired, view, observed, GetRemoteHostRoutes(desired, observed));
-        observed = observed with { Nat = await links.Nat.Observe(desired, observed) };
+        observed = observed with { Nat = await links.ObserveNat(desired, observed) };
         var delta = KernelDelta.Between(desired, observed);
         if (withSandboxes)
             delta = await AddRuntimeLinks(delta, desired, view, observed);
 
-        var (ops, deferred) = retries.Backoff.Select(delta.Ops, retries.Now);
+        var (ops, deferred) = backoff.Select(delta.Ops, clock.Now);
         var failed = new List<(KernelOp Op, KernelFault Fault)>();
         await Apply(ops.Where(o => o is not (UnplugSlave or DeleteLink)), netlink.Apply, failed);
         await Apply(ops.Where(o => o is UnplugSlave), netlink.Unplug, failed);
         await Apply(ops.Where(o => o is DeleteLink), netlink.Unplug, failed);
-        failed.ForEach(f => retries.Backoff.RecordFailure(f.Op, f.Fault));
+        failed.ForEach(f => backoff.RecordFailure(f.Op, f.Fault));
         var report = new KernelReport(
             observed,
             withSandboxes ? delta.Problems : [.. delta.Problems, .. GetRetainedProblems(view)],
@@ -127,10 +126,10 @@ internal sealed class ReconcileRun(
         ObservedKernel observed
     )
     {
-        var expected = desired.RuntimeLinks.Where(l => !leaving.Contains(l.Endpoint));
+        var expected = desired.RuntimeLinks.Where(l => !_leaving.Contains(l.Endpoint));
         var (ops, problems) = await links.RuntimeLinks.Check(
             expected,
-            _repairs,
+            repairs,
             desired.EndpointsToRepair,
             view,
             observed
@@ -159,7 +158,7 @@ internal sealed class ReconcileRun(
         links.Configured = links.Configured.AfterScan(handled, view, report.Observed);
 
         var repairFaults = report
-            .Failed.Where(f => GetSlave(f.Op) is { } slave && _repairs.Contains(slave.Endpoint))
+            .Failed.Where(f => GetSlave(f.Op) is { } slave && repairs.Contains(slave.Endpoint))
             .ToImmutableDictionary(f => GetSlave(f.Op)!.Endpoint, f => f.Fault);
         return report with
         {
@@ -176,7 +175,7 @@ internal sealed class ReconcileRun(
         failure switch
         {
             (UpdateSlave, var fault) => fault.Class != FaultClass.Transient,
-            (RepairSlave repair, _) => _repairs.Contains(repair.Slave.Endpoint),
+            (RepairSlave repair, _) => repairs.Contains(repair.Slave.Endpoint),
             _ => false,
         };
 

@@ -1,3 +1,7 @@
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Domain.Reconciling;
+
 namespace IpvlanActors.Runtime.Kernel;
 
 /// <summary>
@@ -12,21 +16,33 @@ namespace IpvlanActors.Runtime.Kernel;
 public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithStash
 {
     private static readonly TimeSpan ResyncInterval = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan InitialRetryDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(60);
 
     private readonly NodeContext _node;
     private readonly NetlinkWorkerPool _netlink;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly LinkRequests _links;
     private readonly PeerRouteTable _peerRoutes;
-    private NetworkRequests _networks = null!;
+    private readonly ChangeBackoff _backoff = new();
+
+    /// <summary>
+    /// The kernel setup task of each network added since the last full reconciliation. Setup must run only once,
+    /// although it is requested twice: by the create command and by the registry's broadcast.
+    /// </summary>
+    private readonly Dictionary<NetworkId, Task<bool>> _attached = [];
+
     private KernelEchoFilter _echo = null!;
-    private ReconcileRetries _retries = null!;
+    private TimeSpan _retryDelay = InitialRetryDelay;
+
+    /// <summary>The desired state when the last run started.</summary>
+    private (HostView? View, long PeerRoutes) _desired;
 
     /// <summary>The number of route and network requests in progress.</summary>
     private int _activeRequests;
 
-    private List<(IActorRef Asker, bool WithSandboxes)> _nextRunCallers = [];
-    private List<(IActorRef Asker, bool WithSandboxes)> _currentRunCallers = [];
+    private List<(IActorRef ReplyTo, Reconcile Request)> _nextRunCallers = [];
+    private List<(IActorRef ReplyTo, Reconcile Request)> _currentRunCallers = [];
     private bool _isRunning;
 
     /// <summary>
@@ -45,7 +61,7 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
         new(Props.Create<ReconcilerActor>(node, netlink))
         {
             ShouldRedeliver = static message =>
-                message is Reconcile or (IKernelRequest and not (PeerRoutes or OwnRoute)),
+                message is Reconcile or PlugSlave or (IKernelRequest and not (PeerRoutes or OwnRoute)),
         };
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -56,8 +72,7 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
 
     protected override void PreStart()
     {
-        (_echo, _retries) = (new(Timers), new(Timers, Context.System.Scheduler));
-        _networks = new(_node, _netlink, _echo);
+        _echo = new(Timers);
         Timers.StartPeriodicTimer("period", new RunRequested(WithSandboxes: true), ResyncInterval);
         Context.System.EventStream.Subscribe(Self, typeof(PeersChanged));
         Context.System.EventStream.Subscribe(Self, typeof(FenceChanged));
@@ -76,7 +91,9 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
     /// </summary>
     protected override void PostStop()
     {
-        foreach (var replyTo in _links.Callers.Concat(_currentRunCallers.Concat(_nextRunCallers).Select(w => w.Asker)))
+        foreach (
+            var replyTo in _links.Callers.Concat(_currentRunCallers.Concat(_nextRunCallers).Select(c => c.ReplyTo))
+        )
             FailureReplies.Tell(replyTo, FailureReplies.ToLocalReply(FailureReplies.Interrupted));
     }
 
@@ -84,12 +101,15 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
     {
         switch (message)
         {
-            case IKernelRequest when _isRunning || (_nextRunCallers.Count > 0 && !_requestsFirst):
+            case IKernelRequest or PlugSlave when _isRunning || (_nextRunCallers.Count > 0 && !_requestsFirst):
                 Stash.Stash();
                 break;
 
-            case PlugEndpoint plug:
-                _links.Create(plug, Sender);
+            case PlugSlave plug:
+                _links.Create(plug, isFresh: true, Sender);
+                break;
+            case RestoreLink restore:
+                _links.Create(restore.Plug, isFresh: false, Sender);
                 break;
             case PrepareRuntimeLink create:
                 _links.Create(create, Sender);
@@ -155,12 +175,11 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
                 break;
 
             case Reconcile reconcile:
-                _links.State.RequestRepairs(reconcile.Repairs);
-                _nextRunCallers.Add((Sender, reconcile.WithSandboxes));
+                _nextRunCallers.Add((Sender, reconcile));
                 RunIfRequested();
                 break;
             case RunRequested request:
-                _nextRunCallers.Add((ActorRefs.Nobody, request.WithSandboxes));
+                _nextRunCallers.Add((ActorRefs.Nobody, new(request.WithSandboxes)));
                 RunIfRequested();
                 break;
             case StashDrained:
@@ -182,7 +201,7 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
 
     private void OnSyncNetwork(SyncNetwork sync, IActorRef replyTo)
     {
-        if (_networks.Sync(sync) is not { } done)
+        if (TrySync(sync) is not { } done)
         {
             replyTo.Tell(new NetworkSynced(IsDone: false));
             return;
@@ -195,6 +214,54 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
             failure: _ => new SyncCompleted(replyTo, IsDone: false)
         );
     }
+
+    /// <summary>
+    /// Sets up or removes one network in the host namespace. Reads only the parent link, so the cost does not depend on
+    /// the number of networks. On failure, the caller falls back to a full reconciliation, which reports the problem.
+    /// </summary>
+    /// <returns>
+    /// A task that reports whether the update succeeded, or null if a full reconciliation is required.
+    /// </returns>
+    private Task<bool>? TrySync(SyncNetwork request)
+    {
+        var network = request.DetachedState ?? _node.View.Current.Networks.GetValueOrDefault(request.Network);
+        if (network?.Spec is not { } spec || (request.DetachedState is not null && HasManagedParent(network)))
+            return null;
+        if (spec.HasNat || (spec.IsRouted && _node.ReadModels.Kernel.Current.HasNat))
+            return null; // The nftables table lists the subnets of all routed networks.
+        if (request.DetachedState is not null)
+            _attached.Remove(request.Network);
+        else if (_attached.TryGetValue(request.Network, out var existing))
+            return existing;
+
+        if (spec.IsRouted)
+            _echo.RecordRouteChange();
+        if (network.OwnsParent)
+            _echo.RecordParentChange();
+        return request.DetachedState is null ? _attached[request.Network] = TryCreate(network) : TryDelete(network);
+    }
+
+    /// <summary>Whether ipvland created the parent link, for this network or to replace a deleted VLAN.</summary>
+    private bool HasManagedParent(HostNetworkState network) =>
+        network.OwnsParent
+        || (
+            network.Parent is { } parent
+            && _node.ReadModels.Kernel.Current.Observed.Link(parent.Name) is { Alias: Ownership.VlanAlias }
+        );
+
+    private async Task<bool> TryCreate(HostNetworkState network) =>
+        KernelDelta.ForNetwork(network, await _netlink.Find(network.Parent!.Name), _node.Fabric) is { } ops
+        && await TryApply(ops);
+
+    /// <summary>
+    /// Deletes the routes of a network removed from this host. Not used if ipvland created the parent link, because
+    /// other networks may share that link.
+    /// </summary>
+    private Task<bool> TryDelete(HostNetworkState network) =>
+        TryApply(DesiredKernel.GetUnreachableRoutes(network, _node.Fabric).Select(KernelOp (r) => new DeleteRoute(r)));
+
+    private async Task<bool> TryApply(IEnumerable<KernelOp> ops) =>
+        (await _netlink.Apply(_node.Announcements.Apply(ops))).Faults.All(f => f is null);
 
     private void OnPeerRoutes(PeerRoutes routes, IActorRef replyTo)
     {
@@ -226,23 +293,42 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
             Timers.StartSingleTimer(withSandboxes, new RunRequested(withSandboxes), _echo.RunDelay);
     }
 
+    /// <summary>Schedules another run after failed or deferred kernel changes.</summary>
+    private void ScheduleRetry()
+    {
+        var delay = _backoff.NextAttemptIn is { } next && next < _retryDelay ? next : _retryDelay;
+        Timers.StartSingleTimer("retry", new RunRequested(WithSandboxes: true), delay);
+        _retryDelay = _retryDelay * 2 < MaxRetryDelay ? _retryDelay * 2 : MaxRetryDelay;
+    }
+
     private void RunIfRequested()
     {
         if (_isRunning || _nextRunCallers.Count == 0 || _links.HasPending || _activeRequests > 0)
             return;
         _isRunning = true;
-        _networks.OnRunStarted();
+        _attached.Clear();
         (_currentRunCallers, _nextRunCallers) = (_nextRunCallers, []);
-        _retries.OnRunStarted(_node.View.Current, _peerRoutes, _currentRunCallers.Exists(c => !c.Asker.IsNobody()));
-        var run = new ReconcileRun(_netlink, _node, _log, _peerRoutes, _links.GetLeavingEndpoints(), _links.State);
-        run.Run(_currentRunCallers.Any(s => s.WithSandboxes), _retries).PipeTo(Self);
+
+        // End the backoff if a caller is waiting for this run or the desired state has changed.
+        var (view, hasCaller) = (_node.View.Current, _currentRunCallers.Exists(c => !c.ReplyTo.IsNobody()));
+        if (hasCaller || !ReferenceEquals(view, _desired.View) || _peerRoutes.Version != _desired.PeerRoutes)
+            _backoff.Reset();
+        _desired = (view, _peerRoutes.Version);
+
+        var repairs = _currentRunCallers.SelectMany(c => c.Request.Repairs).ToImmutableHashSet();
+        var run = new ReconcileRun(_netlink, _node, _log, _peerRoutes, _links, repairs);
+        run.Run(_currentRunCallers.Exists(c => c.Request.WithSandboxes), _backoff, Context.System.Scheduler)
+            .PipeTo(Self);
     }
 
     private void EndRun(KernelReport report, bool hasFailed)
     {
         _isRunning = false;
         _echo.RecordRun();
-        _retries.OnRunEnded(hasFailed);
+        if (hasFailed)
+            ScheduleRetry();
+        else
+            _retryDelay = InitialRetryDelay;
         _node.ReadModels.Kernel.Current = report;
         Context.System.EventStream.Publish(report);
         foreach (var (replyTo, _) in _currentRunCallers) // reply only after updating the read model
@@ -252,6 +338,10 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
         Stash.UnstashAll(); // prepends to the mailbox, so these precede StashDrained
         Self.Tell(new StashDrained());
     }
+
+    private sealed record SyncCompleted(IActorRef ReplyTo, bool IsDone);
+
+    private sealed record RoutesApplied(bool HasFailed);
 
     private sealed record StashDrained;
 }

@@ -1,21 +1,16 @@
-using System.Diagnostics;
 using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Ipam;
 
 namespace IpvlanActors.Runtime.Kernel;
 
-/// <summary>A request for one link, network or route. It waits while a full reconciliation is running.</summary>
+/// <summary>
+/// A request for one link, network or route. It waits while a full reconciliation is running. The reconciler treats
+/// <see cref="PlugSlave"/> as one too: it creates the link of a journaled join and replies <see cref="SlaveHandled"/>.
+/// </summary>
 public interface IKernelRequest;
 
-/// <summary>
-/// Creates a container's ipvlan link after its connection to the network has been persisted. The reply is
-/// <see cref="SlaveHandled"/>.
-/// </summary>
-/// <param name="Fresh">True if the link cannot exist yet. Otherwise it is read first, then created or repaired.</param>
-public sealed record PlugEndpoint(Slave Slave, bool Fresh) : IKernelRequest
-{
-    public ActivityContext Trace { get; init; }
-}
+/// <summary>Creates or repairs the link of a repeated join. The reply is <see cref="SlaveHandled"/>.</summary>
+public sealed record RestoreLink(PlugSlave Plug) : IKernelRequest;
 
 /// <summary>
 /// Deletes an endpoint's ipvlan link. The reconciler does not re-create it while the disconnect is being persisted. The
@@ -92,10 +87,6 @@ public sealed record KernelChanged(KernelChanges Changes);
 
 /// <summary>Published when the health of peers or next hops changes, after the read model is updated.</summary>
 public sealed record PeersChanged(PeerReadModel Peers);
-
-internal sealed record SyncCompleted(IActorRef ReplyTo, bool IsDone);
-
-internal sealed record RoutesApplied(bool HasFailed);
 
 internal static class KernelReports
 {

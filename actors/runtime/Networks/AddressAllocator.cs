@@ -1,9 +1,7 @@
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Routes;
-using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.EventSourcing;
-using IpvlanActors.Runtime.Networks.Blocks;
 using IpvlanActors.Runtime.Networks.Lan;
 using IpvlanActors.Runtime.Networks.Leases;
 
@@ -14,18 +12,23 @@ namespace IpvlanActors.Runtime.Networks;
 /// address from another host if no block is free.
 /// </summary>
 internal sealed class AddressAllocator(
-    IHostNetwork network,
+    HostNetworkActor network,
     NodeContext node,
-    BlockClaims claims,
-    BlockReserve reserve,
-    BlockOwnership ownership,
-    EndpointActors endpoints,
-    AddressReclaimer reclaimer,
+    HostBlocks blocks,
     HostAccess hostAccess,
     LanAddressCheck lan,
     LeaseAllocator leases
 )
 {
+    /// <summary>How long to wait for the catalogue that ends a loan. It normally takes milliseconds.</summary>
+    private static readonly TimeSpan CatalogueTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>
+    /// Docker creates the endpoint or releases the address within milliseconds. An older reservation means that Docker
+    /// crashed in between.
+    /// </summary>
+    private static readonly TimeSpan ReservationLifetime = TimeSpan.FromMinutes(1);
+
     public static Refusal NotAttached { get; } =
         new(
             RefusalCodes.NetworkDegraded,
@@ -37,10 +40,14 @@ internal sealed class AddressAllocator(
     /// <returns>The ID of the endpoint or reservation, once its addresses are persisted.</returns>
     public ActorTask<Result<EndpointId>> Allocate(Func<AllocateAddresses> createCommand, bool isAdoption = false) =>
         network.PendingState.Spec is { UsesDhcp: true }
-            ? leases.Allocate(createCommand, CheckCanAllocate, withLease => ClaimAndPersist(withLease, isAdoption))
+            ? leases.Allocate(createCommand)
             : ClaimAndPersist(createCommand, isAdoption);
 
-    private async ActorTask<Result<EndpointId>> ClaimAndPersist(Func<AllocateAddresses> createCommand, bool isAdoption)
+    /// <summary>Allocates the addresses that come from blocks, and journals them with any DHCP lease.</summary>
+    public async ActorTask<Result<EndpointId>> ClaimAndPersist(
+        Func<AllocateAddresses> createCommand,
+        bool isAdoption = false
+    )
     {
         var retry = AllocationRetryState.None;
         var attempt = lan.Begin();
@@ -59,10 +66,10 @@ internal sealed class AddressAllocator(
                 continue;
             }
 
-            if (!hasReclaimed && reclaimer.IsObstructed(command))
+            if (!hasReclaimed && IsObstructed(command))
             {
                 hasReclaimed = true;
-                if (await reclaimer.Reclaim(command) is { } retained)
+                if (await Reclaim(command) is { } retained)
                     return retained;
                 continue;
             }
@@ -76,7 +83,7 @@ internal sealed class AddressAllocator(
                 continue;
             }
 
-            if (await claims.Claim(need) is { } refusal)
+            if (await blocks.Claim(need) is { } refusal)
             {
                 if (retry.NextAttempt(need, refusal, GetLendableAddresses) is not { } next)
                     return refusal;
@@ -96,11 +103,50 @@ internal sealed class AddressAllocator(
         string caller = Stamp.Node
     ) => new(node.Now(caller), endpoint, name, requested, node.ReadModels.OwnAddresses, [], node.AddressCooldown);
 
+    /// <summary>Reserves an address for Docker, which requests it shortly before it creates the endpoint.</summary>
+    public async ActorTask<Result<InterfaceAddress>> Reserve(Reserve reserve)
+    {
+        var reservation = EndpointId.From(Guid.NewGuid());
+        var requested = RequestedAddresses.ForFamily(reserve.Family, reserve.RequestedAddress);
+        var allocated = await Allocate(() =>
+            CreateCommand(reservation, "reserved-" + reservation.Short, [requested], reserve.Caller) with
+            {
+                IsReservation = true,
+                Identity = reserve.Identity,
+            }
+        );
+        if (allocated.Refusal is { } refusal)
+            return refusal;
+
+        node.CrashPoint("address-reserve.journaled");
+        network.Timers.StartSingleTimer(reservation, new ReservationExpired(reservation), ReservationLifetime);
+        if (network.State.GetAddresses(reservation) is [var address])
+            return address;
+        return new Refusal(
+            RefusalCodes.NoFamily,
+            $"network {network.State.Spec!.Name} has no {reserve.Family.Name()} subnet. Disable that address "
+                + "family, or use another network."
+        );
+    }
+
+    /// <summary>Releases a reservation that no endpoint has used.</summary>
+    public void Expire(EndpointId reservation)
+    {
+        if (network.PendingState.Holders.GetValueOrDefault(reservation) is not { } holder)
+            return;
+        network.Log.Warning(
+            "releasing {Addresses} of network {Network}: the reservation expired before an endpoint was created",
+            string.Join(", ", holder.Addresses),
+            network.State.Spec?.Name
+        );
+        _ = network.Execute(new ReleaseAddresses(node.Now(), reservation));
+    }
+
     private AllocateAddresses Prepare(Func<AllocateAddresses> createCommand, AllocationRetryState retry)
     {
         // Read address conflicts first: a registry update that resolves a conflict may also reassign an address block.
         var conflicts = node.ReadModels.Conflicts;
-        ownership.CompareIfChanged();
+        blocks.CompareIfChanged();
         var command = createCommand();
         return command with
         {
@@ -123,7 +169,8 @@ internal sealed class AddressAllocator(
             node.ReadModels.Catalogue.Current
         );
 
-    private Refusal? CheckCanAllocate() =>
+    /// <summary>Returns why this host may not allocate now, or null if it may.</summary>
+    public Refusal? CheckCanAllocate() =>
         node.ReadModels.Fence ?? node.ReadModels.Kernel.Current.ScanRefusal ?? CheckNotRemoved() ?? CheckUpToDate();
 
     /// <summary>An endpoint under the old definition could prevent the update or take a reserved address.</summary>
@@ -150,13 +197,13 @@ internal sealed class AddressAllocator(
     private async ActorTask<Result<EndpointId>> Persist(AllocateAddresses command, bool createsEndpoint)
     {
         if (createsEndpoint)
-            endpoints.Start(command.Endpoint); // The actor recovers while the addresses are persisted.
+            network.StartEndpoint(command.Endpoint); // The actor recovers while the addresses are persisted.
         var refusal = await network.Execute(command);
         node.CrashPoint("endpoint-join.allocated");
         if (createsEndpoint && refusal is not null)
-            endpoints.Stop(command.Endpoint);
+            network.StopEndpoint(command.Endpoint);
         if (!RefusalCodes.HasStopped(refusal?.Code)) // Otherwise the network actor is about to stop.
-            reserve.ClaimAhead();
+            blocks.ClaimAhead();
         return refusal is null ? command.Endpoint : refusal;
     }
 
@@ -172,5 +219,72 @@ internal sealed class AddressAllocator(
                 Random.Shared.Next()
             )
             : [];
+    }
+
+    /// <summary>Returns whether the name, a requested address or a previous address is taken.</summary>
+    private bool IsObstructed(AllocateAddresses command) =>
+        network.PendingState.Holders.ContainsKey(command.Endpoint)
+            ? command.MustBeNew
+            : GetRequested(command).Any(a => FindHolder(a) is not null || IsLentOut(a))
+                || GetRemembered(command).Any(a => FindHolder(a) is not null);
+
+    /// <summary>
+    /// Frees a wanted address before an allocation is decided, if its holder no longer needs it: a dead endpoint, the
+    /// host's own endpoint, or a host that borrowed it.
+    /// </summary>
+    /// <returns>A refusal if a borrower did not return a requested address, or null to decide the allocation.</returns>
+    private async ActorTask<Refusal?> Reclaim(AllocateAddresses command)
+    {
+        if (network.PendingState.Holders.ContainsKey(command.Endpoint))
+        {
+            await network.RemoveIfDead(command.Endpoint);
+            return null;
+        }
+
+        foreach (var address in GetRequested(command).Union(GetRemembered(command)).ToList())
+            await network.RemoveIfDead(FindHolder(address));
+        foreach (var address in GetRequested(command))
+        {
+            await hostAccess.Vacate(address);
+            if (IsLentOut(address) && await Recall(address) is { } refusal)
+                return refusal;
+        }
+
+        return null;
+    }
+
+    private static IEnumerable<Ip> GetRequested(AllocateAddresses command) =>
+        command.RequestedAddresses.Where(r => r.IsSingle).Select(r => r.First);
+
+    private IEnumerable<Ip> GetRemembered(AllocateAddresses command) =>
+        network.PendingState.Remembered.GetAddresses(command.Identity).AsEnumerable();
+
+    private EndpointId? FindHolder(Ip address) =>
+        network.PendingState.FindReservation(address) is null ? network.PendingState.FindHolder(address) : null;
+
+    private bool IsLentOut(Ip address) =>
+        network.PendingState.FindBlock(address)?.Value.Lent.GetValueOrDefault(address) is { IsInUse: false };
+
+    /// <summary>
+    /// Claims an address that this host has lent out, which makes the registry recall it. The loan ends here only when
+    /// the catalogue omits it. The claim itself is refused as not ready if the block contains other loans.
+    /// </summary>
+    private async ActorTask<Refusal?> Recall(Ip address)
+    {
+        var refusal = await blocks.Claim(new(network.PendingState.Spec!.FindSubnet(address)!.Prefix, address));
+        if (refusal is { Code: not RefusalCodes.NotReady })
+            return refusal.Code == RefusalCodes.AddressElsewhere ? refusal : null;
+
+        var timeout = Task.Delay(CatalogueTimeout, node.Clock);
+        while (!timeout.IsCompleted)
+        {
+            var change = node.ReadModels.Catalogue.NextChange;
+            blocks.CompareIfChanged();
+            if (!IsLentOut(address))
+                break;
+            await network.WaitFor(Task.WhenAny(change, timeout));
+        }
+
+        return null;
     }
 }

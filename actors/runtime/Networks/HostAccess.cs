@@ -12,7 +12,7 @@ namespace IpvlanActors.Runtime.Networks;
 /// Implements the <c>host_access</c> option, which lets the host reach its containers. While the network has local
 /// containers, the host gets its own endpoint and a route to each of them.
 /// </summary>
-internal sealed class HostAccess(IHostNetwork network, NodeContext node, NetworkServices services)
+internal sealed class HostAccess(HostNetworkActor network, NodeContext node, NetworkServices services)
 {
     private const string Advice = "Check the options host_access and host_address. Each host needs its own address.";
 

@@ -1,91 +1,69 @@
 using Akka.Persistence;
+using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Kernel;
-using IpvlanActors.Runtime.Networks.Blocks;
 using IpvlanActors.Runtime.Networks.Lan;
 using IpvlanActors.Runtime.Networks.Leases;
 using IpvlanActors.Runtime.Routes;
+using IpvlanActors.Runtime.Telemetry;
 
 namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>
-/// Manages this host's part of one network: its parent link, address blocks and endpoints. The actor owns the journal
-/// and delegates each message to a helper class that runs inside the actor (see <see cref="IHostNetwork"/>).
+/// Manages this host's part of one network. The actor owns the network's journal, admits endpoints and is the parent of
+/// their actors. Its components for blocks, addresses, LAN probes and leases run inside it and need no locks.
 /// </summary>
 internal sealed class HostNetworkActor
     : EntityActor<HostNetworkDecider, HostNetworkCommand, HostNetworkEvent, HostNetworkState>,
-        IHostNetwork,
         IWithTimers
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan CooldownMargin = TimeSpan.FromMilliseconds(50);
 
     private readonly NodeContext _node;
-    private readonly NetworkId _network;
     private readonly NetworkServices _services;
-
-    private readonly NetworkAttachment _attachment;
-    private readonly NetworkRemoval _removal;
+    private readonly NetworkLifecycle _lifecycle;
+    private readonly HostBlocks _blocks;
     private readonly HostAccess _hostAccess;
-
     private readonly AddressProbe _probe;
     private readonly LanAddressCheck _lan;
-
-    private readonly BlockOwnership _ownership;
-    private readonly BlockReserve _reserve;
-
     private readonly LeaseKeeper _leases;
     private readonly LeaseFailureMonitor _leaseFailures;
     private readonly LeaseRecovery _leaseRecovery;
-    private readonly AddressRelease _release;
-    private readonly AddressHandover _handover;
 
-    private readonly EndpointActors _endpoints;
-    private readonly EndpointAdmission _admission;
-    private readonly AddressReservations _reservations;
+    /// <summary>The endpoint actors that are stopping, each with the messages for its next instance.</summary>
+    private readonly Dictionary<EndpointId, List<(object Message, IActorRef Sender)>> _stopping = [];
 
     private bool _hasFailed;
 
     public HostNetworkActor(NodeContext node, NetworkId network, NetworkServices services)
         : base(PersistenceIds.HostNetwork(node.Host, network))
     {
-        (_node, _network, _services) = (node, network, services);
-        _endpoints = new(this, Context, node, services.Reconciler);
-
+        (_node, Id, _services) = (node, network, services);
         _probe = new(this, node, services.Netlink);
         _lan = new(this, node, new(this, node, _probe));
-        var claims = new BlockClaims(this, node, services, _probe);
-        _ownership = new(this, node, services, claims, _endpoints);
-        _reserve = new(this, node, services, claims);
-        _release = new(this, node, _endpoints);
-
+        _blocks = new(this, node, services, _probe);
         _hostAccess = new(this, node, services);
-        var deadHolders = new DeadHolders(this, node, services);
-        _handover = new(this, node, services, _ownership, deadHolders);
-        var reclaimer = new AddressReclaimer(this, node, claims, _ownership, deadHolders, _hostAccess);
+        _lifecycle = new(this, node, services, _blocks, _hostAccess);
+
         var dhcp = new DhcpClient(services.Netlink, node.Clock);
         (_leases, _leaseFailures) = (new(this, node, dhcp), new(this, node));
-        var leaseAllocator = new LeaseAllocator(this, node, dhcp, _leases, _leaseFailures, deadHolders);
+        var leaseAllocator = new LeaseAllocator(this, node, dhcp, _leases, _leaseFailures);
         _leaseRecovery = new(this, node, services, _leases, leaseAllocator);
-        var addresses = new AddressAllocator(
-            this,
-            node,
-            claims,
-            _reserve,
-            _ownership,
-            _endpoints,
-            reclaimer,
-            _hostAccess,
-            _lan,
-            leaseAllocator
-        );
-        _admission = new(this, node, services, addresses);
-        _reservations = new(this, node, addresses);
-
-        _attachment = new(this, node, services, _hostAccess);
-        _removal = new(this, node, services, claims, _hostAccess);
+        Addresses = new(this, node, _blocks, _hostAccess, _lan, leaseAllocator);
     }
+
+    public NetworkId Id { get; }
+
+    /// <summary>The network's definition and address block owners, as last received from the registry.</summary>
+    public CatalogueEntry? Entry => _node.ReadModels.Catalogue.Current.Networks.GetValueOrDefault(Id);
+
+    public AddressAllocator Addresses { get; }
+
+    public new IActorRef Self => base.Self;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -93,12 +71,6 @@ internal sealed class HostNetworkActor
     /// The number of events between snapshots. Each container adds two events, so a full replay gets slow.
     /// </summary>
     protected override int SnapshotInterval => 2_000;
-
-    NetworkId IHostNetwork.Id => _network;
-
-    CatalogueEntry? IHostNetwork.Entry => _node.ReadModels.Catalogue.Current.Networks.GetValueOrDefault(_network);
-
-    IActorRef IHostNetwork.Self => Self;
 
     protected override void PreStart() =>
         Timers.StartPeriodicTimer(nameof(PeriodicCheck), new PeriodicCheck(), CheckInterval);
@@ -108,19 +80,19 @@ internal sealed class HostNetworkActor
         base.OnRecover(message);
         if (message is not RecoveryCompleted)
             return;
-        _node.View.Update(view => view.With(_network, State, events: 0));
+        _node.View.Update(view => view.With(Id, State, events: 0));
         _leases.OnRecovered();
-        _release.ReleaseOrphans();
-        _ownership.FenceEndpoints();
+        ReleaseOrphans();
+        _blocks.FenceEndpoints();
     }
 
     protected override void OnEventPersisted(HostNetworkEvent @event)
     {
-        _node.View.Update(view => view.With(_network, State));
+        _node.View.Update(view => view.With(Id, State));
         if (State.Spec?.IsRouted != false || @event is NetworkUpdateApplied)
             _services.Routes.Tell(new OwnRoutesChanged());
         if (@event is BlockReceived)
-            _ownership.Invalidate(); // The block may have been revoked while it was being claimed.
+            _blocks.Invalidate(); // The block may have been revoked while it was being claimed.
         _hostAccess.OnEventPersisted(@event);
         _leases.OnEventPersisted(@event);
         if (@event is NetworkDetached)
@@ -154,22 +126,22 @@ internal sealed class HostNetworkActor
                 break;
 
             case Attach attach:
-                Run(_attachment.Attach(attach), (to, refusal) => to.Tell(new AttachResult(_network, refusal)));
+                Run(_lifecycle.Attach(attach), (to, refusal) => to.Tell(new AttachResult(Id, refusal)));
                 break;
             case Surrender { Update: { } update }:
-                Run(_removal.PrepareUpdate(update), Requests.Reply);
+                Run(_lifecycle.PrepareUpdate(update), Requests.Reply);
                 break;
             case Surrender { Address: { } address }:
-                Run(_handover.Surrender(address), Requests.Reply);
+                Run(_blocks.Surrender(address), Requests.Reply);
                 break;
             case Surrender:
-                Run(_removal.Surrender(), Requests.Reply);
+                Run(_lifecycle.Surrender(), Requests.Reply);
                 break;
             case Detach:
-                Run(_removal.Detach(), (to, result) => to.Tell(result));
+                Run(_lifecycle.Detach(), (to, result) => to.Tell(result));
                 break;
             case Depart:
-                Run(_removal.LeaveCluster(), Requests.Reply);
+                Run(_lifecycle.LeaveCluster(), Requests.Reply);
                 break;
             case Bind bind:
                 Run(Bind(bind), Requests.Reply);
@@ -182,44 +154,43 @@ internal sealed class HostNetworkActor
                 break;
 
             case CompareBlocks:
-                _ownership.Compare();
+                _blocks.Compare();
                 break;
             case Lend lend:
-                Run(_handover.Lend(lend), Requests.Reply);
+                Run(_blocks.Lend(lend), Requests.Reply);
                 break;
 
             case Join join:
-                Run(_admission.Join(join), ForwardToEndpoint);
+                Admit(Join(join), static command => command.Endpoint);
                 break;
             case Adopt adopt:
-                _ownership.Compare(); // recovers the container's block if it is assigned to this host
-                Run(_admission.Adopt(adopt.Link), ForwardToEndpoint);
+                _blocks.Compare(); // recovers the container's block if it is assigned to this host
+                Admit(Adopt(adopt.Link), static adoption => adoption.Endpoint);
                 break;
             case Reserve reserve:
-                Run(_reservations.Reserve(reserve), Requests.Reply);
+                Run(Addresses.Reserve(reserve), Requests.Reply);
                 break;
             case FreeReservation free:
                 Run(Execute(new ReleaseReservation(_node.Now(free.Caller), free.Address)), Requests.Reply);
                 break;
-            case AddressReservations.Expired expired:
-                _reservations.Expire(expired);
+            case ReservationExpired expired:
+                Addresses.Expire(expired.Reservation);
                 break;
             case Create create:
-                Run(_admission.Create(create), ForwardToEndpoint);
+                Admit(Create(create), static command => command.Endpoint);
                 break;
 
             case IEndpointMessage request:
-                _endpoints.Tell(request.Endpoint, request, Sender);
+                TellEndpoint(request.Endpoint, request, Sender);
                 break;
             case EndpointEnded ended:
-                Run(_release.Release(ended), Requests.Reply);
+                Run(Release(ended), Requests.Reply);
                 break;
             case EndpointActor.Passivate passivate:
-                _endpoints.Stop(passivate.Endpoint);
+                StopEndpoint(passivate.Endpoint);
                 break;
             case Terminated terminated:
-                if (!_endpoints.OnStopped(EndpointId.Parse(terminated.ActorRef.Path.Name)))
-                    _release.ReleaseOrphans(); // The endpoint actor failed, possibly after a removal.
+                OnEndpointStopped(EndpointId.Parse(terminated.ActorRef.Path.Name));
                 break;
             default:
                 Unhandled(message);
@@ -227,12 +198,286 @@ internal sealed class HostNetworkActor
         }
     }
 
-    private void ForwardToEndpoint(IActorRef replyTo, Result<AdmittedEndpoint> admitted)
+    /// <summary>Passes an admitted request to the endpoint's actor, which journals it and replies.</summary>
+    private void Admit<T>(ActorTask<Result<T>> admission, Func<T, EndpointId> getEndpoint)
+        where T : notnull
     {
-        if (admitted.Refusal is { } refusal)
-            replyTo.Tell(refusal);
+        Run(admission, PassOn);
+
+        void PassOn(IActorRef replyTo, Result<T> admitted)
+        {
+            if (admitted.Refusal is { } refusal)
+                replyTo.Tell(refusal);
+            else
+                TellEndpoint(getEndpoint(admitted.Value), admitted.Value, replyTo);
+        }
+    }
+
+    /// <summary>Validates a join and allocates its addresses.</summary>
+    private async ActorTask<Result<JoinEndpoint>> Join(Join join)
+    {
+        var placement = await InspectSandbox(join);
+        if (placement.Refusal is { } unsuitable)
+            return unsuitable;
+
+        using var span = Spans.Start("allocate addresses", join.Trace);
+        var holder = await Addresses.Allocate(() =>
+            Addresses.CreateCommand(ResolveEndpointId(join), join.Name, join.RequestedAddresses, join.Caller) with
+            {
+                MustBeNew = join.MustBeNew,
+                Identity = ContainerIdentity.Of(join.Endpoint, join.Name, join.Names, join.Interface),
+            }
+        );
+        if (holder.Refusal is { } refusal)
+            return refusal;
+
+        var allocated = State.GetAddresses(holder.Value);
+        if (RequestedAddresses.GetUnsatisfied(join.RequestedAddresses, allocated) is { IsEmpty: false } unmet)
+        {
+            return new Refusal(
+                RefusalCodes.EndpointExists,
+                $"endpoint {join.Name} already exists with {string.Join(", ", allocated)}, not "
+                    + $"{string.Join(", ", unmet.Select(RequestedAddresses.Format))}. Remove it first, or use "
+                    + "another name."
+            );
+        }
+
+        var lease = State.GetLease(holder.Value);
+        if (lease is { Loss: not null }) // See LeaseRules.CanJoinWithoutLease.
+            allocated = allocated.Remove(lease.Address);
+        return new JoinEndpoint(
+            _node.Now(join.Caller),
+            holder.Value,
+            Id,
+            join.Name,
+            RequestedAddresses.WithPrefixLengths(allocated, join.LinkPrefixes),
+            join.Sandbox,
+            join.Interface
+        )
+        {
+            Spec = join.Spec,
+            Names = join.Names,
+            Lease = lease?.Options,
+            Parent = placement.Value.Parent,
+            OtherDefaults = placement.Value.OtherDefaults,
+            Trace = join.Trace,
+        };
+    }
+
+    /// <summary>Admits a container runtime's endpoint, which takes over its reserved addresses.</summary>
+    private async ActorTask<Result<CreateEndpoint>> Create(Create create)
+    {
+        var (endpoint, name) = (create.Endpoint, create.Endpoint.Short);
+        ImmutableArray<Prefix> requested = [.. new[] { create.Ip4, create.Ip6 }.OfType<Ip>().Select(Prefix.Single)];
+        var holder = await Addresses.Allocate(() =>
+            Addresses.CreateCommand(endpoint, name, requested, create.Caller) with
+            {
+                ConsumesReservation = true,
+            }
+        );
+        if (holder.Refusal is { } refusal)
+            return refusal;
+
+        var allocated = State.GetAddresses(endpoint);
+        if (PublishedPorts.GetNotice(create.Ports, allocated) is { } note)
+            Log.Warning("endpoint {Endpoint} of network {Network}: {Note}", name, State.Spec?.Name, note);
+        return new CreateEndpoint(_node.Now(create.Caller), endpoint, Id, name, allocated, create.BringsDefault)
+        {
+            Ports = create.Ports,
+            Published = create.Published,
+            Lease = State.GetLease(endpoint)?.Options,
+        };
+    }
+
+    /// <summary>
+    /// Admits a container link that is missing from a lost or outdated journal. Its addresses go through normal
+    /// allocation, so that the registry decides ownership.
+    /// </summary>
+    private async ActorTask<Result<AdoptEndpoint>> Adopt(OrphanedLink link)
+    {
+        if (PendingState.Spec is not { } spec)
+            return AddressAllocator.NotAttached;
+        if (spec.UsesDhcp)
+        {
+            return new Refusal(
+                RefusalCodes.LeaseFailed,
+                $"the DHCP lease of container link {link.Slave.Link.Name} is missing from the journal and cannot be "
+                    + "renewed. Restart the container"
+            );
+        }
+
+        ImmutableArray<Prefix> requested =
+        [
+            .. link.Addresses.Where(a => spec.FindSubnet(a) is not null).Select(Prefix.Single),
+        ];
+        if (requested.IsEmpty)
+        {
+            return new Refusal(
+                RefusalCodes.AddressInvalid,
+                $"container link {link.Slave.Link.Name} has no address in a subnet of network {spec.Name}"
+            );
+        }
+
+        var name = link.ChooseName(n => PendingState.FindHolderByName(n) is { } id && id != link.Endpoint);
+        var holder = await Addresses.Allocate(
+            () => Addresses.CreateCommand(link.Endpoint, name, requested),
+            isAdoption: true
+        );
+        if (holder.Refusal is { } refusal)
+            return refusal;
+
+        _node.CrashPoint("endpoint-adopt.allocated");
+        var allocated = State.GetAddresses(link.Endpoint);
+        Log.Warning(
+            "the container at {Path} has link {Link} with {Addresses}, which is missing from the journal. Adopting "
+                + "it as endpoint {Name}",
+            link.Sandbox.Path,
+            link.Slave.Link.Name,
+            string.Join(", ", allocated),
+            name
+        );
+        return new AdoptEndpoint(link.Endpoint, link.CreateAdoptionCommands(_node.Now(), name, allocated, spec));
+    }
+
+    /// <summary>An existing endpoint with the same name keeps its ID and addresses.</summary>
+    private EndpointId ResolveEndpointId(Join join) => PendingState.FindHolderByName(join.Name) ?? join.Endpoint;
+
+    /// <summary>
+    /// Reads the container's links from the kernel if it holds the parent link or other endpoints. The journal could
+    /// mislead: it may still list the endpoints of a dead container that had the same namespace inode.
+    /// </summary>
+    private async ActorTask<Result<Placement>> InspectSandbox(Join join)
+    {
+        var endpoint = ResolveEndpointId(join);
+        var isShared =
+            !join.Sandbox.IsHost && _node.View.Current.GetEndpointsIn(join.Sandbox).Any(e => e.Endpoint != endpoint);
+        if (!isShared && PendingState.Parent is not { Made: ParentKind.Container })
+            return new Placement(null, Families.None);
+
+        var sandbox = await WaitFor(_services.Netlink.ReadSandbox(join.Sandbox), NetworkServices.KernelFailure);
+        if (sandbox.Refusal is { } failure)
+            return failure;
+        if (PendingState.Spec is not { } spec)
+            return AddressAllocator.NotAttached;
+
+        var view = _node.View.Current;
+        var otherDefaults = ContainerRoutes.GetOtherDefaultFamilies(endpoint, join.Spec, sandbox.Value, view);
+        if (PendingState.Parent is not { Made: ParentKind.Container } parent)
+            return new Placement(null, otherDefaults);
+        var (link, refusal) = ParentRules.ResolveInSandbox(sandbox.Value, spec, parent.Name, view);
+        return link is null ? refusal! : new Placement(link, otherDefaults);
+    }
+
+    /// <summary>Releases the addresses of an endpoint that was removed or whose creation failed.</summary>
+    private async ActorTask<Result<EndpointState>> Release(EndpointEnded ended)
+    {
+        StopEndpoint(ended.Endpoint);
+        var identity = ended.Result.Refusal is null ? ContainerIdentity.Of(ended.Result.Value) : null;
+        var refusal = await Execute(new ReleaseAddresses(_node.Now(), ended.Endpoint) { Identity = identity });
+        _node.CrashPoint("endpoint-rm.released");
+
+        // The check returns a borrowed address after its cooldown, unless it is kept.
+        Timers.StartSingleTimer("cooldown", new PeriodicCheck(), _node.AddressCooldown + CooldownMargin);
+        return refusal ?? ended.Result;
+    }
+
+    /// <summary>
+    /// Releases addresses that have no endpoint, left by a failure between journaling the allocation and journaling the
+    /// endpoint. Skips allocations in progress, recognized by their endpoint actor or reservation timer.
+    /// </summary>
+    private void ReleaseOrphans()
+    {
+        if (!ReferenceEquals(State, PendingState))
+            return;
+        var known = _node.View.Current.Endpoints;
+        foreach (var (endpoint, holder) in State.Holders.Where(h => IsOrphan(h.Key)).ToList())
+        {
+            Log.Warning(
+                "releasing orphaned addresses {Addresses}: endpoint {Name} does not exist",
+                string.Join(", ", holder.Addresses),
+                holder.Name
+            );
+            _ = Execute(new ReleaseAddresses(_node.Now(), endpoint));
+        }
+
+        bool IsOrphan(EndpointId endpoint) =>
+            !known.ContainsKey(endpoint) && Context.Child(endpoint.Value).IsNobody() && !Timers.IsTimerActive(endpoint);
+    }
+
+    /// <summary>
+    /// Removes an endpoint whose namespace is gone when its address is needed, instead of at the next scan of all
+    /// containers. Such endpoints remain after a missed CNI DEL or a reboot.
+    /// </summary>
+    public async ActorTask RemoveIfDead(EndpointId? holder)
+    {
+        if (
+            holder is not { } endpoint
+            || _node.View.Current.Endpoints.GetValueOrDefault(endpoint)
+                is not { IsJoined: true, Sandbox: { IsHost: false } sandbox } state
+        )
+        {
+            return;
+        }
+
+        // Within one boot, only the container runtime knows whether an endpoint that it manages still exists.
+        var isGone = state.IsHandedOver ? sandbox.BootId != _node.BootId : await IsGone(endpoint, sandbox);
+        if (isGone)
+        {
+            var removal = Self.Request(new SandboxGone(Id, endpoint, sandbox), NetworkServices.KernelTimeout);
+            await WaitFor(removal, NetworkServices.KernelFailure);
+        }
+    }
+
+    /// <summary>A namespace whose path was removed is still alive if another path leads to the link.</summary>
+    private async ActorTask<bool> IsGone(EndpointId endpoint, Sandbox sandbox)
+    {
+        var observed = await WaitFor(_services.Netlink.ReadSandbox(sandbox), NetworkServices.KernelFailure);
+        var alias = Ownership.SlaveAlias(Id, endpoint);
+        return observed.Refusal is null
+            && !observed.Value.Exists
+            && !observed.Value.Slaves.Any(s => s.Link.Alias == alias);
+    }
+
+    /// <summary>Sends a message to an endpoint's actor, or to its next instance if it is stopping.</summary>
+    public void TellEndpoint(EndpointId endpoint, object message, IActorRef sender)
+    {
+        if (_stopping.TryGetValue(endpoint, out var buffered))
+            buffered.Add((message, sender));
         else
-            _endpoints.Tell(admitted.Value.Endpoint, admitted.Value, replyTo);
+            StartEndpoint(endpoint).Tell(message, sender);
+    }
+
+    /// <summary>Returns an endpoint's actor, starting it if necessary. It stops when idle or after a removal.</summary>
+    public IActorRef StartEndpoint(EndpointId endpoint)
+    {
+        if (Context.Child(endpoint.Value) is var child && !child.IsNobody())
+            return child;
+        var props = Props.Create<EndpointActor>(_node, endpoint, _services.Reconciler);
+        return Context.Watch(Context.ActorOf(props, endpoint.Value));
+    }
+
+    public void StopEndpoint(EndpointId endpoint)
+    {
+        if (_stopping.TryAdd(endpoint, []))
+            Context.Child(endpoint.Value).Tell(new EndpointActor.Stop());
+    }
+
+    private void OnEndpointStopped(EndpointId endpoint)
+    {
+        if (!_stopping.Remove(endpoint, out var buffered))
+        {
+            ReleaseOrphans(); // The endpoint actor failed, possibly after a removal.
+            return;
+        }
+
+        foreach (var (message, sender) in buffered)
+        {
+            // Reject a buffered request if its endpoint has been removed: its addresses are no longer held.
+            if (EndpointActor.NeedsAddresses(message) && !PendingState.Holders.ContainsKey(endpoint))
+                sender.Tell(EndpointActor.JustRemoved);
+            else
+                TellEndpoint(endpoint, message, sender);
+        }
     }
 
     private async ActorTask<Refusal?> Bind(Bind bind)
@@ -245,24 +490,14 @@ internal sealed class HostNetworkActor
     /// <summary>Retries refused or lost operations and releases idle resources.</summary>
     private void OnPeriodicCheck()
     {
-        _ownership.Compare();
-        _reserve.ReleaseIdle();
-        _release.ReleaseOrphans();
+        _blocks.Compare();
+        _blocks.ReleaseIdle();
+        ReleaseOrphans();
         _ = _hostAccess.Sync();
         _probe.Reprobe();
         _lan.Refresh();
     }
-}
 
-/// <summary>The members of <see cref="HostNetworkActor"/> that its helper classes use.</summary>
-internal interface IHostNetwork : IEntity<HostNetworkCommand, HostNetworkState>
-{
-    NetworkId Id { get; }
-
-    /// <summary>The network's definition and address block owners, as last received from the registry.</summary>
-    CatalogueEntry? Entry { get; }
-
-    IActorRef Self { get; }
-
-    ITimerScheduler Timers { get; }
+    /// <summary>The parent link inside the container, if any, and the families that have a default route.</summary>
+    private sealed record Placement(LinkName? Parent, Families OtherDefaults);
 }

@@ -104,3 +104,6 @@ public sealed record Create(NetworkId Network, EndpointId Endpoint, Ip? Ip4, Ip?
 
 /// <summary>The timer message on which a network retries failed operations and releases idle resources.</summary>
 internal sealed record PeriodicCheck;
+
+/// <summary>The timer message for a reservation that no endpoint has used in time.</summary>
+internal sealed record ReservationExpired(EndpointId Reservation);

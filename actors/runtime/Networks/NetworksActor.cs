@@ -12,11 +12,30 @@ namespace IpvlanActors.Runtime.Networks;
 internal sealed class NetworksActor(NodeContext node, NetworkServices services, RecentNetworkChanges changes)
     : ReplyOnFailureActor
 {
-    private readonly HostNetworkActors _networks = new(Context, node, services);
-    private readonly ClusterLeave _leave = new(node, changes, Context.GetLogger());
+    private const int MaxListedEndpoints = 5;
+    private static readonly TimeSpan DetachTimeout = TimeSpan.FromSeconds(30);
 
-    private PendingAttachments _attachments = null!;
-    private NetworkDetachments _detachments = null!;
+    private static readonly Refusal Leaving = new(
+        RefusalCodes.NotReady,
+        "this host is leaving or has left the cluster. Restart ipvland to use it again."
+    );
+
+    private readonly ILoggingAdapter _log = Context.GetLogger();
+
+    /// <summary>The networks that this host has yet to attach or update.</summary>
+    private readonly Dictionary<NetworkId, Attach> _attaching = [];
+
+    /// <summary>
+    /// The callers waiting for each network's removal. The user's command and the registry's next broadcast both
+    /// request the removal, so it runs once and every caller gets the reply.
+    /// </summary>
+    private readonly Dictionary<NetworkId, List<IActorRef>> _detaching = [];
+
+    /// <summary>The networks whose actor still exists but no longer processes messages.</summary>
+    private readonly HashSet<NetworkId> _stopping = [];
+
+    /// <summary>The cluster's latest network list while leaving, used to reattach the networks if that fails.</summary>
+    private Catalogue _deferred = Catalogue.Empty;
 
     /// <summary>
     /// The last cluster network list that this actor applied, kept so that it processes only the differences in the
@@ -37,16 +56,14 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
 
     protected override void PreStart()
     {
-        _attachments = new(node, _networks, Context.GetLogger());
-        _detachments = new(node, _networks);
         Context.SubscribeToReports(node);
         foreach (var network in node.View.Current.Networks.Keys)
-            _networks.GetOrStart(network);
+            GetOrStart(network);
     }
 
     protected override void PostStop()
     {
-        foreach (var replyTo in _detachments.Callers)
+        foreach (var replyTo in _detaching.Values.SelectMany(callers => callers))
             FailureReplies.Tell(replyTo, FailureReplies.ToLocalReply(FailureReplies.Interrupted));
     }
 
@@ -55,42 +72,36 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
         switch (message)
         {
             case CatalogueUpdate update when changes.IsLeaving:
-                _leave.DeferCatalogue(update.Catalogue);
+                _deferred = update.Catalogue.IsOlderThan(_deferred) ? _deferred : update.Catalogue;
                 break;
             case CatalogueUpdate update:
                 ApplyCatalogue(update.Catalogue);
                 break;
             case LeaveAll:
-                _leave.Begin(Sender, Self, _networks.GetOrStart);
+                BeginLeave(Sender);
                 break;
-            case ClusterLeave.Ended ended:
-                OnLeaveEnded(ended);
+            case LeaveEnded ended:
+                EndLeave(ended);
                 break;
             case NetworkGranted or Join or Create or Reserve or Bind when changes.IsLeaving:
-                Sender.Tell(
-                    message is NetworkGranted late
-                        ? new AttachResult(late.Network, ClusterLeave.LeavingRefusal)
-                        : ClusterLeave.LeavingRefusal
-                );
+                Sender.Tell(message is NetworkGranted late ? new AttachResult(late.Network, Leaving) : Leaving);
                 break;
             case NetworkGranted granted:
                 changes.Granted[granted.Network] = granted.Version;
                 node.CrashPoint("network-create.granted");
-                _networks
-                    .GetOrStart(granted.Network)
-                    .Forward(new Attach(granted.Network, granted.Spec, granted.Created));
+                GetOrStart(granted.Network).Forward(new Attach(granted.Network, granted.Spec, granted.Created));
                 break;
             case Detach detach:
                 OnDetach(detach, Sender);
                 break;
             case DetachResult result:
-                _detachments.OnDetached(result);
+                OnDetached(result);
                 break;
-            case HostNetworkStopped stopped:
-                _networks.OnStopped(stopped);
+            case ActorStopped stopped:
+                _stopping.Remove(stopped.Network);
                 break;
             case AttachResult result:
-                _attachments.OnResult(result);
+                OnAttachResult(result);
                 break;
             case KernelReport report:
                 OnKernelReport(report);
@@ -99,7 +110,7 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
                 Sender.Tell(new SurrenderResult([]));
                 break;
             case INetworkMessage request when node.View.Current.Networks.ContainsKey(request.Network):
-                _networks.GetOrStart(request.Network).Forward(request);
+                GetOrStart(request.Network).Forward(request);
                 break;
             case INetworkMessage request:
                 Sender.Tell(NotAttachedRefusal(request.Network));
@@ -110,30 +121,19 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
         }
     }
 
-    private void OnLeaveEnded(ClusterLeave.Ended ended)
-    {
-        if (_leave.End(ended) is { } newest)
-        {
-            _compared = Catalogue.Empty;
-            ApplyCatalogue(newest); // Reattaches the networks that were already detached.
-        }
-
-        ended.ReplyTo.Reply(ended.Refusal);
-    }
-
     private void ApplyCatalogue(Catalogue catalogue)
     {
         if (catalogue.IsOlderThan(node.ReadModels.Catalogue.Current))
             return;
         node.ReadModels.Catalogue.Current = changes.Filter(catalogue);
         var attached = node.View.Current.Networks;
-        foreach (var id in changes.GetNetworksToCheck(_compared, catalogue, attached.Keys.Union(_attachments.Networks)))
+        foreach (var id in changes.GetNetworksToCheck(_compared, catalogue, attached.Keys.Union(_attaching.Keys)))
         {
             var isAttached = attached.ContainsKey(id);
             if (!catalogue.Networks.TryGetValue(id, out var entry))
             {
                 if (
-                    (isAttached ? catalogue.HasRemoved(id) : _attachments.Contains(id))
+                    (isAttached ? catalogue.HasRemoved(id) : _attaching.ContainsKey(id))
                     && changes.Granted.GetValueOrDefault(id) <= catalogue.Version
                 )
                 {
@@ -143,9 +143,9 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
             else
             {
                 if (isAttached)
-                    _networks.GetOrStart(id).Tell(new CompareBlocks(id));
+                    GetOrStart(id).Tell(new CompareBlocks(id));
                 if (!changes.IsRemoved(id))
-                    _attachments.Add(new(id, entry.Spec, entry.Created));
+                    AttachIfNew(new(id, entry.Spec, entry.Created));
             }
         }
 
@@ -156,12 +156,82 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
         Context.System.EventStream.Publish(node.ReadModels.Compared.Current);
     }
 
+    /// <summary>Starts applying a definition, unless it is applied or pending already.</summary>
+    private void AttachIfNew(Attach attach)
+    {
+        var pending = _attaching.GetValueOrDefault(attach.Network);
+        if (!IsApplied(attach) && !attach.Spec.Equals(pending?.Spec))
+            SendAttach(attach);
+    }
+
+    private void SendAttach(Attach attach)
+    {
+        _attaching[attach.Network] = attach;
+        GetOrStart(attach.Network).Tell(attach);
+    }
+
+    private void OnAttachResult(AttachResult result)
+    {
+        var (network, failures) = (result.Network, node.ReadModels.AttachFailures);
+        if (!_attaching.TryGetValue(network, out var attach))
+            return;
+        if (IsApplied(attach))
+        {
+            EndAttach(network);
+        }
+        else if (result.Refusal is null && node.View.Current.Networks.ContainsKey(network))
+        {
+            SendAttach(attach); // An earlier revision was still being attached.
+        }
+        else if (result.Refusal is { } refusal && failures.Current.GetValueOrDefault(network) != refusal)
+        {
+            _log.Warning("cannot attach network {Name} yet: {Refusal}", attach.Spec.Name, refusal.Text);
+            failures.Current = failures.Current.SetItem(network, refusal);
+        }
+    }
+
+    private void EndAttach(NetworkId network)
+    {
+        _attaching.Remove(network);
+        node.ReadModels.AttachFailures.Current = node.ReadModels.AttachFailures.Current.Remove(network);
+    }
+
+    private bool IsApplied(Attach attach) =>
+        node.View.Current.Networks.GetValueOrDefault(attach.Network)?.Spec is { } local
+        && !attach.Spec.Supersedes(local);
+
     private void OnDetach(Detach detach, IActorRef replyTo)
     {
+        var network = detach.Network;
         if (!replyTo.Equals(Self)) // A network missing from one catalogue may reappear in a later one.
-            changes.Remove(detach.Network, node.ReadModels.Catalogue);
-        _attachments.Remove(detach.Network);
-        _detachments.Detach(detach, replyTo);
+            changes.Remove(network, node.ReadModels.Catalogue);
+        EndAttach(network);
+        if (_detaching.TryGetValue(network, out var callers))
+        {
+            callers.Add(replyTo);
+        }
+        else if (!_stopping.Contains(network) && (HasActor(network) || node.View.Current.Networks.ContainsKey(network)))
+        {
+            _detaching[network] = [replyTo];
+            GetOrStart(network).Tell(detach);
+        }
+        else
+        {
+            replyTo.Tell(new DetachResult(network));
+        }
+    }
+
+    private void OnDetached(DetachResult result)
+    {
+        var network = result.Network;
+        if (!_detaching.Remove(network, out var callers))
+            return;
+        foreach (var replyTo in callers)
+            replyTo.Tell(result);
+        if (node.View.Current.Networks.ContainsKey(network))
+            return;
+        _stopping.Add(network);
+        Context.Stop(Context.WatchWith(Context.Child(network.Value), new ActorStopped(network)));
     }
 
     private void OnKernelReport(KernelReport report)
@@ -169,8 +239,29 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
         if (changes.IsLeaving)
             return;
         RetryPending();
-        foreach (var gone in VanishedSandboxes.Find(report, node))
+        foreach (var gone in FindVanished(report))
             Self.Tell(gone, ActorRefs.Nobody);
+    }
+
+    /// <summary>Finds the endpoints whose namespace is gone, or that exist only in a restored journal.</summary>
+    private IEnumerable<SandboxGone> FindVanished(KernelReport report)
+    {
+        var endpoints = node.View.Current.Endpoints;
+
+        // A reboot destroys the links given to a container runtime, even if their namespace path exists again.
+        var rebooted = endpoints
+            .Values.Where(e => e is { IsHandedOver: true, IsJoined: true } && e.Sandbox!.BootId != node.BootId)
+            .Select(e => e.Endpoint);
+
+        // An endpoint may have moved to another namespace since the kernel was scanned.
+        var missing = report.Observed.Sandboxes.Where(s => !s.Exists).Select(s => s.Sandbox).ToHashSet();
+        var gone = report.VanishedEndpoints.Where(e =>
+            endpoints.GetValueOrDefault(e)?.Sandbox is { } sandbox && missing.Contains(sandbox)
+        );
+        var stale = (report.Stale ?? []).Where(e => endpoints.GetValueOrDefault(e) is { IsJoined: true });
+        return gone.Concat(rebooted)
+            .Concat(stale)
+            .Select(e => new SandboxGone(endpoints[e].Network, e, endpoints[e].Sandbox!));
     }
 
     /// <summary>
@@ -179,17 +270,20 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
     /// </summary>
     private void RetryPending()
     {
-        _attachments.Retry();
-        _detachments.Retry();
+        var failures = node.ReadModels.AttachFailures.Current;
+        foreach (var (id, attach) in _attaching.Where(a => failures.ContainsKey(a.Key) || !HasActor(a.Key)))
+            GetOrStart(id).Tell(attach);
+        foreach (var id in _detaching.Keys.Where(id => !HasActor(id)))
+            GetOrStart(id).Tell(new Detach(id));
         foreach (var (id, state) in node.View.Current.Networks)
         {
             var isGone =
                 !node.ReadModels.Catalogue.Current.Networks.ContainsKey(id)
                 && (changes.IsRemoved(id) || (IsCompared(id) && _compared.HasRemoved(id)));
-            if (isGone && state.Holders.IsEmpty && !_detachments.IsPending(id))
+            if (isGone && state.Holders.IsEmpty && !_detaching.ContainsKey(id))
                 Self.Tell(new Detach(id));
             else
-                _networks.GetOrStart(id); // Re-create a stopped actor, because it has periodic work.
+                GetOrStart(id); // Re-create a stopped actor, because it has periodic work.
         }
     }
 
@@ -201,42 +295,93 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
     {
         if (node.ReadModels.AttachFailures.Current.TryGetValue(network, out var reason))
             return new(RefusalCodes.NetworkDegraded, $"the network is not attached on this host: {reason.Text}");
-        return _attachments.Contains(network)
+        return _attaching.ContainsKey(network)
             ? new(RefusalCodes.NotReady, "this host is still attaching the network. Retry shortly.")
             : new(RefusalCodes.NetworkUnknown, $"network {network} not found on this host.");
     }
-}
 
-/// <summary>Notifies <see cref="NetworksActor"/> that the actor of a detached network has stopped.</summary>
-internal sealed record HostNetworkStopped(NetworkId Network);
+    /// <summary>
+    /// Removes all networks from this host, and rejects new networks and container connections. Once that is done, only
+    /// a restart undoes it, because the host cannot tell which requests the registry has received.
+    /// </summary>
+    private void BeginLeave(IActorRef replyTo)
+    {
+        if ((node.ReadModels.Fence ?? CheckNoEndpoints()) is { } refusal)
+        {
+            replyTo.Tell(refusal);
+            return;
+        }
 
-/// <summary>The actors of this host's networks, children of <see cref="NetworksActor"/>.</summary>
-internal sealed class HostNetworkActors(IActorContext context, NodeContext node, NetworkServices services)
-{
-    private readonly HashSet<NetworkId> _stopping = [];
+        (changes.IsLeaving, _deferred) = (true, node.ReadModels.Catalogue.Current);
+        Task.WhenAll(node.View.Current.Networks.Keys.Select(id => Depart(id, GetOrStart(id))).ToList())
+            .PipeTo(Self, success: refusals => new LeaveEnded(replyTo, refusals.FirstOrDefault(r => r is not null)));
+    }
 
-    public bool Contains(NetworkId network) => !context.Child(network.Value).IsNobody();
+    private void EndLeave(LeaveEnded ended)
+    {
+        changes.IsLeaving = ended.Refusal is null;
+        if (ended.Refusal is { } refusal)
+        {
+            _log.Warning("failed to leave the cluster: {Refusal}", refusal.Text);
+            _compared = Catalogue.Empty;
+            ApplyCatalogue(_deferred); // Reattaches the networks that were already detached.
+        }
+        else
+        {
+            _log.Info("detached all networks from this host to leave the cluster");
+        }
 
-    /// <summary>Returns whether the actor still exists but no longer processes messages.</summary>
-    public bool IsStopping(NetworkId network) => _stopping.Contains(network);
+        ended.ReplyTo.Reply(ended.Refusal);
+    }
+
+    private static async Task<Refusal?> Depart(NetworkId id, IActorRef network)
+    {
+        try
+        {
+            return (await network.Request(new Depart(id), DetachTimeout)).Refusal;
+        }
+        catch (Exception e) when (e is AskTimeoutException or TaskCanceledException)
+        {
+            return new(
+                RefusalCodes.NotReady,
+                $"detaching network {id} timed out after {DetachTimeout.TotalSeconds} s. Retry the command."
+            );
+        }
+    }
+
+    private Refusal? CheckNoEndpoints()
+    {
+        var endpoints = node
+            .View.Current.Endpoints.Values.OrderBy(e => e.Name, StringComparer.Ordinal)
+            .Select(e => $"name:\"{e.Name}\" id:\"{e.Endpoint.Short}\"")
+            .ToList();
+        if (endpoints.Count == 0)
+            return null;
+        var more = endpoints.Count > MaxListedEndpoints ? $" and {endpoints.Count - MaxListedEndpoints} more" : "";
+        return new(
+            RefusalCodes.NetworkInUse,
+            $"this host has endpoints ({string.Join(", ", endpoints.Take(MaxListedEndpoints))}{more}) whose addresses "
+                + "would be reassigned. Remove them before leaving the cluster."
+        );
+    }
+
+    private static bool HasActor(NetworkId network) => !Context.Child(network.Value).IsNobody();
 
     /// <summary>Returns the network's actor, starting it if necessary.</summary>
-    public IActorRef GetOrStart(NetworkId network)
+    private IActorRef GetOrStart(NetworkId network)
     {
-        if (Contains(network))
-            return context.Child(network.Value);
-        var child = context.ActorOf(Props.Create<HostNetworkActor>(node, network, services), network.Value);
+        if (HasActor(network))
+            return Context.Child(network.Value);
+        var child = Context.ActorOf(Props.Create<HostNetworkActor>(node, network, services), network.Value);
         child.Tell(new CompareBlocks(network)); // A previous instance may have stopped before comparing.
         return child;
     }
 
-    public void Stop(NetworkId network)
-    {
-        var child = context.Child(network.Value);
-        _stopping.Add(network);
-        context.WatchWith(child, new HostNetworkStopped(network));
-        context.Stop(child);
-    }
+    /// <param name="Refusal">The reason a network is still attached, or null if all were detached.</param>
+    private sealed record LeaveEnded(IActorRef ReplyTo, Refusal? Refusal);
 
-    public void OnStopped(HostNetworkStopped stopped) => _stopping.Remove(stopped.Network);
+    private sealed record ActorStopped(NetworkId Network);
 }
+
+/// <summary>Detaches all networks so that this host can leave the cluster.</summary>
+internal sealed record LeaveAll : IRequest<Done>;

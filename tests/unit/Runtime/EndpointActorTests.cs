@@ -30,7 +30,7 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
         var endpoint = Start(kernel);
 
         endpoint.Tell(BuildJoin(), replyTo);
-        await Handle<PlugEndpoint>(kernel);
+        await Handle<PlugSlave>(kernel);
         Assert.True((await replyTo.ExpectMsgAsync<EndpointState>(WaitTimeout)).IsJoined);
 
         endpoint.Tell(
@@ -60,7 +60,7 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
         var (kernel, replyTo) = (CreateTestProbe(), CreateTestProbe());
         var endpoint = Start(kernel);
         endpoint.Tell(BuildJoin(), replyTo);
-        await Handle<PlugEndpoint>(kernel);
+        await Handle<PlugSlave>(kernel);
         await replyTo.ExpectMsgAsync<EndpointState>(WaitTimeout);
 
         Gate.Of(Sys).Close();
@@ -84,7 +84,7 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
         var (kernel, replyTo) = (CreateTestProbe(), CreateTestProbe());
         var endpoint = Start(kernel);
         endpoint.Tell(BuildJoin(), replyTo);
-        await Handle<PlugEndpoint>(kernel);
+        await Handle<PlugSlave>(kernel);
         await replyTo.ExpectMsgAsync<EndpointState>(WaitTimeout);
 
         Gate.Of(Sys).FailBeforeWrite = isRemoved ? typeof(EndpointRemoved) : typeof(EndpointLeft);
@@ -114,8 +114,13 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
         if (isHandedOver)
         {
             endpoint.Tell(
-                new CreateWithAddresses(
-                    new(At(), Endpoint('1'), Network('1'), "web", [InterfaceAddress.Parse("10.1.0.2/16")], null)
+                new CreateEndpoint(
+                    At(),
+                    Endpoint('1'),
+                    Network('1'),
+                    "web",
+                    [InterfaceAddress.Parse("10.1.0.2/16")],
+                    null
                 ),
                 replyTo
             );
@@ -165,26 +170,24 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
         Assert.DoesNotContain(Endpoint('1'), node.View.Current.Endpoints.Keys);
 
         Start(kernel, node).Tell(BuildJoin(), replyTo);
-        await Handle<PlugEndpoint>(kernel);
+        await Handle<RestoreLink>(kernel);
         Assert.True((await replyTo.ExpectMsgAsync<EndpointState>(WaitTimeout)).IsJoined);
         Assert.True(node.View.Current.Endpoints[Endpoint('1')].IsJoined);
     }
 
-    private static JoinWithAddresses BuildJoin(GivenRoutes? routes = null) =>
+    private static JoinEndpoint BuildJoin(GivenRoutes? routes = null) =>
         new(
-            new(
-                At(),
-                Endpoint('1'),
-                Network('1'),
-                "web",
-                [InterfaceAddress.Parse("10.1.0.2/16")],
-                new("/run/netns/web", 1, "boot"),
-                Link("eth0")
-            )
-            {
-                Spec = new() { Routes = routes },
-            }
-        );
+            At(),
+            Endpoint('1'),
+            Network('1'),
+            "web",
+            [InterfaceAddress.Parse("10.1.0.2/16")],
+            new("/run/netns/web", 1, "boot"),
+            Link("eth0")
+        )
+        {
+            Spec = new() { Routes = routes },
+        };
 
     private static NodeContext Node()
     {

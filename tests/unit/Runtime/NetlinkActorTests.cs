@@ -50,7 +50,7 @@ public sealed class NetlinkActorTests : TestKit
         var first = Apply(AddUnreachable(0));
         await Eventually.True(() => _kernelGate.Batches.Length == 1, "the worker is applying the first batch");
         var second = Apply(AddUnreachable(1));
-        var observation = _worker.Ask<ObservedKernel>(new ObserveKernel([]), WaitTimeout);
+        var observation = Observe();
         held.Set();
 
         await Task.WhenAll(first, second);
@@ -61,13 +61,11 @@ public sealed class NetlinkActorTests : TestKit
     public async Task Read_failure_affects_only_its_caller()
     {
         _kernelGate.BeforeObserve = () => throw new IOException("dump interrupted");
-        _worker.Tell(new ObserveKernel([]), TestActor);
-        var failure = await ExpectMsgAsync<Status.Failure>(WaitTimeout);
-        Assert.IsType<IOException>(failure.Cause);
+        await Assert.ThrowsAsync<IOException>(Observe);
 
         _kernelGate.BeforeObserve = static () => { };
         Assert.Equal([null], Classes(await Apply(AddUnreachable(0))));
-        Assert.Single((await _worker.Ask<ObservedKernel>(new ObserveKernel([]), WaitTimeout)).Routes);
+        Assert.Single((await Observe()).Routes);
     }
 
     [Fact]
@@ -102,8 +100,10 @@ public sealed class NetlinkActorTests : TestKit
         Assert.Empty((await workers.Apply([])).Faults);
     }
 
+    private Task<ObservedKernel> Observe() => new NetlinkWorkerPool(_worker, []).Observe([]);
+
     private Task<OpsApplied> Apply(params KernelOp[] ops) =>
-        _worker.Ask<OpsApplied>(new ApplyOps([.. ops]), WaitTimeout);
+        _worker.Ask<OpsApplied>(ops.ToImmutableArray(), WaitTimeout);
 
     private static AddRoute AddUnreachable(ulong n) => new(Blocked(n));
 

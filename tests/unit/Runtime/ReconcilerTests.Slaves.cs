@@ -213,11 +213,11 @@ public sealed partial class ReconcilerTests
         Assert.Null((await Unplug()).Fault);
     }
 
-    private Task<SlaveHandled> Plug(bool fresh) =>
-        _reconciler.Ask<SlaveHandled>(
-            new PlugEndpoint(DesiredKernel.GetSlave(_node.View.Current.Endpoints[Web], _node.View.Current)!, fresh),
-            WaitTimeout
-        );
+    private Task<SlaveHandled> Plug(bool fresh)
+    {
+        var plug = new PlugSlave(DesiredKernel.GetSlave(_node.View.Current.Endpoints[Web], _node.View.Current)!);
+        return _reconciler.Ask<SlaveHandled>(fresh ? plug : new RestoreLink(plug), WaitTimeout);
+    }
 
     private Task<SlaveHandled> Unplug() =>
         _reconciler.Ask<SlaveHandled>(new UnplugEndpoint(Network, Web, _sandbox), WaitTimeout);

@@ -51,7 +51,7 @@ internal sealed class AddedAddresses(NodeContext node, NetlinkWorkerPool netlink
         }
 
         var result = await send(join);
-        if (!KernelRefusal.IsAddressTaken(result.Refusal))
+        if (result.Refusal is not AddressTaken)
             return result;
         await Search(join.Network, isExhaustive: true);
         return await send(join with { Endpoint = EndpointId.From(newId()) });
@@ -79,7 +79,7 @@ internal sealed class AddedAddresses(NodeContext node, NetlinkWorkerPool netlink
         var search = new AddressSearch(link, a => IsFree(a, state), sandboxes) { IsExhaustive = isExhaustive };
         try
         {
-            Record(network, (await netlink.FindAddresses(search)).Addresses);
+            Record(network, await netlink.FindAddresses(search));
         }
         catch (Exception e) when (e is IOException or AskTimeoutException)
         {

@@ -11,7 +11,7 @@ namespace IpvlanActors.Runtime.Networks.Lan;
 /// directory may still have running containers, so the addresses of its former blocks are probed when those are granted
 /// to this host. <see cref="LanAddressCheck"/> uses the same probe to find other devices on an L2 network's LAN.
 /// </summary>
-internal sealed class AddressProbe(IHostNetwork network, NodeContext node, NetlinkWorkerPool netlink)
+internal sealed class AddressProbe(HostNetworkActor network, NodeContext node, NetlinkWorkerPool netlink)
 {
     private int _running;
 

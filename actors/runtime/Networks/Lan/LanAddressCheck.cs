@@ -8,7 +8,7 @@ namespace IpvlanActors.Runtime.Networks.Lan;
 /// its addresses have a recent probe result, and otherwise waits for a probe. Each allocation also has the next
 /// addresses probed in the background, so that later ones do not wait.
 /// </summary>
-internal sealed class LanAddressCheck(IHostNetwork network, NodeContext node, LanProbeQueue probes)
+internal sealed class LanAddressCheck(HostNetworkActor network, NodeContext node, LanProbeQueue probes)
 {
     /// <summary>Stops one join from claiming a whole subnet behind a proxy that was not recognized.</summary>
     private const int MaxSkippedPerJoin = 1024;

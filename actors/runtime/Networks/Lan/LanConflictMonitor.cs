@@ -6,7 +6,7 @@ namespace IpvlanActors.Runtime.Networks.Lan;
 /// Finds devices that start to use the address of one of this host's endpoints. The host's own containers do not
 /// receive its probes, so every reply indicates a conflict. Conflicts are reported, and the endpoint is left alone.
 /// </summary>
-internal sealed class LanConflictMonitor(IHostNetwork network, NodeContext node, LanProbeQueue probes)
+internal sealed class LanConflictMonitor(HostNetworkActor network, NodeContext node, LanProbeQueue probes)
 {
     // Each check probes a few addresses in turn, which limits broadcasts per host and per cluster.
     private const int MaxPerHost = 64;

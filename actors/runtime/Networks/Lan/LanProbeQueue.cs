@@ -6,7 +6,7 @@ namespace IpvlanActors.Runtime.Networks.Lan;
 /// Runs the LAN probes of an L2 network and caches their results. Addresses that are requested during a probe are
 /// collected for the next one, so a burst of joins shares a few probes.
 /// </summary>
-internal sealed class LanProbeQueue(IHostNetwork network, NodeContext node, AddressProbe probe)
+internal sealed class LanProbeQueue(HostNetworkActor network, NodeContext node, AddressProbe probe)
 {
     /// <summary>How long allocations proceed unchecked after a probe could not run.</summary>
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);

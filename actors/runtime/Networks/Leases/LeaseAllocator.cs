@@ -13,12 +13,11 @@ namespace IpvlanActors.Runtime.Networks.Leases;
 /// offers the same address to concurrent clients that share a MAC address.
 /// </summary>
 internal sealed class LeaseAllocator(
-    IHostNetwork network,
+    HostNetworkActor network,
     NodeContext node,
     DhcpClient client,
     LeaseKeeper keeper,
-    LeaseFailureMonitor failures,
-    DeadHolders deadHolders
+    LeaseFailureMonitor failures
 )
 {
     /// <summary>Keeps a queued join within the timeout of its command.</summary>
@@ -31,30 +30,25 @@ internal sealed class LeaseAllocator(
     /// <summary>The earliest time from which the timeout of a queued join is measured.</summary>
     private long _timeoutStart;
 
-    /// <param name="checkCanAllocate">Returns why this host may not allocate now, or null if it may.</param>
-    /// <param name="allocate">Journals the lease together with any IPv6 address.</param>
-    public async ActorTask<Result<EndpointId>> Allocate(
-        Func<AllocateAddresses> createCommand,
-        Func<Refusal?> checkCanAllocate,
-        Func<Func<AllocateAddresses>, ActorTask<Result<EndpointId>>> allocate
-    )
+    public async ActorTask<Result<EndpointId>> Allocate(Func<AllocateAddresses> createCommand)
     {
         var requestedAt = node.Clock.GetTimestamp();
         var first = createCommand();
         if (first.MustBeNew)
-            await deadHolders.RemoveIfDead(first.Endpoint);
+            await network.RemoveIfDead(first.Endpoint);
         if (!LeaseRules.NeedsLease(createCommand(), network.PendingState))
-            return await allocate(createCommand);
+            return await network.Addresses.ClaimAndPersist(createCommand);
         if (FindPreviousAddress(first) is { } address)
-            await deadHolders.RemoveIfDead(network.PendingState.FindHolder(address));
+            await network.RemoveIfDead(network.PendingState.FindHolder(address));
 
         var turn = await WaitForTurn();
 
         // A suspended host may not know all its containers. It could obtain the lease of one, and then release it.
         var result =
-            !LeaseRules.NeedsLease(createCommand(), network.PendingState) ? await allocate(createCommand)
-            : checkCanAllocate() is { } suspended ? suspended
-            : await AllocateWithLease(createCommand, allocate, requestedAt);
+            !LeaseRules.NeedsLease(createCommand(), network.PendingState)
+                ? await network.Addresses.ClaimAndPersist(createCommand)
+            : network.Addresses.CheckCanAllocate() is { } suspended ? suspended
+            : await AllocateWithLease(createCommand, requestedAt);
         turn.SetResult(true);
         return result;
     }
@@ -84,7 +78,6 @@ internal sealed class LeaseAllocator(
 
     private async ActorTask<Result<EndpointId>> AllocateWithLease(
         Func<AllocateAddresses> createCommand,
-        Func<Func<AllocateAddresses>, ActorTask<Result<EndpointId>>> allocate,
         long requestedAt
     )
     {
@@ -108,7 +101,7 @@ internal sealed class LeaseAllocator(
         );
         if (attempt.Lease is { } lease)
         {
-            var result = await allocate(() => createCommand() with { Lease = lease });
+            var result = await network.Addresses.ClaimAndPersist(() => createCommand() with { Lease = lease });
             OnGranted(lease, result.Refusal);
             return result;
         }
@@ -122,7 +115,7 @@ internal sealed class LeaseAllocator(
         {
             const string Reason = "no server responded when the container started";
             var pending = Lease.CreatePending(identity, address, Reason, node.Clock.GetUtcNow());
-            return await allocate(() => createCommand() with { Lease = pending });
+            return await network.Addresses.ClaimAndPersist(() => createCommand() with { Lease = pending });
         }
 
         var (error, probe) = ($"{prefix}{attempt.Failure}.", query with { IsWanted = _ => false });

@@ -8,7 +8,7 @@ namespace IpvlanActors.Runtime.Networks.Leases;
 /// Reports a join that got no lease as a health condition, because a container runtime may only log the error. The
 /// condition ends when a lease is granted, when a server that was silent responds to a probe, or after a time limit.
 /// </summary>
-internal sealed class LeaseFailureMonitor(IHostNetwork network, NodeContext node)
+internal sealed class LeaseFailureMonitor(HostNetworkActor network, NodeContext node)
 {
     /// <summary>Limits the probes, which a server that ignores this one client would never respond to.</summary>
     private static readonly TimeSpan UnansweredLifetime = TimeSpan.FromMinutes(5);

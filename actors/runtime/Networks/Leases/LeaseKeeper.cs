@@ -7,7 +7,7 @@ using IpvlanActors.Runtime.Kernel;
 namespace IpvlanActors.Runtime.Networks.Leases;
 
 /// <summary>Renews, ends and releases DHCP leases. <see cref="LeaseRecovery"/> replaces lost ones.</summary>
-internal sealed class LeaseKeeper(IHostNetwork network, NodeContext node, DhcpClient client)
+internal sealed class LeaseKeeper(HostNetworkActor network, NodeContext node, DhcpClient client)
 {
     /// <summary>Limits the burst of requests when many leases are due, as after a restart.</summary>
     private const int MaxBatchSize = 64;

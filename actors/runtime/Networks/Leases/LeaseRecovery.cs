@@ -15,7 +15,7 @@ namespace IpvlanActors.Runtime.Networks.Leases;
 /// The address must be gone before the first request, because a server pings an address before it offers it.
 /// </remarks>
 internal sealed class LeaseRecovery(
-    IHostNetwork network,
+    HostNetworkActor network,
     NodeContext node,
     NetworkServices services,
     LeaseKeeper keeper,
