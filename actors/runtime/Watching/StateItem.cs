@@ -106,7 +106,6 @@ public sealed record NetworkStateItem(
     /// <inheritdoc cref="NetworkNames.GetDisplayName"/>
     public string DisplayName { get; init; } = Name;
 
-    /// <summary>Labels are immutable, so equality ignores them.</summary>
     public ImmutableSortedDictionary<string, string> Labels { get; init; } =
         ImmutableSortedDictionary<string, string>.Empty;
 
@@ -126,6 +125,7 @@ public sealed record NetworkStateItem(
                 other.Reason
             )
         && DisplayName == other.DisplayName
+        && Labels.SequenceEqual(other.Labels)
         && Subnets.SequenceEqual(other.Subnets);
 
     public override int GetHashCode() => Id.GetHashCode();

@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Networks;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Sqlite;
@@ -190,6 +191,26 @@ public sealed class WatchTests : IAsyncLifetime
             "the network and its endpoints to be removed"
         );
         Assert.Equal(1, follower.Resets);
+    }
+
+    [Fact]
+    public async Task Network_is_sent_again_when_only_its_labels_change()
+    {
+        await _node.Create("web", "10.1.0.0/24", L3);
+        var follower = new Follower(new() { State = WatchCommand.Now, Kinds = [StateItemKind.Network] });
+        await follower.CatchUp(_node);
+        Assert.Equal("ready", SingleItem<NetworkStateItem>(follower).State);
+
+        var add = new NetworkRequest { Name = "" };
+        await _node.AssertSuccess<NetworkUpdatedReply>(
+            new UpdateNetworkCommand("web", new() { Add = add with { Labels = add.Labels.Add("tier", "front") } })
+        );
+
+        await follower.PollUntil(
+            _node,
+            () => SingleItem<NetworkStateItem>(follower).Labels.ContainsKey("tier"),
+            "the new label"
+        );
     }
 
     [Fact]
