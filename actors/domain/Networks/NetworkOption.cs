@@ -92,7 +92,9 @@ public sealed class NetworkOption(string key, string help)
     public string GetStoredValue(string value) =>
         Synonyms.Any(s => s.Typed == value) ? value : TranslateBoolean(value) ?? value;
 
-    public bool IsEnabled(ImmutableSortedDictionary<string, string> options) => GetValue(options) is "yes" or "true";
+    /// <summary>Reads an option whose two values are on and off, yes and no, or true and false.</summary>
+    public bool IsEnabled(ImmutableSortedDictionary<string, string> options) =>
+        GetValue(options) is "on" or "yes" or "true";
 
     /// <returns>The number, or null if the option is unset or invalid.</returns>
     public int? GetNumber(ImmutableSortedDictionary<string, string> options) =>

@@ -97,7 +97,7 @@ internal static class DhcpOptionRules
         var options = request.Options;
         if (!LanAddressing.IsUsed(options, IpFamily.V4))
             yield break;
-        if (NetworkOptions.Nat.GetValue(options) == "on")
+        if (NetworkOptions.Nat.IsEnabled(options))
             yield return Refuse("nat=on requires L3S mode, and DHCP requires L2. Remove one of the two options");
         else if (NetworkOptions.Mode.GetValue(options) != "l2")
             yield return Refuse($"it requires L2 mode, not {NetworkOptions.Mode.Format(options)}. Omit the mode");
@@ -129,7 +129,7 @@ internal static class NatOptionRules
     public static IEnumerable<Refusal> Check(NetworkRequest request, ParentChoice parents)
     {
         var options = request.Options;
-        if (NetworkOptions.Nat.GetValue(options) != "on")
+        if (!NetworkOptions.Nat.IsEnabled(options))
             yield break;
         if (NetworkOptions.Mode.GetValue(options) != "l3s")
         {
@@ -169,7 +169,7 @@ internal static class SlaacOptionRules
         var options = request.Options;
         if (!LanAddressing.IsUsed(options, IpFamily.V6))
             yield break;
-        if (NetworkOptions.Nat.GetValue(options) == "on")
+        if (NetworkOptions.Nat.IsEnabled(options))
             yield return Refuse("nat=on requires L3S mode, and SLAAC requires L2. Remove one of the two options");
         else if (NetworkOptions.Mode.GetValue(options) != "l2")
             yield return Refuse($"it requires L2 mode, not {NetworkOptions.Mode.Format(options)}. Omit the mode");

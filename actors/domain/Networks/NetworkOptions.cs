@@ -4,6 +4,11 @@ namespace IpvlanActors.Domain.Networks;
 /// Declares all network options. Parsing, <c>ipvlanctl network create --help</c>, shell completion, the documented
 /// option table, the API description and request comparison all derive from these entries.
 /// </summary>
+/// <remarks>
+/// The journal, the cluster and every API carry options as text in <see cref="NetworkSpec.Options"/>, so a new option
+/// needs no schema or mapping. Declare it here, add it to <see cref="All"/> and to the CNI plugin's
+/// <c>NetworkOptionKeys</c>, and read it where it takes effect: <c>NetworkOptions.Dns.IsEnabled(spec.Options)</c>.
+/// </remarks>
 public static class NetworkOptions
 {
     /// <summary>64 addresses per block: about one route per busy host, with few addresses left unused.</summary>
@@ -65,7 +70,7 @@ public static class NetworkOptions
             Values = ["l2", "l3", "l3s"],
             Synonyms = [("", "l2")],
             Default = "l2",
-            DefaultFor = options => Nat!.GetValue(options) == "on" ? "l3s" : "l2",
+            DefaultFor = options => Nat!.IsEnabled(options) ? "l3s" : "l2",
             DefaultText = "l2, but l3s with nat=on",
             FormatError = value =>
                 $"requested ipvlan mode '{value}' is not valid, 'l2' mode is the ipvlan driver default",

@@ -32,11 +32,11 @@ public sealed record NetworkSpec(
 
     /// <summary>Whether containers on the network get a DNS server for the names of containers.</summary>
     [JsonIgnore]
-    public bool HasDns => NetworkOptions.Dns.GetValue(Options) == "on";
+    public bool HasDns => NetworkOptions.Dns.IsEnabled(Options);
 
     /// <summary>Whether hosts masquerade the network's outbound traffic and forward published ports to it.</summary>
     [JsonIgnore]
-    public bool HasNat => NetworkOptions.Nat.GetValue(Options) == "on";
+    public bool HasNat => NetworkOptions.Nat.IsEnabled(Options);
 
     /// <summary>Whether each endpoint leases its IPv4 address from a DHCP server.</summary>
     [JsonIgnore]
@@ -48,7 +48,7 @@ public sealed record NetworkSpec(
 
     /// <summary>Whether hosts probe for other devices that use the network's addresses.</summary>
     [JsonIgnore]
-    public bool ProbesAddresses => NetworkOptions.AddressProbe.GetValue(Options) == "on";
+    public bool ProbesAddresses => NetworkOptions.AddressProbe.IsEnabled(Options);
 
     /// <summary>Whether the network uses a dummy link, with no default route and no routes to peers.</summary>
     public bool IsIsolated => Internal || Parents.IsNone;
@@ -121,6 +121,10 @@ public sealed record NetworkSpec(
     public override int GetHashCode() => Name.GetHashCode(StringComparison.Ordinal);
 }
 
+/// <summary>
+/// The options that the stored and replicated formats also hold in parsed form. Do not add to them: read a new option
+/// from <see cref="NetworkSpec.Options"/>.
+/// </summary>
 /// <param name="Mtu">The MTU, or null to inherit the parent's.</param>
 /// <param name="BlockLength4">The prefix length of IPv4 blocks, or null to derive it from the subnet size.</param>
 /// <param name="OriginateAlways">
