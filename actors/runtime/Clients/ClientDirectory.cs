@@ -17,46 +17,29 @@ internal static class ClientDirectory
 
     public static Wire.Reply List(Wire.ListDirectory request, ReadModels models)
     {
-        var endpoints = DirectoryListing.ListEndpointsAfter(request.After, models);
+        NetworkId? network = null;
         if (request.Network.Length > 0)
         {
-            var (network, refusal) = ReferenceResolver.ResolveNetwork(request.Network, models);
+            (network, var refusal) = ReferenceResolver.ResolveNetwork(request.Network, models);
             if (refusal is not null)
                 return ClientReplies.Refused(refusal);
-            endpoints = endpoints.Where(e => e.Entry.Network == network);
         }
 
         var page = new Wire.DirectoryPage { Warnings = { request.After.Length == 0 ? GetWarnings(models) : [] } };
         var bytes = page.CalculateSize();
-        foreach (var endpoint in endpoints)
+        foreach (var endpoint in DirectoryListing.ListEndpoints(models, request.After, network))
         {
-            page.Endpoints.Add(ToProto(endpoint));
+            page.Endpoints.Add(ClientMapper.ToDirectoryEndpoint(endpoint));
             bytes += page.Endpoints[^1].CalculateSize() + FieldOverheadBytes;
             if (bytes > MaxPageBytes)
             {
-                page.Next = endpoint.Key;
+                page.Next = DirectoryListing.GetKey(endpoint);
                 break;
             }
         }
 
         return new() { Directory = page };
     }
-
-    public static Wire.ContainerNames? ToProto(EndpointNames names) =>
-        names.IsEmpty
-            ? null
-            : new()
-            {
-                Runtime = names.Runtime,
-                Container = names.Container,
-                ContainerId = names.ContainerId,
-                Network = names.Network,
-                Aliases = { names.Aliases },
-                Service = names.Service,
-                Project = names.Project,
-                Pod = names.Pod,
-                Namespace = names.Namespace,
-            };
 
     private static List<string> GetWarnings(ReadModels models)
     {
@@ -65,20 +48,4 @@ internal static class ClientDirectory
             ? all
             : [.. all[..MaxWarnings], $"{all.Count - MaxWarnings} more hosts are stale or missing."];
     }
-
-    private static Wire.DirectoryEndpoint ToProto(ListedEndpoint e) =>
-        new()
-        {
-            Id = e.Entry.Endpoint.Value,
-            Name = e.Entry.Name,
-            DisplayName = e.Entry.DisplayName,
-            NetworkId = e.Entry.Network.Value,
-            Network = e.NetworkName,
-            HostId = e.Entry.Host.ToString(),
-            Host = e.HostName,
-            Addresses = { e.Entry.AllAddresses.Select(a => a.ToString()) },
-            State = e.State,
-            Stale = e.IsStale,
-            Names = ToProto(e.Entry.Names),
-        };
 }

@@ -1,4 +1,5 @@
 using IpvlanActors.Client.Messages;
+using IpvlanActors.Domain.Listings;
 using IpvlanActors.Runtime.Watching;
 using Wire = IpvlanActors.Client.Wire;
 
@@ -24,7 +25,7 @@ internal static class ClientQueryHandler
                 Cluster = new()
                 {
                     Self = ClientReplies.ToProto(StateItems.GetNode(node)),
-                    Registry = ClientReplies.ToHostPort(node.ReadModels.Cluster.Current.Registry ?? ""),
+                    Registry = ClientMapper.ToHostPort(node.ReadModels.Cluster.Current.Registry ?? ""),
                 },
             },
             _ => ClientReplies.Refused(
@@ -39,7 +40,7 @@ internal static class ClientQueryHandler
     /// <summary>Lists items in key order, so that paging is stable while items are added and removed.</summary>
     private static Wire.Reply List(Wire.List list, NodeContext node)
     {
-        if (GetItems((StateItemKind)Math.Min(list.Kind, byte.MaxValue), node) is not { } all)
+        if (StateItems.List((StateItemKind)Math.Min(list.Kind, byte.MaxValue), node) is not { } all)
         {
             return ClientReplies.Refused(
                 new(
@@ -55,7 +56,7 @@ internal static class ClientQueryHandler
             var (network, refusal) = ReferenceResolver.ResolveNetwork(list.Network, node.ReadModels);
             if (refusal is not null)
                 return ClientReplies.Refused(refusal);
-            all = all.Where(s => s.RelatedNetwork == network);
+            all = all.Where(s => s.NetworkId == network.Value);
         }
 
         return new()
@@ -88,37 +89,26 @@ internal static class ClientQueryHandler
         return page;
     }
 
-    private static IEnumerable<StateItem>? GetItems(StateItemKind kind, NodeContext node) =>
-        kind switch
-        {
-            StateItemKind.Node => [StateItems.GetNode(node)],
-            StateItemKind.Host => HostListBuilder.Build(node.ReadModels),
-            StateItemKind.Network => StateItems.ListNetworks(node.ReadModels),
-            StateItemKind.Block => StateItems.ListBlocks(node.ReadModels),
-            StateItemKind.Endpoint => StateItems.ListEndpoints(node.ReadModels),
-            StateItemKind.Route => RouteListBuilder.Build(node),
-            _ => null,
-        };
-
     private static Wire.Reply GetEndpoint(string reference, ReadModels models)
     {
         var (endpoint, refusal) = ReferenceResolver.ResolveEndpoint(reference, models);
-        return endpoint is null
-            ? ClientReplies.Refused(refusal!)
-            : new() { Endpoint = ClientReplies.ToProto(StateItems.GetEndpoint(endpoint, models), models) };
+        if (endpoint is null)
+            return ClientReplies.Refused(refusal!);
+        var row = new EndpointListBuilder(models).GetSummary(endpoint);
+        return new() { Endpoint = ClientMapper.ToProto(row, endpoint, models) };
     }
 
     private static Wire.Reply GetNetwork(string reference, ReadModels models)
     {
         var (id, refusal) = ReferenceResolver.ResolveNetwork(reference, models);
-        return refusal is null && StateItems.ListNetworks(models).FirstOrDefault(n => n.Id == id) is { } view
+        return refusal is null && StateItems.ListNetworks(models).FirstOrDefault(n => n.Id == id.Value) is { } view
             ? new() { Network = BuildNetworkDetail(view, id, models) }
             : ClientReplies.Refused(
                 refusal ?? new(RefusalCodes.NetworkUnknown, $"network {reference} has just been removed.")
             );
     }
 
-    private static Wire.NetworkDetail BuildNetworkDetail(NetworkStateItem view, NetworkId id, ReadModels models)
+    private static Wire.NetworkDetail BuildNetworkDetail(NetworkSummary view, NetworkId id, ReadModels models)
     {
         var local = models.View.Current.Networks.GetValueOrDefault(id);
         var entry = models.Catalogue.Current.Networks.GetValueOrDefault(id);
@@ -126,7 +116,7 @@ internal static class ClientQueryHandler
         var (_, kind, parentCreated) = StateItems.GetParent(id, spec, models);
         return new()
         {
-            Network = ClientReplies.ToProto(view),
+            Network = ClientMapper.ToProto(view),
             CreatedMs = (local?.Created ?? entry!.Created).ToUnixTimeMilliseconds(),
             Flag = StateItems.FormatEnum(spec.Flag),
             Internal = spec.Internal,

@@ -29,7 +29,7 @@ public sealed record ApplyNetworksCommand(DesiredNetworks Desired, bool IsDryRun
         ClientCommands.Add(
             Wire.Request.AskOneofCase.ApplyNetworks,
             request => FromProto(request.ApplyNetworks),
-            (plan, request, _) => ClientApply.ToProto(plan, request.ApplyNetworks.DryRun)
+            (plan, request, _) => ClientReplies.ToProto(plan, request.ApplyNetworks.DryRun)
         );
 
     private static ApplyNetworksCommand FromProto(Wire.ApplyNetworks request) =>

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using IpvlanActors.Domain.Listings;
 using IpvlanActors.Runtime.Clients;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Watching;
@@ -28,7 +29,7 @@ public sealed record ListNetworkHostsCommand(string Network) : ReaderCommand<Net
         var hosts = results.Select(r =>
         {
             var name = r.Host == context.Node.Host ? context.Node.HostName : catalogue.HostName(r.Host);
-            return r.Result.Match<NetworkOnHost>(
+            return r.Result.Match<NetworkHostDetail>(
                 s =>
                     new(
                         name,
@@ -52,7 +53,7 @@ public sealed record ListNetworkHostsCommand(string Network) : ReaderCommand<Net
         ClientCommands.Add(
             Wire.Request.AskOneofCase.NetworkHosts,
             request => new ListNetworkHostsCommand(request.NetworkHosts.Network),
-            ClientUpdates.ToProto
+            ClientReplies.ToProto
         );
 
     /// <summary>Registers the handler that reports this host's state of a network to other hosts.</summary>
@@ -102,15 +103,4 @@ public sealed record ListNetworkHostsCommand(string Network) : ReaderCommand<Net
     }
 }
 
-public sealed record NetworkHostsReply(ImmutableArray<NetworkOnHost> Hosts, ImmutableArray<string> Warnings);
-
-/// <param name="State"><c>ready</c>, <c>degraded</c>, <c>attaching</c>, or <c>unknown</c> without a reply.</param>
-/// <param name="Reason">Why the state is degraded or unknown, otherwise empty.</param>
-public sealed record NetworkOnHost(
-    string Host,
-    string State,
-    string Reason,
-    string Parent,
-    int? Endpoints,
-    long? Revision
-);
+public sealed record NetworkHostsReply(ImmutableArray<NetworkHostDetail> Hosts, ImmutableArray<string> Warnings);

@@ -75,7 +75,7 @@ public sealed record TraceCommand(string From, string To, int? Port = null)
                 request.Trace.To,
                 request.Trace.HasPort ? request.Trace.Port : null
             ),
-            ClientTraces.ToProto
+            ClientReplies.ToProto
         );
 
     private (TraceSelection? Selection, Refusal? Refusal) Select(ReadModels models)

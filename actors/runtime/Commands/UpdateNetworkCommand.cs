@@ -35,7 +35,7 @@ public sealed record UpdateNetworkCommand(string Network, NetworkChange Change)
         ClientCommands.Add(
             Wire.Request.AskOneofCase.UpdateNetwork,
             request => FromProto(request.UpdateNetwork, ClientCommands.FromProto(request.UpdateNetwork.Add ?? new())),
-            ClientUpdates.ToProto
+            ClientReplies.ToProto
         );
 
     /// <param name="add">The values to add, and the reference to the network as the name.</param>

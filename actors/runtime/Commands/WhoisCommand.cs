@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using IpvlanActors.Client.Messages;
+using IpvlanActors.Domain.Listings;
 using IpvlanActors.Runtime.Clients;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Directory;
@@ -11,14 +12,14 @@ namespace IpvlanActors.Runtime.Commands;
 /// Searches the journals of all hosts for an address or a name. It has no queue, because each host limits its own
 /// searches, and slow searches must not take the place of joins.
 /// </summary>
-public sealed record WhoisCommand(EndpointSearch Search) : ReaderCommand<WhoisResult>(CommandQueue.None)
+public sealed record WhoisCommand(EndpointSearch Search) : ReaderCommand<WhoisReport>(CommandQueue.None)
 {
     /// <summary>The deadline for all hosts. Shorter than the 12 s after which the .NET client retries.</summary>
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(10);
 
     public override Refusal? CheckLimits() => Search.Validate();
 
-    public override async Task<Result<WhoisResult>> Handle(CommandContext context)
+    public override async Task<Result<WhoisReport>> Handle(CommandContext context)
     {
         var (search, node) = (Search, context.Node);
 
@@ -34,7 +35,7 @@ public sealed record WhoisCommand(EndpointSearch Search) : ReaderCommand<WhoisRe
         var forgotten = catalogue.Tombstones.HostRemovals.Keys.Except(current).ToList();
         var hosts = current.Union(KnownMembers.GetAll(models).Select(m => m.Host).Except(forgotten));
         var replies = await node.Queries.AskAll(hosts, new WhoisQuery(search), QueryTimeout);
-        return WhoisResult.Merge(
+        return WhoisReportBuilder.Build(
             search,
             [.. replies.Select(r => new HostMatches(r.Host, GetName(r.Host), r.Result.Map(reply => reply.Matches)))],
             forgotten.Select(GetName)
@@ -45,7 +46,7 @@ public sealed record WhoisCommand(EndpointSearch Search) : ReaderCommand<WhoisRe
 
     [ModuleInitializer]
     internal static void ServeClients() =>
-        ClientCommands.Add(Wire.Request.AskOneofCase.Whois, request => FromProto(request.Whois), ClientWhois.ToProto);
+        ClientCommands.Add(Wire.Request.AskOneofCase.Whois, request => FromProto(request.Whois), ClientReplies.ToProto);
 
     private static WhoisCommand FromProto(Wire.Whois whois) =>
         new(

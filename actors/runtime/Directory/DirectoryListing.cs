@@ -1,49 +1,28 @@
 using IpvlanActors.Domain.Feeds;
+using IpvlanActors.Domain.Listings;
+using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Runtime.Directory;
-
-/// <summary>An endpoint of any host, with the names to show for its host and network.</summary>
-/// <param name="NetworkName">The network's own name.</param>
-/// <param name="IsStale">Whether the entry may be outdated. See <see cref="DirectoryListing.IsCurrent"/>.</param>
-public sealed record ListedEndpoint(
-    DirectoryEntry Entry,
-    string HostName,
-    string NetworkName,
-    string NetworkDisplayName,
-    bool IsStale
-)
-{
-    /// <summary>The paging key. It starts with the host, so that a page needs only some hosts' feeds.</summary>
-    public string Key => $"{Entry.Host}.{Entry.Endpoint}";
-
-    /// <summary>
-    /// <c>joined</c>, <c>degraded</c> if its link is missing or unusable, or <c>detached</c> if the endpoint holds its
-    /// addresses without a container.
-    /// </summary>
-    public string State =>
-        !Entry.IsJoined ? "detached"
-        : Entry.IsDegraded ? "degraded"
-        : "joined";
-}
-
-/// <summary>How far the directory can be trusted for one host.</summary>
-/// <param name="State"><c>current</c>, <c>stale</c>, or <c>missing</c> if none of its endpoints are listed.</param>
-/// <param name="Reason">A sentence that explains the state, or empty if it is <c>current</c>.</param>
-public sealed record ListedHost(HostId Host, string Name, string State, string Reason);
 
 /// <summary>Presents <see cref="ReadModels.Directory"/> to users.</summary>
 public static class DirectoryListing
 {
-    /// <summary>Lists the endpoints of all hosts that have not been forgotten, ordered by key.</summary>
-    public static IEnumerable<ListedEndpoint> ListEndpoints(ReadModels models) => ListEndpointsAfter("", models);
-
     /// <summary>
-    /// Continues <see cref="ListEndpoints"/> after a key. It parses a host's feed only on reaching it.
+    /// Lists the endpoints of all hosts that have not been forgotten, ordered by key. It parses a host's feed only on
+    /// reaching it.
     /// </summary>
-    public static IEnumerable<ListedEndpoint> ListEndpointsAfter(string key, ReadModels models) =>
-        ListFrom(key.Split('.')[0], models).SkipWhile(e => string.CompareOrdinal(e.Key, key) <= 0);
+    /// <param name="after">The key to continue after, or empty to start with the first.</param>
+    /// <param name="network">The network to list, or null for all.</param>
+    public static IEnumerable<EndpointSummary> ListEndpoints(
+        ReadModels models,
+        string after = "",
+        NetworkId? network = null
+    ) => ListFrom(after.Split('.')[0], network, models).SkipWhile(e => string.CompareOrdinal(GetKey(e), after) <= 0);
 
-    private static IEnumerable<ListedEndpoint> ListFrom(string firstHost, ReadModels models)
+    /// <summary>Returns the paging key. It starts with the host, so that a page needs only some hosts' feeds.</summary>
+    public static string GetKey(EndpointSummary endpoint) => $"{endpoint.HostId}.{endpoint.Id}";
+
+    private static IEnumerable<EndpointSummary> ListFrom(string firstHost, NetworkId? only, ReadModels models)
     {
         var directory = models.Directory.Current;
         var networks = new Dictionary<NetworkId, (string Name, string DisplayName)>();
@@ -52,8 +31,13 @@ public static class DirectoryListing
         );
         foreach (var host in hosts.OrderBy(h => h.ToString(), StringComparer.Ordinal))
         {
-            var (hostName, isStale) = (KnownMembers.GetName(host, models), !IsCurrent(host, models));
-            foreach (var entry in directory.GetEndpoints(host).OrderBy(e => e.Endpoint))
+            var (hostId, hostName, isStale) = (
+                host.ToString(),
+                KnownMembers.GetName(host, models),
+                !IsCurrent(host, models)
+            );
+            var entries = directory.GetEndpoints(host).Where(e => only is null || e.Network == only);
+            foreach (var entry in entries.OrderBy(e => e.Endpoint))
             {
                 if (!networks.TryGetValue(entry.Network, out var network))
                 {
@@ -64,13 +48,32 @@ public static class DirectoryListing
                     );
                 }
 
-                yield return new(entry, hostName, network.Name, network.DisplayName, isStale);
+                string[] addresses = [.. entry.AllAddresses.Select(a => a.ToString())];
+                yield return new(entry.Endpoint.Value, entry.Name, network.Name, addresses, GetState(entry), "")
+                {
+                    NetworkId = entry.Network.Value,
+                    DisplayName = entry.DisplayName,
+                    NetworkDisplayName = network.DisplayName,
+                    Names = RowMapper.ToRow(entry.Names),
+                    Host = hostName,
+                    HostId = hostId,
+                    Stale = isStale,
+                };
             }
         }
     }
 
+    /// <summary>
+    /// Returns <c>joined</c>, <c>degraded</c> if the endpoint's link is missing or unusable, or <c>detached</c> if it
+    /// holds its addresses without a container.
+    /// </summary>
+    private static string GetState(DirectoryEntry entry) =>
+        !entry.IsJoined ? "detached"
+        : entry.IsDegraded ? "degraded"
+        : "joined";
+
     /// <summary>Lists all registered or connected hosts, ordered by name.</summary>
-    public static IEnumerable<ListedHost> ListHosts(ReadModels models) =>
+    public static IEnumerable<DirectoryHost> ListHosts(ReadModels models) =>
         models
             .Catalogue.Current.Hosts.Keys.Union(models.Directory.Current.Hosts)
             .Union(models.Cluster.Current.Members.Select(m => m.Host).OfType<HostId>())
@@ -99,17 +102,17 @@ public static class DirectoryListing
     internal static bool IsLegacy(HostId host, ReadModels models) =>
         models.Cluster.Current.Members.Any(m => m.Host == host && m is { IsLegacy: true, Reachable: true });
 
-    private static ListedHost GetHost(HostId host, ReadModels models)
+    private static DirectoryHost GetHost(HostId host, ReadModels models)
     {
         var name = KnownMembers.GetName(host, models);
         if (IsCurrent(host, models))
-            return new(host, name, "current", "");
+            return new(name, host.ToString(), "current", "");
         var cause =
             models.IsHostStale(host) ? "is unreachable"
             : IsLegacy(host, models) ? "runs ipvland 0.9 or older, which does not publish endpoints"
             : "has just started or connected";
         return models.Directory.Current.FindFeed(host) is null
-            ? new(host, name, "missing", $"host {name} {cause}, so its endpoints are not listed.")
-            : new(host, name, "stale", $"host {name} {cause}, so its endpoints may be outdated.");
+            ? new(name, host.ToString(), "missing", $"host {name} {cause}, so its endpoints are not listed.")
+            : new(name, host.ToString(), "stale", $"host {name} {cause}, so its endpoints may be outdated.");
     }
 }

@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Listings;
 using IpvlanActors.Domain.Routes;
 using IpvlanActors.Runtime.Health;
 
@@ -18,7 +19,7 @@ public sealed class HostListBuilder
             .ToDictionary(g => g.Key, g => g.Count());
     }
 
-    public static IEnumerable<HostStateItem> Build(ReadModels models)
+    public static IEnumerable<MemberDetail> Build(ReadModels models)
     {
         var builder = new HostListBuilder(models);
         var members = models.Cluster.Current.Members;
@@ -34,11 +35,11 @@ public sealed class HostListBuilder
         ];
     }
 
-    private HostStateItem FromMember(ClusterMember member)
+    private MemberDetail FromMember(ClusterMember member)
     {
-        var item = new HostStateItem(
+        var item = new MemberDetail(
             NodeProblems.GetMemberName(member, _models),
-            member.Host,
+            member.Host?.ToString() ?? "",
             member.Address,
             member.Status,
             member.Reachable,
@@ -50,23 +51,22 @@ public sealed class HostListBuilder
         return member is { IsSelf: false, Host: { } host, OlderDuplicate: null } ? WithHealth(item, host) : item;
     }
 
-    private HostStateItem FromAbsentHost(HostId host) =>
+    private MemberDetail FromAbsentHost(HostId host) =>
         WithHealth(
             new(
                 _models.Catalogue.Current.HostName(host),
-                host,
+                host.ToString(),
                 "",
                 "gone",
                 Reachable: false,
                 Registry: false,
                 _blocks.GetValueOrDefault(host),
-                GetRoutes(host).Count(),
-                ""
+                GetRoutes(host).Count()
             ),
             host
         );
 
-    private HostStateItem WithHealth(HostStateItem item, HostId host)
+    private MemberDetail WithHealth(MemberDetail item, HostId host)
     {
         var dead = GetRoutes(host)
             .Where(v => NodeProblems.IsWithdrawn(v.Route, _models))
@@ -78,7 +78,7 @@ public sealed class HostListBuilder
             return item with
             {
                 State = "withdrawn",
-                Reason =
+                Why =
                     $"neither its daemon nor its kernel responds at {hops}; {dead.Sum(d => d.Count())} of its "
                     + "routes withdrawn until either responds",
             };
@@ -94,12 +94,12 @@ public sealed class HostListBuilder
             PeerState.Suspect => item with
             {
                 State = "suspect",
-                Reason = $"unreachable {since}; its routes are kept while its next hops respond",
+                Why = $"unreachable {since}; its routes are kept while its next hops respond",
             },
             _ => item with
             {
                 State = "stale",
-                Reason =
+                Why =
                     $"{(item.Address.Length > 0 ? "unreachable" : "not a cluster member")} {since}; "
                     + "its routes are kept while its next hops respond",
             },

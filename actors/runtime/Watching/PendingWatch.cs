@@ -123,8 +123,8 @@ internal sealed class PendingWatch
 
     public bool Matches(StateItem item) =>
         (Command.Kinds.IsEmpty || Command.Kinds.Contains(item.Kind))
-        && (_network is null || item.RelatedNetwork == _network)
-        && (_endpoint is null || item.RelatedEndpoint == _endpoint);
+        && (_network is not { } network || item.NetworkId == network.Value)
+        && (_endpoint is null || item.Endpoint?.Endpoint == _endpoint);
 
     /// <summary>Collects the events after the watcher's cursor that match its filters.</summary>
     public void Collect(Page page, IHistory history)

@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Listings;
 using IpvlanActors.Domain.Routes;
 using IpvlanActors.Runtime.Health;
 
@@ -21,7 +22,7 @@ public sealed class RouteListBuilder
             .ToDictionary(g => g.Key, g => g.First().Fault);
     }
 
-    public static IEnumerable<RouteStateItem> Build(NodeContext node)
+    public static IEnumerable<RouteDetail> Build(NodeContext node)
     {
         var builder = new RouteListBuilder(node.ReadModels);
         var routes = node.ReadModels.Routes.Current;
@@ -31,28 +32,28 @@ public sealed class RouteListBuilder
             .Concat(builder.ListRetained());
     }
 
-    private RouteStateItem FromOwnRoute(Prefix block, HopAdvertisement ad, NodeContext node) =>
+    private RouteDetail FromOwnRoute(Prefix block, HopAdvertisement ad, NodeContext node) =>
         new(
-            block,
-            ad.Network,
+            block.ToString(),
             GetNetworkName(ad.Network),
-            node.Host,
             node.HostName,
             ad.NextHop.ToString(),
             GetDevice(ad.Network),
             "own",
             "-",
             ""
-        );
+        )
+        {
+            NetworkId = ad.Network.Value,
+            HostId = node.Host.ToString(),
+        };
 
-    private RouteStateItem FromPeerRoute(HostId owner, Prefix block, RouteVerdict verdict)
+    private RouteDetail FromPeerRoute(HostId owner, Prefix block, RouteVerdict verdict)
     {
         var fault = verdict.Route is null ? null : _faults.GetValueOrDefault(verdict.Route.Key);
         return new(
-            block,
-            verdict.Network,
+            block.ToString(),
             GetNetworkName(verdict.Network),
-            owner,
             _models.Catalogue.Current.HostName(owner),
             verdict.NextHop?.ToString() ?? "",
             verdict.Route?.Device?.Value ?? GetDevice(verdict.Network),
@@ -66,6 +67,8 @@ public sealed class RouteListBuilder
                 )
         )
         {
+            NetworkId = verdict.Network.Value,
+            HostId = owner.ToString(),
             Path = GetPath(verdict),
         };
     }
@@ -78,7 +81,7 @@ public sealed class RouteListBuilder
         : "native";
 
     /// <summary>Lists routes kept from before this node restarted, for peers that have sent no update since.</summary>
-    private IEnumerable<RouteStateItem> ListRetained()
+    private IEnumerable<RouteDetail> ListRetained()
     {
         var catalogue = _models.Catalogue.Current;
         foreach (var route in _models.Routes.Current.Retained)
@@ -88,10 +91,8 @@ public sealed class RouteListBuilder
                 if (entry.FindOwner(route.Destination) is not { } owner)
                     continue;
                 yield return new(
-                    route.Destination,
-                    network,
+                    route.Destination.ToString(),
                     entry.Spec.Name,
-                    owner.Host,
                     catalogue.HostName(owner.Host),
                     route.NextHop?.ToString() ?? "",
                     route.Device?.Value ?? "",
@@ -100,6 +101,8 @@ public sealed class RouteListBuilder
                     "no update received from its host since this node started"
                 )
                 {
+                    NetworkId = network.Value,
+                    HostId = owner.Host.ToString(),
                     Path = route.Tunnel is null ? "native" : "tunnel",
                 };
             }

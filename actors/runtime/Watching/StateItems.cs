@@ -1,4 +1,4 @@
-using IpvlanActors.Domain.Dhcp;
+using IpvlanActors.Domain.Listings;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Runtime.Health;
 
@@ -10,22 +10,37 @@ public static class StateItems
     /// <summary>Caps the problem list, which a misbehaving peer could grow to thousands of entries.</summary>
     private const int MaxProblems = 100;
 
-    public static NodeStateItem GetNode(NodeContext node)
+    /// <summary>Lists the items of one kind, or returns null if the kind is unknown.</summary>
+    public static IEnumerable<StateItem>? List(StateItemKind kind, NodeContext node) =>
+        kind switch
+        {
+            StateItemKind.Node => [StateItem.From(GetNode(node))],
+            StateItemKind.Host => HostListBuilder.Build(node.ReadModels).Select(StateItem.From),
+            StateItemKind.Network => ListNetworks(node.ReadModels).Select(StateItem.From),
+            StateItemKind.Block => ListBlocks(node.ReadModels).Select(StateItem.From),
+            StateItemKind.Endpoint => EndpointListBuilder.Build(node.ReadModels),
+            StateItemKind.Route => RouteListBuilder.Build(node).Select(StateItem.From),
+            _ => null,
+        };
+
+    public static NodeState GetNode(NodeContext node)
     {
         ImmutableArray<HealthCondition> conditions = [.. NodeHealth.Evaluate(node.ReadModels).Take(MaxProblems)];
         return new(
             node.HostName,
-            node.Host,
+            node.Host.ToString(),
             node.View.Current.Host.Incarnation,
             NodeHealth.GetState(conditions),
-            [.. NodeProblems.List(conditions)]
+            new ValueList<string>(NodeProblems.List(conditions))
         )
         {
-            Conditions = conditions,
+            Conditions = new ValueList<ConditionDetail>(
+                conditions.Select(c => new ConditionDetail(c.Code, c.Level, c.Text, c.Advice))
+            ),
         };
     }
 
-    public static IEnumerable<NetworkStateItem> ListNetworks(ReadModels models)
+    public static IEnumerable<NetworkSummary> ListNetworks(ReadModels models)
     {
         var endpoints = models
             .View.Current.Endpoints.Values.GroupBy(e => e.Network)
@@ -35,30 +50,30 @@ public static class StateItems
             var (state, reason) = GetNetworkState(id, models);
             var (parent, kind, _) = GetParent(id, spec, models);
             yield return new(
-                id,
+                id.Value,
                 spec.Name,
                 FormatEnum(spec.Mode),
                 parent,
-                [.. spec.Subnets.Select(s => s.Prefix)],
+                new ValueList<string>(spec.Subnets.Select(s => s.Prefix.ToString())),
                 endpoints.GetValueOrDefault(id),
-                state,
-                reason
+                state
             )
             {
+                Reason = reason,
                 ParentKind = kind,
                 DisplayName = NetworkNames.GetDisplayName(id, spec.Name, models),
-                Labels = spec.Labels,
+                Labels = new ValueDictionary(spec.Labels),
             };
         }
     }
 
-    public static IEnumerable<BlockStateItem> ListBlocks(ReadModels models) =>
+    public static IEnumerable<BlockDetail> ListBlocks(ReadModels models) =>
         GetKnownNetworks(models).SelectMany(n => ListBlocks(n.Id, n.Spec.Name, models));
 
     /// <summary>
     /// Lists a network's blocks in order. Local blocks are included even if the registry is unavailable.
     /// </summary>
-    public static IEnumerable<BlockStateItem> ListBlocks(NetworkId id, string name, ReadModels models)
+    public static IEnumerable<BlockDetail> ListBlocks(NetworkId id, string name, ReadModels models)
     {
         var self = models.View.Current.Host.Id!.Value;
         var catalogue = models.Catalogue.Current;
@@ -71,43 +86,18 @@ public static class StateItems
             );
         }
 
-        return owners.Select(o => new BlockStateItem(
-            id,
-            name,
-            o.Key,
-            o.Value.Host,
+        return owners.Select(o => new BlockDetail(
+            o.Key.ToString(),
             catalogue.HostName(o.Value.Host),
+            o.Value.Host.ToString(),
             o.Value.Epoch,
             local?.Blocks.GetValueOrDefault(o.Key)?.Used.Count
-        ));
-    }
-
-    public static IEnumerable<EndpointStateItem> ListEndpoints(ReadModels models)
-    {
-        var problems = new LinkProblemIndex(models.Kernel.Current);
-        return models.View.Current.Endpoints.Values.Select(e => GetEndpoint(e, problems, models));
-    }
-
-    public static Lease? GetLease(EndpointState endpoint, ReadModels models) =>
-        endpoint.Lease is null
-            ? null
-            : models.View.Current.Networks.GetValueOrDefault(endpoint.Network)?.GetLease(endpoint.Endpoint);
-
-    public static EndpointStateItem GetEndpoint(EndpointState endpoint, ReadModels models) =>
-        GetEndpoint(endpoint, new(models.Kernel.Current), models);
-
-    private static EndpointStateItem GetEndpoint(
-        EndpointState endpoint,
-        LinkProblemIndex problems,
-        ReadModels models
-    ) =>
-        new(endpoint, GetNetworkName(endpoint.Network, models))
+        )
         {
-            Differences = endpoint.IsJoined
-                ? models.Kernel.Current.Differences.GetValueOrDefault(endpoint.Endpoint, "")
-                : "",
-            Problem = problems.GetProblem(endpoint),
-        };
+            Network = name,
+            NetworkId = id.Value,
+        });
+    }
 
     /// <summary>
     /// Returns the slave's MAC address and MTU, or null if its parent was not observed on the host. Both come from the

@@ -12,6 +12,7 @@ internal sealed class StateProjection
     /// <summary>Coalesces changes, so that a burst of 10,000 routes takes only a few replies.</summary>
     private static readonly TimeSpan MinRefreshInterval = TimeSpan.FromMilliseconds(100);
 
+    private readonly NodeContext _node;
     private readonly StateTable _table;
     private readonly Part[] _parts;
     private object _second = 0L;
@@ -19,75 +20,58 @@ internal sealed class StateProjection
     public StateProjection(NodeContext node)
     {
         var models = node.ReadModels;
+        _node = node;
         _table = new(BitConverter.ToUInt32(node.InstanceId.ToByteArray()));
         _parts =
         [
-            new(
-                StateItemKind.Host,
-                () => HostListBuilder.Build(models),
-                () =>
-                    [
-                        models.Cluster.Current,
-                        models.Catalogue.Current,
-                        models.Routes.Current.Peers,
-                        models.Routes.Current.Own,
-                        models.Peers.Current,
-                        GetFenceState(models),
-                    ]
+            new(StateItemKind.Host, () =>
+                [
+                    models.Cluster.Current,
+                    models.Catalogue.Current,
+                    models.Routes.Current.Peers,
+                    models.Routes.Current.Own,
+                    models.Peers.Current,
+                    GetFenceState(models),
+                ]
             ),
-            new(
-                StateItemKind.Network,
-                () => StateItems.ListNetworks(models),
-                () =>
-                    [
-                        models.View.Current,
-                        models.Catalogue.Current,
-                        models.AttachFailures.Current,
-                        models.Directory.Current.NetworkNamesVersion,
-                        models.Kernel.Current,
-                    ]
+            new(StateItemKind.Network, () =>
+                [
+                    models.View.Current,
+                    models.Catalogue.Current,
+                    models.AttachFailures.Current,
+                    models.Directory.Current.NetworkNamesVersion,
+                    models.Kernel.Current,
+                ]
             ),
-            new(
-                StateItemKind.Block,
-                () => StateItems.ListBlocks(models),
-                () => [models.View.Current.Networks, models.Catalogue.Current]
+            new(StateItemKind.Block, () => [models.View.Current.Networks, models.Catalogue.Current]),
+            new(StateItemKind.Endpoint, () =>
+                [models.View.Current.Endpoints, models.View.Current.Networks, models.Kernel.Current]
             ),
-            new(
-                StateItemKind.Endpoint,
-                () => StateItems.ListEndpoints(models),
-                () => [models.View.Current.Endpoints, models.View.Current.Networks, models.Kernel.Current]
+            new(StateItemKind.Route, () =>
+                [
+                    models.Routes.Current.Peers,
+                    models.Routes.Current.Own,
+                    models.Routes.Current.Retained,
+                    models.Peers.Current,
+                    models.Catalogue.Current,
+                    models.Kernel.Current,
+                    models.View.Current.Networks,
+                    GetFenceState(models),
+                ]
             ),
-            new(
-                StateItemKind.Route,
-                () => RouteListBuilder.Build(node),
-                () =>
-                    [
-                        models.Routes.Current.Peers,
-                        models.Routes.Current.Own,
-                        models.Routes.Current.Retained,
-                        models.Peers.Current,
-                        models.Catalogue.Current,
-                        models.Kernel.Current,
-                        models.View.Current.Networks,
-                        GetFenceState(models),
-                    ]
-            ),
-            new(
-                StateItemKind.Node,
-                () => [StateItems.GetNode(node)],
-                () =>
-                    [
-                        models.View.Current.Host,
-                        models.View.Current.Networks,
-                        models.Cluster.Current,
-                        models.Registration.Current,
-                        models.Kernel.Current,
-                        models.AttachFailures.Current,
-                        models.Routes.Current.Peers,
-                        models.Peers.Current,
-                        models.Catalogue.Current,
-                        CurrentSecond(),
-                    ]
+            new(StateItemKind.Node, () =>
+                [
+                    models.View.Current.Host,
+                    models.View.Current.Networks,
+                    models.Cluster.Current,
+                    models.Registration.Current,
+                    models.Kernel.Current,
+                    models.AttachFailures.Current,
+                    models.Routes.Current.Peers,
+                    models.Peers.Current,
+                    models.Catalogue.Current,
+                    CurrentSecond(),
+                ]
             ),
         ];
     }
@@ -109,7 +93,8 @@ internal sealed class StateProjection
             if (part.LastInputs.AsSpan().SequenceEqual(inputs, ReferenceEqualityComparer.Instance))
                 continue;
             part.LastInputs = inputs;
-            _table.ReplaceAll(part.Kind, part.GetItems().DistinctBy(s => s.Key).ToDictionary(s => s.Key));
+            var items = StateItems.List(part.Kind, _node)!.DistinctBy(s => s.Key);
+            _table.ReplaceAll(part.Kind, items.ToDictionary(s => s.Key));
             recomputed = true;
         }
 
@@ -135,7 +120,7 @@ internal sealed class StateProjection
     private static string GetFenceState(ReadModels models) => models.IsFenced ? "fenced" : "not fenced";
 
     /// <param name="Inputs">Returns the values that the items are computed from.</param>
-    private sealed record Part(StateItemKind Kind, Func<IEnumerable<StateItem>> GetItems, Func<object[]> Inputs)
+    private sealed record Part(StateItemKind Kind, Func<object[]> Inputs)
     {
         public object[] LastInputs { get; set; } = [];
     }

@@ -17,12 +17,12 @@ internal static class AccessCommands
             c => c.RevokedAccess,
             "holders",
             new("HOLDER", "holder"),
-            new("SINCE", "since")
-            {
-                Formatter = r => Session.Read(r, c => c.RevokedAccess).Since.UtcDateTime.ToString("u"),
-            },
+            new("SINCE", "since"),
             new("ASKED BY", "askedBy")
-        ).Build(
+        )
+        {
+            Formatters = { ["since"] = r => Session.Read(r, c => c.RevokedAccess).Since.UtcDateTime.ToString("u") },
+        }.Build(
             new Verb("ls", "List revoked credentials", "ipvlanctl access ls")
             {
                 Fields = c => c.RevokedAccess,

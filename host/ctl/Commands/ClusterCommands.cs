@@ -148,20 +148,9 @@ internal static class ClusterCommands
     }
 
     private static ListCommandBuilder<MemberDetail> CreateHostList() =>
-        new(
-            c => c.MemberDetail,
-            "names",
-            new("HOST", "host"),
-            new("ADDRESS", "address"),
-            new("STATUS", "status") { Formatter = FormatStatus },
-            new("REACHABLE", "reachable"),
-            new("REGISTRY", "registry"),
-            new("BLOCKS", "blocks"),
-            new("ROUTES", "routes"),
-            new("STATE", "state", "live", "suspect", "stale", "withdrawn"),
-            new("WHY", "why")
-        )
+        new(c => c.MemberDetail, "names", MemberDetail.Columns)
         {
+            Formatters = { ["status"] = FormatStatus },
             RowsProperty = "members",
         };
 

@@ -7,35 +7,17 @@ namespace IpvlanActors.Ctl.Commands;
 /// <summary>Formats endpoints as tables and detail views.</summary>
 internal static class EndpointFormatter
 {
-    private static Column Name => new("NAME", "name") { PreferredField = "displayName" };
-
-    private static Column Network => new("NETWORK", "network") { PreferredField = "networkDisplayName" };
-
     public static ListCommandBuilder<EndpointSummary> List() =>
-        new(
-            c => c.EndpointSummary,
-            "IDs",
-            new("ENDPOINT ID", "id"),
-            Name,
-            Network,
-            new("ADDRESSES", "addresses"),
-            new("STATE", "state", "created", "joined", "degraded", "left", "failed", "detached"),
-            new("SANDBOX", "sandbox")
-        );
+        new(c => c.EndpointSummary, "IDs", EndpointSummary.Columns);
 
     public static ListCommandBuilder<EndpointSummary> ListAllHosts() =>
-        new(
-            c => c.EndpointSummary,
-            "IDs",
-            new("ENDPOINT ID", "id"),
-            new("HOST", "host"),
-            Name,
-            Network,
-            new("ADDRESSES", "addresses"),
-            new("STATE", "state") { Formatter = FormatState },
-            new("ALIASES", "names") { Formatter = row => JsonFields.FormatCell(row, false, "names", "aliases") }
-        )
+        new(c => c.EndpointSummary, "IDs", EndpointSummary.AllHostsColumns)
         {
+            Formatters =
+            {
+                ["state"] = FormatState,
+                ["names"] = row => JsonFields.FormatCell(row, false, "names", "aliases"),
+            },
             WriteNotes = WriteHostNotes,
         };
 

@@ -61,10 +61,13 @@ internal static class JoinTokenCommands
             c => c.TokenSummary,
             "IDs",
             new("ID", "id"),
-            new("EXPIRES", "expires") { Formatter = t => $"{Session.Read(t, c => c.TokenSummary).Expires:u}" },
+            new("EXPIRES", "expires"),
             new("CREATED BY", "createdBy"),
             new("REPLACES", "replaces")
-        ).Build(
+        )
+        {
+            Formatters = { ["expires"] = t => $"{Session.Read(t, c => c.TokenSummary).Expires:u}" },
+        }.Build(
             new Verb("ls", "List the valid join tokens", "ipvlanctl cluster token ls")
             {
                 Fields = c => c.TokenSummary,

@@ -4,28 +4,6 @@ using IpvlanActors.Ctl.Node;
 
 namespace IpvlanActors.Ctl.Commands;
 
-/// <summary>A table column of a list command.</summary>
-/// <param name="Field">The JSON field to display.</param>
-/// <param name="AllowedValues">The allowed values if they form a fixed set.</param>
-internal sealed record Column(string Header, string Field, params IReadOnlyList<string> AllowedValues)
-{
-    /// <summary>An optional formatter that replaces the field's text in tables.</summary>
-    public Func<JsonElement, string>? Formatter { get; init; }
-
-    /// <summary>A field that tables show instead of <see cref="Field"/>, unless an older node omits it.</summary>
-    public string? PreferredField { get; init; }
-
-    public string FormatCell(JsonElement row, OutputTarget page) =>
-        Formatter is null ? JsonFields.FormatCell(row, page.NoTruncate, SelectField(row)) : Formatter(row);
-
-    private string SelectField(JsonElement row) =>
-        PreferredField is { } preferred
-        && JsonFields.GetValue(row, preferred) is { ValueKind: JsonValueKind.String } value
-        && !value.ValueEquals("")
-            ? preferred
-            : Field;
-}
-
 /// <summary>
 /// Implements a list command from a JSON row type and its columns, including --filter, --quiet, --no-trunc, --format
 /// and --watch.
@@ -44,6 +22,9 @@ internal sealed class ListCommandBuilder<T>(
 
     /// <summary>Writes notes about the list's completeness to stderr, after the list itself.</summary>
     public Func<Session, Task>? WriteNotes { get; init; }
+
+    /// <summary>Replaces the text of some fields in tables. Each function receives the whole row.</summary>
+    public Dictionary<string, Func<JsonElement, string>> Formatters { get; } = [];
 
     private JsonTypeInfo<T> Type => type(ContractJson.Default);
 
@@ -194,9 +175,21 @@ internal sealed class ListCommandBuilder<T>(
     {
         var table = new Table([.. columns.Select(c => c.Header)]);
         foreach (var row in rows)
-            table.Add([.. columns.Select(c => c.FormatCell(row, page))]);
+            table.Add([.. columns.Select(c => FormatCell(c, row, page))]);
         table.Write(page);
     }
+
+    private string FormatCell(Column column, JsonElement row, OutputTarget page) =>
+        Formatters.TryGetValue(column.Field, out var format)
+            ? format(row)
+            : JsonFields.FormatCell(row, page.NoTruncate, SelectField(column, row));
+
+    private static string SelectField(Column column, JsonElement row) =>
+        column.PreferredField is { } preferred
+        && JsonFields.GetValue(row, preferred) is { ValueKind: JsonValueKind.String } value
+        && !value.ValueEquals("")
+            ? preferred
+            : column.Field;
 
     private IReadOnlyList<string> GetAllowedValues(string field) =>
         columns.FirstOrDefault(c => c.Field == field)?.AllowedValues ?? [];

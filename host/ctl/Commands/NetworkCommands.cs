@@ -78,10 +78,13 @@ internal static class NetworkCommands
             new("NETWORK ID", "id"),
             new("NAME", "name"),
             new("REMOVED", "removed")
+        )
+        {
+            Formatters =
             {
-                Formatter = r => Session.Read(r, c => c.RemovedNetworkSummary).Removed.UtcDateTime.ToString("u"),
-            }
-        ).Build(
+                ["removed"] = r => Session.Read(r, c => c.RemovedNetworkSummary).Removed.UtcDateTime.ToString("u"),
+            },
+        }.Build(
             new Verb("removed", "List recently removed networks", "ipvlanctl network removed")
             {
                 Fields = c => c.RemovedNetworkSummary,

@@ -4,17 +4,7 @@ namespace IpvlanActors.Ctl.Commands;
 internal static class NetworkFormatter
 {
     public static ListCommandBuilder<NetworkSummary> List() =>
-        new(
-            c => c.NetworkSummary,
-            "IDs",
-            new("NETWORK ID", "id"),
-            new("NAME", "name") { PreferredField = "displayName" },
-            new("MODE", "mode", "l2", "l3", "l3s"),
-            new("PARENT", "parent"),
-            new("SUBNETS", "subnets"),
-            new("ENDPOINTS", "endpoints"),
-            new("STATE", "state", "ready", "degraded", "attaching")
-        );
+        new(c => c.NetworkSummary, "IDs", NetworkSummary.Columns);
 
     public static void WriteDetail(NetworkDetail network, OutputTarget page)
     {

@@ -21,23 +21,9 @@ internal static class RouteCommands
         {
             Fields = c => c.RouteDetail,
         };
-        return CreateRouteList().Build(verb.WithAlias("list").With(host), globals, s => BuildQuery(s.Get(host)));
+        var list = new ListCommandBuilder<RouteDetail>(c => c.RouteDetail, "prefixes", RouteDetail.Columns);
+        return list.Build(verb.WithAlias("list").With(host), globals, s => BuildQuery(s.Get(host)));
     }
 
     private static string BuildQuery(string? host) => host is null ? Path : $"{Path}?host={Session.Escape(host)}";
-
-    private static ListCommandBuilder<RouteDetail> CreateRouteList() =>
-        new(
-            c => c.RouteDetail,
-            "prefixes",
-            new("PREFIX", "prefix"),
-            new("NETWORK", "network"),
-            new("HOST", "host"),
-            new("NEXT HOP", "nextHop"),
-            new("DEVICE", "device"),
-            new("STATE", "state", "own", "accepted", "suspect", "stale", "withdrawn", "routed", "rejected"),
-            new("KERNEL", "kernel", "installed", "missing", "conflict", "overruled", "-"),
-            new("PATH", "path", "native", "tunnel", "router", "-"),
-            new("REASON", "reason")
-        );
 }

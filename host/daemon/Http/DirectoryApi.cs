@@ -25,53 +25,25 @@ internal static class DirectoryApi
     private static IResult List(HttpContext http, string? network, ReadModels models)
     {
         var (paging, _) = Paging.Read(http.Request);
-        var endpoints = DirectoryListing.ListEndpointsAfter(paging?.After ?? "", models);
+        NetworkId? id = null;
         if (!string.IsNullOrEmpty(network))
         {
-            var (id, refusal) = ReferenceResolver.ResolveNetwork(network, models);
+            (id, var refusal) = ReferenceResolver.ResolveNetwork(network, models);
             if (refusal is not null)
                 return Problems.From(new Refused(refusal));
-            endpoints = endpoints.Where(e => e.Entry.Network == id);
         }
 
+        var endpoints = DirectoryListing.ListEndpoints(models, paging?.After ?? "", id);
         return Paging.List(
             http,
             endpoints.Take(paging?.Limit ?? int.MaxValue), // They are in key order, so later feeds need no parsing.
-            e => e.Key,
-            all =>
-                all.OrderBy(e => e.HostName, StringComparer.Ordinal)
-                    .ThenBy(e => e.Entry.DisplayName, StringComparer.Ordinal),
-            ToSummary,
+            DirectoryListing.GetKey,
+            all => all.OrderBy(e => e.Host, StringComparer.Ordinal).ThenBy(e => e.DisplayName, StringComparer.Ordinal),
+            e => e,
             ContractJson.Default.EndpointSummary
         );
     }
 
     private static IResult ListHosts(ReadModels models) =>
-        Results.Json(
-            [
-                .. DirectoryListing
-                    .ListHosts(models)
-                    .Select(h => new DirectoryHost(h.Name, h.Host.ToString(), h.State, h.Reason)),
-            ],
-            ContractJson.Default.IReadOnlyListDirectoryHost
-        );
-
-    private static EndpointSummary ToSummary(ListedEndpoint e) =>
-        new(
-            e.Entry.Endpoint.Value,
-            e.Entry.Name,
-            e.NetworkName,
-            [.. e.Entry.AllAddresses.Select(a => a.ToString())],
-            e.State,
-            ""
-        )
-        {
-            NetworkId = e.Entry.Network.Value,
-            DisplayName = e.Entry.DisplayName,
-            NetworkDisplayName = e.NetworkDisplayName,
-            Names = NamesMapper.Map(e.Entry.Names),
-            Host = e.HostName,
-            HostId = e.Entry.Host.ToString(),
-            Stale = e.IsStale,
-        };
+        Results.Json([.. DirectoryListing.ListHosts(models)], ContractJson.Default.IReadOnlyListDirectoryHost);
 }

@@ -130,21 +130,21 @@ internal static class EndpointApi
 
     private static IResult List(HttpContext http, string? network, ReadModels models)
     {
-        var endpoints = StateItems.ListEndpoints(models);
+        var endpoints = models.View.Current.Endpoints.Values;
         if (!string.IsNullOrEmpty(network))
         {
             var (id, refusal) = ReferenceResolver.ResolveNetwork(network, models);
             if (refusal is not null)
                 return Problems.From(new Refused(refusal));
-            endpoints = endpoints.Where(e => e.State.Network == id);
+            endpoints = endpoints.Where(e => e.Network == id);
         }
 
         return Paging.List(
             http,
             endpoints,
-            e => e.Key,
-            all => all.OrderBy(e => e.State.Created).ThenBy(e => e.State.Name, StringComparer.Ordinal),
-            ContractMapper.Map,
+            e => e.Endpoint.Value,
+            all => all.OrderBy(e => e.Created).ThenBy(e => e.Name, StringComparer.Ordinal),
+            new EndpointListBuilder(models).GetSummary,
             ContractJson.Default.EndpointSummary
         );
     }
@@ -165,21 +165,20 @@ internal static class EndpointApi
                 )
                 .ToList();
         var link = StateItems.GetLink(e, models);
-        // The command's reply is more recent than the last kernel scan.
         var view = reply is null
-            ? StateItems.GetEndpoint(e, models)
-            : new(e, StateItems.GetNetworkName(e.Network, models));
+            ? new EndpointListBuilder(models).GetSummary(e)
+            : EndpointListBuilder.GetJournaledSummary(e, models);
         return Results.Json(
             new EndpointDetail(
                 e.Endpoint.Value,
                 e.Name,
-                view.NetworkName,
+                view.Network,
                 e.Network.Value,
                 [.. addresses.Select(a => a.ToString())],
                 e.Interface.Value,
                 e.Sandbox?.Path ?? "",
                 [.. routes.Concat(discards).Select(r => r.ToString())],
-                view.DisplayState,
+                view.State,
                 view.Reason,
                 e.Created
             )
@@ -189,13 +188,13 @@ internal static class EndpointApi
                 Gateways = gateways.Exists(g => g is not null) ? [.. gateways.Select(g => g?.ToString() ?? "")] : [],
                 Hops = [.. routes.Select(GivenRoute.FromRoute).Select(MapRoute)],
                 Bandwidth = MapBandwidth(e),
-                Lease = LeaseMapper.Map(StateItems.GetLease(e, models)),
+                Lease = EndpointListBuilder.GetLease(e, models),
                 Ports = e.Spec.Published?.All.Select(p => p.ToString()).ToList(),
                 Differences = view.Differences,
                 Note = PublishedPorts.GetNotice(e) ?? "",
                 DisplayName = view.DisplayName,
                 NetworkDisplayName = view.NetworkDisplayName,
-                Names = NamesMapper.Map(e.Names),
+                Names = view.Names,
             },
             ContractJson.Default.EndpointDetail
         );

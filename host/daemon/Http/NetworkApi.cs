@@ -70,9 +70,9 @@ internal static class NetworkApi
                 Paging.List(
                     http,
                     StateItems.ListNetworks(node.Context.ReadModels),
-                    n => n.Key,
+                    n => n.Id,
                     all => all.OrderBy(n => n.Name, StringComparer.Ordinal),
-                    ContractMapper.Map,
+                    n => n,
                     ContractJson.Default.NetworkSummary
                 )
             )
@@ -165,17 +165,7 @@ internal static class NetworkApi
                 Results.Json(
                     detail with
                     {
-                        Hosts =
-                        [
-                            .. reply.Hosts.Select(h => new NetworkHostDetail(
-                                h.Host,
-                                h.State,
-                                h.Reason,
-                                h.Parent,
-                                h.Endpoints,
-                                h.Revision
-                            )),
-                        ],
+                        Hosts = reply.Hosts,
                         Warnings = reply.Warnings,
                     },
                     ContractJson.Default.NetworkDetail
@@ -191,6 +181,9 @@ internal static class NetworkApi
         var spec = entry is null || local?.Spec?.Revision >= entry.Spec.Revision ? local!.Spec! : entry.Spec;
         var (state, reason) = StateItems.GetNetworkState(id, models);
         var (parent, kind, isCreated) = StateItems.GetParent(id, spec, models);
+        var endpoints = models
+            .View.Current.Endpoints.Values.Where(e => e.Network == id)
+            .Select(new EndpointListBuilder(models).GetSummary);
         return new(
             id.Value,
             spec.Name,
@@ -201,14 +194,8 @@ internal static class NetworkApi
             spec.Settings.Mtu,
             new(parent, kind, isCreated),
             [.. spec.Subnets.Select(MapSubnet)],
-            [.. StateItems.ListBlocks(id, spec.Name, models).Select(ContractMapper.Map)],
-            [
-                .. StateItems
-                    .ListEndpoints(models)
-                    .Where(e => e.State.Network == id)
-                    .Select(ContractMapper.Map)
-                    .OrderBy(e => e.Name, StringComparer.Ordinal),
-            ],
+            [.. StateItems.ListBlocks(id, spec.Name, models)],
+            [.. endpoints.OrderBy(e => e.Name, StringComparer.Ordinal)],
             state,
             reason,
             spec.Options,

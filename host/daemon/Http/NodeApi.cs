@@ -136,11 +136,11 @@ internal static class NodeApi
             http,
             RouteListBuilder
                 .Build(node.Context)
-                .Where(r => string.IsNullOrEmpty(host) || HostNames.Match(r.HostName, host))
-                .Where(r => string.IsNullOrEmpty(network) || r.NetworkName == network || r.Network.Value == network),
-            r => r.Key,
-            all => all.OrderBy(r => r.NetworkName, StringComparer.Ordinal),
-            ContractMapper.Map,
+                .Where(r => string.IsNullOrEmpty(host) || HostNames.Match(r.Host, host))
+                .Where(r => string.IsNullOrEmpty(network) || r.Network == network || r.NetworkId == network),
+            r => StateItem.From(r).Key,
+            all => all.OrderBy(r => r.Network, StringComparer.Ordinal),
+            r => r,
             ContractJson.Default.RouteDetail
         );
 
@@ -151,7 +151,7 @@ internal static class NodeApi
         return new(
             node.Context.HostName,
             cluster.Registry ?? "",
-            [.. HostListBuilder.Build(models).Select(ContractMapper.Map).OrderBy(m => m.Host, StringComparer.Ordinal)]
+            [.. HostListBuilder.Build(models).OrderBy(m => m.Host, StringComparer.Ordinal)]
         )
         {
             Problem = NodeProblems.GetClusterProblem(models),
@@ -166,8 +166,8 @@ internal static class NodeApi
         var nodeView = StateItems.GetNode(daemon.Node.Context);
         var routes = RouteListBuilder.Build(daemon.Node.Context).ToList();
         return new(
-            nodeView.Name,
-            nodeView.Id.ToString(),
+            nodeView.Host,
+            nodeView.HostId,
             daemon.Node.Incarnation,
             nodeView.State,
             nodeView.Problems,
@@ -180,7 +180,7 @@ internal static class NodeApi
             daemon.ReadySeconds
         )
         {
-            Conditions = [.. nodeView.Conditions.Select(ContractMapper.Map)],
+            Conditions = nodeView.Conditions,
             Rejected = models.Routes.Current.Rejected,
             Paths = routes.Where(r => r.Path != "-").CountBy(r => r.Path).ToDictionary(),
             HostsWithoutRole = ClusterChecks.GetHostsWithoutRole(models),

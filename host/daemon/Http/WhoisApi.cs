@@ -1,5 +1,4 @@
 using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Runtime.Directory;
 
 namespace IpvlanActors.Daemon.Http;
 
@@ -32,35 +31,8 @@ internal static class WhoisApi
             NetworkApi.CommandTimeout
         );
         return result.Match(
-            found => Results.Json(ToReport(found), ContractJson.Default.WhoisReport),
+            found => Results.Json(found, ContractJson.Default.WhoisReport),
             refused => Problems.From(refused)
         );
     }
-
-    private static WhoisReport ToReport(WhoisResult result) =>
-        new(
-            [.. result.Entries.Select(e => ToEntry(e, e.Record))],
-            result.Gaps.IsEmpty,
-            [.. result.Gaps.Select(g => new WhoisReportGap(g.Reason, g.Hosts, g.Text))]
-        );
-
-    private static WhoisReportEntry ToEntry(WhoisMatch match, EndpointRecord record) =>
-        new(
-            record.Name,
-            [.. record.Addresses.Select(a => a.ToString())],
-            match.HostName,
-            match.Host.ToString(),
-            record.NetworkName,
-            record.Network.Value,
-            record.EndpointName,
-            record.Endpoint.Value,
-            record.Runtime,
-            record.RuntimeNetwork,
-            record.ContainerId,
-            record.State,
-            record.From,
-            record.Until,
-            record.RequestedBy,
-            record.EndedBy
-        );
 }

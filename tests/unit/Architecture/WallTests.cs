@@ -41,6 +41,7 @@ public class WallTests
         [
             "Addressing",
             "Deciding",
+            "Listings",
             "Feeds",
             "Networks",
             "Kernel",

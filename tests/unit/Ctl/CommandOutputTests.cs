@@ -1,4 +1,5 @@
 using IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Domain.Listings;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Ctl;

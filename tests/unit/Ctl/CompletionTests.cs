@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Domain.Listings;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Ctl;

@@ -69,7 +69,7 @@ public sealed class HealthConditionTests : IAsyncLifetime
             var condition = Assert.Single(status!.Conditions, c => c is { Code: Code, Severity: "error" });
             Assert.Contains($"{condition.Text}. {condition.Advice}", status.Problems);
             Assert.Contains(Doctor.CheckNode(Models), f => f is { Code: Code, Level: "error" });
-            Assert.Contains(condition, ContractMapper.Map(StateItems.GetNode(_node.Context)).Conditions);
+            Assert.Contains(condition, StateItems.GetNode(_node.Context).Conditions);
             Assert.Matches($"ipvland_health_conditions{{.*\"{Code}\".*}} 1", await http.GetStringAsync("/metrics"));
             using var ready = await http.GetAsync("/readyz");
             Assert.Contains(condition.Text, await ready.Content.ReadAsStringAsync(), StringComparison.Ordinal);

@@ -9,6 +9,7 @@ using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Journal.Mapping;
 using IpvlanActors.Runtime.Clients;
+using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Tests.Unit.Networks;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Dhcp.DhcpSamples;
@@ -185,9 +186,10 @@ public class DhcpNetworkTests
     [Fact]
     public void Client_receives_the_lease()
     {
-        var wire = ClientLeases.ToProto(Sample with { Loss = "it expired" });
+        var row = EndpointListBuilder.Describe(Sample with { Loss = "it expired" });
+        var wire = ClientMapper.ToProto(new("id", "web", "lan", [], "joined", ""), default, [], row);
 
-        var lease = FromWire.Endpoint(new() { Lease = wire, Names = new() }, "key").Lease!;
+        var lease = FromWire.Endpoint(wire, "key").Lease!;
 
         Assert.Equal(("lost", "it expired", "192.168.1.1"), (lease.State, lease.Reason, lease.Server));
         Assert.Equal(("ff:01:02", "web"), (lease.ClientId, lease.HostName));

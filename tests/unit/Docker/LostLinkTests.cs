@@ -1,5 +1,6 @@
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Listings;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Tests.Unit.Runtime;
@@ -15,7 +16,8 @@ public sealed class LostLinkTests : DockerPluginTestBase
 
     private static readonly Route Default = Route.Default(IpFamily.V4, I("10.1.0.1"), Link("eth0"));
 
-    private EndpointStateItem Shown => Assert.Single(StateItems.ListEndpoints(Node.Context.ReadModels));
+    private EndpointSummary Shown =>
+        (EndpointSummary)Assert.Single(EndpointListBuilder.Build(Node.Context.ReadModels)).Row;
 
     private ObservedSandbox Observed =>
         Machine.Kernel.Observe([Machine.Kernel.ResolveSandbox(Container).Sandbox!]).Sandboxes[0];
@@ -28,7 +30,7 @@ public sealed class LostLinkTests : DockerPluginTestBase
         await Eventually.True(() => !Observed.Slaves.IsEmpty, "the link is re-created");
         AssertConfigured();
         await Node.Reconcile();
-        Assert.Equal("joined", Shown.DisplayState);
+        Assert.Equal("joined", Shown.State);
     }
 
     [Fact]
@@ -37,19 +39,19 @@ public sealed class LostLinkTests : DockerPluginTestBase
         await RunContainer();
         Machine.Kernel.RemoveSandboxLink(Container, "eth0");
         await Restart();
-        Assert.Equal("degraded", Shown.DisplayState);
+        Assert.Equal("degraded", Shown.State);
         Assert.Empty(Observed.Slaves);
 
-        await Node.AssertSuccess<EndpointReply>(new RepairEndpointCommand(Shown.State.Name));
+        await Node.AssertSuccess<EndpointReply>(new RepairEndpointCommand(Shown.Name));
         AssertConfigured();
-        Assert.Equal("joined", Shown.DisplayState);
+        Assert.Equal("joined", Shown.State);
     }
 
     [Fact]
     public async Task Repair_restores_the_default_route_of_an_existing_link()
     {
         await RunContainer();
-        await Node.AssertSuccess<EndpointReply>(new RepairEndpointCommand(Shown.State.Name));
+        await Node.AssertSuccess<EndpointReply>(new RepairEndpointCommand(Shown.Name));
         AssertConfigured();
     }
 

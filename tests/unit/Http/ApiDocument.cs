@@ -6,6 +6,7 @@ using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Domain.Listings;
 using IpvlanActors.Domain.Networks;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
@@ -15,6 +16,9 @@ namespace IpvlanActors.Tests.Unit.Http;
 /// <summary>Generates the OpenAPI document from route metadata, contract types and their XML comments.</summary>
 internal sealed partial class ApiDocument
 {
+    /// <summary>One type from each namespace whose types get a schema.</summary>
+    private static readonly Type[] ApiTypes = [typeof(Problem), typeof(NetworkSummary)];
+
     private static readonly JsonSerializerOptions Readable = new()
     {
         WriteIndented = true,
@@ -24,9 +28,10 @@ internal sealed partial class ApiDocument
     private readonly Dictionary<string, XElement> _comments;
 
     private ApiDocument() =>
-        _comments = XDocument
-            .Load(Path.Combine(AppContext.BaseDirectory, "ipvland.xml"))
+        _comments = ApiTypes
+            .Select(t => XDocument.Load(Path.ChangeExtension(t.Assembly.Location, "xml")))
             .Descendants("member")
+            .DistinctBy(m => m.Attribute("name")!.Value) // source generators add the same helpers to each assembly
             .ToDictionary(m => m.Attribute("name")!.Value);
 
     public static IEnumerable<RouteEndpoint> Routes(WebApplication app) =>
@@ -142,7 +147,7 @@ internal sealed partial class ApiDocument
     {
         if (type.IsGenericType && type.GetGenericTypeDefinition() == typeof(IReadOnlyList<>))
             return new JsonObject { ["type"] = "array", ["items"] = Schema(type.GetGenericArguments()[0]) };
-        if (type.Namespace != typeof(Problem).Namespace)
+        if (!IsApiType(type))
             return new JsonObject { ["type"] = "string" };
         if (!_schemas.ContainsKey(type.Name))
         {
@@ -163,7 +168,7 @@ internal sealed partial class ApiDocument
     private JsonNode Transform(Type owner, JsonSchemaExporterContext context, JsonNode schema)
     {
         var type = context.TypeInfo.Type;
-        if (context.Path.Length > 0 && type.Namespace == typeof(Problem).Namespace)
+        if (context.Path.Length > 0 && IsApiType(type))
             return Schema(type);
         if (schema is not JsonObject json)
             return new JsonObject(); // any value; not all tools support the schema "true"
@@ -177,6 +182,8 @@ internal sealed partial class ApiDocument
             DescribeOptions(json);
         return json;
     }
+
+    private static bool IsApiType(Type type) => ApiTypes.Any(t => t.Namespace == type.Namespace);
 
     private static void DescribeOptions(JsonObject json)
     {

@@ -7,6 +7,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Domain.Listings;
 using IpvlanActors.Runtime.Telemetry;
 using IpvlanActors.Tests.Unit.Runtime;
 using Microsoft.AspNetCore.Builder;

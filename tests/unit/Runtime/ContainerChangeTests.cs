@@ -5,6 +5,7 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Listings;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering.Protocol;
@@ -29,7 +30,8 @@ public sealed class ContainerChangeTests : IAsyncLifetime
     private readonly TestHost _host = new();
     private TestNode _node = null!;
 
-    private EndpointStateItem Shown => Assert.Single(StateItems.ListEndpoints(_node.Context.ReadModels));
+    private EndpointSummary Shown =>
+        (EndpointSummary)Assert.Single(EndpointListBuilder.Build(_node.Context.ReadModels)).Row;
 
     private ObservedSlave Slave => Assert.Single(_host.Kernel.Observe([_host.Sandboxes[0]]).Sandboxes[0].Slaves);
 
@@ -51,7 +53,7 @@ public sealed class ContainerChangeTests : IAsyncLifetime
         await _node.Stop();
         _node = await _host.Start();
         Assert.Empty(Slave.Routes);
-        Assert.Equal(("joined", $"route '{Default}' is missing"), (Shown.DisplayState, Shown.Differences));
+        Assert.Equal(("joined", $"route '{Default}' is missing"), (Shown.State, Shown.Differences));
 
         await _node.AssertSuccess<EndpointReply>(new RepairEndpointCommand("c1"));
         Assert.Equal(Default, Assert.Single(Slave.Routes));
@@ -83,7 +85,7 @@ public sealed class ContainerChangeTests : IAsyncLifetime
         var refusal = await _node.AssertRefused(new RepairEndpointCommand("c1"));
         Assert.Contains("dev tun0", refusal.Text, StringComparison.Ordinal);
         Assert.Empty(_node.Context.ReadModels.Kernel.Current.Failed);
-        Assert.Equal(("joined", $"route '{Default}' is missing"), (Shown.DisplayState, Shown.Differences));
+        Assert.Equal(("joined", $"route '{Default}' is missing"), (Shown.State, Shown.Differences));
     }
 
     [Fact]
@@ -192,7 +194,7 @@ public sealed class ContainerChangeTests : IAsyncLifetime
         _host.Kernel.RemoveSandboxLink(Container, "eth0");
         await _node.Reconcile();
         await _node.Reconciler.Ask<KernelReport>(new Reconcile(WithSandboxes: false), TimeSpan.FromMinutes(1));
-        Assert.Equal("degraded", Shown.DisplayState);
+        Assert.Equal("degraded", Shown.State);
     }
 
     [Fact]

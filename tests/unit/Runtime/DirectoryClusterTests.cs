@@ -3,6 +3,7 @@ using IpvlanActors.Client;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Domain.Listings;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Directory;
 using IpvlanActors.Runtime.Health;
@@ -85,7 +86,7 @@ public sealed class DirectoryClusterTests : IAsyncLifetime
         var onAgent = await Join(_hosts[2], "pg2");
         await WaitForNames(_hosts, "pg2");
         await _hosts[2].Kill();
-        await Eventually.True(() => _hosts[..2].All(h => List(h).Single().IsStale), "the entry is stale");
+        await Eventually.True(() => _hosts[..2].All(h => List(h).Single().Stale), "the entry is stale");
         Assert.Equal("host h3 is unreachable, so its endpoints may be outdated.", ListHosts(_hosts[0])[2].Reason);
 
         await Join(_hosts[0], "pg1");
@@ -161,7 +162,7 @@ public sealed class DirectoryClusterTests : IAsyncLifetime
         Eventually.True(
             () =>
                 hosts.All(h =>
-                    List(h).Select(e => e.Entry.Name).Order().SequenceEqual(names)
+                    List(h).Select(e => e.Name).Order().SequenceEqual(names)
                     && h.ReadModels.Directory.Current.FindByName("db").Select(e => e.Name).Intersect(names).Count()
                         == names.Length
                 ),
@@ -174,10 +175,10 @@ public sealed class DirectoryClusterTests : IAsyncLifetime
             "all hosts have each other's feeds"
         );
 
-    private static IEnumerable<ListedEndpoint> List(ClusterHost host) =>
+    private static IEnumerable<EndpointSummary> List(ClusterHost host) =>
         DirectoryListing.ListEndpoints(host.ReadModels);
 
-    private static List<ListedHost> ListHosts(ClusterHost host) => [.. DirectoryListing.ListHosts(host.ReadModels)];
+    private static List<DirectoryHost> ListHosts(ClusterHost host) => [.. DirectoryListing.ListHosts(host.ReadModels)];
 
     private static HealthCondition? FindCondition(ClusterHost host) =>
         NodeHealth.Evaluate(host.ReadModels).SingleOrDefault(c => c.Code == HealthCodes.AddressDuplicated);

@@ -292,7 +292,7 @@ public sealed class RouteTableTests : TestKit
 
         (string, string, string) GetDisplayedRoute()
         {
-            var shown = Assert.Single(RouteListBuilder.Build(_node), r => r.Prefix == Theirs);
+            var shown = Assert.Single(RouteListBuilder.Build(_node), r => r.Prefix == Theirs.ToString());
             return (shown.Kernel, shown.Path, shown.Reason);
         }
     }

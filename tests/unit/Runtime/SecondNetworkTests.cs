@@ -3,6 +3,7 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Listings;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.Watching;
@@ -203,20 +204,21 @@ public sealed class SecondNetworkTests : IAsyncLifetime
     public async Task Endpoint_is_degraded_but_stays_joined_while_its_parent_is_missing()
     {
         await _node.Join("one", "c1");
-        Assert.Equal("joined", StateItems.GetEndpoint(Named("c1"), _node.Context.ReadModels).DisplayState);
+        Assert.Equal("joined", new EndpointListBuilder(_node.Context.ReadModels).GetSummary(Named("c1")).State);
         Assert.NotEqual(0, StateItems.GetLink(Named("c1"), _node.Context.ReadModels)?.Mtu);
 
         _host.Kernel.RemoveLink("eth0");
         await _node.Reconcile();
-        var shown = Assert.Single(StateItems.ListEndpoints(_node.Context.ReadModels));
-        Assert.Equal("degraded", shown.DisplayState);
+        var item = Assert.Single(EndpointListBuilder.Build(_node.Context.ReadModels));
+        var shown = Assert.IsType<EndpointSummary>(item.Row);
+        Assert.Equal("degraded", shown.State);
         Assert.Contains("eth0", shown.Reason, StringComparison.Ordinal);
-        Assert.True(shown.State.IsJoined);
+        Assert.True(item.Endpoint!.IsJoined);
 
         _host.Kernel.AddLink("eth0", "10.0.0.1/24");
         await _node.Reconcile();
         await Eventually.True(
-            () => StateItems.GetEndpoint(Named("c1"), _node.Context.ReadModels).DisplayState == "joined",
+            () => new EndpointListBuilder(_node.Context.ReadModels).GetSummary(Named("c1")).State == "joined",
             "the endpoint's link is restored"
         );
     }

@@ -60,9 +60,9 @@ public sealed class ClientApiActorTests : IAsyncLifetime
             Cluster = new()
             {
                 Self = ClientReplies.ToProto(
-                    new IpvlanActors.Runtime.Watching.NodeStateItem(
+                    new IpvlanActors.Domain.Listings.NodeState(
                         "h1",
-                        _node.Context.Host,
+                        _node.Context.Host.ToString(),
                         1,
                         "degraded",
                         [.. Enumerable.Repeat(new string('x', 3000), 100)]

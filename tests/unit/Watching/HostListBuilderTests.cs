@@ -65,11 +65,11 @@ public class HostListBuilderTests
     [Fact]
     public void Registered_host_missing_from_the_cluster_is_listed_as_gone()
     {
-        var gone = HostListBuilder.Build(_models).Single(h => h.Name == "h3");
-        Assert.Equal(("gone", "stale", Host('c').ToString()), (gone.Status, gone.State, gone.Key));
+        var gone = HostListBuilder.Build(_models).Single(h => h.Host == "h3");
+        Assert.Equal(("gone", "stale", Host('c').ToString()), (gone.Status, gone.State, StateItem.From(gone).Key));
         Assert.Equal(
             "not a cluster member since this node started; its routes are kept while its next hops respond",
-            gone.Reason
+            gone.Why
         );
     }
 
@@ -95,5 +95,5 @@ public class HostListBuilderTests
         };
 
     private (string State, string Why) GetStateAndReason(string name) =>
-        HostListBuilder.Build(_models).Where(h => h.Name == name).Select(h => (h.State, h.Reason)).Single();
+        HostListBuilder.Build(_models).Where(h => h.Host == name).Select(h => (h.State, h.Why)).Single();
 }

@@ -1,5 +1,6 @@
 using CsCheck;
 using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Listings;
 using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
@@ -33,7 +34,7 @@ public class StateTableTests
                         last = states[n]
                             .Select(s => Block(s.Item1, s.Item2))
                             .DistinctBy(b => b.Key)
-                            .ToDictionary(b => b.Key, b => (StateItem)b);
+                            .ToDictionary(b => b.Key, b => b);
                         table.ReplaceAll(StateItemKind.Block, last);
                         if (polls[n % polls.Length])
                             mark = Poll(table, mark, limit, replica).Mark;
@@ -114,6 +115,11 @@ public class StateTableTests
 
     private static Dictionary<string, StateItem> ByKey(params StateItem[] items) => items.ToDictionary(s => s.Key);
 
-    private static BlockStateItem Block(int n, int variant) =>
-        new(Network, "web", Prefix.Create(Ip.Parse("10.0.0.0").Offset((ulong)(n * 64)), 26), Host, "h1", variant, null);
+    private static StateItem Block(int n, int variant)
+    {
+        var block = Prefix.Create(Ip.Parse("10.0.0.0").Offset((ulong)(n * 64)), 26);
+        return StateItem.From(
+            new BlockDetail($"{block}", "h1", $"{Host}", variant, null) { NetworkId = Network.Value }
+        );
+    }
 }

@@ -1,9 +1,11 @@
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Listings;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Sqlite;
 using IpvlanActors.Tests.Unit.Runtime;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Watching;
@@ -155,15 +157,12 @@ public sealed class WatchTests : IAsyncLifetime
             ],
             network.Names
         );
-        Assert.All(network.State.Values, s => Assert.Equal(one, s.RelatedNetwork));
+        Assert.All(network.State.Values, s => Assert.Equal(one.Value, s.NetworkId));
         Assert.Superset(
             new HashSet<StateItemKind> { StateItemKind.Network, StateItemKind.Block, StateItemKind.Endpoint },
             network.State.Keys.Select(k => k.Item1).ToHashSet()
         );
-        Assert.Equal(
-            first.Endpoint,
-            Assert.IsType<EndpointStateItem>(Assert.Single(endpoint.State.Values)).State.Endpoint
-        );
+        Assert.Equal(first.Endpoint, Assert.Single(endpoint.State.Values).Endpoint!.Endpoint);
     }
 
     [Fact]
@@ -174,12 +173,12 @@ public sealed class WatchTests : IAsyncLifetime
         var follower = new Follower(new() { State = WatchCommand.Now, Limit = 1 });
         await follower.CatchUp(_node);
         Assert.Equal(1, follower.Resets);
-        Assert.Equal("10.1.0.2/24", SingleItem<EndpointStateItem>(follower).State.Addresses.Single().ToString());
+        Assert.Equal("10.1.0.2/24", SingleItem<EndpointSummary>(follower).Addresses.Single());
 
         await _node.Join("web", _host.Container("c2"));
         await follower.PollUntil(
             _node,
-            () => follower.State.Values.OfType<NetworkStateItem>().SingleOrDefault()?.Endpoints == 2,
+            () => follower.State.Values.Select(s => s.Row).OfType<NetworkSummary>().SingleOrDefault()?.Endpoints == 2,
             "two endpoints"
         );
         await _node.AssertSuccess<EndpointReply>(new RemoveEndpointCommand("c1"));
@@ -199,7 +198,7 @@ public sealed class WatchTests : IAsyncLifetime
         await _node.Create("web", "10.1.0.0/24", L3);
         var follower = new Follower(new() { State = WatchCommand.Now, Kinds = [StateItemKind.Network] });
         await follower.CatchUp(_node);
-        Assert.Equal("ready", SingleItem<NetworkStateItem>(follower).State);
+        Assert.Equal("ready", SingleItem<NetworkSummary>(follower).State);
 
         var add = new NetworkRequest { Name = "" };
         await _node.AssertSuccess<NetworkUpdatedReply>(
@@ -208,9 +207,23 @@ public sealed class WatchTests : IAsyncLifetime
 
         await follower.PollUntil(
             _node,
-            () => SingleItem<NetworkStateItem>(follower).Labels.ContainsKey("tier"),
+            () => SingleItem<NetworkSummary>(follower).Labels.ContainsKey("tier"),
             "the new label"
         );
+    }
+
+    [Fact]
+    public async Task Items_that_are_rebuilt_from_unchanged_state_are_equal()
+    {
+        await _node.Create("web", "10.1.0.0/24", L3);
+        await _node.Join("web", _host.Container("c1"));
+        await _node.Reconcile();
+
+        Assert.Contains(List(), item => item.Kind == StateItemKind.Endpoint);
+        await Eventually.True(() => List().SequenceEqual(List()), "two listings are equal");
+
+        List<StateItem> List() =>
+            [.. Enum.GetValues<StateItemKind>().SelectMany(kind => StateItems.List(kind, _node.Context)!)];
     }
 
     [Fact]
@@ -219,14 +232,14 @@ public sealed class WatchTests : IAsyncLifetime
         await _node.Create("web", "10.1.0.0/24", L3);
         var follower = new Follower(new() { State = WatchCommand.Now });
         await follower.CatchUp(_node);
-        var before = SingleItem<NodeStateItem>(follower).Incarnation;
+        var before = SingleItem<NodeState>(follower).Incarnation;
 
         _node = await _host.Start();
         await follower.CatchUp(_node);
 
         Assert.Equal(2, follower.Resets);
-        Assert.Equal(before + 1, SingleItem<NodeStateItem>(follower).Incarnation);
-        Assert.Equal("web", SingleItem<NetworkStateItem>(follower).Name);
+        Assert.Equal(before + 1, SingleItem<NodeState>(follower).Incarnation);
+        Assert.Equal("web", SingleItem<NetworkSummary>(follower).Name);
     }
 
     [Fact]
@@ -243,7 +256,8 @@ public sealed class WatchTests : IAsyncLifetime
         var waiting = followers.ConvertAll(f =>
             f.PollUntil(
                 _node,
-                () => f.Names.Contains("EndpointJoined") && f.State.Values.OfType<BlockStateItem>().Any(),
+                () =>
+                    f.Names.Contains("EndpointJoined") && f.State.Values.Select(s => s.Row).OfType<BlockDetail>().Any(),
                 "the join"
             )
         );
@@ -257,7 +271,7 @@ public sealed class WatchTests : IAsyncLifetime
         Assert.All(followers, f =>
             Assert.Equal(followers[0].Events.Select(e => e.Cursor), f.Events.Select(e => e.Cursor))
         );
-        Assert.All(followers, f => Assert.Equal("web", SingleItem<BlockStateItem>(f).NetworkName));
+        Assert.All(followers, f => Assert.Equal("web", SingleItem<BlockDetail>(f).Network));
     }
 
     [Fact]
@@ -277,6 +291,6 @@ public sealed class WatchTests : IAsyncLifetime
         Assert.Contains("\"addresses\":[\"10.1.0.2/24\"]", created.Json, StringComparison.Ordinal);
     }
 
-    private static T SingleItem<T>(Follower follower)
-        where T : StateItem => Assert.Single(follower.State.Values.OfType<T>());
+    private static T SingleItem<T>(Follower follower) =>
+        Assert.Single(follower.State.Values.Select(s => s.Row).OfType<T>());
 }

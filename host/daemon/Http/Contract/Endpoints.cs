@@ -106,37 +106,6 @@ public sealed record RequestedNames
     public string? Namespace { get; init; }
 }
 
-/// <summary>The names by which users know a container. A name that is unknown or does not apply is empty.</summary>
-public sealed record ContainerNames
-{
-    /// <summary>The container runtime: <c>docker</c>, <c>podman</c>, <c>kubernetes</c> or <c>cni</c>.</summary>
-    public string Runtime { get; init; } = "";
-
-    /// <summary>The container's name.</summary>
-    public string Container { get; init; } = "";
-
-    /// <summary>The first 12 characters of the container's ID.</summary>
-    public string ContainerId { get; init; } = "";
-
-    /// <summary>The network's name in the container runtime.</summary>
-    public string Network { get; init; } = "";
-
-    /// <summary>Further names, which several endpoints may share.</summary>
-    public IReadOnlyList<string> Aliases { get; init; } = [];
-
-    /// <summary>The Compose service.</summary>
-    public string Service { get; init; } = "";
-
-    /// <summary>The Compose project.</summary>
-    public string Project { get; init; } = "";
-
-    /// <summary>The Kubernetes pod.</summary>
-    public string Pod { get; init; } = "";
-
-    /// <summary>The pod's Kubernetes namespace.</summary>
-    public string Namespace { get; init; } = "";
-}
-
 /// <summary>
 /// Bandwidth limits in CNI units: rates in bits per second and bursts in bits. Ingress is traffic to the container and
 /// egress is traffic from it. A rate of 0 means unlimited. A burst of 0 defaults to 250 ms of traffic at that rate.
@@ -172,44 +141,6 @@ public sealed record CheckRequest(string Network)
     /// For a network check, the addresses that a join would request. Defaults to one address per family.
     /// </summary>
     public IReadOnlyList<string>? Addresses { get; init; }
-}
-
-public sealed record EndpointSummary(
-    string Id,
-    string Name,
-    string Network,
-    IReadOnlyList<string> Addresses,
-    string State,
-    string Sandbox
-)
-{
-    public string NetworkId { get; init; } = "";
-
-    /// <summary>The reason the endpoint has failed or is waiting, otherwise empty.</summary>
-    public string Reason { get; init; } = "";
-
-    /// <summary>The pod as <c>NAMESPACE/POD</c>, the container's name, or else the endpoint's own name.</summary>
-    public string DisplayName { get; init; } = "";
-
-    /// <summary>Docker's name for a network that was created through Docker, otherwise the network's name.</summary>
-    public string NetworkDisplayName { get; init; } = "";
-
-    public ContainerNames Names { get; init; } = new();
-
-    /// <summary>
-    /// The changes that were made to the interface inside its container, separated by semicolons, or empty. Updated
-    /// every minute.
-    /// </summary>
-    public string Differences { get; init; } = "";
-
-    /// <summary>The host's name in a list of all hosts' endpoints, otherwise empty.</summary>
-    public string Host { get; init; } = "";
-
-    /// <summary>The host's ID in a list of all hosts' endpoints, otherwise empty.</summary>
-    public string HostId { get; init; } = "";
-
-    /// <summary>Whether the entry may be outdated, because its host is unreachable or has just started.</summary>
-    public bool Stale { get; init; }
 }
 
 /// <param name="Addresses">The addresses in CIDR notation: IPv4 first, and otherwise in the order requested.</param>
@@ -291,31 +222,4 @@ public sealed record EndpointRoute(string Destination, string Via)
 
     /// <summary>The routing table, or 0 for the main table.</summary>
     public uint Table { get; init; }
-}
-
-/// <summary>The DHCP lease of an endpoint's IPv4 address.</summary>
-public sealed record EndpointLease
-{
-    /// <summary><c>bound</c>, <c>renewing</c>, <c>rebinding</c>, <c>expired</c> or <c>lost</c>.</summary>
-    public string State { get; init; } = "";
-
-    /// <summary>Why the lease was lost, or empty.</summary>
-    public string Reason { get; init; } = "";
-
-    /// <summary>The address of the server that granted or last renewed the lease.</summary>
-    public string Server { get; init; } = "";
-
-    /// <summary>The client identifier (option 61), as hexadecimal bytes separated by colons.</summary>
-    public string ClientId { get; init; } = "";
-
-    /// <summary>The host name that is sent to the server, or empty.</summary>
-    public string HostName { get; init; } = "";
-
-    public DateTimeOffset Renews { get; init; }
-
-    public DateTimeOffset Expires { get; init; }
-
-    public IReadOnlyList<string> DnsServers { get; init; } = [];
-
-    public IReadOnlyList<string> SearchDomains { get; init; } = [];
 }

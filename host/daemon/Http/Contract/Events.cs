@@ -90,20 +90,6 @@ public sealed record StateMessage(string Kind, string Key)
     public RouteDetail? Route { get; init; }
 }
 
-/// <param name="State"><c>ready</c>, <c>degraded</c>, or <c>fenced</c>.</param>
-/// <param name="Problems">Up to 100 error messages, each with a suggested fix.</param>
-public sealed record NodeState(
-    string Host,
-    string HostId,
-    long Incarnation,
-    string State,
-    IReadOnlyList<string> Problems
-)
-{
-    /// <summary>Up to 100 health conditions, errors first. The errors also appear in problems.</summary>
-    public IReadOnlyList<ConditionDetail> Conditions { get; init; } = [];
-}
-
 /// <param name="Cursor">The position to resume from, or null if journal events were not requested.</param>
 /// <param name="Events">
 /// In a reset, true if the requested cursor belongs to another journal. Only new events follow.

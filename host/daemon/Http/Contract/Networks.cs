@@ -46,36 +46,6 @@ public sealed record NetworkCreatedReply(string Id, string Name)
     public IReadOnlyList<string>? Warnings { get; init; }
 }
 
-/// <summary>A summary of a network.</summary>
-/// <param name="State"><c>ready</c>, <c>degraded</c> or <c>attaching</c> on this host.</param>
-public sealed record NetworkSummary(
-    string Id,
-    string Name,
-    string Mode,
-    string Parent,
-    IReadOnlyList<string> Subnets,
-    int Endpoints,
-    string State
-)
-{
-    /// <summary>Docker's name for a network that was created through Docker, otherwise the network's name.</summary>
-    public string DisplayName { get; init; } = "";
-
-    /// <summary>The reason the network is degraded, otherwise empty.</summary>
-    public string Reason { get; init; } = "";
-
-    /// <summary>
-    /// The type of parent interface: <c>given</c> (an existing interface), <c>vlan</c>, <c>dummy</c> or
-    /// <c>container</c> (an interface inside each container).
-    /// </summary>
-    public string ParentKind { get; init; } = "";
-
-    public IReadOnlyDictionary<string, string> Labels { get; init; } = new Dictionary<string, string>();
-
-    /// <summary>The driver name shown by <c>docker network ls</c>.</summary>
-    public string Driver { get; init; } = "ipvland";
-}
-
 /// <summary>A network's configuration and its state on this host.</summary>
 /// <param name="Reason">The reason the network is degraded, otherwise empty.</param>
 public sealed record NetworkDetail(
@@ -123,30 +93,4 @@ public sealed record SubnetDetail(
     string? IpRange,
     IReadOnlyDictionary<string, string> AuxAddresses,
     bool Default
-);
-
-/// <summary>A block: a range of a subnet from which one host allocates addresses.</summary>
-/// <param name="Host">The name of the host that owns the block.</param>
-/// <param name="Used">The number of addresses in use, or null if another host owns the block.</param>
-public sealed record BlockDetail(string Block, string Host, string HostId, long Epoch, int? Used)
-{
-    /// <summary>The network's name.</summary>
-    public string Network { get; init; } = "";
-
-    public string NetworkId { get; init; } = "";
-}
-
-/// <summary>A network's state on one host.</summary>
-/// <param name="State">
-/// <c>ready</c>, <c>degraded</c>, <c>attaching</c>, or <c>unknown</c> if the host did not reply.
-/// </param>
-/// <param name="Reason">Why the state is degraded or unknown, otherwise empty.</param>
-/// <param name="Revision">The revision that the host has applied.</param>
-public sealed record NetworkHostDetail(
-    string Host,
-    string State,
-    string Reason,
-    string Parent,
-    int? Endpoints,
-    long? Revision
 );

@@ -2,39 +2,6 @@ using System.Text.Json.Serialization;
 
 namespace IpvlanActors.Daemon.Http.Contract;
 
-/// <summary>A route that this host advertises or has received from a peer.</summary>
-/// <param name="State">
-/// <c>own</c> (advertised by this host), <c>accepted</c>, <c>suspect</c> (the peer is unreachable), <c>stale</c> (the
-/// peer is not a member or has been unreachable for a long time), <c>withdrawn</c> (the next hop is down),
-/// <c>routed</c> (traffic goes to the router, as set by the between_racks option) or <c>rejected</c>.
-/// </param>
-/// <param name="Kernel">
-/// The route's status in the kernel: <c>installed</c>, <c>overruled</c> (shadowed by a route from another source, such
-/// as BGP), <c>missing</c>, <c>conflict</c> or <c>-</c>.
-/// </param>
-/// <param name="Reason">The reason the route is rejected, shadowed or not installed, otherwise empty.</param>
-public sealed record RouteDetail(
-    string Prefix,
-    string Network,
-    string Host,
-    string NextHop,
-    string Device,
-    string State,
-    string Kernel,
-    string Reason
-)
-{
-    public string NetworkId { get; init; } = "";
-
-    public string HostId { get; init; } = "";
-
-    /// <summary>
-    /// How traffic is forwarded: <c>native</c> (directly on the segment), <c>tunnel</c>, <c>router</c> (through a
-    /// router that has the route, for example from BGP) or <c>-</c> (no path, or this host's own route).
-    /// </summary>
-    public string Path { get; init; } = "-";
-}
-
 /// <summary>The cluster membership as seen by this host.</summary>
 public sealed record ClusterStatus(string Self, string Registry, IReadOnlyList<MemberDetail> Members)
 {
@@ -43,32 +10,6 @@ public sealed record ClusterStatus(string Self, string Registry, IReadOnlyList<M
     /// </summary>
     public string Problem { get; init; } = "";
 }
-
-/// <param name="Status">
-/// The Akka.Cluster member status (<c>Up</c>, <c>WeaklyUp</c>, <c>Joining</c>, ...) or <c>gone</c>.
-/// </param>
-/// <param name="CopyOf">
-/// If this member is ignored because it runs on a copy of another member's data directory, the address of that other
-/// member. Otherwise empty.
-/// </param>
-/// <param name="State">
-/// The state of the member's routes: <c>live</c>, <c>suspect</c>, <c>stale</c> or <c>withdrawn</c>. Empty for the local
-/// host.
-/// </param>
-/// <param name="Why">The reason the state is not live, otherwise empty.</param>
-public sealed record MemberDetail(
-    string Host,
-    string HostId,
-    string Address,
-    string Status,
-    bool Reachable,
-    bool Registry,
-    int Blocks,
-    int Routes,
-    string CopyOf = "",
-    string State = "",
-    string Why = ""
-);
 
 /// <summary>This host's state, health conditions and resource counts.</summary>
 /// <param name="State">
@@ -104,12 +45,6 @@ public sealed record NodeStatus(
     /// <summary>Up to 100 health conditions, errors first. The errors also appear in problems.</summary>
     public IReadOnlyList<ConditionDetail> Conditions { get; init; } = [];
 }
-
-/// <summary>A health condition of the node.</summary>
-/// <param name="Code">A stable identifier, listed in the manual's page on monitoring.</param>
-/// <param name="Severity"><c>error</c>, or <c>warning</c>, which leaves the node ready.</param>
-/// <param name="Advice">How to fix it, or empty if the text already includes the fix.</param>
-public sealed record ConditionDetail(string Code, string Severity, string Text, string Advice);
 
 /// <summary>The result of moving the registry to this host.</summary>
 /// <param name="Host">The host that now runs the registry.</param>

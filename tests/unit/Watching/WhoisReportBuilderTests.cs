@@ -7,14 +7,14 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Watching;
 
-public class WhoisResultTests
+public class WhoisReportBuilderTests
 {
     private static readonly DateTimeOffset Noon = new(2026, 3, 1, 12, 0, 0, TimeSpan.Zero);
 
     [Fact]
     public void Each_cause_of_missing_matches_is_reported_once_with_its_hosts()
     {
-        var result = WhoisResult.Merge(
+        var result = WhoisReportBuilder.Build(
             new("web", Limit: 2),
             [
                 Reply("h1", new EndpointMatches([Record(3), Record(1)]) { CompactedUntil = Noon }),
@@ -27,7 +27,7 @@ public class WhoisResultTests
             forgotten: ["h7"]
         );
 
-        Assert.Equal(["h1 web3", "h2 web2"], result.Entries.Select(e => $"{e.HostName} {e.Record.Name}"));
+        Assert.Equal(["h1 web3", "h2 web2"], result.Entries.Select(e => $"{e.Host} {e.Name}"));
         Assert.Equal(
             [
                 "unreachable h5 h6",
@@ -51,7 +51,10 @@ public class WhoisResultTests
     public void Compaction_does_not_affect_a_search_at_a_later_time(int minutes, bool isComplete)
     {
         var compacted = Reply("h1", new EndpointMatches([]) { CompactedUntil = Noon });
-        Assert.Equal(isComplete, WhoisResult.Merge(new("web", Noon.AddMinutes(minutes)), [compacted], []).Gaps.IsEmpty);
+        Assert.Equal(
+            isComplete,
+            WhoisReportBuilder.Build(new("web", Noon.AddMinutes(minutes)), [compacted], []).Complete
+        );
     }
 
     private static HostMatches Reply(string host, Result<EndpointMatches> matches) => new(default, host, matches);

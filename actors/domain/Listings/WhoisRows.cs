@@ -1,4 +1,4 @@
-namespace IpvlanActors.Daemon.Http.Contract;
+namespace IpvlanActors.Domain.Listings;
 
 /// <summary>The endpoints that have or had an address or a name.</summary>
 /// <param name="Entries">The matching endpoints, newest first.</param>

@@ -1,0 +1,81 @@
+using IpvlanActors.Domain.Dhcp;
+using IpvlanActors.Domain.Listings;
+
+namespace IpvlanActors.Runtime.Watching;
+
+/// <summary>Describes this host's endpoints.</summary>
+public sealed class EndpointListBuilder(ReadModels models)
+{
+    private readonly KernelReport _kernel = models.Kernel.Current;
+    private readonly LinkProblemIndex _problems = new(models.Kernel.Current);
+
+    public static IEnumerable<StateItem> Build(ReadModels models)
+    {
+        var builder = new EndpointListBuilder(models);
+        return models.View.Current.Endpoints.Values.Select(e => StateItem.From(builder.GetSummary(e), e));
+    }
+
+    /// <summary>Describes an endpoint together with the findings of the last kernel scan.</summary>
+    public EndpointSummary GetSummary(EndpointState endpoint)
+    {
+        var row = GetJournaledSummary(endpoint, models) with
+        {
+            Differences = endpoint.IsJoined ? _kernel.Differences.GetValueOrDefault(endpoint.Endpoint, "") : "",
+        };
+        return _problems.GetProblem(endpoint) is { Length: > 0 } problem
+            ? row with
+            {
+                State = "degraded",
+                Reason = problem,
+            }
+            : row;
+    }
+
+    /// <summary>Describes an endpoint in a command's reply, which is more recent than the last kernel scan.</summary>
+    public static EndpointSummary GetJournaledSummary(EndpointState endpoint, ReadModels models)
+    {
+        var network = StateItems.GetNetworkName(endpoint.Network, models);
+        return new(
+            endpoint.Endpoint.Value,
+            endpoint.Name,
+            network,
+            new ValueList<string>(endpoint.AllAddresses.Select(a => a.ToString())),
+            StateItems.FormatEnum(endpoint.Stage),
+            endpoint.Sandbox?.Path ?? ""
+        )
+        {
+            NetworkId = endpoint.Network.Value,
+            Reason = endpoint.Reason,
+            DisplayName = endpoint.Names.GetDisplayName(endpoint.Name),
+            NetworkDisplayName = GetNetworkDisplayName(network, endpoint.Names),
+            Names = RowMapper.ToRow(endpoint.Names),
+        };
+    }
+
+    /// <summary>Returns the endpoint's DHCP lease, or null if it has none.</summary>
+    public static EndpointLease? GetLease(EndpointState endpoint, ReadModels models) =>
+        endpoint.Lease is not null
+        && models.View.Current.Networks.GetValueOrDefault(endpoint.Network)?.GetLease(endpoint.Endpoint) is { } lease
+            ? Describe(lease)
+            : null;
+
+    internal static EndpointLease Describe(Lease lease) =>
+        new()
+        {
+            State = LeaseSchedule.Describe(lease, TimeProvider.System.GetUtcNow()),
+            Reason = lease.Loss ?? "",
+            Server = lease.Term.Server.ToString(),
+            ClientId = lease.Client.ClientId,
+            HostName = lease.Client.HostName,
+            Renews = lease.Term.RenewAt,
+            Expires = lease.Term.ExpiresAt,
+            DnsServers = [.. lease.Options.DnsServers.Select(a => a.ToString())],
+            SearchDomains = lease.Options.SearchDomains,
+        };
+
+    /// <summary>Returns Docker's name for a network with a generated name, if known, or else its own name.</summary>
+    private static string GetNetworkDisplayName(string network, EndpointNames names) =>
+        NetworkNames.IsGenerated(network) && names is { Runtime: EndpointNames.Docker, Network.Length: > 0 }
+            ? names.Network
+            : network;
+}
