@@ -8,7 +8,7 @@ FULL_MINUTES=5
 # shellcheck disable=SC2034 # used by full.sh
 FULL_PHASES=(
   {format,lint,lint-selftest,unit,web}:none
-  {native,missing-modules,lab,docker-20,nat,e2e,upgrade,upgrade-oldest,soak,rounds,load-soak}:faults
+  {native,missing-modules,lab,docker-20,nat,e2e,upgrade,upgrade-oldest,upgrade-first,soak,rounds,load-soak}:faults
   {runtimes,docker-long,package,image,kubernetes,services,arm64}:shipped
 )
 
@@ -79,8 +79,12 @@ phase_docker-20() {
 }
 
 phase_upgrade-oldest() {
-  run_suite upgrade-oldest 1 env --unset IPVLAND_PREVIOUS IPVLAND_RELEASE="$(tail -n 1 tests/upgrade/releases)" \
-    tests/upgrade/run --built --full
+  run_suite upgrade-oldest 1 env --unset IPVLAND_PREVIOUS IPVLAND_RELEASE=6b6c329 tests/upgrade/run --built --full
+}
+
+# The first build of 0.9 has no membership actor, so an upgraded host finds it only through LegacyMemberProbe.
+phase_upgrade-first() {
+  run_suite upgrade-first 1 env --unset IPVLAND_PREVIOUS IPVLAND_RELEASE=463c514 tests/upgrade/run --built rejoin
 }
 
 phase_load-soak() {

@@ -69,13 +69,16 @@ stop() {
   wait "${DAEMON[$1]}"
 }
 
+has_members() { # HOST COUNT
+  query "$1" "[.members[] | select(.status == \"Up\" and .reachable)] | length == $2" cluster status
+}
+
 # Waits until every host is ready, reports the expected version and sees all members.
 wait_for_cluster() {
   local host
   for host in "${HOSTS[@]}"; do
     eventually test -S "/run/$host.sock"
-    eventually query "$host" "[.members[] | select(.status == \"Up\" and .reachable)] | length == ${#HOSTS[@]}" \
-      cluster status
+    eventually has_members "$host" ${#HOSTS[@]}
     eventually query "$host" '.state == "ready"' status
     query "$host" ".ipvland.version == \"${VERSION[$host]}\"" version
   done

@@ -59,6 +59,34 @@ upgrade_in_order() {
 registry_first() { upgrade_in_order "${HOSTS[@]}"; }
 registry_last() { upgrade_in_order "${HOSTS[@]:1}" h1; }
 
+# An upgraded host finds the registry's host of the previous release, first while searching and then from a cluster of
+# its own. Requires two hosts. Only the upgraded host runs containers, because 463c514 rejects this ipvlanctl's joins.
+rejoin() {
+  create_hosts
+  start h1 OLD
+  start h2 OLD
+  wait_for_cluster
+  replace h2 NEW
+  create_network h2 before 10.1.0.0/16
+  run_container h2-before before
+
+  step "Form a cluster on each side of a partition"
+  stop h2
+  stop h1
+  ip link set port-h1 down
+  start h1 OLD
+  start h2 NEW
+  eventually ctl h2 cluster form
+  eventually has_members h1 1
+  eventually has_members h2 1
+
+  step "End the partition"
+  ip link set port-h1 up
+  wait_for_cluster
+  create_network h2 after 10.2.0.0/16
+  run_container h2-after after
+}
+
 # Checks the sections "Roll back" in host/manual/releases.md.
 rollback() {
   local host
