@@ -1,7 +1,7 @@
 namespace IpvlanActors.Runtime;
 
 /// <summary>Computes retry delays that keep hosts from retrying in step.</summary>
-internal static class Backoff
+public static class Backoff
 {
     /// <summary>Doubles the delay for each failure, up to the maximum, and adds jitter.</summary>
     public static TimeSpan GetDelay(int failures, TimeSpan initial, TimeSpan maximum) =>

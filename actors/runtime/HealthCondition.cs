@@ -2,6 +2,9 @@ namespace IpvlanActors.Runtime;
 
 public enum HealthSeverity
 {
+    /// <summary>A check passed. Only <c>doctor</c> lists such results.</summary>
+    Ok,
+
     /// <summary>Needs attention, but the node is still ready.</summary>
     Warning,
 
@@ -10,7 +13,8 @@ public enum HealthSeverity
 }
 
 /// <summary>
-/// A problem that an operator should know about. <see cref="Runtime.Health.NodeHealth"/> lists the current ones.
+/// The result of a check, usually a problem that an operator should know about.
+/// <see cref="Runtime.Health.NodeHealth"/> lists the current problems.
 /// </summary>
 /// <param name="Code">A stable identifier for scripts and alerts: see <see cref="Runtime.Health.HealthCodes"/>.</param>
 /// <param name="Text">What is wrong.</param>
@@ -20,10 +24,26 @@ public sealed record HealthCondition(string Code, HealthSeverity Severity, strin
     /// <summary>The check under which <c>doctor</c> lists the condition.</summary>
     public string Check { get; init; } = "node";
 
+    /// <summary>
+    /// Tells a new problem from one that has been logged. Set it if the text includes a measurement, such as the free
+    /// disk space.
+    /// </summary>
+    public string Identity
+    {
+        get => field ?? Text;
+        init;
+    }
+
     public bool IsError => Severity == HealthSeverity.Error;
 
     /// <summary>The severity as it appears in JSON and metrics.</summary>
-    public string Level => IsError ? "error" : "warning";
+    public string Level =>
+        Severity switch
+        {
+            HealthSeverity.Ok => "ok",
+            HealthSeverity.Warning => "warning",
+            _ => "error",
+        };
 
     /// <summary>The text and the advice on one line.</summary>
     public string Message =>
@@ -39,15 +59,40 @@ public sealed record HealthCondition(string Code, HealthSeverity Severity, strin
 /// <summary>Holds conditions that cannot be derived from other read models, such as a full disk. Thread-safe.</summary>
 public sealed class ReportedConditions
 {
-    private readonly Latest<ImmutableSortedDictionary<string, ImmutableArray<HealthCondition>>> _bySource = new(
-        ImmutableSortedDictionary.Create<string, ImmutableArray<HealthCondition>>(StringComparer.Ordinal)
-    );
+    private readonly Lock _lock = new();
+    private volatile ImmutableSortedDictionary<string, ImmutableArray<HealthCondition>> _bySource =
+        ImmutableSortedDictionary.Create<string, ImmutableArray<HealthCondition>>(StringComparer.Ordinal);
 
-    public IEnumerable<HealthCondition> All => _bySource.Current.Values.SelectMany(c => c);
+    public ILoggingAdapter Log { get; set; } = NoLogger.Instance;
 
-    public ImmutableArray<HealthCondition> Get(string source) => _bySource.Current.GetValueOrDefault(source, []);
+    public IEnumerable<HealthCondition> All => _bySource.Values.SelectMany(c => c);
 
-    /// <summary>Replaces the conditions of one source. An empty list clears them.</summary>
-    public void Set(string source, ImmutableArray<HealthCondition> conditions) =>
-        _bySource.Update(all => conditions.IsEmpty ? all.Remove(source) : all.SetItem(source, conditions));
+    public ImmutableArray<HealthCondition> Get(string source) => _bySource.GetValueOrDefault(source, []);
+
+    /// <summary>
+    /// Replaces the conditions of one source. Logs each new one at its severity, and each one that was resolved.
+    /// </summary>
+    public void Set(string source, ImmutableArray<HealthCondition> conditions)
+    {
+        lock (_lock)
+        {
+            var previous = Get(source);
+            if (previous.SequenceEqual(conditions))
+                return;
+            _bySource = conditions.IsEmpty ? _bySource.Remove(source) : _bySource.SetItem(source, conditions);
+            foreach (var resolved in Subtract(previous, conditions))
+                Log.Info("resolved: {Text}", resolved.Text);
+            foreach (var added in Subtract(conditions, previous))
+                Log.Log(added.IsError ? LogLevel.ErrorLevel : LogLevel.WarningLevel, null, "{Text}", added.Message);
+        }
+    }
+
+    private static IEnumerable<HealthCondition> Subtract(
+        ImmutableArray<HealthCondition> all,
+        ImmutableArray<HealthCondition> known
+    )
+    {
+        var identities = known.Select(c => (c.Severity, c.Identity)).ToHashSet();
+        return all.Where(c => !identities.Contains((c.Severity, c.Identity)));
+    }
 }

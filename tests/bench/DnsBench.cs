@@ -58,11 +58,9 @@ internal static partial class DnsBench
         var models = new ReadModels(new(HostView.Empty));
         var network = AddNetwork(models);
         using var self = Process.GetCurrentProcess();
-        await using var service = new DnsService(
-            models,
-            new([Ip.Parse("127.0.0.1")], ourPort, 0),
-            NoLogger.Instance,
-            failures => Console.Error.WriteLine(string.Join('\n', failures.Select(f => f.Message)))
+        using var stop = new CancellationTokenSource();
+        var serving = new DnsService(models, new([Ip.Parse("127.0.0.1")], ourPort, 0), NoLogger.Instance).Run(
+            stop.Token
         );
         using var dnsmasq = StartDnsmasq(theirPort, hosts);
         try
@@ -94,6 +92,10 @@ internal static partial class DnsBench
         finally
         {
             dnsmasq.Kill();
+            await stop.CancelAsync();
+            await serving;
+            foreach (var failure in models.Reported.All)
+                await Console.Error.WriteLineAsync(failure.Message);
         }
     }
 

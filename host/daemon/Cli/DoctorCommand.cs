@@ -66,13 +66,13 @@ internal static class DoctorCommand
                 data,
                 socket: null
             );
-            var report = await Doctor.RunOfflineChecks(settings);
-            var mistakes = settings.Mistakes.Select(m => Finding.FromCondition(m.ToCondition()));
-            return report with { Findings = [.. report.Findings, .. mistakes] };
+            return await Doctor.RunOfflineChecks(settings);
         }
         catch (ConfigException e)
         {
-            return new(false, [Finding.Error("config", e.Message, "ipvland cannot start until this is fixed.")]);
+            return Doctor.CreateReport([
+                CheckResult.Error("config", e.Message, "ipvland cannot start until this is fixed."),
+            ]);
         }
     }
 

@@ -10,6 +10,7 @@ using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Daemon.Logging;
 using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Daemon.Security;
+using IpvlanActors.Daemon.Services;
 using IpvlanActors.Daemon.Services.Cni;
 using IpvlanActors.Daemon.Services.Dns;
 using IpvlanActors.Daemon.Services.Docker;
@@ -90,58 +91,64 @@ public static class NodeCommand
         LeaveHandler.Complete(settings);
         await using var journal = new JournalShutdown(settings.JournalPath);
         await using var docker = await DockerIntegration.Open(settings.Docker, settings.Data);
-        DaemonContext? facts = null;
-        var node = await Composition.Start(settings, () => facts);
-        facts = new DaemonContext(node, settings, started, DateTimeOffset.UtcNow);
-        facts.Reload = new(facts, config, configFile, data, socket);
-        facts.Reload.ReportMistakes();
-        await using var dns = new DnsService(node.Context.ReadModels, settings.Dns, node.System.Log, conditions =>
-            facts.Report(nameof(DnsService), conditions)
+        DaemonContext? daemon = null;
+        var node = await Composition.Start(settings, () => daemon);
+        daemon = new DaemonContext(node, settings, started, DateTimeOffset.UtcNow);
+        node.Context.ReadModels.Reported.Log = node.System.Log;
+        daemon.Reload = new(daemon, config, configFile, data, socket);
+        daemon.Reload.ReportMistakes();
+
+        // The runner stops everything in reverse order. The services of containers run until the node has stopped.
+        await using var services = new ServiceRunner(node);
+        services.Start(new DnsService(node.Context.ReadModels, settings.Dns, node.System.Log).Service);
+        services.Start(
+            new("the neighbour responder", new HostNeighbourResponder(node.Context.ReadModels, node.System.Log).Run)
         );
-        await using var neighbours = new HostNeighbourResponder(node.Context.ReadModels, node.System.Log);
-        await using var slaac = new SlaacService(node);
-        docker?.Serve(node);
-        var removals = new DeferredCniRemovals(settings.Socket, node.Commands);
+        services.Start(new SlaacService(node).Service);
+        services.OnShutdown(async () =>
+        {
+            await node.Stop();
+            journal.IsNodeStopped = true;
+        });
+        await OpenApis(daemon, docker, services);
+        using var telemetry = new NodeTelemetry(daemon, enableScraping: settings.Web.Port > 0);
+        await using var web = await WebServer.Start(daemon, telemetry);
+        node.System.ActorOf(Props.Create<WatchdogActor>((Action)Systemd.NotifyWatchdog), "pulse");
+        node.System.ActorOf(Props.Create<TunnelEchoActor>(node.Context), "tunnel-echo");
+        Systemd.NotifyReady();
+        reloads.Start(daemon.Reload);
+        new HealthMonitor(daemon, Doctor.ProbeKernel).Start(services);
+        if (settings.JournalKeep is { } keep)
+            services.Start(daemon.Retention.CreateService(keep));
+        services.Start(new("enrolment", new EnrolmentMonitor(daemon.Enrolment).Run));
+
+        var isStopping = await WaitForShutdown(daemon.Enrolment.WhenLeft, cancellationToken);
+        if (isStopping)
+            Systemd.NotifyStopping();
+        await services.DisposeAsync();
+        return isStopping || cancellationToken.IsCancellationRequested ? null : daemon.Reload.ActiveConfig;
+    }
+
+    /// <summary>Starts to serve Docker, the API socket and the TCP API, and prints that the node is ready.</summary>
+    private static async Task OpenApis(DaemonContext daemon, DockerIntegration? docker, ServiceRunner services)
+    {
+        var settings = daemon.Settings;
+        docker?.Serve(daemon.Node, services);
+        var removals = new DeferredCniRemovals(settings.Socket, daemon.Node.Commands);
         await removals.Apply();
-        await using var api = await ApiServer.Start(facts);
-        await using var tcp = await TcpApi.Open(facts);
+        var api = await ApiServer.Start(daemon);
+        services.OnShutdown(() => api.DisposeAsync().AsTask());
+        var tcp = await TcpApi.Open(daemon, services);
+        services.OnShutdown(() => ServerShutdown.Drain(api, tcp?.App, docker?.Server));
         await Console.Out.WriteLineAsync(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"ready in {facts.ReadySeconds:0.00} s: host {settings.HostName}, socket "
+                $"ready in {daemon.ReadySeconds:0.00} s: host {settings.HostName}, socket "
                     + $"{settings.Socket}{(tcp is { App: not null } ? $", https {tcp.Address}" : "")}, data "
                     + $"{settings.Data}"
             )
         );
         await removals.Apply();
-        using var telemetry = new NodeTelemetry(facts, enableScraping: settings.Web.Port > 0);
-        await using var web = await WebServer.Start(facts, telemetry);
-        node.System.ActorOf(Props.Create<WatchdogActor>((Action)Systemd.NotifyWatchdog), "pulse");
-        node.System.ActorOf(Props.Create<TunnelEchoActor>(node.Context), "tunnel-echo");
-        Systemd.NotifyReady();
-        reloads.Start(facts.Reload);
-        using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        _ = RevocationListMonitor.Run(facts, stopping.Token);
-        _ = KernelFeatureMonitor.Run(facts, Doctor.ProbeKernel, stopping.Token);
-        var retention = JournalRetention.Run(facts, stopping.Token);
-        var monitor = Task.Run(() => HealthMonitor.Run(facts, stopping.Token), CancellationToken.None);
-        var enrolment = new EnrolmentMonitor(facts.Enrolment).Run(stopping.Token);
-        var isStopping = await WaitForShutdown(facts.Enrolment.WhenLeft, cancellationToken);
-        if (isStopping)
-            Systemd.NotifyStopping();
-        await stopping.CancelAsync();
-        await ServerShutdown.Drain(api, tcp?.App, docker?.Server);
-        await api.DisposeAsync();
-        if (tcp is not null)
-            await tcp.DisposeAsync();
-        if (docker is not null)
-            await docker.DisposeAsync();
-        await monitor;
-        await enrolment;
-        await retention;
-        await node.Stop();
-        journal.IsNodeStopped = true;
-        return isStopping || cancellationToken.IsCancellationRequested ? null : facts.Reload.ActiveConfig;
     }
 
     private static string GetErrorMessage(Exception e) =>

@@ -20,7 +20,7 @@ internal static class ClusterChecks
     private static readonly TimeSpan SeedTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>Checks whether the listeners are loopback-only, protected by certificates or open to anyone.</summary>
-    public static IEnumerable<DoctorFinding> CheckListeners(DaemonSettings settings, DateTime now)
+    public static IEnumerable<HealthCondition> CheckListeners(DaemonSettings settings, DateTime now)
     {
         if (settings.ApiTcp is { } api)
             yield return CheckApiCertificate(api, now);
@@ -30,7 +30,7 @@ internal static class ClusterChecks
         }
         else if (!IPAddress.IsLoopback(settings.Bind))
         {
-            yield return Finding.Warning(
+            yield return CheckResult.Warning(
                 "tls",
                 $"anyone who can reach {settings.Bind}:{settings.Port} can join the cluster",
                 "Create certificates with 'ipvland certs', set ipvland.security.tls on every host, and remove "
@@ -40,7 +40,7 @@ internal static class ClusterChecks
 
         if (IPAddress.IsLoopback(settings.Bind) && settings.Seeds.Any(s => !IsLoopback(s)))
         {
-            yield return Finding.Error(
+            yield return CheckResult.Error(
                 "bind",
                 $"ipvland.cluster.bind is the loopback address {settings.Bind}, so the seeds on other hosts cannot "
                     + "reach this host",
@@ -49,7 +49,7 @@ internal static class ClusterChecks
         }
     }
 
-    public static async Task<IReadOnlyList<DoctorFinding>> CheckSeeds(IReadOnlyList<string> seeds)
+    public static async Task<IReadOnlyList<HealthCondition>> CheckSeeds(IReadOnlyList<string> seeds)
     {
         var results = await Task.WhenAll(seeds.Select(async seed => (Seed: seed, Why: await GetConnectError(seed))));
         return
@@ -57,19 +57,21 @@ internal static class ClusterChecks
             .. results
                 .Where(t => t.Why is not null)
                 .Select(t =>
-                    Finding.Warning(
+                    CheckResult.Warning(
                         "seeds",
                         $"seed {t.Seed} is unreachable: {t.Why}",
                         "Start ipvland on that host, or allow its TCP port in the firewall. If it is gone, forget it "
                             + "with 'ipvlanctl cluster forget HOST', and update ipvland.cluster.seeds if it is set."
                     )
                 ),
-            .. results.Where(t => t.Why is null).Select(t => Finding.Passed("seeds", $"seed {t.Seed} is reachable")),
+            .. results
+                .Where(t => t.Why is null)
+                .Select(t => CheckResult.Passed("seeds", $"seed {t.Seed} is reachable")),
         ];
     }
 
     /// <summary>Checks database access on every host that may run the registry, which can move at any time.</summary>
-    public static async Task<IReadOnlyList<DoctorFinding>> CheckDatabase(DaemonSettings settings)
+    public static async Task<IReadOnlyList<HealthCondition>> CheckDatabase(DaemonSettings settings)
     {
         if (settings is not { Registry: true, Journal.IsShared: true })
             return [];
@@ -77,17 +79,17 @@ internal static class ClusterChecks
         return await journal.GetUnavailableReason(DatabaseTimeout) is { } reason
             ?
             [
-                Finding.Error(
+                CheckResult.Error(
                     "database",
                     $"the registry database ({journal.Name}) is unavailable from this host: {reason}",
                     "Restore access to the database, or correct ipvland.registry.connection-string. Running containers "
                         + "are not affected."
                 ),
             ]
-            : [Finding.Passed("database", $"{journal.Name} is reachable")];
+            : [CheckResult.Passed("database", $"{journal.Name} is reachable")];
     }
 
-    public static IEnumerable<DoctorFinding> CheckHostNames(ReadModels models)
+    public static IEnumerable<HealthCondition> CheckHostNames(ReadModels models)
     {
         var hosts = models.Catalogue.Current.Hosts;
         foreach (var duplicates in hosts.GroupBy(h => h.Value.Name, StringComparer.Ordinal).Where(g => g.Count() > 1))
@@ -99,7 +101,7 @@ internal static class ClusterChecks
                 .Where(h => !models.Cluster.Current.Members.Any(m => m.Host == h.Key && m.Reachable))
                 .Select(h => h.Key.ToString())
                 .ToList();
-            yield return Finding.Warning(
+            yield return CheckResult.Warning(
                 "names",
                 text,
                 unreachable.Count == 0
@@ -121,11 +123,11 @@ internal static class ClusterChecks
                 .Order(StringComparer.Ordinal),
         ];
 
-    public static IEnumerable<DoctorFinding> CheckRoles(ReadModels models)
+    public static IEnumerable<HealthCondition> CheckRoles(ReadModels models)
     {
         if (GetHostsWithoutRole(models) is not { Count: > 0 } hosts)
             yield break;
-        yield return Finding.Warning(
+        yield return CheckResult.Warning(
             "tls",
             $"{hosts.Count} of {models.Cluster.Current.Members.Length} hosts ({string.Join(", ", hosts)}) have "
                 + "certificates without a role. Any such certificate, even a client's, grants full host privileges",
@@ -137,7 +139,7 @@ internal static class ClusterChecks
     /// <summary>
     /// Checks clock skew. Cluster decisions do not depend on it, but certificate validation and log correlation do.
     /// </summary>
-    public static IEnumerable<DoctorFinding> CheckClockSkew(ReadModels models)
+    public static IEnumerable<HealthCondition> CheckClockSkew(ReadModels models)
     {
         if (
             models.Clock.Current.Offset is not { } offset
@@ -153,14 +155,14 @@ internal static class ClusterChecks
             $"{FormatDuration(offset.Ahead.Duration())} {(offset.Ahead > TimeSpan.Zero ? "behind" : "ahead of")} that "
             + $"of {name}, where the registry runs";
         yield return offset.Exceeds(MaxClockSkew)
-            ? Finding.Warning(
+            ? CheckResult.Warning(
                 "clock",
                 $"this host's clock is {skew}. A certificate may be valid on only one of the two hosts, and their log "
                     + "timestamps cannot be compared",
                 "Enable NTP on both hosts. 'timedatectl' shows whether a clock is synchronized. It is safe to correct "
                     + "the clock while ipvland runs."
             )
-            : Finding.Passed(
+            : CheckResult.Passed(
                 "clock",
                 $"this host's clock is within {FormatDuration(offset.Ahead.Duration() + (offset.RoundTrip / 2))} of "
                     + $"{name}'s"
@@ -176,31 +178,31 @@ internal static class ClusterChecks
             _ => FormattableString.Invariant($"{time.TotalDays:0.#} days"),
         };
 
-    private static DoctorFinding CheckApiCertificate(ApiTcp api, DateTime now)
+    private static HealthCondition CheckApiCertificate(ApiTcp api, DateTime now)
     {
         const string Advice = "Renew the certificate in ipvland.api.tcp.certificate, then run 'ipvlanctl reload'.";
         var remaining = api.Certificate.NotAfter - now;
         return remaining < TimeSpan.Zero
-                ? Finding.Error(
+                ? CheckResult.Error(
                     "api",
                     $"the API certificate for {api.Bind}:{api.Port} expired on {api.Certificate.NotAfter:yyyy-MM-dd}, "
                         + "so clients reject it",
                     Advice
                 )
             : remaining < ExpiryWarningPeriod
-                ? Finding.Warning(
+                ? CheckResult.Warning(
                     "api",
                     $"the API certificate for {api.Bind}:{api.Port} is valid for another {(int)remaining.TotalDays} "
                         + "days",
                     Advice
                 )
-            : Finding.Passed(
+            : CheckResult.Passed(
                 "api",
                 $"the API certificate for {api.Bind}:{api.Port} is valid for another {(int)remaining.TotalDays} days"
             );
     }
 
-    private static DoctorFinding CheckHostCertificate(TlsFiles files, DateTime now, string? advice)
+    private static HealthCondition CheckHostCertificate(TlsFiles files, DateTime now, string? advice)
     {
         const UnixFileMode GroupOrOtherAccess =
             UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.OtherRead | UnixFileMode.OtherWrite;
@@ -210,7 +212,7 @@ internal static class ClusterChecks
             var text = $"{files.Certificate} is valid for another {(int)remaining.TotalDays} days";
             if (remaining < ExpiryWarningPeriod)
             {
-                return Finding.Warning(
+                return CheckResult.Warning(
                     "tls",
                     text,
                     advice ?? "Renew it with 'ipvland certs --renew', copy it to this host, and run 'ipvlanctl reload'."
@@ -218,12 +220,16 @@ internal static class ClusterChecks
             }
 
             return (File.GetUnixFileMode(files.Key) & GroupOrOtherAccess) != 0
-                ? Finding.Warning("tls", $"{files.Key} is accessible to other users", $"Run 'chmod 600 {files.Key}'.")
-                : Finding.Passed("tls", text);
+                ? CheckResult.Warning(
+                    "tls",
+                    $"{files.Key} is accessible to other users",
+                    $"Run 'chmod 600 {files.Key}'."
+                )
+                : CheckResult.Passed("tls", text);
         }
         catch (CredentialsException e)
         {
-            return Finding.Error(
+            return CheckResult.Error(
                 "tls",
                 e.Message,
                 advice

@@ -6,12 +6,12 @@ namespace IpvlanActors.Daemon.Health;
 /// <summary>Warns about Docker features that ipvland networks do not implement.</summary>
 internal static class DockerChecks
 {
-    public static IEnumerable<DoctorFinding> CheckPublishedPorts(HostView view) =>
+    public static IEnumerable<HealthCondition> CheckPublishedPorts(HostView view) =>
         from endpoint in view.Endpoints.Values
         let note = PublishedPorts.GetNotice(endpoint)
         where note is not null
         let network = view.Networks.GetValueOrDefault(endpoint.Network)?.Spec?.Name
-        select Finding.Warning(
+        select CheckResult.Warning(
             "docker",
             $"endpoint {endpoint.Name} of network {network}: {note}",
             "Omit -p, or use a network that was created with '-o nat=on'. If only the host must reach its containers, "

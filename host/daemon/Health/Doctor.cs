@@ -18,29 +18,29 @@ internal static class Doctor
 {
     private const long LargeJournalBytes = 256 * 1024 * 1024;
 
-    private static readonly DoctorFinding KernelWorks = Finding.Passed(
+    private static readonly HealthCondition KernelWorks = CheckResult.Passed(
         "kernel",
         "ipvlan, 802.1q and dummy links are supported"
     );
 
     /// <summary>Refreshes and lists the health conditions, and tests the paths to other hosts and to routers.</summary>
-    public static async Task<DoctorReport> RunChecks(DaemonContext facts)
+    public static async Task<DoctorReport> RunChecks(DaemonContext daemon)
     {
-        var models = facts.Node.Context.ReadModels;
+        var models = daemon.Node.Context.ReadModels;
         var paths = PathChecks.Run(PathChecks.GetTargets(models));
-        var tunnels = TunnelChecks.Run(facts.Settings.Fabric, models);
-        var routers = ReturnRouteChecks.Run(facts.Node.Context, new("/"));
+        var tunnels = TunnelChecks.Run(daemon.Settings.Fabric, models);
+        var routers = ReturnRouteChecks.Run(daemon.Node.Context, new("/"));
         var firewall = FirewallChecks.Run(models.View.Current, FirewallChecks.ListRuleset);
-        var (seeds, database) = (ClusterChecks.CheckSeeds(facts.Settings.Seeds), HealthChecks.RefreshDatabase(facts));
+        var (seeds, database) = (ClusterChecks.CheckSeeds(daemon.Settings.Seeds), HealthChecks.RefreshDatabase(daemon));
         var view = models.View.Current;
         var observed = LinkChecks.RefreshIfParentIsMissing(view, models.Kernel.Current.Observed, ObserveKernel);
-        List<DoctorFinding> findings =
+        List<HealthCondition> findings =
         [
-            .. await KernelFeatureMonitor.Refresh(facts, ProbeKernel) ? [KernelWorks] : Array.Empty<DoctorFinding>(),
-            .. HealthChecks.RefreshDisk(facts),
-            .. CheckJournalSize(facts.Settings.JournalPath, facts.Settings.JournalKeep),
+            .. await HealthChecks.RefreshKernel(daemon, ProbeKernel) ? [KernelWorks] : Array.Empty<HealthCondition>(),
+            .. HealthChecks.RefreshDisk(daemon),
+            .. CheckJournalSize(daemon.Settings.JournalPath, daemon.Settings.JournalKeep),
             .. PodmanChecks.CheckIsolation(models.View.Current, Environment.MachineName),
-            .. HealthChecks.RefreshMachine(facts),
+            .. HealthChecks.RefreshMachine(daemon),
             .. LinkChecks.Check(view, observed, new("/"), FindObstacles),
             .. NatChecks.CheckHostAddresses(view, observed),
             .. NatChecks.CheckConflicts(view),
@@ -51,15 +51,18 @@ internal static class Doctor
             .. await routers,
             .. await firewall,
         ];
-        return CreateReport([.. findings.Union(CheckNode(models))]);
+        return CreateReport([.. findings.Union(NodeHealth.Evaluate(models))]);
     }
 
     /// <summary>Runs the checks that do not need a running node.</summary>
     public static async Task<DoctorReport> RunOfflineChecks(DaemonSettings settings)
     {
         var (view, journal) = LoadJournal(settings.JournalPath);
+        var (seeds, database) = (ClusterChecks.CheckSeeds(settings.Seeds), ClusterChecks.CheckDatabase(settings));
+        var observed = ObserveKernel();
+        var features = await Task.Run(ProbeKernel);
         return CreateReport([
-            Finding.Warning(
+            CheckResult.Warning(
                 "node",
                 "the daemon was not queried. Only the machine, configuration and journal were checked",
                 "Start it with 'systemctl start ipvland', then run 'ipvlanctl doctor'. If it fails to start, see "
@@ -67,32 +70,19 @@ internal static class Doctor
             ),
             .. journal,
             .. CheckJournalSize(settings.JournalPath, settings.JournalKeep),
-            .. await CheckHost(settings, view, ObserveKernel()),
-        ]);
-    }
-
-    private static async Task<IEnumerable<DoctorFinding>> CheckHost(
-        DaemonSettings settings,
-        HostView view,
-        ObservedKernel observed
-    )
-    {
-        var (seeds, database) = (ClusterChecks.CheckSeeds(settings.Seeds), ClusterChecks.CheckDatabase(settings));
-        var features = await Task.Run(ProbeKernel);
-        return
-        [
             .. CheckKernel(features),
-            .. KernelFeatureMonitor.CheckPacketSocket(features).Select(Finding.FromCondition),
+            .. HealthChecks.CheckPacketSocket(features),
             .. Directory.Exists(settings.Data) ? HealthChecks.CheckDisk(settings) : [],
             .. HealthChecks.CheckMachine(settings, view),
             .. LinkChecks.Check(view, observed, new("/"), FindObstacles),
             .. await FirewallChecks.Run(view, FirewallChecks.ListRuleset),
             .. await seeds,
             .. await database,
-        ];
+            .. settings.Mistakes.Select(m => m.ToCondition()),
+        ]);
     }
 
-    private static (HostView View, IReadOnlyList<DoctorFinding> Findings) LoadJournal(string path)
+    private static (HostView View, IReadOnlyList<HealthCondition> Problems) LoadJournal(string path)
     {
         try
         {
@@ -104,7 +94,7 @@ internal static class Doctor
             return (
                 HostView.Empty,
                 [
-                    Finding.Error(
+                    CheckResult.Error(
                         "journal",
                         $"{path} cannot be read: {e.Message}",
                         "Run 'ipvlanctl journal verify' for details. Restore a backup if you have one."
@@ -115,11 +105,11 @@ internal static class Doctor
     }
 
     /// <summary>Suggests retention. This is not a health condition, because keeping all history is valid.</summary>
-    public static IEnumerable<DoctorFinding> CheckJournalSize(string path, TimeSpan? keep)
+    public static IEnumerable<HealthCondition> CheckJournalSize(string path, TimeSpan? keep)
     {
         if (keep is null && new FileInfo(path) is { Exists: true, Length: >= LargeJournalBytes and var bytes })
         {
-            yield return Finding.Warning(
+            yield return CheckResult.Warning(
                 "journal",
                 $"{path} has grown to {bytes / (1024 * 1024)} MiB and keeps its history forever",
                 "To limit it, set ipvland.journal.keep = 30d, or run 'ipvlanctl journal compact --keep 30d'."
@@ -127,16 +117,21 @@ internal static class Doctor
         }
     }
 
-    internal static DoctorReport CreateReport(List<DoctorFinding> findings) =>
-        new(findings.TrueForAll(f => f.Level != Finding.ErrorLevel), findings);
+    internal static DoctorReport CreateReport(IReadOnlyList<HealthCondition> results) =>
+        new(
+            !results.Any(r => r.IsError),
+            [.. results.Select(r => new DoctorFinding(r.Check, r.Level, r.Text, r.Advice) { Code = r.Code })]
+        );
 
-    public static IReadOnlyList<DoctorFinding> CheckKernel(KernelFeatures features) =>
+    public static IReadOnlyList<HealthCondition> CheckKernel(KernelFeatures features) =>
         features.Problems.IsEmpty
             ? [KernelWorks]
-            : [.. features.Problems.Select(p => Finding.Error("kernel", "a required kernel feature is missing", p))];
-
-    public static IEnumerable<DoctorFinding> CheckNode(ReadModels models) =>
-        NodeHealth.Evaluate(models).Select(Finding.FromCondition);
+            :
+            [
+                .. features.Problems.Select(p =>
+                    CheckResult.Error("kernel", "a required kernel feature is missing", p)
+                ),
+            ];
 
     internal static KernelFeatures ProbeKernel()
     {
@@ -155,29 +150,4 @@ internal static class Doctor
         using var kernel = new LinuxKernel();
         return kernel.Observe([]);
     }
-}
-
-internal static class Finding
-{
-    public const string Ok = "ok";
-    private const string WarningLevel = "warning";
-    public const string ErrorLevel = "error";
-
-    public static DoctorFinding FromCondition(HealthCondition c) =>
-        new(c.Check, c.Level, c.Text, c.Advice) { Code = c.Code };
-
-    public static HealthCondition ToCondition(DoctorFinding f) =>
-        new(f.Code, f.Level == ErrorLevel ? HealthSeverity.Error : HealthSeverity.Warning, f.Text, f.Advice)
-        {
-            Check = f.Check,
-        };
-
-    public static DoctorFinding Passed(string check, string text) => new(check, Ok, text, "") { Code = check };
-
-    /// <summary>Creates a finding for a potential problem.</summary>
-    public static DoctorFinding Warning(string check, string text, string advice) =>
-        new(check, WarningLevel, text, advice) { Code = check };
-
-    public static DoctorFinding Error(string check, string text, string advice) =>
-        new(check, ErrorLevel, text, advice) { Code = check };
 }

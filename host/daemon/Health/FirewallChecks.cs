@@ -15,7 +15,7 @@ internal static class FirewallChecks
 
     /// <param name="listRuleset">Returns the output of <c>nft --json list ruleset</c>, or null if it fails.</param>
     /// <param name="machine">The source of the routing table, or null for this machine.</param>
-    public static async Task<IReadOnlyList<DoctorFinding>> Run(
+    public static async Task<IReadOnlyList<HealthCondition>> Run(
         HostView view,
         Func<Task<string?>> listRuleset,
         MachineFiles? machine = null
@@ -28,7 +28,7 @@ internal static class FirewallChecks
         if (networks.Count == 0)
             return [];
         if (await listRuleset() is not { } json || TryParse(json) is not { } ruleset)
-            return [Finding.Passed(Check, "not checked: 'nft --json list ruleset' is not installed or failed")];
+            return [CheckResult.Passed(Check, "not checked: 'nft --json list ruleset' is not installed or failed")];
         var findings = networks
             .SelectMany(n =>
                 Evaluate(n.Spec!, n.Parent!.Name, ruleset)
@@ -37,13 +37,17 @@ internal static class FirewallChecks
             .ToList();
         return findings.Count > 0
             ? findings
-            : [Finding.Passed(Check, "no nftables chain drops connections to L3S networks by default")];
+            : [CheckResult.Passed(Check, "no nftables chain drops connections to L3S networks by default")];
     }
 
     public static Task<string?> ListRuleset() =>
         Task.Run(() => NftProgram.Run("nft list", ["--json", "list", "ruleset"]) is (var json, null) ? json : null);
 
-    private static IEnumerable<DoctorFinding> Evaluate(NetworkSpec network, LinkName parent, FirewallRuleset ruleset) =>
+    private static IEnumerable<HealthCondition> Evaluate(
+        NetworkSpec network,
+        LinkName parent,
+        FirewallRuleset ruleset
+    ) =>
         from subnet in network.Subnets
         from drop in ruleset.FindDroppingChains(subnet.Prefix, parent, isPublished: network.HasNat)
         let onlyPublished = network.HasNat && drop.Hook == "input"
@@ -53,13 +57,13 @@ internal static class FirewallChecks
             : WarnOfDroppedSubnet(network, subnet.Prefix, drop.Chain, advice);
 
     /// <summary>Suggests a narrow rule, because accepting the whole subnet would also open unpublished ports.</summary>
-    private static DoctorFinding WarnOfDroppedPorts(
+    private static HealthCondition WarnOfDroppedPorts(
         NetworkSpec network,
         Prefix subnet,
         FirewallChain chain,
         string advice
     ) =>
-        Finding.Warning(
+        CheckResult.Warning(
             Check,
             $"the host's firewall ({chain}) also applies to NAT network {network.Name}. It drops connections from "
                 + $"other machines to published ports in {subnet} by default",
@@ -67,13 +71,13 @@ internal static class FirewallChecks
                 + "their addresses."
         );
 
-    private static DoctorFinding WarnOfDroppedSubnet(
+    private static HealthCondition WarnOfDroppedSubnet(
         NetworkSpec network,
         Prefix subnet,
         FirewallChain chain,
         string advice
     ) =>
-        Finding.Warning(
+        CheckResult.Warning(
             Check,
             $"the host's firewall ({chain}) also applies to L3S network {network.Name}. It drops connections from "
                 + $"other machines to {subnet} by default",
@@ -81,7 +85,7 @@ internal static class FirewallChecks
         );
 
     /// <summary>Checks the forward chains, which translated traffic passes if it does not use the parent.</summary>
-    private static IEnumerable<DoctorFinding> EvaluateForwarding(
+    private static IEnumerable<HealthCondition> EvaluateForwarding(
         NetworkSpec network,
         LinkName parent,
         FirewallRuleset ruleset,
@@ -97,7 +101,7 @@ internal static class FirewallChecks
             isForwarded: true,
             isPublished: true
         )
-        select Finding.Warning(
+        select CheckResult.Warning(
             Check,
             $"the host's firewall ({drop.Chain}) drops traffic from {uplink} to {subnet.Prefix} in NAT network "
                 + $"{network.Name}. The host must forward it, because the parent is {parent}",

@@ -1,6 +1,7 @@
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Health;
@@ -10,17 +11,17 @@ internal static class HealthChecks
 {
     private static readonly MachineFiles Files = new("/");
 
-    /// <returns>All findings, including the checks that passed.</returns>
-    public static IReadOnlyList<DoctorFinding> RefreshDisk(DaemonContext facts) =>
-        Record(facts.Node.Context.ReadModels, HealthCodes.Disk, () => CheckDisk(facts.Settings));
+    /// <returns>All results, including the checks that passed.</returns>
+    public static IReadOnlyList<HealthCondition> RefreshDisk(DaemonContext daemon) =>
+        Record(daemon.Node.Context.ReadModels, HealthCodes.Disk, () => CheckDisk(daemon.Settings));
 
     /// <inheritdoc cref="RefreshDisk"/>
-    public static IReadOnlyList<DoctorFinding> RefreshMachine(DaemonContext facts)
+    public static IReadOnlyList<HealthCondition> RefreshMachine(DaemonContext daemon)
     {
-        var models = facts.Node.Context.ReadModels;
+        var models = daemon.Node.Context.ReadModels;
         return
         [
-            .. Record(models, "machine", () => CheckMachine(facts.Settings, models.View.Current)),
+            .. Record(models, "machine", () => CheckMachine(daemon.Settings, models.View.Current)),
             .. Record(models, "links", () => CheckWorkingParents(models)),
             .. Record(models, "members", () =>
                 [
@@ -33,19 +34,48 @@ internal static class HealthChecks
     }
 
     /// <inheritdoc cref="RefreshDisk"/>
-    public static async Task<IReadOnlyList<DoctorFinding>> RefreshDatabase(DaemonContext facts)
+    public static Task<IReadOnlyList<HealthCondition>> RefreshDatabase(DaemonContext daemon) =>
+        RecordAsync(daemon.Node.Context.ReadModels, HealthCodes.Database, async () =>
+        {
+            var results = await ClusterChecks.CheckDatabase(daemon.Settings);
+            daemon.DatabaseUnreachableSince = results.Any(r => r.IsError)
+                ? daemon.DatabaseUnreachableSince ?? DateTimeOffset.UtcNow
+                : null;
+            return results;
+        });
+
+    /// <summary>Probes the kernel's features. Returns true if none is missing.</summary>
+    public static async Task<bool> RefreshKernel(DaemonContext daemon, Func<KernelFeatures> probe)
     {
-        var findings = await ClusterChecks.CheckDatabase(facts.Settings);
-        facts.DatabaseUnreachableSince = findings.All(f => f.Level == Finding.Ok)
-            ? null
-            : facts.DatabaseUnreachableSince ?? DateTimeOffset.UtcNow;
-        return Record(facts.Node.Context.ReadModels, HealthCodes.Database, () => findings);
+        var models = daemon.Node.Context.ReadModels;
+        await RecordAsync(models, HealthCodes.Kernel, async () =>
+        {
+            var features = await Task.Run(probe);
+            return
+            [
+                .. features.Problems.Select(p => CheckResult.Error(HealthCodes.Kernel, p, "")),
+                .. CheckPacketSocket(features),
+            ];
+        });
+        return models.Reported.Get(HealthCodes.Kernel).IsEmpty;
     }
 
-    public static IEnumerable<DoctorFinding> CheckDisk(DaemonSettings settings) =>
+    public static IEnumerable<HealthCondition> CheckPacketSocket(KernelFeatures features)
+    {
+        if (features.PacketSocketFailure is not { } cause)
+            yield break;
+        yield return HealthCondition.Error(
+            HealthCodes.AddressProbeFailed,
+            $"the address probe cannot run ({cause}), so this host cannot take over blocks from other hosts "
+                + "or check addresses on the LAN",
+            "Grant ipvland CAP_NET_RAW, add AF_PACKET to RestrictAddressFamilies in its systemd unit, and restart it."
+        );
+    }
+
+    public static IEnumerable<HealthCondition> CheckDisk(DaemonSettings settings) =>
         MachineChecks.CheckDisk(settings.Data, new DriveInfo(settings.Data).AvailableFreeSpace);
 
-    public static IEnumerable<DoctorFinding> CheckMachine(DaemonSettings settings, HostView view) =>
+    public static IEnumerable<HealthCondition> CheckMachine(DaemonSettings settings, HostView view) =>
         [
             .. MachineChecks.CheckKernelLimits(Files),
             .. MachineChecks.CheckFileSystem(Files, settings.Data),
@@ -60,34 +90,65 @@ internal static class HealthChecks
             .. ClusterChecks.CheckListeners(settings, DateTime.Now),
         ];
 
-    /// <summary>Describes a check that threw an exception. It must not count as passed.</summary>
-    public static HealthCondition CreateFailureCondition(string check, Exception cause) =>
-        HealthCondition.Error(
+    private static IReadOnlyList<HealthCondition> Record(
+        ReadModels models,
+        string source,
+        Func<IEnumerable<HealthCondition>> check
+    )
+    {
+        try
+        {
+            return Report(models, source, [.. check()]);
+        }
+        catch (Exception e)
+        {
+            return ReportFailure(models, source, e);
+        }
+    }
+
+    private static async Task<IReadOnlyList<HealthCondition>> RecordAsync(
+        ReadModels models,
+        string source,
+        Func<Task<IReadOnlyList<HealthCondition>>> check
+    )
+    {
+        try
+        {
+            return Report(models, source, await check());
+        }
+        catch (Exception e)
+        {
+            return ReportFailure(models, source, e);
+        }
+    }
+
+    private static IReadOnlyList<HealthCondition> Report(
+        ReadModels models,
+        string source,
+        IReadOnlyList<HealthCondition> results
+    )
+    {
+        models.Reported.Set(source, [.. results.Where(r => r.Severity != HealthSeverity.Ok)]);
+        return results;
+    }
+
+    /// <summary>Reports a check that threw an exception. It must not count as passed.</summary>
+    private static IReadOnlyList<HealthCondition> ReportFailure(ReadModels models, string check, Exception cause)
+    {
+        var failure = HealthCondition.Error(
             HealthCodes.CheckFailed,
             $"the {check} check cannot run: {cause.Message}",
             "Fix the cause, then run 'ipvlanctl doctor' to repeat the check."
         );
-
-    private static List<DoctorFinding> Record(ReadModels models, string source, Func<IEnumerable<DoctorFinding>> check)
-    {
-        try
-        {
-            var findings = check().ToList();
-            models.Reported.Set(source, [.. findings.Where(f => f.Level != Finding.Ok).Select(Finding.ToCondition)]);
-            return findings;
-        }
-        catch (Exception e)
-        {
-            models.Reported.Set(source, [CreateFailureCondition(source, e)]);
-            return [];
-        }
+        models.Reported.Set(check, [failure]);
+        return [];
     }
 
     /// <summary>
     /// Checks the networks' parent interfaces that were up in the last kernel scan. Skips networks that already have a
     /// reported problem.
     /// </summary>
-    private static IEnumerable<DoctorFinding> CheckWorkingParents(ReadModels models)
+    private static IEnumerable<HealthCondition> CheckWorkingParents(ReadModels models)
     {
         var (view, report) = (models.View.Current, models.Kernel.Current);
         var reported = report.Problems.Where(p => p.Endpoint is null).SelectMany(p => p.Networks).ToHashSet();
@@ -97,4 +158,20 @@ internal static class HealthChecks
         );
         return LinkChecks.Check(networks.Select(n => n.Value), report.Observed, Files);
     }
+}
+
+/// <summary>Creates the results of the daemon's checks, whose code is the name of the check.</summary>
+internal static class CheckResult
+{
+    public static HealthCondition Passed(string check, string text) => Create(HealthSeverity.Ok, check, text, "");
+
+    public static HealthCondition Warning(string check, string text, string advice) =>
+        Create(HealthSeverity.Warning, check, text, advice);
+
+    public static HealthCondition Error(string check, string text, string advice) =>
+        Create(HealthSeverity.Error, check, text, advice);
+
+    /// <summary>The advice identifies the problem, because the text often includes a measurement.</summary>
+    private static HealthCondition Create(HealthSeverity severity, string check, string text, string advice) =>
+        new(check, severity, text, advice) { Check = check, Identity = advice.Length > 0 ? advice : text };
 }

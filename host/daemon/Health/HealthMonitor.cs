@@ -1,70 +1,81 @@
 using IpvlanActors.Daemon.Http;
+using IpvlanActors.Daemon.Services;
+using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Daemon.Health;
 
-/// <summary>Periodically runs the health checks of the disk, the journal, the database and the machine.</summary>
-internal static class HealthMonitor
+/// <summary>Periodically checks the disk, the journal, the kernel, the database and the machine.</summary>
+internal sealed class HealthMonitor(DaemonContext daemon, Func<KernelFeatures> probeKernel)
 {
-    private static readonly TimeSpan DefaultInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
     /// <summary>While nothing is wrong and nothing changes, the more expensive checks run once a minute.</summary>
     private const int IntervalsPerFullCheck = 12;
 
-    public static async Task Run(DaemonContext facts, CancellationToken stoppingToken, TimeSpan? interval = null)
-    {
-        var models = facts.Node.Context.ReadModels;
-        using var journal = SqliteDatabase.Open(facts.Settings.JournalPath);
-        journal.Written += OnWritten;
-        object[] previous = [];
-        for (var tick = 0L; !stoppingToken.IsCancellationRequested; tick++)
-        {
-            var isFull = tick % IntervalsPerFullCheck == 0;
-            object[] inputs = [facts.Settings, models.Kernel.Current, models.View.Current.Networks];
-            HealthChecks.RefreshDisk(facts);
-            if (isFull || !inputs.SequenceEqual(previous, ReferenceEqualityComparer.Instance))
-                HealthChecks.RefreshMachine(facts);
-            previous = inputs;
-            await journal
-                .ProbeAfterFailure()
-                .WaitAsync(stoppingToken)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            ReportJournal(models, journal);
-            if (isFull || IsDatabaseSuspect(models))
-                await CheckDatabase(facts, stoppingToken);
-            await Task.Delay(interval ?? DefaultInterval, stoppingToken)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
+    private long _tick;
+    private object[] _previousInputs = [];
 
-        journal.Written -= OnWritten;
+    private ReadModels Models => daemon.Node.Context.ReadModels;
+
+    private bool IsDatabaseSuspect =>
+        Models.Registration.Current is { IsPending: true } or { IsRegistryAvailable: false }
+        || !Models.Reported.Get(HealthCodes.Database).IsEmpty;
+
+    public void Start(ServiceRunner services, TimeSpan? interval = null)
+    {
+        var journal = services.Own(SqliteDatabase.Open(daemon.Settings.JournalPath));
+        journal.Written += OnWritten;
+        services.OnShutdown(() => journal.Written -= OnWritten);
+        services.Start(new("the revocation list check", WatchRevocationList));
+        services.Start(
+            new("the health check", stop => Task.Run(() => Check(journal, stop), stop))
+            {
+                Interval = interval ?? Interval,
+            }
+        );
 
         void OnWritten()
         {
             if (journal.WriteFailure is not null)
-                ReportJournal(models, journal);
+                ReportJournal(journal);
         }
     }
 
-    private static bool IsDatabaseSuspect(ReadModels models) =>
-        models.Registration.Current is { IsPending: true } or { IsRegistryAvailable: false }
-        || !models.Reported.Get(HealthCodes.Database).IsEmpty;
-
-    private static async Task CheckDatabase(DaemonContext facts, CancellationToken stoppingToken)
+    /// <summary>Reports a condition while the host rejects remote callers for lack of the revocation list.</summary>
+    public async Task WatchRevocationList(CancellationToken stop)
     {
-        try
-        {
-            await HealthChecks.RefreshDatabase(facts).WaitAsync(stoppingToken);
-        }
-        catch (Exception e)
-        {
-            if (!stoppingToken.IsCancellationRequested)
-                facts.Report(HealthCodes.Database, [HealthChecks.CreateFailureCondition(HealthCodes.Database, e)]);
-        }
+        const string Code = HealthCodes.RevocationListMissing;
+        if (daemon.Settings is { ApiTcp: null, Tls: null })
+            return;
+        if (await Models.RevocationList.Wait(RemoteAccess.ListTimeout, stop) || stop.IsCancellationRequested)
+            return;
+        Models.Reported.Set(Code, [HealthCondition.Error(Code, RemoteAccess.NoRevocationList)]);
+        if (await Models.RevocationList.Wait(Timeout.InfiniteTimeSpan, stop))
+            Models.Reported.Set(Code, []);
     }
 
-    private static void ReportJournal(ReadModels models, SqliteDatabase journal) =>
-        models.Reported.Set(
+    private async Task Check(SqliteDatabase journal, CancellationToken stop)
+    {
+        var (isFirst, isFull) = (_tick == 0, _tick++ % IntervalsPerFullCheck == 0);
+        object[] inputs = [daemon.Settings, Models.Kernel.Current, Models.View.Current.Networks];
+        HealthChecks.RefreshDisk(daemon);
+        if (isFull || !inputs.SequenceEqual(_previousInputs, ReferenceEqualityComparer.Instance))
+            HealthChecks.RefreshMachine(daemon);
+        _previousInputs = inputs;
+
+        // Report a missing kernel feature before the first join. Probe again, because a module may be installed later.
+        if (isFirst || (isFull && !Models.Reported.Get(HealthCodes.Kernel).IsEmpty))
+            await HealthChecks.RefreshKernel(daemon, probeKernel).WaitAsync(stop);
+        await journal.ProbeAfterFailure().WaitAsync(stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        ReportJournal(journal);
+        if (isFull || IsDatabaseSuspect)
+            await HealthChecks.RefreshDatabase(daemon).WaitAsync(stop);
+    }
+
+    private void ReportJournal(SqliteDatabase journal) =>
+        Models.Reported.Set(
             HealthCodes.JournalUnwritable,
             journal.WriteFailure is { } cause ? [CreateUnwritableCondition(journal.Path, cause)] : []
         );

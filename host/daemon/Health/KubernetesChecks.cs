@@ -8,11 +8,11 @@ internal static class KubernetesChecks
     /// <summary>The kubelet directory, as seen from the host and from a pod in the host's PID namespace.</summary>
     private static readonly string[] KubeletDirectories = ["/var/lib/kubelet", "/proc/1/root/var/lib/kubelet"];
 
-    public static IEnumerable<DoctorFinding> Check(MachineFiles machine, HostView view)
+    public static IEnumerable<HealthCondition> Check(MachineFiles machine, HostView view)
     {
         if (view.Networks.IsEmpty || !KubeletDirectories.Any(machine.Exists))
             yield break;
-        yield return Finding.Warning(
+        yield return CheckResult.Warning(
             "kubernetes",
             "this is a Kubernetes node, but NetworkPolicy is not enforced on ipvland networks because ipvlan traffic "
                 + "bypasses the host's firewall",

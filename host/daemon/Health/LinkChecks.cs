@@ -22,7 +22,7 @@ internal static class LinkChecks
             : scan;
 
     /// <param name="findObstacles">See <see cref="IKernel.FindObstacles"/>. Null checks only the host's links.</param>
-    public static IEnumerable<DoctorFinding> Check(
+    public static IEnumerable<HealthCondition> Check(
         HostView view,
         ObservedKernel kernel,
         MachineFiles machine,
@@ -34,7 +34,7 @@ internal static class LinkChecks
         return Check(view.Networks.Values, kernel, machine, obstacles?.ToDictionary(o => o.Parent));
     }
 
-    public static IEnumerable<DoctorFinding> Check(
+    public static IEnumerable<HealthCondition> Check(
         IEnumerable<HostNetworkState> attached,
         ObservedKernel kernel,
         MachineFiles machine,
@@ -58,21 +58,21 @@ internal static class LinkChecks
                     .. CheckParent(link, networks, kernel, machine),
                     .. CheckOverlaps(link, networks, kernel),
                 ]
-                : new List<DoctorFinding>
+                : new List<HealthCondition>
                 {
-                    Finding.Error(
+                    CheckResult.Error(
                         "parent",
                         $"parent {parent.Key} of {FormatNames(networks)} does not exist",
                         "Create the link or reconnect the device. Routes and endpoints are restored automatically."
                     ),
                 };
-            var passed = Finding.Passed("parent", $"{parent.Key} is up, with no conflicting links");
+            var passed = CheckResult.Passed("parent", $"{parent.Key} is up, with no conflicting links");
             foreach (var finding in findings.DefaultIfEmpty(passed))
                 yield return finding;
         }
     }
 
-    private static IEnumerable<DoctorFinding> CheckUsable(
+    private static IEnumerable<HealthCondition> CheckUsable(
         ParentObstacle? obstacle,
         IReadOnlyList<HostNetworkState> networks
     ) =>
@@ -80,14 +80,14 @@ internal static class LinkChecks
             ? []
             :
             [
-                Finding.Error(
+                CheckResult.Error(
                     "parent",
                     $"parent {obstacle.Parent} of {FormatNames(networks)} {obstacle.Cause}",
                     obstacle.Fix
                 ),
             ];
 
-    private static IEnumerable<DoctorFinding> CheckParent(
+    private static IEnumerable<HealthCondition> CheckParent(
         ObservedLink link,
         IReadOnlyList<HostNetworkState> networks,
         ObservedKernel kernel,
@@ -96,7 +96,7 @@ internal static class LinkChecks
     {
         if (!link.Up)
         {
-            yield return Finding.Error(
+            yield return CheckResult.Error(
                 "parent",
                 $"parent {link.Name} of {FormatNames(networks)} is down: the kernel has removed its routes",
                 $"Run 'ip link set {link.Name} up'. The routes are restored automatically."
@@ -104,7 +104,7 @@ internal static class LinkChecks
         }
         else if (!link.Running)
         {
-            yield return Finding.Error(
+            yield return CheckResult.Error(
                 "parent",
                 $"parent {link.Name} of {FormatNames(networks)} has no carrier",
                 "Check the cable and the switch port or peer device."
@@ -117,7 +117,7 @@ internal static class LinkChecks
             )
         )
         {
-            yield return Finding.Warning(
+            yield return CheckResult.Warning(
                 "parent",
                 $"{other.Name} is another program's ipvlan link on {link.Name}. Creating a link in a different mode "
                     + "silently changes the mode of all links on that parent",
@@ -127,7 +127,7 @@ internal static class LinkChecks
 
         foreach (var network in networks.Where(n => n.Spec!.Settings.Mtu > link.Mtu))
         {
-            yield return Finding.Error(
+            yield return CheckResult.Error(
                 "mtu",
                 $"network {network.Spec!.Name} has MTU {network.Spec.Settings.Mtu}, but its parent {link.Name} has MTU "
                     + $"{link.Mtu}, so larger packets are dropped",
@@ -168,7 +168,7 @@ internal static class LinkChecks
     /// parent's routes. Without a match it treats the destination as on-link, and ARP fails. The columns of
     /// /proc/net/route are link, destination, gateway, flags, three counters and mask.
     /// </summary>
-    private static IEnumerable<DoctorFinding> CheckDefaultRoute(
+    private static IEnumerable<HealthCondition> CheckDefaultRoute(
         LinkName parent,
         IReadOnlyList<HostNetworkState> routed,
         MachineFiles machine
@@ -184,7 +184,7 @@ internal static class LinkChecks
             .ToList();
         if (routed.Count > 0 && defaultLinks.Count > 0 && !defaultLinks.Contains(parent.Value))
         {
-            yield return Finding.Warning(
+            yield return CheckResult.Warning(
                 "default-route",
                 $"this host's IPv4 default route uses {defaultLinks[0]}, not {parent}, so containers in "
                     + $"{FormatNames(routed)} can only reach IPv4 destinations that have a route on {parent}",
@@ -198,7 +198,7 @@ internal static class LinkChecks
     /// <summary>
     /// Finds network subnets that overlap a host address, which may have changed after the network was set up here.
     /// </summary>
-    private static IEnumerable<DoctorFinding> CheckOverlaps(
+    private static IEnumerable<HealthCondition> CheckOverlaps(
         ObservedLink parent,
         IReadOnlyList<HostNetworkState> networks,
         ObservedKernel kernel
@@ -217,7 +217,7 @@ internal static class LinkChecks
                     && network.Spec!.Subnets.FirstOrDefault(s => s.Prefix.Overlaps(address.Prefix)) is { } subnet
                 )
                 {
-                    yield return Finding.Error(
+                    yield return CheckResult.Error(
                         "overlap",
                         $"subnet {subnet.Prefix} of network {network.Spec.Name} overlaps {address.Prefix} on "
                             + $"{link.Name}, so one of them is unreachable",

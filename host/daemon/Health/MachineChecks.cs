@@ -45,21 +45,21 @@ internal static class MachineChecks
     ];
 
     /// <param name="free">The free space in bytes.</param>
-    public static IEnumerable<DoctorFinding> CheckDisk(string data, long free)
+    public static IEnumerable<HealthCondition> CheckDisk(string data, long free)
     {
         yield return free < MinFreeBytes
-            ? Finding.Error(
+            ? CheckResult.Error(
                 "disk",
                 $"{data} has {free >> 20} MiB left",
                 "Free some disk space. When the disk is full, journal writes fail and all changes are rejected."
             )
-            : Finding.Passed("disk", $"{data} has {free >> 20} MiB left");
+            : CheckResult.Passed("disk", $"{data} has {free >> 20} MiB left");
     }
 
     /// <summary>
     /// Checks the data directory's file system. /proc/mounts lists device, mount point, type and options.
     /// </summary>
-    public static IEnumerable<DoctorFinding> CheckFileSystem(MachineFiles machine, string data)
+    public static IEnumerable<HealthCondition> CheckFileSystem(MachineFiles machine, string data)
     {
         var mount = machine
             .ReadLines("/proc/mounts")
@@ -71,7 +71,7 @@ internal static class MachineChecks
             yield break;
         if (VolatileFileSystems.Contains(type))
         {
-            yield return Finding.Error(
+            yield return CheckResult.Error(
                 "journal",
                 $"{data} is on a {type} at {mountPoint}, so the journal and the host's identity are lost on reboot",
                 "Set ipvland.data to a directory on persistent storage."
@@ -79,7 +79,7 @@ internal static class MachineChecks
         }
         else if (RemoteFileSystems.Contains(type))
         {
-            yield return Finding.Warning(
+            yield return CheckResult.Warning(
                 "journal",
                 $"{data} is on {type} at {mountPoint}, where file locks and fsync are less reliable than on a local "
                     + "disk",
@@ -88,14 +88,14 @@ internal static class MachineChecks
         }
         else
         {
-            yield return Finding.Passed("journal", $"{data} is on {type}");
+            yield return CheckResult.Passed("journal", $"{data} is on {type}");
         }
     }
 
     /// <summary>
     /// Checks for systemd-networkd and NetworkManager, which remove configuration they did not create.
     /// </summary>
-    public static IEnumerable<DoctorFinding> CheckNetworkManagers(MachineFiles machine)
+    public static IEnumerable<HealthCondition> CheckNetworkManagers(MachineFiles machine)
     {
         const string Conf = "/etc/systemd/networkd.conf";
         if (machine.Exists("/run/systemd/netif/state"))
@@ -110,8 +110,8 @@ internal static class MachineChecks
                             or "ManageForeignRoutes=false"
                 );
             yield return isConfigured
-                ? Finding.Passed("systemd-networkd", "systemd-networkd is configured to keep foreign routes")
-                : Finding.Warning(
+                ? CheckResult.Passed("systemd-networkd", "systemd-networkd is configured to keep foreign routes")
+                : CheckResult.Warning(
                     "systemd-networkd",
                     "systemd-networkd deletes ipvland's routes when it restarts. They are restored within a second",
                     $"Set ManageForeignRoutes=no under [Network] in {Conf}."
@@ -125,8 +125,8 @@ internal static class MachineChecks
                 .SelectMany(machine.ReadLines)
                 .Any(l => l.Contains("unmanaged-devices", StringComparison.Ordinal));
             yield return isConfigured
-                ? Finding.Passed("NetworkManager", "NetworkManager has unmanaged-devices configured")
-                : Finding.Warning(
+                ? CheckResult.Passed("NetworkManager", "NetworkManager has unmanaged-devices configured")
+                : CheckResult.Warning(
                     "NetworkManager",
                     "NetworkManager manages all new links, including ipvland's",
                     "Set unmanaged-devices=interface-name:di-*;driver:ipvlan under [keyfile] in "
@@ -138,11 +138,11 @@ internal static class MachineChecks
     /// <summary>
     /// Checks clock synchronization, which affects certificate validity and journal timestamps but not cluster logic.
     /// </summary>
-    public static IEnumerable<DoctorFinding> CheckClock(MachineFiles machine)
+    public static IEnumerable<HealthCondition> CheckClock(MachineFiles machine)
     {
         if (!machine.Exists("/run/systemd/timesync") || machine.Exists("/run/systemd/timesync/synchronized"))
             yield break;
-        yield return Finding.Warning(
+        yield return CheckResult.Warning(
             "clock",
             "systemd-timesyncd has not synchronized this host's clock yet",
             "Run 'timedatectl timesync-status' for details. A large clock error makes certificates appear expired or "
@@ -151,7 +151,7 @@ internal static class MachineChecks
     }
 
     /// <summary>Checks the kernel's version, and for tables that are too small for many containers.</summary>
-    public static IEnumerable<DoctorFinding> CheckKernelLimits(MachineFiles machine)
+    public static IEnumerable<HealthCondition> CheckKernelLimits(MachineFiles machine)
     {
         foreach (var finding in CheckNeighbourTable(machine, "IPv4", "arp_cache", "ipv4"))
             yield return finding;
@@ -161,7 +161,7 @@ internal static class MachineChecks
         var release = machine.ReadFirstLine("/proc/sys/kernel/osrelease") ?? "";
         if (IsBefore(release, 4, 20))
         {
-            yield return Finding.Warning(
+            yield return CheckResult.Warning(
                 "kernel-version",
                 $"Linux {release} is older than 4.20, the oldest supported version",
                 "Upgrade the kernel. ipvland needs ipvlan flags (4.15) and filtered netlink dumps (4.20), unless the "
@@ -174,7 +174,7 @@ internal static class MachineChecks
             && IsBefore(release, 6, 3)
         )
         {
-            yield return Finding.Warning(
+            yield return CheckResult.Warning(
                 "ipv6-routes",
                 $"Linux {release} is limited to {max} IPv6 routes, including those that the kernel creates",
                 $"Run 'sysctl net.ipv6.route.max_size={FormatNumber(MinIpv6RouteLimit * 8)}', or upgrade to Linux 6.3 "
@@ -187,7 +187,7 @@ internal static class MachineChecks
     /// Checks the neighbour table, which all containers share. The statistics have one hexadecimal row per CPU, with
     /// the total entries first and that CPU's overflows last (since Linux 3.19).
     /// </summary>
-    private static IEnumerable<DoctorFinding> CheckNeighbourTable(
+    private static IEnumerable<HealthCondition> CheckNeighbourTable(
         MachineFiles machine,
         string family,
         string file,
@@ -207,7 +207,7 @@ internal static class MachineChecks
         var hasOverflowed = overflows > 0 && limit <= DefaultNeighbourLimit; // A raised limit means it was fixed.
         if (entries * 2 <= limit && !hasOverflowed)
             yield break;
-        yield return Finding.Warning(
+        yield return CheckResult.Warning(
             "neighbours",
             $"{entries} of {limit} {family} neighbour entries are in use, and the table has overflowed {overflows} "
                 + "times since boot. When it is full, the kernel logs \"neighbour table overflow\" and drops packets",
@@ -222,7 +222,7 @@ internal static class MachineChecks
     /// Checks for strict rp_filter. It does not affect ipvlan on the host, where packets bypass the host's stack.
     /// Inside a container it uses the container's routes, and only one of several networks has the default route.
     /// </summary>
-    public static IEnumerable<DoctorFinding> CheckReversePathFilter(MachineFiles machine, HostView view)
+    public static IEnumerable<HealthCondition> CheckReversePathFilter(MachineFiles machine, HostView view)
     {
         const int Strict = 1;
         var scope = Scopes.FirstOrDefault(s => machine.ReadNumber($"/proc/sys/net/ipv4/conf/{s}/rp_filter") == Strict);
@@ -239,7 +239,7 @@ internal static class MachineChecks
             && multihomed.Count > 0
         )
         {
-            yield return Finding.Warning(
+            yield return CheckResult.Warning(
                 "rp_filter",
                 $"new containers inherit net.ipv4.conf.{scope}.rp_filter = 1. Containers in several networks "
                     + $"({string.Join(", ", multihomed.Take(3))}{(multihomed.Count > 3 ? ", ..." : "")}) then drop "
@@ -251,7 +251,7 @@ internal static class MachineChecks
     }
 
     /// <summary>Warns on cloud providers whose networks drop traffic for addresses they did not assign.</summary>
-    public static IEnumerable<DoctorFinding> CheckCloud(MachineFiles machine, HostView view)
+    public static IEnumerable<HealthCondition> CheckCloud(MachineFiles machine, HostView view)
     {
         var vendor = machine.ReadFirstLine("/sys/class/dmi/id/sys_vendor") ?? "";
         var cloud = CloudVendors.FirstOrDefault(c => vendor.StartsWith(c, StringComparison.Ordinal));
@@ -265,7 +265,7 @@ internal static class MachineChecks
             yield break;
         }
 
-        yield return Finding.Warning(
+        yield return CheckResult.Warning(
             "cloud",
             $"this machine's cloud provider ({cloud}) drops traffic for addresses that it did not assign",
             "Register the container subnets with the provider. For l2, add secondary or alias addresses. For l3, add "
@@ -273,7 +273,7 @@ internal static class MachineChecks
         );
     }
 
-    internal static IEnumerable<DoctorFinding> CheckIpv6(MachineFiles machine, LinkName link, bool isRequired)
+    internal static IEnumerable<HealthCondition> CheckIpv6(MachineFiles machine, LinkName link, bool isRequired)
     {
         if (!isRequired)
             yield break;
@@ -281,7 +281,7 @@ internal static class MachineChecks
         {
             if (machine.ReadNumber($"/proc/sys/net/ipv6/conf/{scope}/disable_ipv6") == 1)
             {
-                yield return Finding.Error(
+                yield return CheckResult.Error(
                     "ipv6",
                     $"IPv6 is disabled on {link} (net.ipv6.conf.{scope}.disable_ipv6 = 1), but a network on that link "
                         + "has an IPv6 subnet",

@@ -11,7 +11,7 @@ internal static class NatChecks
     /// Warns if the default route is not on a NAT network's parent and forwarding is off. Replies then arrive on
     /// another link, where ipvlan does not receive them.
     /// </summary>
-    public static IEnumerable<DoctorFinding> CheckForwarding(MachineFiles machine, HostView view) =>
+    public static IEnumerable<HealthCondition> CheckForwarding(MachineFiles machine, HostView view) =>
         from network in view.Networks.Values
         where network is { Spec.HasNat: true, Parent: not null }
         from family in network.Spec!.Subnets.Select(s => s.Prefix.Family).Distinct()
@@ -23,7 +23,7 @@ internal static class NatChecks
         let keepRouters = family == IpFamily.V6 && machine.ReadNumber($"/proc/sys/{acceptRa}") == 1
             ? $"{acceptRa}=2 "
             : ""
-        select Finding.Warning(
+        select CheckResult.Warning(
             "nat",
             $"containers in network {network.Spec!.Name} receive no {family.Name()} replies from outside: the default "
                 + $"route uses {links[0]}, not the parent {network.Parent!.Name}, and forwarding is off",
@@ -39,12 +39,12 @@ internal static class NatChecks
     /// <summary>
     /// Warns of ports on an address that the host lacks. A join accepts them, because the address may appear later.
     /// </summary>
-    public static IEnumerable<DoctorFinding> CheckHostAddresses(HostView view, ObservedKernel kernel) =>
+    public static IEnumerable<HealthCondition> CheckHostAddresses(HostView view, ObservedKernel kernel) =>
         from endpoint in GetPublishers(view)
         from port in endpoint.Spec.Published!.All.DistinctBy(p => p.HostAddress)
         where port.HostAddress is { IsUnspecified: false, IsLoopback: false }
         where !kernel.Addresses.Any(a => a.Address.Address == port.HostAddress)
-        select Finding.Warning(
+        select CheckResult.Warning(
             "nat",
             $"{PortRules.DescribeOwner(endpoint)} publishes {port}, but this host does not have the address "
                 + $"{port.HostAddress}",
@@ -56,7 +56,7 @@ internal static class NatChecks
     /// Warns of a host port with two owners. This can happen if a join times out and then completes after another
     /// join has taken its port. The older endpoint's rule comes first, so that endpoint receives the connections.
     /// </summary>
-    public static IEnumerable<DoctorFinding> CheckConflicts(HostView view)
+    public static IEnumerable<HealthCondition> CheckConflicts(HostView view)
     {
         var publishers = GetPublishers(view);
         return from item in publishers.Index()
@@ -64,7 +64,7 @@ internal static class NatChecks
             let older = publishers.Take(item.Index)
             let conflict = PortRules.FindConflict(endpoint.Spec.Published!, endpoint.Sandbox!.Path, older)
             where conflict is not null
-            select Finding.Warning(
+            select CheckResult.Warning(
                 "nat",
                 $"{PortRules.DescribeOwner(endpoint)} {conflict.Text.TrimEnd('.')}",
                 "Until then, only the older endpoint receives connections on that port."

@@ -50,18 +50,18 @@ internal static class PathChecks
         return [.. hops.Concat(members).OfType<PathProbeTarget>().DistinctBy(e => (e.Address, e.Link))];
     }
 
-    public static async Task<IReadOnlyList<DoctorFinding>> Run(IReadOnlyList<PathProbeTarget> targets)
+    public static async Task<IReadOnlyList<HealthCondition>> Run(IReadOnlyList<PathProbeTarget> targets)
     {
         var results = await Task.WhenAll(targets.Select(async end => (end, await MeasureMtu(end))));
         return [.. Evaluate(results)];
     }
 
     /// <param name="results">The largest packet echoed by each target, or 0 if none was.</param>
-    public static IEnumerable<DoctorFinding> Evaluate(IReadOnlyCollection<(PathProbeTarget End, int Largest)> results)
+    public static IEnumerable<HealthCondition> Evaluate(IReadOnlyCollection<(PathProbeTarget End, int Largest)> results)
     {
         foreach (var (end, largest) in results.Where(r => r.Largest > 0 && r.Largest < r.End.Mtu))
         {
-            yield return Finding.Error(
+            yield return CheckResult.Error(
                 "path-mtu",
                 $"{end.Link} has MTU {end.Mtu}, but the largest packet that reached {end.Host} ({end.Address}) was "
                     + $"{largest} bytes. Larger packets are dropped",
@@ -72,7 +72,7 @@ internal static class PathChecks
 
         foreach (var link in results.Where(r => r.Largest >= r.End.Mtu).GroupBy(r => (r.End.Link, r.End.Mtu)))
         {
-            yield return Finding.Passed(
+            yield return CheckResult.Passed(
                 "path-mtu",
                 $"packets of {link.Key.Mtu} bytes reach {string.Join(", ", link.Select(r => r.End.Host).Distinct())} "
                     + $"over {link.Key.Link}"
@@ -81,7 +81,7 @@ internal static class PathChecks
 
         foreach (var (end, _) in results.Where(r => r.Largest == 0))
         {
-            yield return Finding.Warning(
+            yield return CheckResult.Warning(
                 "path-mtu",
                 $"{end.Host} ({end.Address}) does not respond to ping, so the path MTU of {end.Mtu} cannot be verified",
                 "If that host is up, allow ICMP echo between the hosts to test the path."

@@ -19,7 +19,7 @@ internal static class PodmanChecks
     private static readonly string[] PluginDirectories = ["/usr/lib/netavark", "/usr/local/lib/netavark"];
 
     /// <param name="host">This machine's host name.</param>
-    public static IEnumerable<DoctorFinding> Check(MachineFiles machine, HostView view, string host)
+    public static IEnumerable<HealthCondition> Check(MachineFiles machine, HostView view, string host)
     {
         var names = view
             .Networks.Values.Where(n => n.Spec?.Labels.GetValueOrDefault(CreatorLabel) == host)
@@ -27,7 +27,7 @@ internal static class PodmanChecks
             .Where(name => !machine.Exists($"{NetworksDirectory}/{name}.json"));
         foreach (var name in names)
         {
-            yield return Finding.Warning(
+            yield return CheckResult.Warning(
                 "podman",
                 $"network {name} was created by Podman on this host, but no longer exists in Podman",
                 $"If nothing else uses it, run 'ipvlanctl network rm {name}'."
@@ -43,7 +43,7 @@ internal static class PodmanChecks
             select (spec.Name, label);
         foreach (var (name, label) in leftovers)
         {
-            yield return Finding.Warning(
+            yield return CheckResult.Warning(
                 "podman",
                 $"network {name} is kept for Podman's network {label[userPrefix.Length..]}, which no longer exists",
                 $"Run 'ipvlanctl network update --label-rm {label} {name}'."
@@ -52,7 +52,7 @@ internal static class PodmanChecks
 
         foreach (var file in GetConfigFiles(machine).Where(f => OmitsPluginDirectory(machine.ReadLines(f))))
         {
-            yield return Finding.Warning(
+            yield return CheckResult.Warning(
                 "podman",
                 $"{Setting} in {file} omits ipvland's directory, so Podman cannot find the plugin",
                 $"Add \"{PluginDirectories[0]}\" to the list, or \"{PluginDirectories[1]}\" if ipvland was installed "
@@ -65,10 +65,10 @@ internal static class PodmanChecks
     /// Repeats the plugin's warning about isolated networks, which Podman shows only at debug level. It is not a health
     /// condition, because the isolation may be intended.
     /// </summary>
-    public static IEnumerable<DoctorFinding> CheckIsolation(HostView view, string host) =>
+    public static IEnumerable<HealthCondition> CheckIsolation(HostView view, string host) =>
         from spec in view.Networks.Values.Select(n => n.Spec).OfType<NetworkSpec>()
         where spec.IsIsolated && spec.Labels.GetValueOrDefault(CreatorLabel) == host
-        select Finding.Warning(
+        select CheckResult.Warning(
             "podman",
             $"Podman's network {spec.Name} is isolated from the LAN, because it has no parent or is internal. With "
                 + "Podman's own ipvlan driver it would not be",

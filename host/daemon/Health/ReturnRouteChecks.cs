@@ -25,7 +25,7 @@ internal static class ReturnRouteChecks
     /// <summary>An unanswered probe takes 2.3 s, and four run concurrently.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
 
-    public static async Task<IReadOnlyList<DoctorFinding>> Run(NodeContext node, MachineFiles machine)
+    public static async Task<IReadOnlyList<HealthCondition>> Run(NodeContext node, MachineFiles machine)
     {
         var targets = GetTargets(node.View.Current, machine);
         var isOnlyHost = node.ReadModels.Catalogue.Current.Hosts.Count <= 1;
@@ -45,7 +45,7 @@ internal static class ReturnRouteChecks
         if (targets.Count <= MaxProbes)
             return findings;
         var skipped = $"not checked from network {targets[MaxProbes].Network.Name} on: the limit is {MaxProbes} probes";
-        return [.. findings, Finding.Passed(Check, skipped)];
+        return [.. findings, CheckResult.Passed(Check, skipped)];
     }
 
     /// <summary>Selects one running container for each network and family that has a router on its parent.</summary>
@@ -73,7 +73,7 @@ internal static class ReturnRouteChecks
     }
 
     /// <param name="isOnlyHost">Whether one route for the whole subnet can replace a route per block.</param>
-    public static DoctorFinding Evaluate(RouterProbeTarget target, EndFacts facts, bool isOnlyHost)
+    public static HealthCondition Evaluate(RouterProbeTarget target, EndFacts facts, bool isOnlyHost)
     {
         var (network, (_, address, router)) = (target.Network.Name, target.End);
         if (facts.Probe is not { Sent: > 0 } probe)
@@ -82,10 +82,10 @@ internal static class ReturnRouteChecks
 
         // Only in L3S mode do incoming packets pass the host's firewall. In L3 mode, the container dropped the reply.
         if (probe.RoundTrip is not null || (hasReplyArrived && facts.Mode != IpvlanMode.L3S))
-            return Finding.Passed(Check, $"router {router} has a route back to {address} in network {network}");
+            return CheckResult.Passed(Check, $"router {router} has a route back to {address} in network {network}");
         if (hasReplyArrived)
         {
-            return Finding.Warning(
+            return CheckResult.Warning(
                 FirewallChecks.Check,
                 $"replies from router {router} arrive at this host, but do not reach {address} in L3S network "
                     + network,
@@ -96,7 +96,7 @@ internal static class ReturnRouteChecks
 
         if (facts is { Seen: Sightings.None, HostRoute: { Discards: false, IsResolved: not false } })
         {
-            return Finding.Warning(
+            return CheckResult.Warning(
                 FirewallChecks.Check,
                 $"pings from {address} in network {network} to router {router} do not leave this host",
                 "Allow the network's subnets in the host's output and postrouting rules ('nft list ruleset', "
@@ -114,7 +114,7 @@ internal static class ReturnRouteChecks
         var destination = (isOnlyHost ? target.Network.FindSubnet(address)?.Prefix : facts.Block)
             ?? Prefix.Single(address);
         var nextHop = facts.HostAddress?.ToString() ?? $"this host's address on {facts.ParentName}";
-        return Finding.Warning(
+        return CheckResult.Warning(
             Check,
             $"router {router} replies to this host, but not to {address}. It probably has no route back to network "
                 + $"{network}, so containers cannot reach machines outside the cluster",
@@ -128,6 +128,6 @@ internal static class ReturnRouteChecks
     private static bool NeedsReturnRoute(NetworkSpec spec) =>
         spec is { IsRouted: true, WantsDefaultRoute: true, HasNat: false };
 
-    private static DoctorFinding NotChecked(RouterProbeTarget target, string reason) =>
-        Finding.Passed(Check, $"not checked for network {target.Network.Name}: {reason}");
+    private static HealthCondition NotChecked(RouterProbeTarget target, string reason) =>
+        CheckResult.Passed(Check, $"not checked for network {target.Network.Name}: {reason}");
 }

@@ -19,7 +19,7 @@ internal static class TunnelChecks
     /// <summary>The maximum number of peers to test. A local fault shows with any peer.</summary>
     private const int MaxPeers = 32;
 
-    public static async Task<IReadOnlyList<DoctorFinding>> Run(Fabric fabric, ReadModels models)
+    public static async Task<IReadOnlyList<HealthCondition>> Run(Fabric fabric, ReadModels models)
     {
         var peers = GetPeers(models);
         if (fabric.LocalVtep is not { } self || peers.Length == 0)
@@ -27,11 +27,11 @@ internal static class TunnelChecks
 
         // A peer accepts tunnelled packets only from hosts that it has a route to.
         if (models.Routes.Current.Own.Count == 0)
-            return [Finding.Passed(Check, "no tunnel was tested, because this host has no L3 or L3S endpoint")];
+            return [CheckResult.Passed(Check, "no tunnel was tested, because this host has no L3 or L3S endpoint")];
         if (!TunnelInnerAddress.IsAssigned(self))
         {
             var text = $"no tunnel was tested: {Ownership.TunnelBridge} has no IPv6 address here";
-            return [Finding.Warning(Check, text, "Enable IPv6 on that link to test the tunnels.")];
+            return [CheckResult.Warning(Check, text, "Enable IPv6 on that link to test the tunnels.")];
         }
 
         Random.Shared.Shuffle(peers);
@@ -47,7 +47,7 @@ internal static class TunnelChecks
 
     /// <summary>Tests whether each parent link passes packets for the peers to the tunnel.</summary>
     /// <returns>The findings, and the peers that the containers on some parent cannot reach.</returns>
-    private static async Task<(List<DoctorFinding> Findings, HashSet<Ip> Blocked)> CheckParents(
+    private static async Task<(List<HealthCondition> Findings, HashSet<Ip> Blocked)> CheckParents(
         TunnelEndpoint self,
         List<TunnelPeer> peers,
         IEnumerable<Hop> hops,
@@ -77,8 +77,8 @@ internal static class TunnelChecks
         }
     }
 
-    private static DoctorFinding CreateBlockedError(LinkName parent, string peers) =>
-        Finding.Error(
+    private static HealthCondition CreateBlockedError(LinkName parent, string peers) =>
+        CheckResult.Error(
             Check,
             $"packets from containers on {parent} do not enter the tunnel to {peers}",
             $"Run 'tc filter show dev {parent} egress'. A filter before pref 216 must not pass, drop or redirect "
@@ -86,8 +86,8 @@ internal static class TunnelChecks
                 + "filters are missing, 'ipvlanctl status' shows why."
         );
 
-    private static DoctorFinding CreateUntestedWarning(string cause) =>
-        Finding.Warning(
+    private static HealthCondition CreateUntestedWarning(string cause) =>
+        CheckResult.Warning(
             Check,
             $"the path from containers into the tunnels was not tested: {cause}",
             "Run 'ipvlanctl trace' between containers in different racks to test it."
@@ -95,7 +95,7 @@ internal static class TunnelChecks
 
     /// <param name="peerCount">The total number of peers, including untested ones.</param>
     /// <param name="link">The link through which this host reaches its peers.</param>
-    public static IEnumerable<DoctorFinding> Evaluate(
+    public static IEnumerable<HealthCondition> Evaluate(
         IReadOnlyCollection<(TunnelPeer Peer, TunnelProbeResult Carries)> results,
         int peerCount,
         TunnelEndpoint self,
@@ -108,7 +108,7 @@ internal static class TunnelChecks
             var name = $"{peer.Name} ({peer.Address})";
             if (result == TunnelProbeResult.SmallPackets)
             {
-                yield return Finding.Error(
+                yield return CheckResult.Error(
                     Check,
                     $"the tunnel to {name} drops or corrupts full-size TCP packets, although small packets and pings "
                         + "pass",
@@ -118,7 +118,7 @@ internal static class TunnelChecks
             }
             else if (result == TunnelProbeResult.PingsOnly)
             {
-                yield return Finding.Error(
+                yield return CheckResult.Error(
                     Check,
                     $"pings pass through the tunnel to {name}, but TCP connections fail",
                     $"Allow incoming TCP port {self.Port} on {Ownership.TunnelBridge} in the firewall of {peer.Name} "
@@ -128,7 +128,7 @@ internal static class TunnelChecks
             }
             else if (result == TunnelProbeResult.Nothing)
             {
-                yield return Finding.Error(
+                yield return CheckResult.Error(
                     Check,
                     $"no response through the tunnel to {name}",
                     $"Allow UDP port {self.Port} in both directions between {self.Address} and {peer.Address}, on both "
@@ -142,7 +142,7 @@ internal static class TunnelChecks
             yield break;
         var names = string.Join(", ", healthy.Order(StringComparer.Ordinal));
         var suffix = peerCount > results.Count ? $"; {results.Count} of {peerCount} tunnels were tested" : "";
-        yield return Finding.Passed(Check, $"TCP packets of full size pass through the tunnel to {names}{suffix}");
+        yield return CheckResult.Passed(Check, $"TCP packets of full size pass through the tunnel to {names}{suffix}");
     }
 
     /// <summary>Returns the reachable tunnel peers. The cluster checks report unreachable ones.</summary>

@@ -35,15 +35,7 @@ internal sealed class DaemonContext(Node node, DaemonSettings settings, long sta
 
     public double ReadySeconds { get; } = Stopwatch.GetElapsedTime(startedTicks).TotalSeconds;
 
-    /// <summary>Replaces the health conditions of one source, and logs the changes.</summary>
-    public void Report(string source, ImmutableArray<HealthCondition> conditions)
-    {
-        var reported = node.Context.ReadModels.Reported;
-        var previous = reported.Get(source);
-        reported.Set(source, conditions);
-        foreach (var resolved in previous.Except(conditions))
-            node.System.Log.Info("resolved: {Text}", resolved.Text);
-        foreach (var added in conditions.Except(previous))
-            node.System.Log.Error("{Text}", added.Message);
-    }
+    /// <inheritdoc cref="ReportedConditions.Set"/>
+    public void Report(string source, ImmutableArray<HealthCondition> conditions) =>
+        node.Context.ReadModels.Reported.Set(source, conditions);
 }

@@ -8,7 +8,7 @@ namespace IpvlanActors.Daemon.Machine;
 /// Answers local containers' neighbour solicitations for the host's own IPv6 addresses. It has a socket only while
 /// there is a <see cref="HostNeighbour"/>.
 /// </summary>
-internal sealed class HostNeighbourResponder : IAsyncDisposable
+internal sealed class HostNeighbourResponder(ReadModels models, ILoggingAdapter log)
 {
     private const int Icmp6Filter = 1;
     private const int MaxMessageBytes = 1280;
@@ -16,38 +16,21 @@ internal sealed class HostNeighbourResponder : IAsyncDisposable
     /// <summary>Receivers discard neighbour discovery messages with any other hop limit (RFC 4861).</summary>
     private const short HopLimit = 255;
 
-    private readonly ReadModels _models;
-    private readonly ILoggingAdapter _log;
-    private readonly CancellationTokenSource _stop = new();
-    private readonly Task _running;
     private string _lastError = "";
 
-    public HostNeighbourResponder(ReadModels models, ILoggingAdapter log)
-    {
-        (_models, _log) = (models, log);
-        _running = Run(_stop.Token);
-    }
-
-    public async ValueTask DisposeAsync()
-    {
-        await _stop.CancelAsync();
-        await _running;
-        _stop.Dispose();
-    }
-
     /// <summary>Reopens the socket when the addresses change, or at the next kernel report after a failure.</summary>
-    private async Task Run(CancellationToken stop)
+    public async Task Run(CancellationToken stop)
     {
         while (!stop.IsCancellationRequested)
         {
             using var session = CancellationTokenSource.CreateLinkedTokenSource(stop);
-            var change = _models.Kernel.NextChange;
+            var change = models.Kernel.NextChange;
             var neighbours = FindNeighbours();
             var serving = neighbours.Count > 0 ? Serve(neighbours, session.Token) : Task.CompletedTask;
             do
             {
                 await change.WaitAsync(stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                change = _models.Kernel.NextChange;
+                change = models.Kernel.NextChange;
             } while (!stop.IsCancellationRequested && !serving.IsCompleted && neighbours.SetEquals(FindNeighbours()));
 
             await session.CancelAsync();
@@ -55,7 +38,7 @@ internal sealed class HostNeighbourResponder : IAsyncDisposable
         }
     }
 
-    private HashSet<HostNeighbour> FindNeighbours() => [.. HostNeighbour.FindAll(_models.Kernel.Current.Observed)];
+    private HashSet<HostNeighbour> FindNeighbours() => [.. HostNeighbour.FindAll(models.Kernel.Current.Observed)];
 
     private async Task Serve(HashSet<HostNeighbour> neighbours, CancellationToken stop)
     {
@@ -82,7 +65,7 @@ internal sealed class HostNeighbourResponder : IAsyncDisposable
         catch (SocketException e)
         {
             if (Interlocked.Exchange(ref _lastError, e.Message) != e.Message)
-                _log.Warning("host_access: containers cannot resolve this host's IPv6 addresses: {Cause}", e.Message);
+                log.Warning("host_access: containers cannot resolve this host's IPv6 addresses: {Cause}", e.Message);
         }
     }
 
@@ -96,7 +79,7 @@ internal sealed class HostNeighbourResponder : IAsyncDisposable
         socket.Bind(new IPEndPoint(IPAddress.IPv6Any, 0));
         foreach (var (group, link) in neighbours.Select(n => (n.Group, n.LinkIndex)).Distinct())
         {
-            var membership = new IPv6MulticastOption(IPAddress.Parse(group.ToString()), link);
+            var membership = new IPv6MulticastOption(group.ToIPAddress(), link);
             socket.SetSocketOption(SocketOptionLevel.IPv6, SocketOptionName.AddMembership, membership);
         }
     }
@@ -108,7 +91,7 @@ internal sealed class HostNeighbourResponder : IAsyncDisposable
         foreach (var neighbour in neighbours)
         {
             if (
-                _models.View.Current.Networks.GetValueOrDefault(neighbour.Network)?.FindHolder(source) is null
+                models.View.Current.Networks.GetValueOrDefault(neighbour.Network)?.FindHolder(source) is null
                 || neighbour.CreateAdvertisement(message) is not { } advertisement
             )
             {
@@ -122,7 +105,7 @@ internal sealed class HostNeighbourResponder : IAsyncDisposable
             catch (SocketException e)
             {
                 // The route to a new container may not exist yet. The container repeats its solicitation.
-                _log.Debug("failed to send a neighbour advertisement to {Address}: {Cause}", source, e.Message);
+                log.Debug("failed to send a neighbour advertisement to {Address}: {Cause}", source, e.Message);
             }
         }
     }

@@ -3,8 +3,8 @@ using System.Text;
 using System.Text.Json.Nodes;
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Runtime;
 using Xunit;
-
 using CniEnvironment = cni::IpvlanActors.Cni.CniEnvironment;
 using NetavarkPlugin = cni::IpvlanActors.Cni.Netavark.NetavarkPlugin;
 
@@ -243,7 +243,7 @@ public sealed partial class PodmanTests : IAsyncLifetime
         Assert.Contains("Run Podman with sudo", Error(result), StringComparison.Ordinal);
     }
 
-    private IEnumerable<DoctorFinding> Findings() =>
+    private IEnumerable<HealthCondition> Findings() =>
         PodmanChecks.Check(new MachineFiles(_cni.PluginDirectory), _cni.Node.View, Environment.MachineName);
 
     private static string Error(CniRunResult result)

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.State;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
@@ -20,7 +21,7 @@ public sealed class DoctorClusterTests : DoctorTestBase
         var copy = new ClusterMember(HostB, "10.0.0.9:4053", "Up", true, false, false, OlderDuplicate: "10.0.0.2:4053");
         models.Cluster.Current = models.Cluster.Current with { Members = models.Cluster.Current.Members.Add(copy) };
         AssertFinding(
-            Doctor.CheckNode(models).Where(f => f.Text.Contains("copied", StringComparison.Ordinal)),
+            NodeHealth.Evaluate(models).Where(f => f.Text.Contains("copied", StringComparison.Ordinal)),
             "node",
             "error",
             "10.0.0.9:4053",
@@ -36,7 +37,7 @@ public sealed class DoctorClusterTests : DoctorTestBase
         var closed = FreePort.Next();
         var findings = await ClusterChecks.CheckSeeds([listener.LocalEndpoint.ToString()!, $"127.0.0.1:{closed}"]);
         AssertFinding(findings, "seeds", "warning", $"127.0.0.1:{closed}", "firewall");
-        Assert.Single(findings, f => f.Level == Finding.Ok);
+        Assert.Single(findings, f => f.Level == "ok");
     }
 
     [Fact]
@@ -67,7 +68,7 @@ public sealed class DoctorClusterTests : DoctorTestBase
     {
         var settings = Settings() with { Tls = Certificates() };
         var now = DateTime.Now;
-        Assert.Equal(Finding.Ok, Assert.Single(ClusterChecks.CheckListeners(settings, now)).Level);
+        Assert.Equal("ok", Assert.Single(ClusterChecks.CheckListeners(settings, now)).Level);
         AssertFinding(ClusterChecks.CheckListeners(settings, now.AddDays(80)), "tls", "warning", "--renew");
         File.SetUnixFileMode(settings.Tls!.Key, UnixFileMode.UserRead | UnixFileMode.OtherRead);
         AssertFinding(ClusterChecks.CheckListeners(settings, now), "tls", "warning", "chmod 600");

@@ -1,5 +1,6 @@
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Runtime;
 using IpvlanActors.Tests.Unit.Routes;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
@@ -207,7 +208,7 @@ public sealed class DoctorFirewallTests : DoctorTestBase
     public async Task Ruleset_is_not_read_without_an_L3S_network() =>
         Assert.Empty(await FirewallChecks.Run(Scene.View, () => throw new InvalidOperationException()));
 
-    private Task<IReadOnlyList<DoctorFinding>> Check(string? ruleset, string option = "ipvlan_mode=l3s") =>
+    private Task<IReadOnlyList<HealthCondition>> Check(string? ruleset, string option = "ipvlan_mode=l3s") =>
         FirewallChecks.Run(
             new RouteScene($"parent=eth0 {option}").View,
             () => Task.FromResult(ruleset?.Replace('\'', '"')),

@@ -2,6 +2,7 @@ using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Health.Probes;
 using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Runtime;
 using IpvlanActors.Tests.Unit.Routes;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
@@ -43,7 +44,7 @@ public sealed class DoctorLinkTests : DoctorTestBase
     public void Tunnel_packet_loss_is_reported_with_a_fix()
     {
         var peer = new TunnelPeer("h3", I("10.2.0.3"));
-        IEnumerable<DoctorFinding> Evaluate(TunnelProbeResult result) =>
+        IEnumerable<HealthCondition> Evaluate(TunnelProbeResult result) =>
             TunnelChecks.Evaluate([(peer, result)], 40, new(I("10.1.0.1"), 4055), "eth0");
         AssertFinding(
             Evaluate(TunnelProbeResult.Everything),

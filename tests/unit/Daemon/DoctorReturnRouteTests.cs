@@ -5,6 +5,7 @@ using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Domain.Tracing;
+using IpvlanActors.Runtime;
 using IpvlanActors.Tests.Unit.Routes;
 using IpvlanActors.Tests.Unit.Tracing;
 using Xunit;
@@ -71,7 +72,7 @@ public sealed class DoctorReturnRouteTests : DoctorTestBase
         AssertFinding(Evaluate(Unanswered with { Probe = null }), "return-route", "ok", "cannot send");
     }
 
-    private DoctorFinding[] Evaluate(EndFacts facts, bool isOnlyHost = false) =>
+    private HealthCondition[] Evaluate(EndFacts facts, bool isOnlyHost = false) =>
         [
             ReturnRouteChecks.Evaluate(
                 new(Scene.Spec, new(Endpoint(1), I("10.1.0.2"), I("10.0.0.254"))),

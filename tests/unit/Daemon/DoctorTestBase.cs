@@ -4,6 +4,7 @@ using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Daemon.Security;
+using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.State;
 using IpvlanActors.Tests.Unit.Routes;
 using Xunit;
@@ -30,7 +31,7 @@ public abstract class DoctorTestBase : IDisposable
         GC.SuppressFinalize(this);
     }
 
-    protected IEnumerable<DoctorFinding> CheckLinks() =>
+    protected IEnumerable<HealthCondition> CheckLinks() =>
         LinkChecks.Check(Scene.View, Scene.Kernel.Observe([]), Machine);
 
     /// <summary>Builds a cluster of this host, the registry host h2 on the same link, and h3 on another link.</summary>
@@ -83,7 +84,7 @@ public abstract class DoctorTestBase : IDisposable
     }
 
     protected static void AssertFinding(
-        IEnumerable<DoctorFinding> findings,
+        IEnumerable<HealthCondition> findings,
         string check,
         string level,
         params string[] fragments

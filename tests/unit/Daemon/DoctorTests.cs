@@ -2,6 +2,7 @@ using IpvlanActors.Daemon.Cli;
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Runtime;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Daemon;
@@ -15,7 +16,7 @@ public sealed class DoctorTests : DoctorTestBase
         WriteFile("/proc/mounts", "/dev/vda1 / ext4 rw 0 0");
         WriteFile("/proc/net/stat/arp_cache", ArpHeader, ArpLine(entries: 7, overflows: 0));
         WriteFile("/proc/sys/net/ipv4/neigh/default/gc_thresh3", "1024");
-        IEnumerable<DoctorFinding> findings =
+        IEnumerable<HealthCondition> findings =
         [
             .. MachineChecks.CheckKernelLimits(Machine),
             .. MachineChecks.CheckFileSystem(Machine, "/var/lib/ipvland"),
@@ -24,7 +25,7 @@ public sealed class DoctorTests : DoctorTestBase
             .. MachineChecks.CheckCloud(Machine, Scene.View),
             .. CheckLinks(),
         ];
-        Assert.All(findings, f => Assert.Equal((Finding.Ok, ""), (f.Level, f.Advice)));
+        Assert.All(findings, f => Assert.Equal(("ok", ""), (f.Level, f.Advice)));
         Assert.Equal(["journal", "parent"], findings.Select(f => f.Check));
     }
 
@@ -76,7 +77,7 @@ public sealed class DoctorTests : DoctorTestBase
             "ManageForeignRoutes=no"
         );
         WriteFile("/etc/systemd/networkd.conf.d/90-ipvland.conf", "[Network]", "ManageForeignRoutes = no");
-        Assert.Equal(Finding.Ok, Assert.Single(MachineChecks.CheckNetworkManagers(Machine)).Level);
+        Assert.Equal("ok", Assert.Single(MachineChecks.CheckNetworkManagers(Machine)).Level);
     }
 
     [Fact]
@@ -89,7 +90,7 @@ public sealed class DoctorTests : DoctorTestBase
             "[keyfile]",
             "unmanaged-devices=interface-name:di-*;driver:ipvlan"
         );
-        Assert.Equal(Finding.Ok, Assert.Single(MachineChecks.CheckNetworkManagers(Machine)).Level);
+        Assert.Equal("ok", Assert.Single(MachineChecks.CheckNetworkManagers(Machine)).Level);
     }
 
     [Fact]
@@ -198,13 +199,10 @@ public sealed class DoctorTests : DoctorTestBase
     public async Task Doctor_reports_startup_problems_without_a_running_node()
     {
         File.WriteAllText(Root + "/journal.db", "no journal at all, and longer than a header would have to be");
-        AssertFinding(
-            (await Doctor.RunOfflineChecks(Settings())).Findings.Where(f => f.Level == "error"),
-            "journal",
-            "error",
-            "journal.db cannot be read",
-            "journal verify"
-        );
+        var report = await Doctor.RunOfflineChecks(Settings());
+        var journal = Assert.Single(report.Findings, f => f is { Check: "journal", Level: "error" });
+        Assert.Contains("journal.db cannot be read", journal.Text, StringComparison.Ordinal);
+        Assert.Contains("journal verify", journal.Advice, StringComparison.Ordinal);
 
         File.WriteAllText(Root + "/wrong.conf", "ipvland.cluster.port = 70000");
         using var output = new StringWriter();
@@ -215,7 +213,7 @@ public sealed class DoctorTests : DoctorTestBase
     [Fact]
     public void Warnings_alone_leave_the_report_healthy()
     {
-        Assert.True(Doctor.CreateReport([Finding.Passed("a", ""), Finding.Warning("b", "", "")]).Healthy);
-        Assert.False(Doctor.CreateReport([Finding.Passed("a", ""), Finding.Error("b", "", "")]).Healthy);
+        Assert.True(Doctor.CreateReport([CheckResult.Passed("a", ""), CheckResult.Warning("b", "", "")]).Healthy);
+        Assert.False(Doctor.CreateReport([CheckResult.Passed("a", ""), CheckResult.Error("b", "", "")]).Healthy);
     }
 }

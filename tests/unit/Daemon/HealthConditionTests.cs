@@ -4,10 +4,12 @@ using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Daemon.Services;
 using IpvlanActors.Daemon.Telemetry;
 using IpvlanActors.Daemon.Web;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.State;
@@ -52,36 +54,31 @@ public sealed class HealthConditionTests : IAsyncLifetime
     public async Task Full_journal_shows_in_status_doctor_metrics_and_readyz_until_it_is_writable()
     {
         const string Code = HealthCodes.JournalUnwritable;
-        using var stop = new CancellationTokenSource();
         using var journal = SqliteDatabase.Open(_host.Journal);
         using var telemetry = new NodeTelemetry(_daemon, enableScraping: true);
         await using var web = await WebServer.Start(_daemon, telemetry);
         using var http = new HttpClient { BaseAddress = new($"http://{_daemon.Settings.Web}") };
-        var monitor = HealthMonitor.Run(_daemon, stop.Token, TimeSpan.FromMilliseconds(20));
-        try
-        {
-            await Execute("PRAGMA max_page_count = 1");
-            await Assert.ThrowsAsync<SqliteException>(() => Execute("CREATE TABLE large AS SELECT zeroblob(99999)"));
-            await Eventually.True(() => Codes.Contains(Code), "the failure is reported");
-            await Execute("DELETE FROM snapshot WHERE 0");
+        await using var services = new ServiceRunner(_daemon.Node);
+        new HealthMonitor(_daemon, () => new(true, true, true, [])).Start(services, TimeSpan.FromMilliseconds(20));
 
-            var status = await http.GetFromJsonAsync("/v1/status", ContractJson.Default.NodeStatus);
-            var condition = Assert.Single(status!.Conditions, c => c is { Code: Code, Severity: "error" });
-            Assert.Contains($"{condition.Text}. {condition.Advice}", status.Problems);
-            Assert.Contains(Doctor.CheckNode(Models), f => f is { Code: Code, Level: "error" });
-            Assert.Contains(condition, StateItems.GetNode(_node.Context).Conditions);
-            Assert.Matches($"ipvland_health_conditions{{.*\"{Code}\".*}} 1", await http.GetStringAsync("/metrics"));
-            using var ready = await http.GetAsync("/readyz");
-            Assert.Contains(condition.Text, await ready.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        await Execute("PRAGMA max_page_count = 1");
+        await Assert.ThrowsAsync<SqliteException>(() => Execute("CREATE TABLE large AS SELECT zeroblob(99999)"));
+        await Eventually.True(() => Codes.Contains(Code), "the failure is reported");
+        await Execute("DELETE FROM snapshot WHERE 0");
 
-            await Execute("PRAGMA max_page_count = 100000");
-            await Eventually.True(() => !Codes.Contains(Code), "the condition clears without a command");
-        }
-        finally
-        {
-            await stop.CancelAsync();
-            await monitor;
-        }
+        var status = await http.GetFromJsonAsync("/v1/status", ContractJson.Default.NodeStatus);
+        var condition = Assert.Single(status!.Conditions, c => c is { Code: Code, Severity: "error" });
+        Assert.Contains($"{condition.Text}. {condition.Advice}", status.Problems);
+        Assert.Contains(Doctor.CreateReport([.. NodeHealth.Evaluate(Models)]).Findings, f =>
+            f is { Code: Code, Level: "error" }
+        );
+        Assert.Contains(condition, StateItems.GetNode(_node.Context).Conditions);
+        Assert.Matches($"ipvland_health_conditions{{.*\"{Code}\".*}} 1", await http.GetStringAsync("/metrics"));
+        using var ready = await http.GetAsync("/readyz");
+        Assert.Contains(condition.Text, await ready.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+
+        await Execute("PRAGMA max_page_count = 100000");
+        await Eventually.True(() => !Codes.Contains(Code), "the condition clears without a command");
 
         Task Execute(string sql) => journal.File.Write(new(null, 1, 0, c => c.Scalar(sql), CancellationToken.None));
     }
@@ -124,12 +121,28 @@ public sealed class HealthConditionTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Missing_kernel_feature_is_reported_until_it_becomes_available()
+    {
+        const string Problem = "no ipvlan: modprobe ipvlan";
+        var features = new KernelFeatures(false, true, true, [Problem]);
+        await using var services = new ServiceRunner(_daemon.Node);
+        new HealthMonitor(_daemon, () => Volatile.Read(ref features)).Start(services, TimeSpan.FromMilliseconds(10));
+        await Eventually.True(() => NodeProblems.List(Models).Count(p => p == Problem) == 1, "it is reported");
+
+        Volatile.Write(ref features, new(true, true, true, []));
+
+        await Eventually.True(() => !Codes.Contains(HealthCodes.Kernel), "the condition clears");
+    }
+
+    [Fact]
     public async Task Doctor_reports_an_error_when_packet_sockets_are_not_permitted()
     {
-        await KernelFeatureMonitor.Refresh(_daemon, () =>
+        await HealthChecks.RefreshKernel(_daemon, () =>
             new(true, true, true, []) { PacketSocketFailure = "not permitted" }
         );
-        Assert.Contains(Doctor.CheckNode(Models), f => f is { Code: HealthCodes.AddressProbeFailed, Level: "error" });
+        Assert.Contains(Doctor.CreateReport([.. NodeHealth.Evaluate(Models)]).Findings, f =>
+            f is { Code: HealthCodes.AddressProbeFailed, Level: "error" }
+        );
     }
 
     [Fact]

@@ -4,6 +4,7 @@ using IpvlanActors.Daemon.Cli;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Logging;
+using IpvlanActors.Daemon.Services;
 using IpvlanActors.Daemon.Telemetry;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
@@ -123,7 +124,8 @@ public sealed class ReloadTests : IAsyncLifetime
     [Fact]
     public async Task Renewed_certificate_is_used_for_new_connections()
     {
-        await using var api = await TcpApi.Open(_daemon);
+        await using var services = new ServiceRunner(_daemon.Node);
+        var api = await TcpApi.Open(_daemon, services);
         var uri = new Uri(api!.App!.Urls.Single());
         var before = await GetServerThumbprint(uri);
         Assert.Equal(before, await GetServerThumbprint(uri));

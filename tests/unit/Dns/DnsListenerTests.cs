@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
-using System.Threading.Channels;
 using Akka.Event;
+using IpvlanActors.Daemon.Services;
 using IpvlanActors.Daemon.Services.Dns;
 using IpvlanActors.Runtime;
+using IpvlanActors.Tests.Unit.Runtime;
 using IpvlanActors.Tests.Unit.Support;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
@@ -74,18 +75,16 @@ public sealed class DnsListenerTests : IDisposable
     [Fact]
     public async Task Port_in_use_is_reported_until_a_retry_succeeds()
     {
-        var reports = Channel.CreateUnbounded<ImmutableArray<HealthCondition>>();
+        var reported = _zone.Models.Reported;
         using var occupant = new UdpClient(_address);
-        await using var service = new DnsService(
-            _zone.Models,
-            new([I("127.0.0.1")], _address.Port, 0),
-            NoLogger.Instance,
-            c => reports.Writer.TryWrite(c)
+        await using var services = new ServiceRunner(reported, NoLogger.Instance, TimeProvider.System);
+        services.Start(
+            new DnsService(_zone.Models, new([I("127.0.0.1")], _address.Port, 0), NoLogger.Instance).Service
         );
-        var failure = Assert.Single(await reports.Reader.ReadAsync(_stop.Token));
-        Assert.Contains($"127.0.0.1 port {_address.Port}", failure.Text, StringComparison.Ordinal);
+        await Eventually.True(() => reported.All.Any(), "the failure is reported");
+        Assert.Contains($"127.0.0.1 port {_address.Port}", Assert.Single(reported.All).Text, StringComparison.Ordinal);
         occupant.Close();
-        Assert.Empty(await reports.Reader.ReadAsync(_stop.Token));
+        await Eventually.True(() => !reported.All.Any(), "the listener opens");
 
         using var client = await Connect();
         await client.GetStream().WriteAsync(Frame(Query(Db)), _stop.Token);

@@ -1,3 +1,4 @@
+using IpvlanActors.Daemon.Services;
 using IpvlanActors.Daemon.Services.Docker;
 using IpvlanActors.Daemon.Services.Docker.Engine;
 using IpvlanActors.Domain.Addressing;
@@ -109,8 +110,15 @@ public sealed class DockerBindingRestorerTests : DockerPluginTestBase
         return (await FakeNode.Start()).On("GET /networks", $"[{network}]").On($"GET /networks/{Id('a')}", network);
     }
 
-    private DockerReconciler StartReconciler(FakeNode engine) =>
-        new(new(Node.DaemonNode), Models, new(engine.Socket), "ipvland", new(null), null, Node.System.Log);
+    private ServiceRunner StartReconciler(FakeNode engine)
+    {
+        var services = new ServiceRunner(Node.DaemonNode);
+        var api = services.Own(new DockerApi(engine.Socket));
+        services.Start(
+            new DockerReconciler(new(Node.DaemonNode), Models, api, "ipvland", new(null), null, Node.System.Log).Service
+        );
+        return services;
+    }
 
     private async Task Remove(NetworkId id)
     {

@@ -1,3 +1,4 @@
+using IpvlanActors.Daemon.Services;
 using IpvlanActors.Daemon.Services.Docker;
 using IpvlanActors.Daemon.Services.Docker.Engine;
 using IpvlanActors.Tests.Unit.Ctl;
@@ -40,13 +41,15 @@ public sealed class DockerNameWatcherTests : DockerPluginTestBase
         };
 
         using var api = new DockerApi(dockerd.Socket);
-        await using var watcher = new DockerNameWatcher(
+        await using var services = new ServiceRunner(Node.DaemonNode);
+        var watcher = new DockerNameWatcher(
             new(Node.DaemonNode),
             Node.Context.ReadModels,
             api,
             new(Node.Context.Clock),
             Node.System.Log
         );
+        services.Start(watcher.Service);
         await Eventually.True(() => Node.View.Endpoints.Values.Any(e => e.Names.Container == "db"), "db is named");
     }
 }

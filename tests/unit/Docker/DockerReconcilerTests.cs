@@ -1,3 +1,4 @@
+using IpvlanActors.Daemon.Services;
 using IpvlanActors.Daemon.Services.Docker;
 using IpvlanActors.Daemon.Services.Docker.Engine;
 using IpvlanActors.Tests.Unit.Ctl;
@@ -16,7 +17,8 @@ public class DockerReconcilerTests
         await using var dockerd = await FakeNode.Start();
         dockerd.On("GET /networks", "[null]"); // never sent by dockerd, so it causes an unexpected error
         var (api, log) = (new DockerApi(dockerd.Socket), node.System.Log);
-        await using var reconciler = new DockerReconciler(
+        await using var services = new ServiceRunner(node.DaemonNode);
+        var reconciler = new DockerReconciler(
             new(node.DaemonNode),
             node.Context.ReadModels,
             api,
@@ -25,6 +27,7 @@ public class DockerReconcilerTests
             new(node.Context.ReadModels, api, "ipvland", log),
             log
         );
+        services.Start(reconciler.Service);
         await Eventually.True(
             () => dockerd.Requests.Count(r => r.Request == "GET /networks") > 1,
             "dockerd is polled again"

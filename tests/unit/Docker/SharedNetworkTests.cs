@@ -1,4 +1,5 @@
 using IpvlanActors.Daemon.Config;
+using IpvlanActors.Daemon.Services;
 using IpvlanActors.Daemon.Services.Docker;
 using IpvlanActors.Daemon.Services.Docker.Engine;
 using IpvlanActors.Domain.Addressing;
@@ -165,7 +166,8 @@ public sealed class SharedNetworkTests : DockerPluginTestBase
             DataDirectory = $"{root}/lib-docker",
         };
         await using var docker = await DockerIntegration.Open(settings, root);
-        docker!.Serve(Node.DaemonNode);
+        await using var services = new ServiceRunner(Node.DaemonNode);
+        docker!.Serve(Node.DaemonNode, services);
         Assert.False(Directory.Exists($"{root}/docker"));
 
         Directory.CreateDirectory($"{root}/docker");

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Http;
+using IpvlanActors.Daemon.Services;
 using IpvlanActors.Tests.Unit.Runtime;
 using Microsoft.AspNetCore.Builder;
 
@@ -14,6 +15,7 @@ internal sealed class HttpNode : IAsyncDisposable
     private readonly ApiTcp? _tcp;
     private WebApplication? _app;
     private TcpApi? _tls;
+    private ServiceRunner? _services;
 
     private HttpNode(ApiTcp? tcp) =>
         (_tcp, Http) = (
@@ -70,14 +72,15 @@ internal sealed class HttpNode : IAsyncDisposable
         };
         var daemon = new DaemonContext(Node.DaemonNode, settings, 0, DateTimeOffset.UtcNow);
         _app = await ApiServer.Start(daemon);
-        _tls = await TcpApi.Open(daemon, TimeSpan.FromMilliseconds(50));
+        _services = new(Node.DaemonNode);
+        _tls = await TcpApi.Open(daemon, _services, TimeSpan.FromMilliseconds(50));
     }
 
     /// <summary>Stops the APIs before the node, as ipvland does.</summary>
     public async Task Stop()
     {
-        if (_tls is not null)
-            await _tls.DisposeAsync();
+        if (_services is not null)
+            await _services.DisposeAsync();
         if (_app is not null)
             await _app.DisposeAsync();
         _app = null;

@@ -7,6 +7,7 @@ using IpvlanActors.Daemon.Cli;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Security;
+using IpvlanActors.Daemon.Services;
 using IpvlanActors.Tests.Unit.Clustering;
 using IpvlanActors.Tests.Unit.Runtime;
 using IpvlanActors.Tests.Unit.Support;
@@ -21,6 +22,7 @@ internal sealed class SecuredHost : IAsyncDisposable
     private readonly HostCredentials _credentials;
     private readonly OffsetClock _clock = new();
     private TcpApi? _api;
+    private ServiceRunner? _services;
 
     /// <param name="seed">The host that runs the registry, or null for this host.</param>
     public SecuredHost(int number = 1, SecuredHost? seed = null)
@@ -63,7 +65,8 @@ internal sealed class SecuredHost : IAsyncDisposable
             new([ClientAuthority])
         );
         Context = new(Host.Node, settings with { ApiTcp = tcp }, 0, DateTimeOffset.UtcNow);
-        _api = await TcpApi.Open(Context);
+        _services = new(Host.Node);
+        _api = await TcpApi.Open(Context, _services);
     }
 
     public void AdvanceClock(TimeSpan time) => _clock.WallOffset += time;
@@ -100,14 +103,14 @@ internal sealed class SecuredHost : IAsyncDisposable
 
     public async Task Stop()
     {
-        await _api!.DisposeAsync();
+        await _services!.DisposeAsync();
         await Host.Stop();
     }
 
     public async ValueTask DisposeAsync()
     {
-        if (_api is not null)
-            await _api.DisposeAsync();
+        if (_services is not null)
+            await _services.DisposeAsync();
         await Host.DisposeAsync();
     }
 }

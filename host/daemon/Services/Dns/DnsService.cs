@@ -1,5 +1,4 @@
 using IpvlanActors.Daemon.Config;
-using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Services.Dns;
@@ -8,117 +7,42 @@ namespace IpvlanActors.Daemon.Services.Dns;
 /// Runs the DNS listeners of the host and its containers. It starts no thread and ignores joins until a network has
 /// <c>dns=on</c> or ipvland.dns.bind is set.
 /// </summary>
-public sealed class DnsService : IAsyncDisposable
+public sealed class DnsService(ReadModels models, DnsSettings settings, ILoggingAdapter log)
 {
     private const int MaxListedFailures = 5;
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(2);
 
-    private readonly ReadModels _models;
-    private readonly DnsSettings _settings;
-    private readonly ILoggingAdapter _log;
-    private readonly Action<ImmutableArray<HealthCondition>> _report;
-    private readonly CancellationTokenSource _stop = new();
-    private readonly Task _running;
-    private ImmutableArray<HealthCondition> _reported = [];
+    internal DaemonService Service =>
+        new(nameof(DnsService), Run)
+        {
+            WaitUntilNeeded = settings.Addresses.IsEmpty
+                ? stop => NetworkWorker.WaitForNetwork(models, n => n.HasDns, stop)
+                : null,
+            RetryDelay = RetryInterval,
+            DescribeFailure = e =>
+                HealthCondition.Error(HealthCodes.ListenerFailed, $"the DNS server failed: {e.Message}"),
+        };
 
-    /// <param name="report">Receives the current health conditions whenever they change.</param>
-    public DnsService(
-        ReadModels models,
-        DnsSettings settings,
-        ILoggingAdapter log,
-        Action<ImmutableArray<HealthCondition>> report
-    )
+    /// <summary>Serves until it is cancelled, and completes when all sockets are closed.</summary>
+    public async Task Run(CancellationToken stop)
     {
-        (_models, _settings, _log, _report) = (models, settings, log, report);
-        _running = Run(_stop.Token);
-    }
-
-    /// <summary>Stops serving, and completes when all sockets are closed.</summary>
-    public async ValueTask DisposeAsync()
-    {
-        await _stop.CancelAsync();
-        await _running;
-        _stop.Dispose();
-    }
-
-    private async Task Run(CancellationToken stop)
-    {
-        await WaitUntilNeeded(stop);
-        if (stop.IsCancellationRequested)
-            return;
-
-        // Entering a namespace blocks, so the listeners are managed on a thread that no actor needs.
         using var wakeUp = new AutoResetEvent(false);
-        var change = _models.View.NextChange;
-        var worker = Task.Factory.StartNew(
-            () => ManageListeners(wakeUp, stop),
-            CancellationToken.None,
-            TaskCreationOptions.LongRunning,
-            TaskScheduler.Default
-        );
-        while (!stop.IsCancellationRequested)
-        {
-            await change.WaitAsync(stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            change = _models.View.NextChange;
-            wakeUp.Set();
-        }
-
-        wakeUp.Set();
-        await worker;
-    }
-
-    private async Task WaitUntilNeeded(CancellationToken stop)
-    {
-        if (!_settings.Addresses.IsEmpty || _models.View.Current.Networks.Values.Any(n => n.Spec is { HasDns: true }))
-            return;
-        for (var known = Catalogue.Empty.Networks; !stop.IsCancellationRequested; )
-        {
-            var change = _models.Catalogue.NextChange;
-            var networks = _models.Catalogue.Current.Networks;
-            if (networks.ChangedSince(known).Any(id => networks.GetValueOrDefault(id) is { Spec.HasDns: true }))
-                return;
-            known = networks;
-            await change.WaitAsync(stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
-
-    /// <summary>Restarts the listeners after an unexpected failure, such as running out of file descriptors.</summary>
-    private void ManageListeners(AutoResetEvent wakeUp, CancellationToken stop)
-    {
-        do
-        {
-            try
-            {
-                UpdateListeners(wakeUp, stop);
-            }
-            catch (Exception e)
-            {
-                Report([HealthCondition.Error(HealthCodes.ListenerFailed, $"the DNS server failed: {e.Message}")]);
-            }
-        } while (!stop.WaitHandle.WaitOne(RetryInterval));
+        await NetworkWorker.Run(models, () => UpdateListeners(wakeUp, stop), () => wakeUp.Set(), stop);
     }
 
     private void UpdateListeners(AutoResetEvent wakeUp, CancellationToken stop)
     {
-        using var server = new DnsServer(_models, _settings.RateLimit, e =>
-            _log.Error(e, "failed to answer a DNS query")
-        );
-        using var host = new HostListeners(server, _settings);
+        using var server = new DnsServer(models, settings.RateLimit, e => log.Error(e, "failed to answer a DNS query"));
+        using var host = new HostListeners(server, settings);
         using var containers = new ContainerListeners(server);
         while (!stop.IsCancellationRequested)
         {
             var hostFailures = host.Open();
-            var timeout = containers.Update(_models.View.Current);
-            Report([.. Describe(hostFailures, [.. containers.Failures])]);
+            var timeout = containers.Update(models.View.Current);
+            models.Reported.Set(nameof(DnsService), [.. Describe(hostFailures, [.. containers.Failures])]);
             wakeUp.WaitOne(hostFailures.Count > 0 && timeout == Timeout.InfiniteTimeSpan ? RetryInterval : timeout);
         }
-    }
-
-    private void Report(ImmutableArray<HealthCondition> conditions)
-    {
-        if (!conditions.SequenceEqual(_reported))
-            _report(_reported = conditions);
     }
 
     private static IEnumerable<HealthCondition> Describe(List<string> hostFailures, List<string> containerFailures)

@@ -9,7 +9,13 @@ namespace IpvlanActors.Daemon.Services.Docker;
 /// Learns the names of Docker's containers and networks, which Docker does not pass to plugins. It follows dockerd's
 /// events and inspects a container as soon as it connects, so that even one that exits immediately is named.
 /// </summary>
-internal sealed class DockerNameWatcher : IAsyncDisposable
+internal sealed class DockerNameWatcher(
+    DockerCommands commands,
+    ReadModels models,
+    DockerApi api,
+    StartingContainers starting,
+    ILoggingAdapter log
+)
 {
     private const string EventFilters =
         """{"type":["network","container"],"event":["connect","create","destroy","rename","start"]}""";
@@ -20,84 +26,58 @@ internal sealed class DockerNameWatcher : IAsyncDisposable
     private static readonly TimeSpan MinRetryDelay = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(60);
 
-    private readonly DockerCommands _commands;
-    private readonly ReadModels _models;
-    private readonly DockerApi _api;
-    private readonly StartingContainers _starting;
-    private readonly ILoggingAdapter _log;
-    private readonly CancellationTokenSource _stop = new();
-
     /// <summary>The names of Docker's networks, by Docker's ID.</summary>
     private readonly Dictionary<string, string> _networks = [];
-    private readonly Task _running;
     private volatile TaskCompletionSource _pluginCalled = new();
     private TimeSpan _retryDelay = MinRetryDelay;
     private string _lastError = "";
 
-    public DockerNameWatcher(
-        DockerCommands commands,
-        ReadModels models,
-        DockerApi api,
-        StartingContainers starting,
-        ILoggingAdapter log
-    )
-    {
-        (_commands, _models, _api, _starting, _log) = (commands, models, api, starting, log);
-        SeedNetworkNames();
-        _running = Task.Run(Run);
-    }
+    /// <summary>Times its own retries, because an early request would start a socket-activated dockerd.</summary>
+    public DaemonService Service => new("the Docker name watcher", Run);
 
     /// <summary>Reports that dockerd is running, so that a watcher without a connection retries immediately.</summary>
     public void OnPluginCalled() => _pluginCalled.TrySetResult();
 
-    public async ValueTask DisposeAsync()
-    {
-        if (_stop.IsCancellationRequested)
-            return;
-        await _stop.CancelAsync();
-        _api.Dispose(); // Aborts the requests in progress.
-        await _running;
-        _stop.Dispose();
-    }
-
     /// <summary>Restores network names from the journaled names of their containers, in case dockerd is down.</summary>
     private void SeedNetworkNames() =>
         SetNetworkNames(
-            _models.View.Current.Endpoints.Values.Where(e => e.IsHandedOver).Select(e => (e.Network, e.Names.Network))
+            models.View.Current.Endpoints.Values.Where(e => e.IsHandedOver).Select(e => (e.Network, e.Names.Network))
         );
 
-    private async Task Run()
+    private async Task Run(CancellationToken stop)
     {
-        while (!_stop.IsCancellationRequested)
+        SeedNetworkNames();
+        await using var abort = stop.Register(api.Dispose); // Aborts the requests in progress.
+        while (!stop.IsCancellationRequested)
         {
             _pluginCalled = new(TaskCreationOptions.RunContinuationsAsynchronously);
-            if (_api.HasSocket)
-                await Attempt(Follow);
+            if (api.HasSocket)
+                await Attempt(() => Follow(stop), stop);
 
             // A host that does not use Docker waits without a timer.
-            var isUsed = _models.View.Current.Networks.Values.Any(n => n.Binding is not null);
+            var isUsed = models.View.Current.Networks.Values.Any(n => n.Binding is not null);
             await _pluginCalled
-                .Task.WaitAsync(isUsed ? _retryDelay : Timeout.InfiniteTimeSpan, _stop.Token)
+                .Task.WaitAsync(isUsed ? _retryDelay : Timeout.InfiniteTimeSpan, stop)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _retryDelay = GetNextDelay(_retryDelay);
         }
     }
 
     /// <summary>Subscribes before it reads the current state, so that no change falls between the two.</summary>
-    private async Task Follow()
+    private async Task Follow(CancellationToken stop)
     {
-        using var events = await _api.OpenEvents(EventFilters, _stop.Token);
-        var networks = await _api.ListNetworks();
+        using var events = await api.OpenEvents(EventFilters, stop);
+        var networks = await api.ListNetworks();
         _networks.Clear();
         foreach (var network in networks)
             _networks[network.Id!] = network.Name;
         PublishNetworkNames();
-        using var subscription = new CancellationTokenSource();
-        foreach (var binding in _models.View.Current.Networks.Values.Select(n => n.Binding?.Key).OfType<string>())
+        using var subscription = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        foreach (var binding in models.View.Current.Networks.Values.Select(n => n.Binding?.Key).OfType<string>())
             _ = Retry(() => NameContainersOf(binding), subscription.Token);
         try
         {
-            while (await events.ReadLineAsync(_stop.Token) is { } line)
+            while (await events.ReadLineAsync(stop) is { } line)
             {
                 (_retryDelay, _lastError) = (MinRetryDelay, "");
                 OnEvent(JsonNode.Parse(line), subscription.Token);
@@ -116,14 +96,14 @@ internal sealed class DockerNameWatcher : IAsyncDisposable
     {
         var (id, attributes) = (GetString(@event?["Actor"], "ID"), @event?["Actor"]?["Attributes"]);
         if (GetString(@event, "Type") == "container")
-            _starting.OnEvent(GetString(@event, "Action"), id, GetString(attributes, "name"));
+            starting.OnEvent(GetString(@event, "Action"), id, GetString(attributes, "name"));
         switch (GetString(@event, "Type"), GetString(@event, "Action"))
         {
             // An inspection waits until the container has started, so it must not hold up other events.
-            case ("network", "connect") when BindRules.Find(id, _models.View.Current) is { } network:
+            case ("network", "connect") when BindRules.Find(id, models.View.Current) is { } network:
                 _ = Retry(() => NameContainer(GetString(attributes, "container")), subscription);
-                var published = _models.DockerNetworkNames.Current.GetValueOrDefault(network)
-                    ?? _models.GetSpec(network)?.Name;
+                var published = models.DockerNetworkNames.Current.GetValueOrDefault(network)
+                    ?? models.GetSpec(network)?.Name;
                 if (published != _networks.GetValueOrDefault(id)) // The binding was restored after a loss of data.
                     PublishNetworkNames();
                 break;
@@ -145,7 +125,7 @@ internal sealed class DockerNameWatcher : IAsyncDisposable
 
     private void PublishNetworkNames() =>
         SetNetworkNames(
-            _models.View.Current.Networks.Select(n =>
+            models.View.Current.Networks.Select(n =>
                 (n.Key, _networks.GetValueOrDefault(n.Value.Binding?.Key ?? "", ""))
             )
         );
@@ -154,17 +134,17 @@ internal sealed class DockerNameWatcher : IAsyncDisposable
     {
         var next = SortedMap<NetworkId, string>.Empty.SetItems(
             names
-                .Where(n => NameSyntax.IsValid(n.Name) && n.Name != _models.GetSpec(n.Network)?.Name)
+                .Where(n => NameSyntax.IsValid(n.Name) && n.Name != models.GetSpec(n.Network)?.Name)
                 .Select(n => KeyValuePair.Create(n.Network, n.Name))
         );
-        if (!next.SequenceEqual(_models.DockerNetworkNames.Current))
-            _models.DockerNetworkNames.Current = next;
+        if (!next.SequenceEqual(models.DockerNetworkNames.Current))
+            models.DockerNetworkNames.Current = next;
     }
 
     /// <summary>Catches up on the containers that connected or were renamed while no events were received.</summary>
     private async Task NameContainersOf(string network)
     {
-        foreach (var (container, (name, endpoint)) in (await _api.InspectNetwork(network))?.Containers ?? [])
+        foreach (var (container, (name, endpoint)) in (await api.InspectNetwork(network))?.Containers ?? [])
         {
             if (FindEndpoint(endpoint) is { } known && known.Names.Container != name)
                 await NameContainer(container);
@@ -173,7 +153,7 @@ internal sealed class DockerNameWatcher : IAsyncDisposable
 
     private async Task NameContainer(string id)
     {
-        if (await _api.InspectContainer(id) is not { } container)
+        if (await api.InspectContainer(id) is not { } container)
             return;
         foreach (var (network, settings) in container.NetworkSettings.Networks ?? [])
         {
@@ -181,7 +161,7 @@ internal sealed class DockerNameWatcher : IAsyncDisposable
                 continue;
             var names = GetNames(container, network, settings);
             if (known.Names != names)
-                await _commands.Send(new NameEndpointCommand(known.Endpoint, names));
+                await commands.Send(new NameEndpointCommand(known.Endpoint, names));
         }
     }
 
@@ -202,7 +182,7 @@ internal sealed class DockerNameWatcher : IAsyncDisposable
     }
 
     private EndpointState? FindEndpoint(string dockerId) =>
-        _models.View.Current.Endpoints.GetValueOrDefault(NetworkDriver.ToEndpointId(dockerId));
+        models.View.Current.Endpoints.GetValueOrDefault(NetworkDriver.ToEndpointId(dockerId));
 
     private static TimeSpan GetNextDelay(TimeSpan delay) => delay * 2 < MaxRetryDelay ? delay * 2 : MaxRetryDelay;
 
@@ -213,7 +193,7 @@ internal sealed class DockerNameWatcher : IAsyncDisposable
     private async Task Retry(Func<Task> step, CancellationToken subscription)
     {
         var delay = MinRetryDelay;
-        for (var attempt = 1; !await Attempt(step) && attempt < MaxNamingAttempts; attempt++)
+        for (var attempt = 1; !await Attempt(step, subscription) && attempt < MaxNamingAttempts; attempt++)
         {
             await Task.Delay(delay, subscription).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (subscription.IsCancellationRequested)
@@ -224,7 +204,7 @@ internal sealed class DockerNameWatcher : IAsyncDisposable
 
     /// <summary>Runs a step and logs each distinct failure once. Containers work without their names.</summary>
     /// <returns>Whether the step succeeded.</returns>
-    private async Task<bool> Attempt(Func<Task> step)
+    private async Task<bool> Attempt(Func<Task> step, CancellationToken stop)
     {
         try
         {
@@ -233,8 +213,8 @@ internal sealed class DockerNameWatcher : IAsyncDisposable
         }
         catch (Exception e)
         {
-            if (!_stop.IsCancellationRequested && Interlocked.Exchange(ref _lastError, e.Message) != e.Message)
-                _log.Info("failed to read container names from dockerd: {Cause}", e.Message);
+            if (!stop.IsCancellationRequested && Interlocked.Exchange(ref _lastError, e.Message) != e.Message)
+                log.Info("failed to read container names from dockerd: {Cause}", e.Message);
             return false;
         }
     }

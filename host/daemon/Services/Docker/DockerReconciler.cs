@@ -9,7 +9,16 @@ namespace IpvlanActors.Daemon.Services.Docker;
 /// Polls dockerd and releases the resources that it no longer has, because calls lost in a crash of either daemon are
 /// never repeated. Does nothing while dockerd is unreachable, since containers keep running without it.
 /// </summary>
-internal sealed class DockerReconciler : IAsyncDisposable
+/// <param name="networks">Mirrors the cluster's networks in Docker. Null if auto-create is off.</param>
+internal sealed class DockerReconciler(
+    DockerCommands commands,
+    ReadModels models,
+    DockerApi api,
+    string driver,
+    DockerVersion version,
+    DockerNetworkMirror? networks,
+    ILoggingAdapter log
+)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(1);
@@ -26,51 +35,17 @@ internal sealed class DockerReconciler : IAsyncDisposable
     /// </summary>
     private static readonly TimeSpan MissingGracePeriod = TimeSpan.FromSeconds(5);
 
-    private readonly DockerCommands _commands;
-    private readonly ReadModels _models;
-    private readonly DockerApi _api;
-    private readonly DockerVersion _version;
-    private readonly DockerNetworkMirror? _networks;
-    private readonly DockerBindingRestorer _bindingRestorer;
-    private readonly DockerStartRetrier _starts;
-    private readonly ILoggingAdapter _log;
-    private readonly CancellationTokenSource _stop = new();
+    private readonly DockerBindingRestorer _bindingRestorer = new(commands, models, api, driver, log);
+    private readonly DockerStartRetrier _starts = new(models, api, log);
     private readonly MissingItemTracker<EndpointId> _endpoints = new(MissingGracePeriod);
     private readonly MissingItemTracker<string> _bindings = new(MissingGracePeriod);
-    private readonly SemaphoreSlim _ended = new(0);
     private long _nextPoll = TimeProvider.System.GetTimestamp();
     private string _lastError = "";
 
-    /// <param name="networks">Mirrors the cluster's networks in Docker. Null if auto-create is off.</param>
-    public DockerReconciler(
-        DockerCommands commands,
-        ReadModels models,
-        DockerApi api,
-        string driver,
-        DockerVersion version,
-        DockerNetworkMirror? networks,
-        ILoggingAdapter log
-    )
-    {
-        (_commands, _models, _api, _version, _networks, _log) = (commands, models, api, version, networks, log);
-        _bindingRestorer = new(commands, models, api, driver, log);
-        _starts = new(models, api, log);
-        _ = Run();
-    }
+    public DaemonService Service => new("the Docker reconciler", PollIfDue) { Interval = TickInterval };
 
     /// <summary>Schedules an early poll after a suspected inconsistency.</summary>
     public void RequestResync() => SchedulePoll(RetryInterval);
-
-    public async ValueTask DisposeAsync()
-    {
-        if (_stop.IsCancellationRequested)
-            return;
-        await _stop.CancelAsync();
-        await _ended.WaitAsync(); // Let the current poll finish.
-        _ended.Dispose();
-        _stop.Dispose();
-        _api.Dispose();
-    }
 
     private void SchedulePoll(TimeSpan delay)
     {
@@ -80,41 +55,26 @@ internal sealed class DockerReconciler : IAsyncDisposable
             Volatile.Write(ref _nextPoll, next);
     }
 
-    private async Task Run()
+    private async Task PollIfDue(CancellationToken stop)
     {
-        using var timer = new PeriodicTimer(TickInterval);
-        try
-        {
-            while (await timer.WaitForNextTickAsync(_stop.Token))
-            {
-                var needsSync = _starts.DetectChange() || _bindingRestorer.NeedsSync || _networks?.NeedsSync == true;
-                if (TimeProvider.System.GetTimestamp() < Volatile.Read(ref _nextPoll) && !needsSync)
-                    continue;
-                Volatile.Write(ref _nextPoll, long.MaxValue);
-                SchedulePoll(PollInterval);
-                await Poll();
-            }
-        }
-        catch (OperationCanceledException)
-        {
-            // Shutdown was requested.
-        }
-        finally
-        {
-            _ended.Release();
-        }
+        var needsSync = _starts.DetectChange() || _bindingRestorer.NeedsSync || networks?.NeedsSync == true;
+        if (TimeProvider.System.GetTimestamp() < Volatile.Read(ref _nextPoll) && !needsSync)
+            return;
+        Volatile.Write(ref _nextPoll, long.MaxValue);
+        SchedulePoll(PollInterval);
+        await Poll(stop);
     }
 
-    private async Task Poll()
+    private async Task Poll(CancellationToken stop)
     {
         try
         {
             if (!await _bindingRestorer.Rebuild())
                 SchedulePoll(RetryInterval);
             await ReleaseMissing();
-            if (_networks is not null)
-                await _networks.Synchronize();
-            await _starts.Retry(_stop.Token);
+            if (networks is not null)
+                await networks.Synchronize();
+            await _starts.Retry(stop);
             _lastError = "";
         }
         catch (Exception e)
@@ -124,7 +84,7 @@ internal sealed class DockerReconciler : IAsyncDisposable
             _bindings.Clear();
             if (_lastError != e.Message)
             {
-                _log.Log(
+                log.Log(
                     IsTransient(e) ? LogLevel.InfoLevel : LogLevel.ErrorLevel,
                     e,
                     "failed to reconcile networks and endpoints with dockerd; will retry"
@@ -134,7 +94,7 @@ internal sealed class DockerReconciler : IAsyncDisposable
             _lastError = e.Message;
         }
 
-        if (!_endpoints.IsEmpty || !_bindings.IsEmpty || (_networks is not null && _lastError.Length > 0))
+        if (!_endpoints.IsEmpty || !_bindings.IsEmpty || (networks is not null && _lastError.Length > 0))
             SchedulePoll(RetryInterval);
     }
 
@@ -144,15 +104,15 @@ internal sealed class DockerReconciler : IAsyncDisposable
 
     private async Task ReleaseMissing()
     {
-        if (await _api.GetVersion() is { } version)
-            _version.Set(version);
-        var view = _models.View.Current; // Read first, so that newer items are not reported missing.
+        if (await api.GetVersion() is { } current)
+            version.Set(current);
+        var view = models.View.Current; // Read first, so that newer items are not reported missing.
         var (endpoints, bindings) = (new List<EndpointId>(), new List<string>());
         foreach (var (id, network) in view.Networks)
         {
             if (network.Binding is not { } binding)
                 continue;
-            var known = await _api.InspectNetwork(binding.Key);
+            var known = await api.InspectNetwork(binding.Key);
             if (known is null)
                 bindings.Add(binding.Key);
             endpoints.AddRange(FindMissingEndpoints(view, id, known));
@@ -176,7 +136,7 @@ internal sealed class DockerReconciler : IAsyncDisposable
     private async Task SendCommand<T>(INodeCommand<T> command)
         where T : notnull
     {
-        if (await _commands.Send(command) is { Refused: { } refused })
-            _log.Warning("{Command}: {Refusal}", command, string.Join(" ", refused.Reasons));
+        if (await commands.Send(command) is { Refused: { } refused })
+            log.Warning("{Command}: {Refusal}", command, string.Join(" ", refused.Reasons));
     }
 }

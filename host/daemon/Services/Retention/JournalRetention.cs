@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using IpvlanActors.Daemon.Http;
 using IpvlanActors.Journal.Retention;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Sqlite;
@@ -21,41 +20,19 @@ internal sealed class JournalRetention(Node node, string path)
 
     private readonly SemaphoreSlim _running = new(1);
 
-    /// <summary>Applies <c>ipvland.journal.keep</c> periodically. Returns immediately if it is not set.</summary>
-    public static async Task Run(DaemonContext daemon, CancellationToken stoppingToken)
-    {
-        while (daemon.Settings.JournalKeep is { } keep && !stoppingToken.IsCancellationRequested)
+    /// <summary>Returns the service that applies <c>ipvland.journal.keep</c> periodically.</summary>
+    public DaemonService CreateService(TimeSpan keep) =>
+        new(HealthCodes.JournalRetention, stop => Apply(keep, stop))
         {
-            try
-            {
-                var report = await daemon.Retention.Compact(keep, Stamp.Node, stoppingToken);
-                daemon.Report(HealthCodes.JournalRetention, []);
-                if (report.DeletedEvents > 0 && report.ReusableBytes >= report.BytesAfter / 4)
-                {
-                    daemon.Node.System.Log.Info(
-                        "{Bytes} bytes of the journal are unused. To release them, stop ipvland and run "
-                            + "'ipvlanctl journal compact' with --data and --keep",
-                        report.ReusableBytes
-                    );
-                }
-            }
-            catch (OperationCanceledException) when (stoppingToken.IsCancellationRequested)
-            {
-                return;
-            }
-            catch (Exception e)
-            {
-                var failure = HealthCondition.Warning(
+            Interval = Interval,
+            RetryDelay = Interval,
+            DescribeFailure = e =>
+                HealthCondition.Warning(
                     HealthCodes.JournalRetention,
                     $"journal compaction failed ({e.Message})",
                     "Fix the cause. Compaction is retried every hour."
-                );
-                daemon.Report(HealthCodes.JournalRetention, [failure]);
-            }
-
-            await Task.Delay(Interval, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
+                ),
+        };
 
     public async Task<CompactionReport> Compact(TimeSpan keep, string principal, CancellationToken cancellationToken)
     {
@@ -80,6 +57,19 @@ internal sealed class JournalRetention(Node node, string path)
         finally
         {
             _running.Release();
+        }
+    }
+
+    private async Task Apply(TimeSpan keep, CancellationToken stop)
+    {
+        var report = await Compact(keep, Stamp.Node, stop);
+        if (report.DeletedEvents > 0 && report.ReusableBytes >= report.BytesAfter / 4)
+        {
+            node.System.Log.Info(
+                "{Bytes} bytes of the journal are unused. To release them, stop ipvland and run "
+                    + "'ipvlanctl journal compact' with --data and --keep",
+                report.ReusableBytes
+            );
         }
     }
 }

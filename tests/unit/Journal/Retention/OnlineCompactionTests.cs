@@ -4,7 +4,7 @@ using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Http.Contract;
-using IpvlanActors.Daemon.Services.Retention;
+using IpvlanActors.Daemon.Services;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Journal.Inspection;
@@ -140,29 +140,24 @@ public sealed class OnlineCompactionTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Retention_runs_only_if_configured_and_reports_failures()
+    public async Task Retention_reports_a_failure_until_a_retry_succeeds()
     {
         Execute($"UPDATE event_journal SET timestamp = timestamp - {TimeSpan.FromHours(25).Ticks}");
-        Assert.True(JournalRetention.Run(CreateDaemon(null), CancellationToken.None).IsCompletedSuccessfully);
-        Assert.False(IsCompacted());
-
         var reported = _node.Node.Context.ReadModels.Reported;
+        var daemon = CreateDaemon("1d");
+        var service = daemon.Retention.CreateService(daemon.Settings.JournalKeep!.Value);
+        await using var services = new ServiceRunner(daemon.Node);
+
         Execute("CREATE TRIGGER fail BEFORE UPDATE ON event_journal BEGIN SELECT RAISE(ABORT, 'injected'); END");
-        await RunUntil(() => !reported.Get(HealthCodes.JournalRetention).IsEmpty);
+        var repaired = new TaskCompletionSource();
+        await services.StartAndWait(service with { RetryTrigger = () => repaired.Task });
+        Assert.Single(reported.Get(HealthCodes.JournalRetention));
         Assert.False(IsCompacted());
 
         Execute("DROP TRIGGER fail");
-        await RunUntil(() => reported.Get(HealthCodes.JournalRetention).IsEmpty);
+        repaired.SetResult();
+        await Eventually.True(() => reported.Get(HealthCodes.JournalRetention).IsEmpty, "the condition clears");
         Assert.True(IsCompacted());
-
-        async Task RunUntil(Func<bool> condition)
-        {
-            using var stop = new CancellationTokenSource();
-            var retention = JournalRetention.Run(CreateDaemon("1d"), stop.Token);
-            await Eventually.True(condition, "the health condition changes");
-            await stop.CancelAsync();
-            await retention;
-        }
     }
 
     [Fact]
