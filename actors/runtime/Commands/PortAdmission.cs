@@ -21,37 +21,33 @@ internal sealed class PortAdmission(NodeContext node, NetlinkWorkerPool kernel)
     /// </summary>
     public Task<Result<T>> Run<T>(Join join, Func<Task<Result<T>>> work)
         where T : notnull =>
-        join.Spec.Published is { } ports
-            ? Run(new Request(ports, join.Network, join.Name, join.Sandbox, join.Names.Runtime.Length == 0), work)
-            : work();
+        Run(join.Spec.Published, (join.Network, join.Name), join.Sandbox, join.Names.Runtime.Length == 0, work);
 
     /// <summary>Hands over an endpoint's link to Docker if the endpoint's ports are free.</summary>
     public Task<Result<T>> Run<T>(EndpointState endpoint, Sandbox sandbox, Func<Task<Result<T>>> work)
         where T : notnull =>
-        endpoint.Spec.Published is { } ports
-            ? Run(new Request(ports, endpoint.Network, endpoint.Name, sandbox, ChecksSockets: true), work)
-            : work();
+        Run(endpoint.Spec.Published, (endpoint.Network, endpoint.Name), sandbox, checksSockets: true, work);
 
-    private Task<Result<T>> Run<T>(Request request, Func<Task<Result<T>>> work)
-        where T : notnull =>
-        _lock.Run<Result<T>>(true, async () => await Check(request) is { } refusal ? refusal : await work());
+    private Task<Result<T>> Run<T>(
+        PortList? ports,
+        (NetworkId, string) endpoint,
+        Sandbox sandbox,
+        bool checksSockets,
+        Func<Task<Result<T>>> work
+    )
+        where T : notnull => ports is null ? work() : _lock.Run<Result<T>>(true, async () =>
+            {
+                // The endpoint itself exists if the request is repeated.
+                var others = node.View.Current.Endpoints.Values.Where(e => (e.Network, e.Name) != endpoint);
+                if (PortRules.FindConflict(ports, sandbox.Path, others) is { } conflict)
+                    return conflict;
+                return checksSockets && await kernel.FindBoundPort(ports) is { } bound ? InUse(bound) : await work();
+            });
 
-    private async Task<Refusal?> Check(Request request)
-    {
-        // The endpoint itself exists if the request is repeated.
-        var others = node.View.Current.Endpoints.Values.Where(e =>
-            (e.Network, e.Name) != (request.Network, request.Name)
+    private static Refusal InUse(PublishedPort bound) =>
+        new(
+            RefusalCodes.PortInUse,
+            $"cannot publish port {bound}: a process on this host is using port {bound.HostPort}. Use another host "
+                + $"port, or find the process with 'ss -tulpn sport = {bound.HostPort}'."
         );
-        if (PortRules.FindConflict(request.Ports, request.Sandbox.Path, others) is { } conflict)
-            return conflict;
-        return request.ChecksSockets && await kernel.FindBoundPort(request.Ports) is { } bound
-            ? new(
-                RefusalCodes.PortInUse,
-                $"cannot publish port {bound}: a process on this host is using port {bound.HostPort}. Use another "
-                    + $"host port, or find the process with 'ss -tulpn sport = {bound.HostPort}'."
-            )
-            : null;
-    }
-
-    private sealed record Request(PortList Ports, NetworkId Network, string Name, Sandbox Sandbox, bool ChecksSockets);
 }

@@ -4,24 +4,20 @@ namespace IpvlanActors.Runtime.EventSourcing;
 
 /// <summary>An event-sourced actor that handles requests with async methods. See <see cref="ActorTask"/>.</summary>
 internal abstract class EntityActor<TDecider, TCommand, TEvent, TState>(string persistenceId)
-    : DeciderActor<TDecider, TCommand, TEvent, TState>(persistenceId),
-        IEntity<TCommand, TState>
+    : DeciderActor<TDecider, TCommand, TEvent, TState>(persistenceId)
     where TDecider : IDecider<TCommand, TEvent, TState>
     where TCommand : notnull
     where TEvent : notnull
 {
     private readonly Dictionary<ActorTask, IActorRef> _callers = [];
 
-    TState IEntity<TCommand, TState>.State => State;
-
-    TState IEntity<TCommand, TState>.PendingState => PendingState;
-
-    ILoggingAdapter IEntity<TCommand, TState>.Log => Log;
-
-    void IEntity<TCommand, TState>.PersistAsBatch(Action execute) => PersistAsBatch(execute);
-
+    /// <summary>
+    /// Validates a command immediately. Completes with the refusal, or with null once its events are on disk.
+    /// </summary>
     public ActorTask<Refusal?> Execute(TCommand command) => Execute(command, out _);
 
+    /// <inheritdoc cref="Execute(TCommand)"/>
+    /// <param name="isAccepted">Whether the decider accepted the command. The write can still fail.</param>
     public ActorTask<Refusal?> Execute(TCommand command, out bool isAccepted)
     {
         var persisted = new ActorTask<Refusal?>();
@@ -29,6 +25,7 @@ internal abstract class EntityActor<TDecider, TCommand, TEvent, TState>(string p
         return persisted;
     }
 
+    /// <summary>Resumes inside the actor when the task completes. If the task fails, so does the actor.</summary>
     public ActorTask<T> WaitFor<T>(Task<T> task)
     {
         var resumed = new ActorTask<T>();
@@ -36,6 +33,7 @@ internal abstract class EntityActor<TDecider, TCommand, TEvent, TState>(string p
         return resumed;
     }
 
+    /// <summary>Resumes inside the actor when the task completes, and converts its failure to a refusal.</summary>
     public ActorTask<Result<T>> WaitFor<T>(Task<T> task, Func<Exception, Refusal> toRefusal)
         where T : notnull
     {
@@ -81,35 +79,4 @@ internal abstract class EntityActor<TDecider, TCommand, TEvent, TState>(string p
         );
 
     private sealed record Continuation(Action Run);
-}
-
-/// <summary>The state and journal of an event-sourced actor, for the operations that run inside it.</summary>
-internal interface IEntity<in TCommand, out TState>
-{
-    /// <summary>The persisted state.</summary>
-    TState State { get; }
-
-    /// <summary>The state including pending writes. Commands are validated against this state.</summary>
-    TState PendingState { get; }
-
-    ILoggingAdapter Log { get; }
-
-    /// <summary>
-    /// Validates a command immediately. Completes with the refusal, or with null once its events are on disk.
-    /// </summary>
-    ActorTask<Refusal?> Execute(TCommand command);
-
-    /// <inheritdoc cref="Execute(TCommand)"/>
-    /// <param name="isAccepted">Whether the decider accepted the command. The write can still fail.</param>
-    ActorTask<Refusal?> Execute(TCommand command, out bool isAccepted);
-
-    /// <summary>Persists the events of all commands executed in the callback as one write.</summary>
-    void PersistAsBatch(Action execute);
-
-    /// <summary>Resumes inside the actor when the task completes. If the task fails, so does the actor.</summary>
-    ActorTask<T> WaitFor<T>(Task<T> task);
-
-    /// <summary>Resumes inside the actor when the task completes, and converts its failure to a refusal.</summary>
-    ActorTask<Result<T>> WaitFor<T>(Task<T> task, Func<Exception, Refusal> toRefusal)
-        where T : notnull;
 }
