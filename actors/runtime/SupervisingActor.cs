@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Akka.Dispatch.SysMsg;
 
 namespace IpvlanActors.Runtime;
 
@@ -25,15 +26,68 @@ internal sealed record Supervised(Props Actor)
 
     public Func<Refusal, object> ToReply { get; init; } = FailureReplies.ToLocalReply;
 
-    public Props Props => Props.Create<SupervisingActor>(this);
+    /// <summary>Starts the actor under a supervisor, and returns a reference that survives its restarts.</summary>
+    public IActorRef Start(IActorRefFactory parent, string? name = null) => new SupervisedRef(this, parent, name);
 }
 
 /// <summary>
-/// A stable proxy for an actor. If the actor throws or its journal fails, it is stopped and re-created, first
-/// immediately and then with backoff. Unlike with an Akka restart, each instance has its own reference, so late replies
-/// and messages from the children of a previous instance cannot reach the new one.
+/// The stable reference of a supervised actor. It delivers straight to the running instance, which saves a mailbox. A
+/// message goes through the supervisor if that must record it, or if no instance is running. Later messages then take
+/// the same way until it has been passed on, so they cannot overtake it.
 /// </summary>
-internal sealed class SupervisingActor(Supervised supervised) : UntypedActor, IWithTimers
+internal sealed class SupervisedRef : MinimalActorRef
+{
+    private readonly Supervised _supervised;
+    private readonly IInternalActorRef _supervisor;
+    private volatile ActorRefWithCell? _instance;
+
+    /// <summary>The number of messages that the supervisor has yet to pass on.</summary>
+    private int _queued;
+
+    public SupervisedRef(Supervised supervised, IActorRefFactory parent, string? name)
+    {
+        _supervised = supervised;
+        _supervisor = (IInternalActorRef)parent.ActorOf(Props.Create<SupervisingActor>(supervised, this), name);
+    }
+
+    public override ActorPath Path => _supervisor.Path;
+
+    public override IActorRefProvider Provider => _supervisor.Provider;
+
+    /// <summary>Lets other actors watch this reference. It terminates with the supervisor.</summary>
+    public override void SendSystemMessage(ISystemMessage message) => _supervisor.SendSystemMessage(message);
+
+    public override void Stop() => _supervisor.Stop();
+
+    public void OnStarted(IActorRef instance) => _instance = (ActorRefWithCell)instance;
+
+    public void OnPassedOn() => Interlocked.Decrement(ref _queued);
+
+    protected override void TellInternal(object message, IActorRef sender)
+    {
+        if (
+            Volatile.Read(ref _queued) == 0
+            && _instance is { Underlying.IsTerminated: false } instance
+            && !_supervised.ReplayedTypes.Contains(message.GetType())
+            && !_supervised.IsShutdownMessage(message)
+        )
+        {
+            instance.Tell(message, sender);
+            return;
+        }
+
+        Interlocked.Increment(ref _queued);
+        _supervisor.Tell(message, sender);
+    }
+}
+
+/// <summary>
+/// Keeps an actor running. If the actor throws or its journal fails, it is stopped and re-created, first immediately
+/// and then with backoff. Unlike with an Akka restart, each instance has its own reference, so late replies and
+/// messages from the children of a previous instance cannot reach the new one.
+/// </summary>
+/// <param name="reference">Counts the messages for the actor, so all of them must be sent through it.</param>
+internal sealed class SupervisingActor(Supervised supervised, SupervisedRef reference) : UntypedActor, IWithTimers
 {
     public const string InstanceName = "live";
 
@@ -80,6 +134,7 @@ internal sealed class SupervisingActor(Supervised supervised) : UntypedActor, IW
                 break;
             default:
                 ForwardToChild(message, Sender);
+                reference.OnPassedOn();
                 break;
         }
     }
@@ -90,6 +145,7 @@ internal sealed class SupervisingActor(Supervised supervised) : UntypedActor, IW
         _child = Context.Watch(Context.ActorOf(supervised.Actor, InstanceName));
         foreach (var message in _replayMessages.Values)
             _child.Tell(message, ActorRefs.NoSender);
+        reference.OnStarted(_child);
     }
 
     private void OnChildTerminated()

@@ -92,7 +92,7 @@ public sealed record CommandContext
     ) => FindEndpoint(id) is { } endpoint ? await AskEndpoint(createRequest(endpoint.Network)) : EndpointNotFound(id);
 
     internal Task<Result<T>> AskRegistry<T>(IRegistryRequest<T> request)
-        where T : IClusterMessage => Ask(Services.Registry, request);
+        where T : IClusterMessage => Ask(Services.Registry, request, request.Timeout);
 
     internal Task<Result<Done>> DetachAll() => Ask(_networks, new LeaveAll());
 
@@ -103,10 +103,10 @@ public sealed record CommandContext
     internal Task Detach(NetworkId network) => _networks.Ask<DetachResult>(new Detach(network), Timeout);
 
     /// <summary>Sends a request, and replaces the host IDs in its refusal with host names.</summary>
-    private async Task<Result<T>> Ask<T>(IActorRef actor, IRequest<T> request)
+    private async Task<Result<T>> Ask<T>(IActorRef actor, IRequest<T> request, TimeSpan? timeout = null)
         where T : notnull
     {
-        var result = await actor.Request(request, Timeout);
+        var result = await actor.Request(request, timeout ?? Timeout);
         return result.Refusal is { } refusal ? WithHostNames(refusal) : result;
     }
 

@@ -30,10 +30,10 @@ internal sealed class HostActor(NodeContext node)
     public ITimerScheduler Timers { get; set; } = null!;
 
     /// <summary>
-    /// Returns props that re-create the actor after a journal failure. The new actor needs no <see cref="Start"/>: the
-    /// host registers periodically, so the registry's confirmation arrives again.
+    /// Re-creates the actor after a journal failure. The new actor needs no <see cref="Start"/>: the host registers
+    /// periodically, so the registry's confirmation arrives again.
     /// </summary>
-    public static Props Supervised(NodeContext node) => new Supervised(Props.Create<HostActor>(node)).Props;
+    public static Supervised Supervised(NodeContext node) => new(Props.Create<HostActor>(node));
 
     protected override void PreStart()
     {

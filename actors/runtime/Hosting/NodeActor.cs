@@ -71,7 +71,6 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
     /// Using 12 gives 246/s, but slows one deletion from 20 to 24 ms, and connecting a container from 4 to 6 ms.
     /// </summary>
     private const int DeleteWorkerCount = 8;
-    private const string CatalogueName = "catalogue";
     private const string NetlinkDispatcher = "ipvland.netlink-dispatcher";
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(60);
 
@@ -85,15 +84,12 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
         {
             case StartNode:
                 var replyTo = Sender;
-                var host = Context.ActorOf(HostActor.Supervised(node), "host");
-                var catalogue = Context.ActorOf(
-                    new Supervised(Props.Create<CatalogueCacheActor>(node)).Props,
-                    CatalogueName
-                );
+                var host = HostActor.Supervised(node).Start(Context, "host");
+                var catalogue = new Supervised(Props.Create<CatalogueCacheActor>(node)).Start(Context, "catalogue");
                 Load(host, catalogue)
                     .PipeTo(
                         Self,
-                        success: reply => new Started(replyTo, host, reply),
+                        success: reply => new Started(replyTo, host, catalogue, reply),
                         failure: e => new StartFailed(replyTo, e)
                     );
                 break;
@@ -101,7 +97,7 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
                 started.ReplyTo.Tell(new Status.Failure(new InvalidOperationException(refusal.Text)));
                 break;
             case Started started:
-                StartActors(started.Result.Value.Incarnation, started.Host, started.ReplyTo);
+                StartActors(started.Result.Value.Incarnation, started.Host, started.Catalogue, started.ReplyTo);
                 break;
             case StartFailed failed:
                 _log.Error(failed.Cause, "the node cannot start");
@@ -133,24 +129,24 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
         return await host.Request(new HostActor.Start(), StartTimeout);
     }
 
-    private void StartActors(long incarnation, IActorRef host, IActorRef replyTo)
+    private void StartActors(long incarnation, IActorRef host, IActorRef catalogue, IActorRef replyTo)
     {
         var netlink = new NetlinkWorkerPool(
             StartNetlinkWorker("netlink"),
             [.. Enumerable.Range(1, DeleteWorkerCount).Select(n => StartNetlinkWorker($"netlink-delete-{n}"))]
         );
         Context.ActorOf(Props.Create<DeadLetterReplyActor>(false), "undelivered");
-        var reconciler = Context.ActorOf(ReconcilerActor.Supervised(node, netlink).Props, "kernel");
-        var cluster = Context.ActorOf(Cluster.Props, "cluster");
+        var reconciler = ReconcilerActor.Supervised(node, netlink).Start(Context, "kernel");
+        var cluster = Cluster.Start(Context, "cluster");
         var routes = Context.ActorOf(Props.Create<RouteTableActor>(node, reconciler, cluster), "routes");
         Context.ActorOf(Props.Create<PeerWatchActor>(node, netlink, machine.Probe), "peers");
         var services = new NetworkServices(netlink, reconciler, cluster, routes, machine.DefaultLink);
-        var networks = Context.ActorOf(NetworksActor.Supervised(node, services).Props, "networks");
+        var networks = NetworksActor.Supervised(node, services).Start(Context, "networks");
         Context.ActorOf(Props.Create<AdoptionActor>(node, networks, reconciler), "adoption");
         var ownEndpoints = new Latest<Feed>(Feed.Empty);
         var directory = Context.ActorOf(Props.Create<DirectoryActor>(node, ownEndpoints), "directory");
         WhoisSearch.Serve(node, machine.OpenHistory);
-        var watch = Context.ActorOf(new Supervised(Props.Create<WatchActor>(node, machine.OpenHistory)).Props, "watch");
+        var watch = new Supervised(Props.Create<WatchActor>(node, machine.OpenHistory)).Start(Context, "watch");
         var commands = Context.ActorOf(
             Props.Create<CommandDispatcherActor>(node, services, networks, machine.GetHostPrefixes, watch),
             "commands"
@@ -165,7 +161,7 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
                     machine.ServesClients || machine.ClusterOptions is not null
                         ? Props.Create<ClientApiActor>(node, commands)
                         : null,
-                Catalogue = Context.Child(CatalogueName),
+                Catalogue = catalogue,
                 Directory = directory,
                 OwnEndpoints = ownEndpoints,
             }
@@ -206,7 +202,7 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
     private IActorRef StartNetlinkWorker(string name) =>
         Context.ActorOf(Props.Create<NetlinkActor>(machine.OpenKernel).WithDispatcher(NetlinkDispatcher), name);
 
-    private sealed record Started(IActorRef ReplyTo, IActorRef Host, Result<HostState> Result);
+    private sealed record Started(IActorRef ReplyTo, IActorRef Host, IActorRef Catalogue, Result<HostState> Result);
 
     private sealed record StartFailed(IActorRef ReplyTo, Exception Cause);
 }

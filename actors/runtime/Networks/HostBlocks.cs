@@ -20,7 +20,6 @@ internal sealed class HostBlocks(
     AddressProbe probe
 )
 {
-    private static readonly TimeSpan RegistryTimeout = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan ClaimAheadRetryDelay = TimeSpan.FromMinutes(1);
 
@@ -137,9 +136,9 @@ internal sealed class HostBlocks(
     /// The thread pool runs the most recently queued actor first. On the registry's host, the rest of the join would
     /// therefore delay the broadcast of the new block. Yielding lets the broadcast go first.
     /// </remarks>
-    private async Task<Result<BlockGranted>> SendRequest(ClaimBlockRequest request)
+    private async Task<Result<BlockGranted>> SendRequest(IRegistryRequest<BlockGranted> request)
     {
-        var reply = await services.Registry.Request(request, RegistryTimeout);
+        var reply = await services.Registry.Request(request, request.Timeout);
         await Task.Yield();
         return reply;
     }

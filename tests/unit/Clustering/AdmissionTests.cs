@@ -2,7 +2,6 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.TestKit;
 using Akka.TestKit.Xunit2;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime;
@@ -13,10 +12,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
 
-/// <summary>
-/// Verifies that a host holds back its registry requests until it passes the cluster's compatibility check. Otherwise
-/// Akka would deliver them even for a host that is about to be rejected.
-/// </summary>
+/// <summary>Verifies that a host does not register until it passes the cluster's compatibility check.</summary>
 public sealed class AdmissionTests : TestKit
 {
     private static readonly Config OutsideAnyCluster = ConfigurationFactory.ParseString(
@@ -38,79 +34,25 @@ public sealed class AdmissionTests : TestKit
         static _ => { }
     );
 
-    private readonly TestProbe _registry;
-    private readonly IActorRef _mesh;
-
     public AdmissionTests()
-        : base(OutsideAnyCluster)
-    {
-        _registry = CreateTestProbe();
-        _mesh = Sys.ActorOf(
-            Props.Create(() =>
-                new ClusterNodeActor(
-                    _node,
-                    TestActor,
-                    new ClusterListeners(TestActor, TestActor, TestActor),
-                    _registry.Ref,
-                    new CatalogueGate(_node, new ClusterListeners(TestActor, TestActor, TestActor))
-                )
-            )
-        );
-    }
-
-    private TestScheduler Clock => (TestScheduler)Sys.Scheduler;
+        : base(OutsideAnyCluster) { }
 
     [Fact]
-    public void Request_is_refused_and_not_forwarded_when_admission_times_out()
+    public void Host_registers_only_once_admitted_and_reports_the_end_of_the_attempt()
     {
-        SendRequest();
+        var listeners = new ClusterListeners(ActorRefs.Nobody, ActorRefs.Nobody, ActorRefs.Nobody);
+        var node = Sys.ActorOf(
+            Props.Create<ClusterNodeActor>(_node, TestActor, listeners, new CatalogueGate(_node, listeners))
+        );
+        node.Tell(new ClusterNodeActor.Register());
         ExpectNoMsg(TimeSpan.FromMilliseconds(100));
 
-        Clock.Advance(TimeSpan.FromSeconds(20));
-        ExpectRefusal();
-        SendRequest();
-        ExpectRefusal();
-        _registry.ExpectNoMsg(TimeSpan.FromMilliseconds(100));
-    }
-
-    [Fact]
-    public void Pending_request_is_refused_when_the_cluster_connection_stops()
-    {
-        SendRequest();
-        WaitUntilProcessed();
-        Sys.Stop(_mesh);
-        ExpectRefusal();
-    }
-
-    [Fact]
-    public void Admitted_host_registers_before_forwarding_requests()
-    {
-        Clock.Advance(TimeSpan.FromSeconds(20));
-        _mesh.Tell(new Admitted());
-        SendRequest();
-        WaitUntilProcessed();
-        Clock.Advance(TimeSpan.FromMilliseconds(1));
-        _registry.ExpectMsg<RegisterHostRequest>();
-        _registry.Reply(new RegistryRefused(new(RefusalCodes.NotReady, "it starts")));
-        _registry.ExpectMsg<RemoveNetworkRequest>();
-    }
-
-    private void SendRequest() =>
-        _mesh.Tell(
-            new RegistryRequestEnvelope(new RemoveNetworkRequest(_node.Now(), NetworkId.Parse(new('a', 32))), TestActor)
-        );
-
-    /// <summary>Waits until the actor has processed all earlier messages.</summary>
-    private void WaitUntilProcessed()
-    {
-        _mesh.Tell(new Identify(1));
+        node.Tell(new Admitted());
+        node.Tell(new Identify(1));
         ExpectMsg<ActorIdentity>();
+        ((TestScheduler)Sys.Scheduler).Advance(TimeSpan.FromMilliseconds(1));
+        ExpectMsg<RegisterHostRequest>();
+        node.Tell(new RegistryRefused(new(RefusalCodes.NotReady, "it starts")));
+        ExpectMsg<RegistrationEnded>();
     }
-
-    private void ExpectRefusal() =>
-        Assert.Contains(
-            "has not joined the cluster yet",
-            FishForMessage<RegistryRefused>(static _ => true).Reason.Text,
-            StringComparison.Ordinal
-        );
 }

@@ -27,7 +27,7 @@ public sealed class HostActorTests() : TestKit(GateJournal.Config)
             TimeSpan.Zero,
             static _ => { }
         );
-        var host = Sys.ActorOf(HostActor.Supervised(node));
+        var host = HostActor.Supervised(node).Start(Sys);
         Assert.IsType<HostState>(await host.Ask<object>(new HostActor.Start(), WaitTimeout));
         node.ReadModels.Compared.Current = new CatalogueCompared(7);
         var known = new HostKnown(self, Version: 7, LaterIncarnation: 5);
@@ -54,9 +54,9 @@ public sealed class HostActorTests() : TestKit(GateJournal.Config)
         var self = HostId.Parse(new string('1', 32));
         var models = new ReadModels(new HostViewStore(HostView.Empty));
         models.Cluster.Current = new([new(self, "ipvland@127.0.0.1:4053", "Up", true, true, IsSelf: true)], null);
-        var host = Sys.ActorOf(
-            HostActor.Supervised(new(self, "h1", "boot", TimeProvider.System, models, TimeSpan.Zero, static _ => { }))
-        );
+        var host = HostActor
+            .Supervised(new(self, "h1", "boot", TimeProvider.System, models, TimeSpan.Zero, static _ => { }))
+            .Start(Sys);
         await host.Ask<HostState>(new HostActor.Start(), WaitTimeout);
 
         host.Tell(new HostKnown(self, Version: 2) { Cluster = Guid.NewGuid(), Term = 1 });

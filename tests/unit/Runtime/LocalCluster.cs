@@ -34,10 +34,9 @@ internal sealed class LocalCluster(NodeContext node, bool isRegistryUnreachable)
                 break;
             case ClusterListeners listeners:
                 _listeners = listeners;
-                _registry = Context.ActorOf(
-                    RegistryActor.Supervised(node, new Directory(node.Host, Self), Self).Props,
-                    "registry"
-                );
+                _registry = RegistryActor
+                    .Supervised(node, new Directory(node.Host, Self), Self)
+                    .Start(Context, "registry");
                 Register();
                 break;
             case PublishCatalogue publish:

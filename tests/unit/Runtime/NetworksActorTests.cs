@@ -57,9 +57,9 @@ public sealed class NetworksActorTests : TestKit
         var workers = new NetlinkWorkerPool(worker, [worker]);
         _reconciler = Sys.ActorOf(Props.Create<ReconcilerActor>(_node, workers));
         var others = CreateTestProbe();
-        _networks = Sys.ActorOf(
-            NetworksActor.Supervised(_node, new(workers, _reconciler, others, others, static () => null)).Props
-        );
+        _networks = NetworksActor
+            .Supervised(_node, new(workers, _reconciler, others, others, static () => null))
+            .Start(Sys);
     }
 
     private Gate Journal => Gate.Of(Sys);

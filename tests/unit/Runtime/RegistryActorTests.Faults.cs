@@ -88,7 +88,7 @@ public sealed partial class RegistryActorTests
         await Stop();
         _published = CreateTestProbe();
         Sys.ActorOf(Props.Create<DeadLetterReplyActor>(true));
-        _registry = Sys.ActorOf(RegistryActor.Supervised(_node, _hosts, _published).Props);
+        _registry = RegistryActor.Supervised(_node, _hosts, _published).Start(Sys);
         await Ask(new RegisterHostRequest(At(One), "h1"));
         await Ask(new RegisterHostRequest(At(Two), "h2"));
         await Create(Id('a'), "web");

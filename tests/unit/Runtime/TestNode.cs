@@ -198,19 +198,19 @@ internal sealed class TestNode
         await _system
             .ActorOf(Props.Create<CatalogueCacheActor>(Context), "catalogue")
             .Ask<Done>(new CatalogueCacheActor.Load(), WaitTimeout);
-        var self = _system.ActorOf(HostActor.Supervised(Context), "host");
+        var self = HostActor.Supervised(Context).Start(_system, "host");
         Assert.IsType<HostState>(await self.Ask<object>(new HostActor.Start(), WaitTimeout));
         var workers = new NetlinkWorkerPool(
             StartWorker("netlink"),
             [StartWorker("netlink-delete-1"), StartWorker("netlink-delete-2")]
         );
-        Reconciler = _system.ActorOf(ReconcilerActor.Supervised(Context, workers).Props, "kernel");
+        Reconciler = ReconcilerActor.Supervised(Context, workers).Start(_system, "kernel");
         Cluster = _system.ActorOf(Props.Create<LocalCluster>(Context, _host.IsRegistryUnreachable), "cluster");
         var routes = _system.ActorOf(Props.Create<RouteTableActor>(Context, Reconciler, Cluster), "routes");
         var services = new NetworkServices(workers, Reconciler, Cluster, routes, () =>
             _host.DefaultLink is { } link ? LinkName.Parse(link) : null
         );
-        Networks = _system.ActorOf(NetworksActor.Supervised(Context, services).Props, "networks");
+        Networks = NetworksActor.Supervised(Context, services).Start(_system, "networks");
         _system.ActorOf(Props.Create<AdoptionActor>(Context, Networks, Reconciler), "adoption");
         Func<ImmutableArray<Prefix>> getLocalPrefixes = static () => [];
         Commands = _system.ActorOf(

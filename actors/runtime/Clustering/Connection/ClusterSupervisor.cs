@@ -5,6 +5,7 @@ using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Merge;
 using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Clustering.Registry;
 using IpvlanActors.Runtime.Routes;
 
 namespace IpvlanActors.Runtime.Clustering.Connection;
@@ -12,7 +13,7 @@ namespace IpvlanActors.Runtime.Clustering.Connection;
 /// <summary>
 /// Keeps this host in its cluster. The connection is a second actor system (<see cref="ClusterSystem"/>) that can
 /// terminate at any time, for example after removal by peers, while the host keeps running.
-/// This actor opens it, closes it if the host must not be a member, and forwards registry requests.
+/// This actor opens it, closes it if the host must not be a member, and sends its registry requests.
 /// </summary>
 /// <param name="setup">Called at each start. An exception aborts that start.</param>
 /// <param name="database">
@@ -46,14 +47,18 @@ public sealed class ClusterSupervisor(
     protected override void PreStart()
     {
         _connection = new(Self, Timers, _status, _log);
-        _requests = new(_connection, _status);
+        _requests = new(Self, _connection, _status, TimeProvider.System, _log);
         node.ReadModels.HasSeeds = !MembershipSettings.From(config).IsSingle;
         Context.System.EventStream.Subscribe(Self, typeof(CredentialsRenewed));
         // Poll, because Akka's cluster state can lag behind its membership events.
         Timers.StartPeriodicTimer(new Tick(), new Tick(), TimeSpan.FromSeconds(1));
     }
 
-    protected override void PostStop() => node.ReadModels.RegistryShutdown.Current = _connection.Shutdown();
+    protected override void PostStop()
+    {
+        _requests.Stop();
+        node.ReadModels.RegistryShutdown.Current = _connection.Shutdown();
+    }
 
     protected override void OnReceive(object message)
     {
@@ -144,6 +149,18 @@ public sealed class ClusterSupervisor(
             case IRegistryRequest request:
                 _requests.Send(request, Sender);
                 break;
+            case RegistryRequestQueue.Entry retry:
+                _requests.Enqueue(retry);
+                break;
+            case RegistrationEnded when Sender.Equals(_connection.Cluster?.Node):
+                _requests.OnRegistrationEnded();
+                break;
+            case RegistryLocated located when Sender.Equals(_connection.Cluster?.Locator):
+                _requests.OnRegistryLocated(located.Registry);
+                break;
+            case RegistrationEnded or RegistryLocated:
+                break; // from an old connection
+
             case OwnRoutes own:
                 _localRoutes = own;
                 _connection.Cluster?.Feeds.Tell(own);
@@ -179,6 +196,7 @@ public sealed class ClusterSupervisor(
     private void OnOpened(ClusterOpened opened)
     {
         _connection.OnOpened(opened);
+        _requests.OnOpened();
         if (_localRoutes is not null)
             opened.Cluster?.Feeds.Tell(_localRoutes);
         Stash.UnstashAll();
@@ -232,6 +250,7 @@ public sealed class ClusterSupervisor(
         {
             _status.EndSearch();
             system.Admit();
+            _requests.OnAdmitted();
         }
 
         if (_status.PublishMembers(cluster, roster))

@@ -17,6 +17,7 @@ namespace IpvlanActors.Runtime.Clustering.Connection;
 internal sealed record ClusterSystem(
     ActorSystem System,
     IActorRef Node,
+    IActorRef Locator,
     IActorRef Feeds,
     IActorRef Relay,
     IActorRef Membership
@@ -43,13 +44,10 @@ internal sealed record ClusterSystem(
         };
         var system = ActorSystem.Create(Name, setup.And(access).And(BootstrapSetup.Create().WithConfig(config)));
 
-        var proxy = system.ActorOf(
-            Props.Create<RegistryProxyActor>(node.Clock, ClusterNodeActor.RequestTimeout),
-            "registry-proxy"
-        );
+        var locator = system.ActorOf(Props.Create<RegistryLocatorActor>(node.Clock, supervisor), "registry-locator");
         var gate = new CatalogueGate(node, host);
         var clusterNode = system.ActorOf(
-            Props.Create<ClusterNodeActor>(node, supervisor, host, proxy, gate),
+            Props.Create<ClusterNodeActor>(node, supervisor, host, gate),
             ClusterNodeActor.Name
         );
         Action<Catalogue> onCatalogue = catalogue =>
@@ -72,7 +70,7 @@ internal sealed record ClusterSystem(
             Props.Create<MembershipActor>(node, supervisor, host.Host, uplink),
             MembershipActor.Name
         );
-        return new(system, clusterNode, feeds, relay, membership);
+        return new(system, clusterNode, locator, feeds, relay, membership);
     }
 
     /// <summary>
@@ -92,7 +90,7 @@ internal sealed record ClusterSystem(
         var settings = ClusterSingletonManagerSettings.Create(system).WithRole(MemberRoles.Registry);
         system.ActorOf(
             ClusterSingletonManager.Props(
-                Props.Create<RegistryGateActor>(node, registry.Props),
+                Props.Create<RegistryGateActor>(node, registry),
                 new RegistryActor.Stop(),
                 settings
             ),

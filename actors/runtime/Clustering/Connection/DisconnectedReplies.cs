@@ -2,11 +2,17 @@ using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering.Connection;
 
-/// <summary>Replies to registry requests while this host is not in a cluster.</summary>
+/// <summary>Replies to registry requests that this host cannot deliver.</summary>
 internal static class DisconnectedReplies
 {
     public static RegistryRefused HasLeft { get; } =
         Refuse("this host has left the cluster. If it has ipvland.cluster.seeds, restart ipvland to rejoin.");
+
+    public static RegistryRefused NotJoined { get; } =
+        Refuse(
+            "cannot contact the registry because this host has not joined the cluster yet. Check "
+                + "'ipvlanctl cluster status', then retry."
+        );
 
     public static RegistryRefused ForgetIncomplete { get; } =
         Refuse(
@@ -19,6 +25,13 @@ internal static class DisconnectedReplies
         Refuse(
             $"this host is not connected to a cluster: {problem} Retry when 'ipvlanctl status' no longer reports this "
                 + "problem."
+        );
+
+    public static RegistryRefused TimedOut(TimeSpan timeout) =>
+        Refuse(
+            $"the registry request timed out after {timeout.TotalSeconds} s. If the registry is running, the request "
+                + "may have taken effect. Find its host with 'ipvlanctl cluster status', bring that host online, then "
+                + "retry. If it is permanently gone, run 'ipvlanctl cluster promote' on another host."
         );
 
     private static RegistryRefused Refuse(string text) => new(new Refusal(RefusalCodes.RegistryUnreachable, text));

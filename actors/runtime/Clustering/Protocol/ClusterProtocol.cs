@@ -7,6 +7,12 @@ namespace IpvlanActors.Runtime.Clustering.Protocol;
 public interface IRegistryRequest : IClusterMessage
 {
     Stamp Stamp { get; }
+
+    /// <summary>
+    /// How long the caller waits for the reply. The request is never sent after that. The default is shorter than the
+    /// client timeouts, so that clients always receive a response.
+    /// </summary>
+    TimeSpan Timeout => TimeSpan.FromSeconds(50);
 }
 
 /// <summary>A request whose reply is a <typeparamref name="TReply"/> or <see cref="RegistryRefused"/>.</summary>
@@ -27,6 +33,8 @@ public sealed record RegisterHostRequest(
     Guid InstanceId = default
 ) : IRegistryRequest<HostKnown>
 {
+    TimeSpan IRegistryRequest.Timeout => TimeSpan.FromSeconds(5);
+
     /// <inheritdoc cref="HostRegistered.Machine"/>
     public string Machine { get; init; } = "";
 
@@ -73,7 +81,10 @@ public sealed record ClaimBlockRequest(
     Prefix Subnet,
     Ip? RequestedAddress,
     long SeenEpoch = 0
-) : IRegistryRequest<BlockGranted>;
+) : IRegistryRequest<BlockGranted>
+{
+    TimeSpan IRegistryRequest.Timeout => TimeSpan.FromSeconds(20);
+}
 
 /// <summary>Releases blocks that the host has durably stopped allocating from.</summary>
 public sealed record ReleaseBlocksRequest(Stamp Stamp, NetworkId Network, ImmutableArray<Claim> Claims)

@@ -6,7 +6,7 @@ namespace IpvlanActors.Runtime.Clustering.Registry;
 /// Fails registry requests fast during a database outage, naming the database and when the outage began. Hosts register
 /// periodically, so all of them learn of the outage.
 /// </summary>
-internal sealed class RegistryGateActor(NodeContext node, Props registry) : UntypedActor, IWithTimers
+internal sealed class RegistryGateActor(NodeContext node, Supervised registry) : UntypedActor, IWithTimers
 {
     /// <summary>
     /// How long a request waits during a database outage before it fails. The database may already be back, because
@@ -23,7 +23,7 @@ internal sealed class RegistryGateActor(NodeContext node, Props registry) : Unty
 
     private string DatabaseError => node.ReadModels.Database.Current.Problem;
 
-    protected override void PreStart() => _registry = Context.Watch(Context.ActorOf(registry, "lasting"));
+    protected override void PreStart() => _registry = Context.Watch(registry.Start(Context, "lasting"));
 
     protected override void OnReceive(object message)
     {

@@ -3,27 +3,20 @@ using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering.Registry;
 
-/// <summary>The registry stopped after a request was sent to it. The request may have taken effect.</summary>
-internal sealed record RegistryStopped;
+/// <param name="Registry">The running registry, or null if it has stopped or its host has gone.</param>
+internal sealed record RegistryLocated(IActorRef? Registry);
 
 /// <summary>
-/// Routes requests to the registry, and buffers them while it starts or moves. Akka's singleton proxy buffers
-/// indefinitely, so a request that had timed out could be executed hours later.
+/// Finds the registry whenever it starts or moves, and notifies <paramref name="subscriber"/>. Akka's singleton proxy
+/// is not used because it buffers indefinitely, so a request that had timed out could be executed hours later.
 /// </summary>
-/// <param name="requestTimeout">The caller's timeout, after which a buffered request is dropped.</param>
-internal sealed class RegistryProxyActor(TimeProvider clock, TimeSpan requestTimeout) : UntypedActor, IWithTimers
+internal sealed class RegistryLocatorActor(TimeProvider clock, IActorRef subscriber) : UntypedActor, IWithTimers
 {
     private static readonly TimeSpan DiscoveryInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan MaxDiscoveryDelay = TimeSpan.FromSeconds(4);
 
+    private readonly Cluster _cluster = Cluster.Get(Context.System);
     private readonly ClusterRoster _roster = ClusterRoster.Get(Context.System);
-    private readonly Queue<PendingRequest> _pending = [];
-
-    /// <summary>
-    /// Recently sent idempotent requests, whose callers are notified if the registry stops. Most are already complete,
-    /// but the proxy does not see replies.
-    /// </summary>
-    private readonly Queue<PendingRequest> _sent = [];
     private IActorRef? _registry;
     private Discovery? _discovery;
 
@@ -38,8 +31,11 @@ internal sealed class RegistryProxyActor(TimeProvider clock, TimeSpan requestTim
     protected override void PreStart()
     {
         Context.System.EventStream.Subscribe(Self, typeof(RosterChanged));
+        _cluster.Subscribe(Self, ClusterEvent.InitialStateAsEvents, typeof(ClusterEvent.IMemberEvent));
         StartDiscovery();
     }
+
+    protected override void PostStop() => _cluster.Unsubscribe(Self);
 
     protected override void OnReceive(object message)
     {
@@ -48,14 +44,7 @@ internal sealed class RegistryProxyActor(TimeProvider clock, TimeSpan requestTim
 
         switch (message)
         {
-            case IRegistryRequest request when _registry is null:
-                _pending.Enqueue(new(request, Sender, clock.GetTimestamp()));
-                break;
-            case IRegistryRequest request:
-                Send(new(request, Sender, clock.GetTimestamp()));
-                break;
             case Tick:
-                DropExpired(_pending);
                 if (_roster.Current.Registry is { } member)
                     Discover(member);
                 break;
@@ -71,7 +60,12 @@ internal sealed class RegistryProxyActor(TimeProvider clock, TimeSpan requestTim
             case Terminated terminated when terminated.ActorRef.Equals(_registry):
                 StartDiscovery();
                 break;
-            case Terminated:
+            case ClusterEvent.IMemberEvent when _unwatched is not null:
+                // The agent has become a member, so the registry can move without a RosterChanged message.
+                _unwatched = null;
+                Context.Watch(_registry);
+                break;
+            case Terminated or ClusterEvent.IClusterDomainEvent:
                 break;
             default:
                 Unhandled(message);
@@ -83,8 +77,7 @@ internal sealed class RegistryProxyActor(TimeProvider clock, TimeSpan requestTim
     private void StartDiscovery()
     {
         (_registry, _unwatched, _discovery) = (null, null, null);
-        while (_sent.TryDequeue(out var sent))
-            sent.ReplyTo.Tell(new RegistryStopped());
+        subscriber.Tell(new RegistryLocated(null));
         Timers.StartPeriodicTimer(new Tick(), new Tick(), TimeSpan.Zero, DiscoveryInterval);
     }
 
@@ -115,28 +108,10 @@ internal sealed class RegistryProxyActor(TimeProvider clock, TimeSpan requestTim
 
         Timers.Cancel(new Tick());
         _registry = registry;
-        DropExpired(_pending);
-        while (_pending.TryDequeue(out var pending))
-            Send(pending);
-    }
-
-    private void Send(PendingRequest pending)
-    {
-        _registry!.Tell(pending.Request, pending.ReplyTo);
-        DropExpired(_sent);
-        if (RetryingRegistryClient.IsIdempotent(pending.Request))
-            _sent.Enqueue(pending);
-    }
-
-    private void DropExpired(Queue<PendingRequest> queue)
-    {
-        while (queue.TryPeek(out var oldest) && clock.GetElapsedTime(oldest.QueuedAt) >= requestTimeout)
-            queue.Dequeue();
+        subscriber.Tell(new RegistryLocated(registry));
     }
 
     private sealed record Discovery(UniqueAddress Member, int Attempts, long RetryAt);
-
-    private sealed record PendingRequest(IRegistryRequest Request, IActorRef ReplyTo, long QueuedAt);
 
     private sealed record Tick;
 }
