@@ -130,7 +130,7 @@ internal static partial class FromWire
 
     /// <summary>Builds a dictionary. The last value of a duplicate key wins, as in protobuf maps.</summary>
     [UserMapping]
-    private static IReadOnlyDictionary<string, string> ToDictionary(RepeatedField<Wire.Pair?> pairs)
+    internal static IReadOnlyDictionary<string, string> ToDictionary(RepeatedField<Wire.Pair?> pairs)
     {
         var map = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var pair in pairs)

@@ -1,7 +1,10 @@
+using Riok.Mapperly.Abstractions;
+
 namespace IpvlanActors.Client.Messages;
 
-/// <summary>Converts public request types to wire messages.</summary>
-internal static class ToWire
+/// <summary>Converts public request types to wire messages. Mapperly generates the partial method.</summary>
+[Mapper(AllowNullPropertyAssignment = false, AutoUserMappings = false)]
+internal static partial class ToWire
 {
     public static Wire.Request Convert(CreateNetwork network) =>
         new()
@@ -25,31 +28,11 @@ internal static class ToWire
     {
         var request = new Wire.Request
         {
-            JoinEndpoint = new()
-            {
-                Network = endpoint.Network,
-                Netns = endpoint.Netns,
-                Name = endpoint.Name,
-                Ip = endpoint.Ip,
-                Ip6 = endpoint.Ip6,
-                Interface = endpoint.Interface,
-                Key = endpoint.Key,
-                Addresses = { endpoint.Addresses },
-                Aliases = { endpoint.Aliases },
-                Publish = { endpoint.Publish },
-                IngressRate = endpoint.IngressRate,
-                IngressBurst = endpoint.IngressBurst,
-                EgressRate = endpoint.EgressRate,
-                EgressBurst = endpoint.EgressBurst,
-            },
+            JoinEndpoint = CopyFields(endpoint),
             Needs = endpoint.Addresses.Count > 0 ? ClientProtocol.AddressesLevel : 0,
         };
-        if (endpoint.DefaultRoute is { } defaultRoute)
-        {
-            request.JoinEndpoint.DefaultRoute = defaultRoute;
+        if (endpoint.DefaultRoute is not null)
             request.Needs = ClientProtocol.DefaultRouteLevel;
-        }
-
         if ((endpoint.IngressRate, endpoint.IngressBurst, endpoint.EgressRate, endpoint.EgressBurst) != (0, 0, 0, 0))
             request.Needs = ClientProtocol.BandwidthLevel;
         if (endpoint.Aliases.Count > 0)
@@ -83,6 +66,8 @@ internal static class ToWire
             Needs = follow.HasSinceMs || follow.HasUntilMs ? ClientProtocol.TimeRangeLevel : 0,
         };
     }
+
+    private static partial Wire.JoinEndpoint CopyFields(JoinEndpoint endpoint);
 
     private static IEnumerable<Wire.Pair> ToPairs(IReadOnlyDictionary<string, string> pairs) =>
         pairs.OrderBy(p => p.Key, StringComparer.Ordinal).Select(p => new Wire.Pair { Key = p.Key, Value = p.Value });

@@ -26,7 +26,7 @@ public sealed record MemberDetail(
     string Why = ""
 )
 {
-    /// <summary>The table of hosts in 'ipvlanctl cluster status'.</summary>
+    /// <summary>The table of 'ipvlanctl cluster ls' and 'cluster status'.</summary>
     public static Column[] Columns =>
         [
             new("HOST", "host"),
