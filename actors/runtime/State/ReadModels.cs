@@ -43,19 +43,21 @@ public sealed record ReadModels(HostViewStore View)
 
     public RevocationListState RevocationList => LazyInitializer.EnsureInitialized(ref field, () => new(this));
 
-    /// <summary>
-    /// Waits for a condition on <see cref="View"/>, <see cref="Catalogue"/> and <see cref="AttachFailures"/>.
-    /// </summary>
+    /// <inheritdoc cref="WaitUntil(Func{bool}, Task)"/>
+    public async Task<bool> WaitUntil(Func<bool> condition, TimeSpan timeout) =>
+        condition() || await WaitUntil(condition, Task.Delay(timeout));
+
+    /// <summary>Waits for a condition on this host's journal, its networks or its cluster membership.</summary>
     /// <returns>Whether it came true in time.</returns>
-    public async Task<bool> WaitUntil(Func<bool> condition, TimeSpan timeout)
+    public async Task<bool> WaitUntil(Func<bool> condition, Task deadline)
     {
-        var deadline = Task.Delay(timeout);
         while (!deadline.IsCompleted)
         {
-            Task[] changes = [View.NextChange, Catalogue.NextChange, AttachFailures.NextChange, deadline];
+            Task[] networks = [View.NextChange, Catalogue.NextChange, Compared.NextChange, AttachFailures.NextChange];
+            Task[] membership = [Cluster.NextChange, Registration.NextChange, ClusterConflicts.NextChange];
             if (condition())
                 return true;
-            await Task.WhenAny(changes);
+            await Task.WhenAny([.. networks, .. membership, deadline]);
         }
 
         return condition();

@@ -23,17 +23,8 @@ public sealed class RevocationListState(ReadModels models)
     }
 
     /// <summary>Waits until the list is known. Returns false on timeout or cancellation.</summary>
-    public async Task<bool> Wait(TimeSpan timeout, CancellationToken cancel)
-    {
-        var deadline = Task.Delay(timeout, cancel);
-        while (true)
-        {
-            Task[] changes = [models.View.NextChange, models.Compared.NextChange, models.Cluster.NextChange, deadline];
-            if (IsKnown || deadline.IsCompleted)
-                return IsKnown;
-            await Task.WhenAny(changes);
-        }
-    }
+    public Task<bool> Wait(TimeSpan timeout, CancellationToken cancel) =>
+        models.WaitUntil(() => IsKnown, Task.Delay(timeout, cancel));
 
     /// <summary>Stops or resumes trusting the list of a standalone host, which is about to join a cluster.</summary>
     public void SetJoining(bool isJoining) => (_isJoining, _isKnown) = (isJoining, false);

@@ -4,7 +4,6 @@ namespace IpvlanActors.Daemon.Http;
 internal static class AccessApi
 {
     private const string Path = "/v1/access/revoked";
-    private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(100);
 
     public static void Map(IEndpointRouteBuilder app, Node node)
     {
@@ -23,14 +22,16 @@ internal static class AccessApi
                 typeof(IReadOnlyList<RevokedAccess>),
                 OperationMetadata.PagingParameters
             );
-        app.MapPut(Path + "/{holder}", (string holder) => SetRevoked(node, holder, isRevoked: true))
-            .WithOperation("Revoke access on every host, by name or by the SHA-256 of a certificate or token", null);
-        app.MapDelete(Path + "/{holder}", (string holder) => SetRevoked(node, holder, isRevoked: false))
-            .WithOperation("Restore access for a revoked name, certificate or token", null);
+        app.MapPut(Path + "/{holder}", (string holder) =>
+                node.Send(new ChangeAccessCommand(holder, IsRevoked: true)).ToNoContent()
+            )
+            .WithCommand<ChangeAccessCommand>(
+                "Revoke access on every host, by name or by the SHA-256 of a certificate or token",
+                null
+            );
+        app.MapDelete(Path + "/{holder}", (string holder) =>
+                node.Send(new ChangeAccessCommand(holder, IsRevoked: false)).ToNoContent()
+            )
+            .WithCommand<ChangeAccessCommand>("Restore access for a revoked name, certificate or token", null);
     }
-
-    private static async Task<IResult> SetRevoked(Node node, string holder, bool isRevoked) =>
-        await node.Ask(new ChangeAccessCommand(holder, isRevoked), CommandTimeout) is { Refused: { } refused }
-            ? Problems.From(refused)
-            : Results.NoContent();
 }

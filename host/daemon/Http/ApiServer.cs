@@ -66,7 +66,7 @@ internal static class ApiServer
     /// </summary>
     private static async Task LimitBodies(HttpContext context, RequestDelegate next, BodyBudget budget)
     {
-        if (context.GetEndpoint()?.Metadata.GetMetadata<Operation>()?.RequestType is null)
+        if (Operation.GetRequestType(context.GetEndpoint()) is null)
             await next(context);
         else if (await budget.Run(context, next) is { } busy)
             await Problems.From(new Refused(busy)).ExecuteAsync(context);
@@ -84,15 +84,14 @@ internal static class ApiServer
         TraceApi.Map(app, daemon.Node);
         DirectoryApi.Map(app, daemon.Node.Context.ReadModels);
         NodeApi.Map(app, daemon, isPublic);
-        if (!isPublic)
-            EnrolmentApi.Map(app, daemon.Enrolment);
         BgpApi.Map(app, daemon);
         AccessApi.Map(app, daemon.Node);
         EventApi.Map(app, daemon.Node);
-        if (!isPublic)
-            WhoisApi.Map(app, daemon.Node);
         JournalApi.Map(app, daemon.Settings.JournalPath);
-        if (!isPublic)
-            CompactionApi.Map(app, daemon);
+        if (isPublic)
+            return;
+        EnrolmentApi.Map(app, daemon.Enrolment);
+        WhoisApi.Map(app, daemon.Node);
+        JournalApi.MapCompaction(app, daemon);
     }
 }

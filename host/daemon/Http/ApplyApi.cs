@@ -8,30 +8,15 @@ namespace IpvlanActors.Daemon.Http;
 /// <summary>Serves /v1/apply, and /v1/definitions, which returns networks in the form that it accepts.</summary>
 internal static class ApplyApi
 {
-    public const string Path = "/v1/apply";
-
-    private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(55);
-
     public static void Map(IEndpointRouteBuilder app, Node node)
     {
         var models = node.Context.ReadModels;
-        app.MapPost(Path, async (ApplyRequest request, CancellationToken aborted) =>
-            {
-                var command = ToCommand(request);
-                return (await node.Ask(command, CommandTimeout, aborted)).Match(
-                    plan => Results.Json(ToReply(command, plan), ContractJson.Default.ApplyReply),
-                    refused => Problems.From(refused)
-                );
-            })
-            .WithOperation(
-                new Operation(
-                    "Create, update and optionally remove networks to match a list of definitions",
-                    typeof(ApplyReply),
-                    StatusCodes.Status200OK
-                )
-                {
-                    RequestType = typeof(ApplyRequest),
-                }
+        app.MapPost("/v1/apply", (ApplyRequest request, CancellationToken aborted) =>
+                node.Send(ToCommand(request), aborted).ToJson(plan => ToReply(request, plan))
+            )
+            .WithCommand<ApplyNetworksCommand>(
+                "Create, update and optionally remove networks to match a list of definitions",
+                typeof(ApplyReply)
             );
         app.MapGet("/v1/definitions", (HttpContext http) =>
                 ReferenceResolver.CheckCatalogueAvailable("definitions", models) is { } unavailable
@@ -75,16 +60,16 @@ internal static class ApplyApi
         return new(desired, request.DryRun);
     }
 
-    private static ApplyReply ToReply(ApplyNetworksCommand command, ApplyPlan plan) =>
+    private static ApplyReply ToReply(ApplyRequest request, ApplyPlan plan) =>
         new(
-            command.Desired.Project,
-            command.IsDryRun,
+            request.Project ?? DesiredNetworks.DefaultProject,
+            request.DryRun,
             [
                 .. plan.Steps.Select(step => new AppliedNetwork(
                     step.Spec.Name,
-                    command.IsDryRun && step.Action == ApplyAction.Create ? null : step.Network.Value,
+                    request.DryRun && step.Action == ApplyAction.Create ? null : step.Network.Value,
                     StateItems.FormatEnum(step.Action),
-                    [.. step.Changes.Select(NetworkUpdateApi.MapChange)]
+                    [.. step.Changes.Select(NetworkApi.MapChange)]
                 )),
             ],
             plan.Kept,

@@ -8,54 +8,43 @@ namespace IpvlanActors.Daemon.Http;
 /// <summary>Serves /v1/endpoints, which manages container network interfaces.</summary>
 internal static class EndpointApi
 {
-    private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(55);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
     public static void Map(IEndpointRouteBuilder app, Node node)
     {
-        app.MapPost("/v1/endpoints", async (HttpContext http, JoinEndpointRequest r) =>
-                await Join(node, r, IdempotencyKeyHeader.Read(http), http.RequestAborted)
+        app.MapPost("/v1/endpoints", (HttpContext http, JoinEndpointRequest r) =>
+                Join(node, r, IdempotencyKeyHeader.Read(http), http.RequestAborted).ToJson(ToDetail)
             )
-            .WithOperation(
-                new Operation(
-                    "Create an endpoint, allocate its addresses and join it to a namespace",
-                    typeof(EndpointDetail),
-                    StatusCodes.Status200OK
-                )
-                {
-                    RequestType = typeof(JoinEndpointRequest),
-                    Parameters = OperationMetadata.IdempotencyParameters,
-                }
+            .WithCommand<JoinEndpointCommand>(
+                "Create an endpoint, allocate its addresses and join it to a namespace",
+                typeof(EndpointDetail),
+                OperationMetadata.IdempotencyParameters
             );
-        app.MapPost("/v1/endpoints/{name}/check", async (string name, CheckRequest r, CancellationToken aborted) =>
-                await Execute(
-                    node,
-                    new CheckEndpointCommand(name, r.Network ?? "") { Expected = NetworkApi.ToExpectedNetwork(r.Wish) },
-                    aborted
-                )
+        app.MapPost("/v1/endpoints/{name}/check", (string name, CheckRequest r, CancellationToken aborted) =>
+                node.Send(ToCheck(name, r), aborted).ToJson(ToDetail)
             )
-            .WithOperation(
-                new Operation(
-                    "Check that an endpoint is joined and fully configured in the kernel (read-only)",
-                    typeof(EndpointDetail),
-                    StatusCodes.Status200OK
-                )
-                {
-                    RequestType = typeof(CheckRequest),
-                }
+            .WithCommand<CheckEndpointCommand>(
+                "Check that an endpoint is joined and fully configured in the kernel (read-only)",
+                typeof(EndpointDetail)
             );
-        app.MapPost("/v1/endpoints/{name}/leave", async (string name, CancellationToken aborted) =>
-                await Execute(node, new LeaveEndpointCommand(name), aborted)
+        app.MapPost("/v1/endpoints/{name}/leave", (string name, CancellationToken aborted) =>
+                node.Send(new LeaveEndpointCommand(name), aborted).ToJson(ToDetail)
             )
-            .WithOperation("Detach an endpoint from its namespace and keep its addresses", typeof(EndpointDetail));
-        app.MapPost("/v1/endpoints/{name}/repair", async (string name, CancellationToken aborted) =>
-                await Execute(node, new RepairEndpointCommand(name), aborted)
+            .WithCommand<LeaveEndpointCommand>(
+                "Detach an endpoint from its namespace and keep its addresses",
+                typeof(EndpointDetail)
+            );
+        app.MapPost("/v1/endpoints/{name}/repair", (string name, CancellationToken aborted) =>
+                node.Send(new RepairEndpointCommand(name), aborted).ToJson(ToDetail)
             )
-            .WithOperation("Undo changes to an endpoint's interface, or re-create it", typeof(EndpointDetail));
-        app.MapDelete("/v1/endpoints/{name}", async (string name, string? network, CancellationToken aborted) =>
-                await Execute(node, new RemoveEndpointCommand(name) { Network = network }, aborted)
+            .WithCommand<RepairEndpointCommand>(
+                "Undo changes to an endpoint's interface, or re-create it",
+                typeof(EndpointDetail)
+            );
+        app.MapDelete("/v1/endpoints/{name}", (string name, string? network, CancellationToken aborted) =>
+                node.Send(new RemoveEndpointCommand(name) { Network = network }, aborted).ToJson(ToDetail)
             )
-            .WithOperation(
+            .WithCommand<RemoveEndpointCommand>(
                 "Remove an endpoint, release its addresses and return its last state",
                 typeof(EndpointDetail),
                 new OperationParameter("network", "query", "Only match an endpoint in this network.")
@@ -71,12 +60,22 @@ internal static class EndpointApi
                 var (endpoint, refusal) = ReferenceResolver.ResolveEndpoint(name, node.Context.ReadModels);
                 return endpoint is null
                     ? Problems.From(new Refused(refusal!))
-                    : ToDetailResponse(endpoint, node.Context.ReadModels);
+                    : Results.Json(GetDetail(endpoint, node.Context.ReadModels), ContractJson.Default.EndpointDetail);
             })
             .WithOperation("Get an endpoint by name, container name, ID or unique ID prefix", typeof(EndpointDetail));
+
+        EndpointDetail ToDetail(EndpointReply reply) => GetDetail(reply.Endpoint, node.Context.ReadModels, reply);
     }
 
-    private static async Task<IResult> Join(Node node, JoinEndpointRequest r, string? key, CancellationToken aborted)
+    private static CheckEndpointCommand ToCheck(string name, CheckRequest r) =>
+        new(name, r.Network ?? "") { Expected = NetworkApi.ToExpectedNetwork(r.Wish) };
+
+    private static async Task<Result<EndpointReply>> Join(
+        Node node,
+        JoinEndpointRequest r,
+        string? key,
+        CancellationToken aborted
+    )
     {
         var command = new JoinEndpointCommand(
             r.Network ?? "",
@@ -102,31 +101,19 @@ internal static class EndpointApi
             Names = NamesMapper.Read(r.Names),
             Key = key,
         };
-        var reply = await node.Ask(command, CommandTimeout, aborted);
+        var reply = await node.Send(command, aborted);
         if (reply.Refused is null && r.MustBeNew && aborted.IsCancellationRequested)
             await RollBackJoin(node, reply.Value);
-        return ToResponse(reply, node);
+        return reply;
     }
 
     /// <summary>Removes an endpoint whose caller has disconnected and would never remove it.</summary>
     private static async Task RollBackJoin(Node node, EndpointReply joined)
     {
         var command = new RemoveEndpointCommand(joined.Endpoint.Endpoint.Value);
-        while (await node.Ask(command, CommandTimeout) is { Refusal.Code: RefusalCodes.Busy })
+        while (await node.Send(command) is { Refusal.Code: RefusalCodes.Busy })
             await Task.Delay(RetryInterval);
     }
-
-    private static async Task<IResult> Execute(
-        Node node,
-        INodeCommand<EndpointReply> command,
-        CancellationToken aborted
-    ) => ToResponse(await node.Ask(command, CommandTimeout, aborted), node);
-
-    private static IResult ToResponse(Result<EndpointReply> result, Node node) =>
-        result.Match(
-            reply => ToDetailResponse(reply.Endpoint, node.Context.ReadModels, reply),
-            refused => Problems.From(refused)
-        );
 
     private static IResult List(HttpContext http, string? network, ReadModels models)
     {
@@ -149,7 +136,7 @@ internal static class EndpointApi
         );
     }
 
-    private static IResult ToDetailResponse(EndpointState e, ReadModels models, EndpointReply? reply = null)
+    private static EndpointDetail GetDetail(EndpointState e, ReadModels models, EndpointReply? reply = null)
     {
         var spec = models.View.Current.Networks.GetValueOrDefault(e.Network)?.Spec;
         var routes = StateItems.GetRoutes(e, models);
@@ -168,36 +155,33 @@ internal static class EndpointApi
         var view = reply is null
             ? new EndpointListBuilder(models).GetSummary(e)
             : EndpointListBuilder.GetJournaledSummary(e, models);
-        return Results.Json(
-            new EndpointDetail(
-                e.Endpoint.Value,
-                e.Name,
-                view.Network,
-                e.Network.Value,
-                [.. addresses.Select(a => a.ToString())],
-                e.Interface.Value,
-                e.Sandbox?.Path ?? "",
-                [.. routes.Concat(discards).Select(r => r.ToString())],
-                view.State,
-                view.Reason,
-                e.Created
-            )
-            {
-                Mac = reply?.Mac ?? link?.Mac ?? "",
-                Mtu = reply?.Mtu ?? link?.Mtu ?? 0,
-                Gateways = gateways.Exists(g => g is not null) ? [.. gateways.Select(g => g?.ToString() ?? "")] : [],
-                Hops = [.. routes.Select(GivenRoute.FromRoute).Select(MapRoute)],
-                Bandwidth = MapBandwidth(e),
-                Lease = EndpointListBuilder.GetLease(e, models),
-                Ports = e.Spec.Published?.All.Select(p => p.ToString()).ToList(),
-                Differences = view.Differences,
-                Note = PublishedPorts.GetNotice(e) ?? "",
-                DisplayName = view.DisplayName,
-                NetworkDisplayName = view.NetworkDisplayName,
-                Names = view.Names,
-            },
-            ContractJson.Default.EndpointDetail
-        );
+        return new(
+            e.Endpoint.Value,
+            e.Name,
+            view.Network,
+            e.Network.Value,
+            [.. addresses.Select(a => a.ToString())],
+            e.Interface.Value,
+            e.Sandbox?.Path ?? "",
+            [.. routes.Concat(discards).Select(r => r.ToString())],
+            view.State,
+            view.Reason,
+            e.Created
+        )
+        {
+            Mac = reply?.Mac ?? link?.Mac ?? "",
+            Mtu = reply?.Mtu ?? link?.Mtu ?? 0,
+            Gateways = gateways.Exists(g => g is not null) ? [.. gateways.Select(g => g?.ToString() ?? "")] : [],
+            Hops = [.. routes.Select(GivenRoute.FromRoute).Select(MapRoute)],
+            Bandwidth = MapBandwidth(e),
+            Lease = EndpointListBuilder.GetLease(e, models),
+            Ports = e.Spec.Published?.All.Select(p => p.ToString()).ToList(),
+            Differences = view.Differences,
+            Note = PublishedPorts.GetNotice(e) ?? "",
+            DisplayName = view.DisplayName,
+            NetworkDisplayName = view.NetworkDisplayName,
+            Names = view.Names,
+        };
     }
 
     private static EndpointBandwidth? MapBandwidth(EndpointState endpoint) =>

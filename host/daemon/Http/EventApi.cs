@@ -76,8 +76,7 @@ internal static class EventApi
                 new Operation(
                     "Stream journal events and state changes as server-sent events (journal, state, reset, live, "
                         + "position, problem, end)",
-                    typeof(string),
-                    StatusCodes.Status200OK
+                    typeof(string)
                 )
                 {
                     MediaType = "text/event-stream",

@@ -1,5 +1,7 @@
 using System.Text.Json;
+using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Journal;
+using IpvlanActors.Daemon.Services.Retention;
 using IpvlanActors.Journal;
 using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Sqlite;
@@ -49,6 +51,23 @@ internal static class JournalApi
                 "Get an entity's current or past state by replaying its events",
                 typeof(JournalState),
                 new OperationParameter("at", "query", "Last sequence number to replay (default: latest).", "integer")
+            );
+    }
+
+    public static void MapCompaction(IEndpointRouteBuilder app, DaemonContext daemon)
+    {
+        var stopping = app.ServiceProvider.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
+        app.MapPost("/v1/journal/compact", (string? keep, CancellationToken aborted) =>
+                daemon.Node.Send(new CompactJournalCommand(daemon, keep, stopping), aborted).ToJson()
+            )
+            .WithCommand<CompactJournalCommand>(
+                "Delete old history from this host's journal and release its disk space",
+                typeof(CompactionReply),
+                new OperationParameter(
+                    "keep",
+                    "query",
+                    $"The history to keep, as a {RetentionPeriod.Syntax}. Defaults to ipvland.journal.keep."
+                )
             );
     }
 

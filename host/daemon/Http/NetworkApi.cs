@@ -7,65 +7,31 @@ namespace IpvlanActors.Daemon.Http;
 /// <summary>Serves /v1/networks and /v1/removed-networks.</summary>
 internal static class NetworkApi
 {
-    internal static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(55);
-
     public static void Map(IEndpointRouteBuilder app, Node node)
     {
-        app.MapPost("/v1/networks", async (HttpContext http, CreateNetworkRequest request) =>
-                await node.Ask(
-                    ToCommand(request, IdempotencyKeyHeader.Read(http)),
-                    CommandTimeout,
-                    http.RequestAborted
-                ) switch
-                {
-                    { Refused: { } refused } => Problems.From(refused),
-                    { Value: var reply } => Results.Json(
-                        new NetworkCreatedReply(reply.Network.Value, reply.Name)
-                        {
-                            Warnings = reply.Warnings.IsEmpty ? null : reply.Warnings,
-                        },
-                        ContractJson.Default.NetworkCreatedReply,
-                        statusCode: StatusCodes.Status201Created
-                    ),
-                }
+        app.MapPost("/v1/networks", (HttpContext http, CreateNetworkRequest request) =>
+                node.Send(ToCommand(request, IdempotencyKeyHeader.Read(http)), http.RequestAborted)
+                    .ToJson(ToCreated, StatusCodes.Status201Created)
             )
             .WithOperation(
-                new Operation("Create a network", typeof(NetworkCreatedReply), StatusCodes.Status201Created)
+                new("Create a network", typeof(NetworkCreatedReply), OperationMetadata.IdempotencyParameters)
                 {
-                    RequestType = typeof(CreateNetworkRequest),
-                    Parameters = OperationMetadata.IdempotencyParameters,
+                    Status = StatusCodes.Status201Created,
+                    Role = CreateNetworkCommand.Role,
                 }
             );
-        NetworkUpdateApi.Map(app, node);
-        app.MapDelete("/v1/networks/{name}", async (string name, CancellationToken aborted) =>
-                await node.Ask(new RemoveNetworkCommand(name), CommandTimeout, aborted) is { Refused: { } refused }
-                    ? Problems.From(refused)
-                    : Results.NoContent()
+        app.MapPatch("/v1/networks/{name}", (string name, UpdateNetworkRequest r, CancellationToken aborted) =>
+                node.Send(ToUpdate(name, r), aborted).ToJson(ToUpdated)
             )
-            .WithOperation("Remove a network that has no endpoints on any host", null);
-        app.MapPost("/v1/networks/{name}/check", async (string name, CheckRequest r, CancellationToken aborted) =>
-                await node.Ask(
-                    new CheckNetworkCommand(name, ToExpectedNetwork(r.Wish))
-                    {
-                        Addresses = ValidateList(r.Addresses, "addresses"),
-                    },
-                    CommandTimeout,
-                    aborted
-                )
-                    is { Refused: { } refused }
-                    ? Problems.From(refused)
-                    : Results.NoContent()
+            .WithCommand<UpdateNetworkCommand>("Change a network on all hosts", typeof(NetworkUpdateResult));
+        app.MapDelete("/v1/networks/{name}", (string name, CancellationToken aborted) =>
+                node.Send(new RemoveNetworkCommand(name), aborted).ToNoContent()
             )
-            .WithOperation(
-                new Operation(
-                    "Check whether an endpoint can join the network now (read-only)",
-                    null,
-                    StatusCodes.Status204NoContent
-                )
-                {
-                    RequestType = typeof(CheckRequest),
-                }
-            );
+            .WithCommand<RemoveNetworkCommand>("Remove a network that has no endpoints on any host", null);
+        app.MapPost("/v1/networks/{name}/check", (string name, CheckRequest r, CancellationToken aborted) =>
+                node.Send(ToCheck(name, r), aborted).ToNoContent()
+            )
+            .WithCommand<CheckNetworkCommand>("Check whether an endpoint can join the network now (read-only)", null);
         app.MapGet("/v1/networks", (HttpContext http) =>
                 Paging.List(
                     http,
@@ -106,12 +72,13 @@ internal static class NetworkApi
                 OperationMetadata.PagingParameters
             );
 
-        app.MapPost("/v1/removed-networks/{name}/recover", async (string name, CancellationToken aborted) =>
-                await node.Ask(new RecoverNetworkCommand(name), CommandTimeout, aborted) is { Refused: { } refused }
-                    ? Problems.From(refused)
-                    : Results.NoContent()
+        app.MapPost("/v1/removed-networks/{name}/recover", (string name, CancellationToken aborted) =>
+                node.Send(new RecoverNetworkCommand(name), aborted).ToNoContent()
             )
-            .WithOperation("Restore a removed network, including the addresses that its containers still use", null);
+            .WithCommand<RecoverNetworkCommand>(
+                "Restore a removed network, including the addresses that its containers still use",
+                null
+            );
     }
 
     public static ExpectedNetwork? ToExpectedNetwork(WantedNetwork? wanted) =>
@@ -152,6 +119,45 @@ internal static class NetworkApi
             ? throw new JsonException($"the value of '{key}' in field '{fieldName}' must not be null.")
             : pairs ?? ImmutableDictionary<string, string>.Empty;
 
+    public static NetworkChangeDetail MapChange(SpecChange change) =>
+        new(change.Subject, change.Before, change.After, SpecChange.GetName(change.Effect));
+
+    private static UpdateNetworkCommand ToUpdate(string name, UpdateNetworkRequest r) =>
+        new(
+            name,
+            new()
+            {
+                Add = new()
+                {
+                    Name = name,
+                    Subnets = ValidateList(r.AddSubnets, "addSubnets"),
+                    Gateways = ValidateList(r.Gateways, "gateways"),
+                    Ranges = ValidateList(r.IpRanges, "ipRanges"),
+                    AuxAddresses = [.. ValidateMap(r.AuxAddresses, "auxAddresses")],
+                    Options = ValidateMap(r.Options, "options").ToImmutableSortedDictionary(StringComparer.Ordinal),
+                    Labels = ValidateMap(r.Labels, "labels").ToImmutableSortedDictionary(StringComparer.Ordinal),
+                },
+                RemoveSubnets = ValidateList(r.RemoveSubnets, "removeSubnets"),
+                RemoveRanges = ValidateList(r.RemoveIpRanges, "removeIpRanges"),
+                RemoveAuxAddresses = ValidateList(r.RemoveAuxAddresses, "removeAuxAddresses"),
+                RemoveOptions = ValidateList(r.RemoveOptions, "removeOptions"),
+                RemoveLabels = ValidateList(r.RemoveLabels, "removeLabels"),
+            }
+        )
+        {
+            IsDryRun = r.DryRun,
+            ExpectedRevision = r.Revision,
+        };
+
+    private static CheckNetworkCommand ToCheck(string name, CheckRequest r) =>
+        new(name, ToExpectedNetwork(r.Wish)) { Addresses = ValidateList(r.Addresses, "addresses") };
+
+    private static NetworkCreatedReply ToCreated(NetworkReply reply) =>
+        new(reply.Network.Value, reply.Name) { Warnings = reply.Warnings.IsEmpty ? null : reply.Warnings };
+
+    private static NetworkUpdateResult ToUpdated(NetworkUpdatedReply reply) =>
+        new(reply.Network.Value, reply.Name, reply.Revision, [.. reply.Changes.Select(MapChange)], reply.Warnings);
+
     private static async Task<IResult> Inspect(Node node, string name, bool allHosts, CancellationToken aborted)
     {
         var (id, refusal) = ReferenceResolver.ResolveNetwork(name, node.Context.ReadModels);
@@ -160,18 +166,8 @@ internal static class NetworkApi
         var detail = GetDetail(id, node.Context.ReadModels);
         if (!allHosts)
             return Results.Json(detail, ContractJson.Default.NetworkDetail);
-        return (await node.Ask(new ListNetworkHostsCommand(id.Value), CommandTimeout, aborted)).Match(
-            reply =>
-                Results.Json(
-                    detail with
-                    {
-                        Hosts = reply.Hosts,
-                        Warnings = reply.Warnings,
-                    },
-                    ContractJson.Default.NetworkDetail
-                ),
-            refused => Problems.From(refused)
-        );
+        return await node.Send(new ListNetworkHostsCommand(id.Value), aborted)
+            .ToJson(reply => detail with { Hosts = reply.Hosts, Warnings = reply.Warnings });
     }
 
     private static NetworkDetail GetDetail(NetworkId id, ReadModels models)

@@ -1,6 +1,7 @@
 using System.Reflection;
 using System.Runtime.InteropServices;
 using IpvlanActors.Daemon.Health;
+using IpvlanActors.Daemon.Services.Enrolment;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Sqlite;
@@ -16,8 +17,9 @@ internal static class NodeApi
     /// </param>
     public static void Map(IEndpointRouteBuilder app, DaemonContext daemon, bool isPublic)
     {
+        var node = daemon.Node;
         app.MapGet("/v1/routes", (HttpContext http, string? host, string? network) =>
-                ListRoutes(http, host, network, daemon.Node)
+                ListRoutes(http, host, network, node)
             )
             .WithOperation(
                 "List advertised and received routes with their status, keyed by hostId/networkId/prefix",
@@ -28,37 +30,38 @@ internal static class NodeApi
                     new("network", "query", "Filter by network name or ID."),
                 ]
             );
-        app.MapGet("/v1/cluster", () => Results.Json(GetClusterStatus(daemon.Node), ContractJson.Default.ClusterStatus))
+        app.MapGet("/v1/cluster", () => Results.Json(GetClusterStatus(node), ContractJson.Default.ClusterStatus))
             .WithOperation("List the cluster members as seen by this host", typeof(ClusterStatus));
-        app.MapPost("/v1/cluster/leave", (bool? force, CancellationToken cancel) =>
-                daemon.Settings.Enrolment is not null || force == true
-                    ? EnrolmentApi.Leave(daemon, force == true, cancel)
-                    : Execute(daemon.Node, new LeaveClusterCommand())
+        app.MapPost("/v1/cluster/leave", (bool? force, CancellationToken aborted) =>
+                node.Send(new LeaveCommand(daemon.Enrolment, force == true), aborted)
+                    .ToResponse(restarts => restarts ? AcceptLeave(node) : Results.NoContent())
             )
-            .WithOperation(
+            .WithCommand<LeaveCommand>(
                 "Release this host's blocks and routes, and leave the cluster. A manually configured host rejoins "
                     + "when ipvland restarts. An enrolled host becomes standalone; status 202 means that it is "
                     + "ready once /v1/status reports a new host ID",
                 null,
                 new OperationParameter("force", "query", "Leave even if the registry is unreachable.", "boolean")
             );
-        app.MapPost("/v1/cluster/form", () => Execute(daemon.Node, new FormClusterCommand()))
-            .WithOperation("Re-form the cluster on this host when the other hosts are unreachable", null);
-        app.MapPost("/v1/cluster/promote", () => Promote(daemon.Node))
-            .WithOperation("Move the registry to this host", typeof(PromoteReply));
-        app.MapPost("/v1/cluster/merge", (MergeRequest request) => Merge(daemon.Node, request))
-            .WithOperation(
-                new(
-                    "Merge this host's cluster into another one, or preview the merge",
-                    typeof(MergeReply),
-                    StatusCodes.Status200OK
-                )
-                {
-                    RequestType = typeof(MergeRequest),
-                }
+        app.MapPost("/v1/cluster/form", () => node.Send(new FormClusterCommand()).ToNoContent())
+            .WithCommand<FormClusterCommand>(
+                "Re-form the cluster on this host when the other hosts are unreachable",
+                null
             );
-        app.MapPost("/v1/cluster/forget/{host}", (string host) => Execute(daemon.Node, new ForgetHostCommand(host)))
-            .WithOperation("Remove a permanently failed host and reclaim its address blocks", null);
+        app.MapPost("/v1/cluster/promote", () =>
+                node.Send(new PromoteHostCommand()).ToJson(reply => new PromoteReply(reply.Host, reply.WaitingFor))
+            )
+            .WithCommand<PromoteHostCommand>("Move the registry to this host", typeof(PromoteReply));
+        app.MapPost("/v1/cluster/merge", (MergeRequest r) =>
+                node.Send(new MergeClusterCommand(r.Address, r.DryRun))
+                    .ToJson(reply => new MergeReply(r.DryRun, reply.Imported, reply.Unified, reply.Hosts))
+            )
+            .WithCommand<MergeClusterCommand>(
+                "Merge this host's cluster into another one, or preview the merge",
+                typeof(MergeReply)
+            );
+        app.MapPost("/v1/cluster/forget/{host}", (string host) => node.Send(new ForgetHostCommand(host)).ToNoContent())
+            .WithCommand<ForgetHostCommand>("Remove a permanently failed host and reclaim its address blocks", null);
         app.MapGet("/v1/status", () => Results.Json(GetStatus(daemon), ContractJson.Default.NodeStatus))
             .WithOperation("Get this host's state, health conditions and resource counts", typeof(NodeStatus));
         if (!isPublic)
@@ -86,38 +89,12 @@ internal static class NodeApi
             .WithOperation("Get the ipvland, kernel and .NET runtime versions", typeof(VersionReply));
     }
 
-    private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(100);
-
-    private static async Task<IResult> Execute(Node node, INodeCommand<HostReply> command) =>
-        await node.Ask(command, CommandTimeout) is { Refused: { } refused }
-            ? Problems.From(refused)
-            : Results.NoContent();
-
-    private static async Task<IResult> Promote(Node node)
-    {
-        var reply = await node.Ask(new PromoteHostCommand(), CommandTimeout);
-        return reply.Match(
-            promoted =>
-                Results.Json(
-                    new PromoteReply(promoted.Host, [.. promoted.WaitingFor]),
-                    ContractJson.Default.PromoteReply
-                ),
-            refused => Problems.From(refused)
+    private static IResult AcceptLeave(Node node) =>
+        Results.Json(
+            new LeaveReply(node.Context.Host.ToString()),
+            ContractJson.Default.LeaveReply,
+            statusCode: StatusCodes.Status202Accepted
         );
-    }
-
-    private static async Task<IResult> Merge(Node node, MergeRequest request)
-    {
-        var reply = await node.Ask(new MergeClusterCommand(request.Address, request.DryRun), CommandTimeout);
-        return reply.Match(
-            merged =>
-                Results.Json(
-                    new MergeReply(request.DryRun, [.. merged.Imported], [.. merged.Unified], [.. merged.Hosts]),
-                    ContractJson.Default.MergeReply
-                ),
-            refused => Problems.From(refused)
-        );
-    }
 
     private static IResult Reload(DaemonContext daemon)
     {

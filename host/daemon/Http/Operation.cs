@@ -1,12 +1,17 @@
+using Microsoft.AspNetCore.Http.Metadata;
+
 namespace IpvlanActors.Daemon.Http;
 
-/// <summary>The OpenAPI metadata that cannot be derived from a route itself.</summary>
+/// <summary>The facts about a route, for OpenAPI and authorization, that cannot be derived from its handler.</summary>
 /// <param name="Summary">A one-sentence description.</param>
 /// <param name="ResponseType">The response contract type, or null if there is no body.</param>
-/// <param name="Status">The status code on success.</param>
-internal sealed record Operation(string Summary, Type? ResponseType, int Status)
+internal sealed record Operation(string Summary, Type? ResponseType, params OperationParameter[] Parameters)
 {
-    public Type? RequestType { get; init; }
+    /// <summary>The status code on success.</summary>
+    public int Status { get; init; } = ResponseType is null ? StatusCodes.Status204NoContent : StatusCodes.Status200OK;
+
+    /// <summary>The lowest role that may use the route, or null to leave it to <see cref="GetRole"/>.</summary>
+    public CallerRole? Role { get; init; }
 
     /// <summary>The media type of the response.</summary>
     public string MediaType { get; init; } = "application/json";
@@ -14,7 +19,23 @@ internal sealed record Operation(string Summary, Type? ResponseType, int Status)
     /// <summary>The message types carried by a non-JSON response.</summary>
     public IReadOnlyList<Type> MessageTypes { get; init; } = [];
 
-    public IReadOnlyList<OperationParameter> Parameters { get; init; } = [];
+    /// <summary>
+    /// Returns the role to check before the body is read. Unless the route specifies one, a query requires the reader
+    /// role and a change the admin role. The dispatcher authorizes each command again, including its network.
+    /// </summary>
+    public static CallerRole GetRole(HttpContext context) =>
+        (context.GetEndpoint()?.Metadata.GetMetadata<Operation>(), context.Request.Method) switch
+        {
+            ({ Role: { } role }, _) => role,
+            (_, "GET" or "HEAD") => CallerRole.Reader,
+
+            // No route matched, so the response is 404, 405 or 415.
+            _ when context.GetEndpoint() is not RouteEndpoint => CallerRole.Client,
+            _ => CallerRole.Admin,
+        };
+
+    /// <summary>Returns the contract type of a route's request body, or null if it has none.</summary>
+    public static Type? GetRequestType(Endpoint? route) => route?.Metadata.GetMetadata<IAcceptsMetadata>()?.RequestType;
 }
 
 /// <param name="In">The parameter location, <c>query</c> or <c>header</c>.</param>
@@ -54,15 +75,15 @@ internal static class OperationMetadata
         string summary,
         Type? responseType,
         params OperationParameter[] parameters
-    ) =>
-        route.WithOperation(
-            new Operation(
-                summary,
-                responseType,
-                responseType is null ? StatusCodes.Status204NoContent : StatusCodes.Status200OK
-            )
-            {
-                Parameters = parameters,
-            }
-        );
+    ) => route.WithOperation(new(summary, responseType, parameters));
+
+    /// <summary>Describes a route that sends a command, and gives the route the command's role.</summary>
+    public static RouteHandlerBuilder WithCommand<TCommand>(
+        this RouteHandlerBuilder route,
+        string summary,
+        Type? responseType,
+        params OperationParameter[] parameters
+    )
+        where TCommand : IRequiresRole =>
+        route.WithOperation(new(summary, responseType, parameters) { Role = TCommand.Role });
 }

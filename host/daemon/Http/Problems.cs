@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.Json;
-using IpvlanActors.Daemon.Services.Enrolment;
 using Microsoft.AspNetCore.WebUtilities;
 
 namespace IpvlanActors.Daemon.Http;
@@ -111,10 +110,6 @@ internal sealed class ProblemMiddleware(RequestDelegate next, ILoggingAdapter lo
         catch (Exception e) when (!context.Response.HasStarted && e is BadHttpRequestException or JsonException)
         {
             await InvalidRequest(context.Request, e).ExecuteAsync(context);
-        }
-        catch (EnrolmentException e) when (!context.Response.HasStarted)
-        {
-            await Problems.From(e.Refused).ExecuteAsync(context);
         }
         catch (Exception e)
             when (e is OperationCanceledException or ObjectDisposedException

@@ -41,7 +41,7 @@ internal sealed class RemoteAccess(RevocationListState revocations)
         }
 
         var refusal = hasList
-            ? caller.Require(RouteAuthorization.RequiredRole(context))
+            ? caller.Require(Operation.GetRole(context))
             : new(RefusalCodes.NotReady, NoRevocationList);
         if (refusal is not null)
         {

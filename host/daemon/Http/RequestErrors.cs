@@ -16,7 +16,7 @@ internal static partial class RequestErrors
     public static string Describe(HttpRequest request, Exception error)
     {
         if ((error as JsonException ?? error.InnerException) is JsonException json)
-            return DescribeJson(json, GetOperation(request)?.RequestType);
+            return DescribeJson(json, Operation.GetRequestType(request.HttpContext.GetEndpoint()));
         if (MissingBody().IsMatch(error.Message))
             return $"the body is empty or null, but must be a JSON object. {SchemaHint}";
         return error is BadHttpRequestException { StatusCode: StatusCodes.Status408RequestTimeout }

@@ -7,7 +7,7 @@ internal static class WhoisApi
 {
     public static void Map(IEndpointRouteBuilder app, Node node) =>
         app.MapGet("/v1/whois", (string? query, string? at, int? limit) => Search(node, query ?? "", at, limit))
-            .WithOperation(
+            .WithCommand<WhoisCommand>(
                 "Find the endpoints that have or had an address or a name, on any host",
                 typeof(WhoisReport),
                 new("query", "query", "An address, a name, or at least 12 digits of a container or endpoint ID."),
@@ -24,15 +24,9 @@ internal static class WhoisApi
     private static async Task<IResult> Search(Node node, string text, string? at, int? limit)
     {
         var (time, error) = TimeParameter.Parse("at", at, node);
-        if (error is not null)
-            return Problems.From(RefusalCodes.RequestInvalid, error);
-        var result = await node.Ask(
-            new WhoisCommand(new EndpointSearch(text, time, limit ?? EndpointSearch.DefaultLimit)),
-            NetworkApi.CommandTimeout
-        );
-        return result.Match(
-            found => Results.Json(found, ContractJson.Default.WhoisReport),
-            refused => Problems.From(refused)
-        );
+        var search = new EndpointSearch(text, time, limit ?? EndpointSearch.DefaultLimit);
+        return error is null
+            ? await node.Send(new WhoisCommand(search)).ToJson()
+            : Problems.From(RefusalCodes.RequestInvalid, error);
     }
 }

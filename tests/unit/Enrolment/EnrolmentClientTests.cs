@@ -57,11 +57,9 @@ public class EnrolmentClientTests
         );
         var client = new EnrolmentClient(node, JoinToken.GetPin(Pinned));
 
-        var error = await Record.ExceptionAsync(() =>
-            client.Send($"{listener.LocalEndpoint}", new(PeerRequest.Join, "h2", "secret"), default)
-        );
+        var result = await client.Send($"{listener.LocalEndpoint}", new(PeerRequest.Join, "h2", "secret"), default);
 
-        Assert.Equal(code, error is null ? null : Assert.IsType<EnrolmentException>(error).Code);
+        Assert.Equal(code, result.Refusal?.Code);
         Assert.Equal(code is null ? "secret" : null, await received);
     }
 

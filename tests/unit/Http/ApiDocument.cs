@@ -112,12 +112,12 @@ internal sealed partial class ApiDocument
         var json = new JsonObject { ["summary"] = operation.Summary };
         if (parameters.Count > 0)
             json["parameters"] = parameters;
-        if (operation.RequestType is not null)
+        if (IpvlanActors.Daemon.Http.Operation.GetRequestType(route) is { } requestType)
         {
             json["requestBody"] = new JsonObject
             {
                 ["required"] = true,
-                ["content"] = Content("application/json", operation.RequestType),
+                ["content"] = Content("application/json", requestType),
             };
         }
 

@@ -41,7 +41,6 @@ public sealed class ApiDocumentTests : IAsyncLifetime
                 )
                 .Select(p => p.Name);
             Assert.All(bound, name => Assert.Contains(name, documented));
-            Assert.Equal(operation.RequestType is not null, route.Metadata.GetMetadata<IAcceptsMetadata>() is not null);
         });
 
     [Fact]

@@ -182,7 +182,7 @@ public sealed class BusyTests : IAsyncLifetime
             RequestServices = services,
             Request = { Method = method ?? HttpMethods.Get },
         };
-        context.SetEndpoint(new(null, new(new Operation(name, reply, 200)), name));
+        context.SetEndpoint(new(null, new(new Operation(name, reply)), name));
         await limits.InvokeAsync(context);
         return context.Response.StatusCode;
     }

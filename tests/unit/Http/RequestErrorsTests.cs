@@ -81,11 +81,7 @@ public sealed class RequestErrorsTests : IAsyncLifetime
     [Fact]
     public void Every_request_type_rejects_unknown_fields()
     {
-        var types = ApiDocument
-            .Routes(_node.App)
-            .Select(r => r.Metadata.GetMetadata<Operation>()?.RequestType)
-            .SelectMany(GetObjectTypes)
-            .ToList();
+        var types = ApiDocument.Routes(_node.App).Select(Operation.GetRequestType).SelectMany(GetObjectTypes).ToList();
         Assert.Contains(types, t => t.Type == typeof(EndpointBandwidth));
         Assert.All(types, type =>
         {

@@ -3,27 +3,23 @@ using IpvlanActors.Runtime.Health;
 namespace IpvlanActors.Daemon.Services.Enrolment;
 
 /// <summary>Keeps this host's cluster address and stored seeds up to date.</summary>
-internal sealed class AddressFollower(EnrolmentContext context)
+internal sealed class AddressFollower(EnrolmentService enrolment)
 {
     private const int MaxSeeds = 3;
 
     public bool IsAddressMissing =>
         Current is { IsLoopback: false, IsUnspecified: false }
-        && context.Models.OwnAddresses is { IsEmpty: false } own
+        && enrolment.Models.OwnAddresses is { IsEmpty: false } own
         && !own.Contains(Current);
 
-    private Ip Current => Ip.FromNetworkBytes(context.Settings.Bind.GetAddressBytes());
+    private Ip Current => Ip.FromNetworkBytes(enrolment.Settings.Bind.GetAddressBytes());
 
     /// <summary>Moves to a new address if the current one is gone. Returns the problem if it cannot, or null.</summary>
     public async Task<HealthCondition?> Check()
     {
         if (!IsAddressMissing)
-        {
-            UpdateSeeds();
             return null;
-        }
-
-        if (context.Settings.Enrolment is not { } record)
+        if (enrolment.Settings.Enrolment is not { } record)
         {
             return HealthCondition.Error(
                 HealthCodes.AddressMissing,
@@ -33,7 +29,7 @@ internal sealed class AddressFollower(EnrolmentContext context)
         }
 
         var lost = new AdvertisedAddress(Current, record.Interface);
-        if (lost.FindReplacement(context.Models.Kernel.Current.Observed) is not { } replacement)
+        if (lost.FindReplacement(enrolment.Models.Kernel.Current.Observed) is not { } replacement)
         {
             return HealthCondition.Error(
                 HealthCodes.AddressMissing,
@@ -49,9 +45,9 @@ internal sealed class AddressFollower(EnrolmentContext context)
     public Task MoveTo(AdvertisedAddress next) =>
         next.Address == Current
             ? Task.CompletedTask
-            : context.Reconnect($"this host's cluster address is changing from {Current} to {next}.", () =>
-                context.Store.Save(
-                    context.RequireRecord() with
+            : enrolment.Reconnect($"this host's cluster address is changing from {Current} to {next}.", () =>
+                enrolment.Store.Save(
+                    enrolment.Record with
                     {
                         Address = next.Address.ToString(),
                         Interface = next.Interface,
@@ -60,17 +56,19 @@ internal sealed class AddressFollower(EnrolmentContext context)
             );
 
     /// <summary>Stores current members as seeds, which find the cluster if the journal is lost or outdated.</summary>
-    private void UpdateSeeds()
+    public Refusal? UpdateSeeds()
     {
-        if (context.Settings.Enrolment is not { } record || !context.IsRegistered)
-            return;
-        var peers = context
+        if (enrolment.Settings.Enrolment is not { } record || !enrolment.IsRegistered || IsAddressMissing)
+            return null;
+        var peers = enrolment
             .OtherHosts.Select(m => m.Address)
-            .Except(["", context.Self])
-            .OrderByDescending(a => a == context.Registry)
+            .Except(["", enrolment.Self])
+            .OrderByDescending(a => a == enrolment.Registry)
             .Take(MaxSeeds)
             .ToList();
-        if (!peers.SequenceEqual(record.Peers) && (peers.Count > 0 || context.Models.Cluster.Current.IsRegistryHere))
-            context.Update(() => context.Store.Save(context.RequireRecord() with { Peers = peers }));
+        return
+            !peers.SequenceEqual(record.Peers) && (peers.Count > 0 || enrolment.Models.Cluster.Current.IsRegistryHere)
+            ? enrolment.Update(() => enrolment.Store.Save(enrolment.Record with { Peers = peers }))
+            : null;
     }
 }

@@ -6,22 +6,24 @@ namespace IpvlanActors.Daemon.Services.Enrolment;
 internal sealed record AdvertisedAddress(Ip Address, string Interface)
 {
     /// <summary>Resolves an address or interface name. An interface's IPv4 address is preferred.</summary>
-    public static AdvertisedAddress Resolve(ObservedKernel kernel, string choice)
+    public static Result<AdvertisedAddress> Resolve(ObservedKernel kernel, string choice)
     {
         var link = kernel.FindLinkByAnyName(choice)?.Name.Value;
-        return List(kernel).Find(a => Ip.TryParse(choice, out var ip) ? a.Address == ip : a.Interface == link)
-            ?? throw Refuse(kernel, $"'{choice}' is not an address or interface at which this host can be reached");
+        return
+            List(kernel).Find(a => Ip.TryParse(choice, out var ip) ? a.Address == ip : a.Interface == link) is { } found
+            ? found
+            : Refuse(kernel, $"'{choice}' is not an address or interface at which this host can be reached");
     }
 
     /// <summary>Selects the link of the default route, or else the only link that is a plausible uplink.</summary>
-    public static AdvertisedAddress Detect(ObservedKernel kernel, LinkName? defaultLink)
+    public static Result<AdvertisedAddress> Detect(ObservedKernel kernel, LinkName? defaultLink)
     {
         var links = List(kernel).DistinctBy(a => a.Interface).ToList();
         if (links.Find(a => a.Interface == defaultLink?.Value) is { } routed)
             return routed;
         if (links.Count > 1)
             links.RemoveAll(a => kernel.FindLinkByAnyName(a.Interface)!.Kind is "bridge" or "dummy");
-        return links is [var only] ? only : throw Refuse(kernel, "cannot choose an address without a default route");
+        return links is [var only] ? only : Refuse(kernel, "cannot choose an address without a default route");
     }
 
     /// <summary>Returns another address of the same family on the interface, or null if it has none.</summary>
@@ -40,7 +42,7 @@ internal sealed record AdvertisedAddress(Ip Address, string Interface)
             select new AdvertisedAddress(ip, link.Name.Value),
         ];
 
-    private static EnrolmentException Refuse(ObservedKernel kernel, string cause) =>
+    private static Refusal Refuse(ObservedKernel kernel, string cause) =>
         new(
             RefusalCodes.AddressInvalid,
             List(kernel) is { Count: > 0 } all

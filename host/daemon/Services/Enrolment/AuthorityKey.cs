@@ -4,90 +4,97 @@ using System.Security.Cryptography.X509Certificates;
 namespace IpvlanActors.Daemon.Services.Enrolment;
 
 /// <summary>Keeps the CA's private key on the registry host and on one standby host.</summary>
-internal sealed class AuthorityKey(EnrolmentContext context)
+internal sealed class AuthorityKey(EnrolmentService enrolment)
 {
     private const int Copies = 2;
 
-    private EnrolmentStore Store => context.Store;
+    private EnrolmentStore Store => enrolment.Store;
 
     /// <summary>Returns the CA with its key. A newly promoted host first copies the key from another host.</summary>
-    public async Task<X509Certificate2> Load(CancellationToken cancel)
+    public async Task<Result<X509Certificate2>> Load(CancellationToken cancel)
     {
-        if (context.Models.Cluster.Current.IsRegistryHere)
-            await Fetch(cancel);
+        if (enrolment.Models.Cluster.Current.IsRegistryHere && await Fetch(cancel) is { } refusal)
+            return refusal;
         return Store.HasAuthorityKey
             ? X509Certificate2.CreateFromPemFile(Store.AuthorityPath, Store.AuthorityKeyPath)
-            : throw new EnrolmentException(
+            : new Refusal(
                 RefusalCodes.CaKeyMissing,
-                $"{context.Node.HostName} does not have the CA key. Use the registry host, which "
+                $"{enrolment.Node.HostName} does not have the CA key. Use the registry host, which "
                     + "'ipvlanctl cluster status' shows."
             );
     }
 
+    public async Task<Result<AuthorityBackup>> Export(CancellationToken cancel)
+    {
+        var loaded = enrolment.CheckEnrolled() ?? await Load(cancel);
+        if (loaded.Refused is { } refused)
+            return refused;
+        using var authority = loaded.Value;
+        using var key = authority.GetECDsaPrivateKey()!;
+        enrolment.Log.Info("exporting the CA key for {Caller}", Principal.Current.Name);
+        return new AuthorityBackup(authority.ExportCertificatePem(), key.ExportPkcs8PrivateKeyPem());
+    }
+
     /// <summary>Copies the key if this host runs the registry, or if the registry host needs a standby.</summary>
-    public async Task Fetch(CancellationToken cancel)
+    /// <returns>Null on success.</returns>
+    public async Task<Refusal?> Fetch(CancellationToken cancel)
     {
         if (Store.HasAuthorityKey)
-            return;
-        var cluster = context.Models.Cluster.Current;
+            return null;
+        var cluster = enrolment.Models.Cluster.Current;
         if (!cluster.IsRegistryHere)
-        {
-            await TryCopy(context.RequireRegistry(), cancel);
-            return;
-        }
+            return enrolment.Registry is { } registry
+                ? await Copy(registry, cancel)
+                : EnrolmentService.RegistryUnreachable;
 
         foreach (var member in cluster.Members.Where(m => m is { IsSelf: false, Reachable: true, Host: not null }))
         {
-            try
-            {
-                if (await TryCopy(member.Address.Split('@')[^1], cancel))
-                    return;
-            }
-            catch (EnrolmentException e) when (e.Code != RefusalCodes.JournalFailed)
-            {
-                context.Log.Debug("failed to copy the CA key: {Cause}", e.Message);
-            }
+            var failure = await Copy(member.Address.Split('@')[^1], cancel);
+            if (Store.HasAuthorityKey || failure?.Code == RefusalCodes.JournalFailed)
+                return failure;
+            if (failure is not null)
+                enrolment.Log.Debug("failed to copy the CA key: {Cause}", failure.Text);
         }
 
-        throw new EnrolmentException(
+        return new Refusal(
             RefusalCodes.CaKeyMissing,
-            $"the registry host {context.Node.HostName} found no host with the CA key, so hosts cannot join or renew "
+            $"the registry host {enrolment.Node.HostName} found no host with the CA key, so hosts cannot join or renew "
                 + "their certificates. Start the previous registry host or its standby, or run "
-                + $"'ipvlanctl cluster ca restore DIR' on {context.Node.HostName}."
+                + $"'ipvlanctl cluster ca restore DIR' on {enrolment.Node.HostName}."
         );
     }
 
     /// <summary>Returns the key for an authenticated host, or an empty response if that host needs no copy.</summary>
-    public PeerResponse Share(string name)
+    public Result<PeerResponse> Share(string name)
     {
         if (!Store.HasAuthorityKey)
-            throw new EnrolmentException(RefusalCodes.CaKeyMissing, $"{context.Node.HostName} has no CA key.");
+            return new Refusal(RefusalCodes.CaKeyMissing, $"{enrolment.Node.HostName} has no CA key.");
         var response = new PeerResponse();
-        context.Update(() =>
+        var refusal = enrolment.Update(() =>
         {
-            var (cluster, holders) = (context.Models.Cluster.Current, GetHolders());
+            var (cluster, holders) = (enrolment.Models.Cluster.Current, GetHolders());
             var runsRegistry = cluster.Members.Any(m =>
                 m.Address == cluster.Registry
                 && m.Host is { } id
-                && HostNames.Match(context.Models.Catalogue.Current.HostName(id), name)
+                && HostNames.Match(enrolment.Models.Catalogue.Current.HostName(id), name)
             );
             if (!runsRegistry && !(cluster.IsRegistryHere && holders.Count(h => !HostNames.Match(h, name)) < Copies))
                 return;
             holders = holders.Any(h => HostNames.Match(h, name)) ? holders : [.. holders, name];
-            Store.Save(context.RequireRecord() with { KeyHolders = holders });
+            Store.Save(enrolment.Record with { KeyHolders = holders });
             response = new(File.ReadAllText(Store.AuthorityKeyPath), holders);
-            context.Log.Info("sending a copy of the CA key to host {Name}", name);
+            enrolment.Log.Info("sending a copy of the CA key to host {Name}", name);
         });
-        return response;
+        return refusal is null ? response : refusal;
     }
 
     /// <summary>Returns the current hosts that are known to have the key.</summary>
     public IReadOnlyList<string> GetHolders()
     {
-        var catalogue = context.Models.Catalogue.Current;
+        var catalogue = enrolment.Models.Catalogue.Current;
         return
         [
-            .. (context.Settings.Enrolment?.KeyHolders ?? [])
+            .. (enrolment.Settings.Enrolment?.KeyHolders ?? [])
                 .Distinct()
                 .Where(holder => catalogue.Hosts.Values.Any(h => HostNames.Match(holder, h.Name)))
                 .Where(holder => !catalogue.Revoked.Keys.Any(revoked => HostNames.Match(holder, revoked))),
@@ -95,31 +102,33 @@ internal sealed class AuthorityKey(EnrolmentContext context)
     }
 
     /// <summary>Stores the key after checking that it belongs to this cluster's CA.</summary>
-    public void Install(string pem, IReadOnlyList<string> holders) =>
-        context.Update(() =>
+    /// <returns>Null on success.</returns>
+    public Refusal? Install(string pem, IReadOnlyList<string> holders)
+    {
+        try
         {
-            var record = context.RequireRecord();
-            try
+            return enrolment.Update(() =>
             {
                 X509Certificate2.CreateFromPem(File.ReadAllText(Store.AuthorityPath), pem).Dispose();
-            }
-            catch (Exception e) when (e is CryptographicException or ArgumentException)
-            {
-                throw new EnrolmentException(
-                    RefusalCodes.RequestInvalid,
-                    "the key does not belong to this cluster's CA. Use the files from 'ipvlanctl cluster ca backup'."
-                );
-            }
+                Store.Save(enrolment.Record with { KeyHolders = [.. holders.Union([enrolment.Record.Name])] });
+                Store.Write(Store.AuthorityKeyPath, pem);
+            });
+        }
+        catch (Exception e) when (e is CryptographicException or ArgumentException)
+        {
+            return new(
+                RefusalCodes.RequestInvalid,
+                "the key does not belong to this cluster's CA. Use the files from 'ipvlanctl cluster ca backup'."
+            );
+        }
+    }
 
-            Store.Save(record with { KeyHolders = [.. holders.Union([record.Name])] });
-            Store.Write(Store.AuthorityKeyPath, pem);
-        });
-
-    private async Task<bool> TryCopy(string host, CancellationToken cancel)
+    /// <summary>Asks a host for the key, and stores it if the host sends it.</summary>
+    private async Task<Refusal?> Copy(string host, CancellationToken cancel)
     {
-        var response = await context.Send(host, new(PeerRequest.CopyKey), cancel);
-        if (response.Pem.Length > 0)
-            Install(response.Pem, response.KeyHolders ?? []);
-        return response.Pem.Length > 0;
+        var response = await enrolment.Send(host, new(PeerRequest.CopyKey), cancel);
+        return response is { Refused: null, Value: { Pem.Length: > 0 } copy }
+            ? Install(copy.Pem, copy.KeyHolders ?? [])
+            : response.Refusal;
     }
 }

@@ -3,56 +3,70 @@ using IpvlanActors.Runtime.Clustering.Connection;
 namespace IpvlanActors.Daemon.Services.Enrolment;
 
 /// <summary>Renews this host's certificate when a third of its lifetime has passed.</summary>
-internal sealed class CertificateRenewal(EnrolmentContext context, AuthorityKey authorityKey)
+internal sealed class CertificateRenewal(EnrolmentService enrolment)
 {
-    /// <summary>Returns the problem if the certificate has expired and cannot be renewed, or null.</summary>
-    public async Task<HealthCondition?> Check(CancellationToken cancel)
+    /// <returns>A condition if the certificate has expired and cannot be renewed.</returns>
+    public async Task<Result<TaskReport>> Check(CancellationToken cancel)
     {
-        if (context.Settings.Enrolment is not { Name: var name })
-            return null;
-        if (context.Daemon.Credentials?.Certificate is { } inUse && !HostCertificates.IsRenewalDue(inUse, context.Now))
-            return null;
+        if (enrolment.Settings.Enrolment is not { Name: var name })
+            return TaskReport.Healthy;
+        if (
+            enrolment.Daemon.Credentials?.Certificate is { } inUse
+            && !HostCertificates.IsRenewalDue(inUse, enrolment.Now)
+        )
+            return TaskReport.Healthy;
 
-        var store = context.Store;
+        var store = enrolment.Store;
         using var certificate = store.LoadCertificate();
-        if (!HostCertificates.IsRenewalDue(certificate, context.Now))
-            return null;
-        var isExpired = context.Now > certificate.NotAfter;
+        if (!HostCertificates.IsRenewalDue(certificate, enrolment.Now))
+            return TaskReport.Healthy;
+        var isExpired = enrolment.Now > certificate.NotAfter;
         if (isExpired && !store.HasAuthorityKey)
         {
-            return HealthCondition.Error(
-                Runtime.Health.HealthCodes.CertificateRenewal,
-                $"this host's certificate expired at {certificate.NotAfter.ToUniversalTime():u}",
-                $"If the clock is correct, run 'ipvlanctl cluster token create --replace {name}' on another host, "
-                    + "then run the printed command here."
+            return new TaskReport(
+                HealthCondition.Error(
+                    Runtime.Health.HealthCodes.CertificateRenewal,
+                    $"this host's certificate expired at {certificate.NotAfter.ToUniversalTime():u}",
+                    $"If the clock is correct, run 'ipvlanctl cluster token create --replace {name}' on another host, "
+                        + "then run the printed command here."
+                )
             );
         }
 
         // A host with an invalid certificate cannot reach the registry, so it signs its own if it has the CA key.
-        var isLocal = store.HasAuthorityKey && (isExpired || context.Now < certificate.NotBefore);
-        if (!isLocal && context.Models.Registration.Current.IsPending)
-            return null;
+        var isLocal = store.HasAuthorityKey && (isExpired || enrolment.Now < certificate.NotBefore);
+        if (!isLocal && enrolment.Models.Registration.Current.IsPending)
+            return TaskReport.Healthy;
         var renewed = await Issue(name, isLocal, cancel);
-        context.Update(() => store.Write(store.CertificatePath, renewed));
+        if (
+            (renewed.Refusal ?? enrolment.Update(() => store.Write(store.CertificatePath, renewed.Value))) is
+            { } failure
+        )
+            return failure;
         if (isLocal)
-            context.Daemon.Node.System.EventStream.Publish(new CredentialsRenewed());
-        context.Log.Info("renewed this host's certificate");
-        return null;
+            enrolment.Daemon.Node.System.EventStream.Publish(new CredentialsRenewed());
+        enrolment.Log.Info("renewed this host's certificate");
+        return TaskReport.Healthy;
     }
 
-    private async Task<string> Issue(string name, bool isLocal, CancellationToken cancel)
+    private async Task<Result<string>> Issue(string name, bool isLocal, CancellationToken cancel)
     {
-        using var key = context.Store.LoadOrCreateKey();
+        using var key = enrolment.Store.LoadOrCreateKey();
         if (!isLocal)
         {
             var request = new PeerRequest(PeerRequest.Renew, SigningRequest: HostCertificates.CreateRequest(key));
-            return (await context.Send(context.RequireRegistry(), request, cancel)).Pem;
+            return enrolment.Registry is { } registry
+                ? (await enrolment.Send(registry, request, cancel)).Map(response => response.Pem)
+                : EnrolmentService.RegistryUnreachable;
         }
 
-        using var authority = await authorityKey.Load(cancel);
-        return context.Now > authority.NotBefore && context.Now < authority.NotAfter
-            ? HostCertificates.Issue(authority, new(key), name, context.Now)
-            : throw new EnrolmentException(
+        var loaded = await enrolment.AuthorityKey.Load(cancel);
+        if (loaded.Refused is { } refused)
+            return refused;
+        using var authority = loaded.Value;
+        return enrolment.Now > authority.NotBefore && enrolment.Now < authority.NotAfter
+            ? HostCertificates.Issue(authority, new(key), name, enrolment.Now)
+            : new Refusal(
                 RefusalCodes.ClockSkew,
                 "the cluster's CA is not valid at this host's current time. Check the clock."
             );

@@ -12,50 +12,52 @@ internal static class EnrolmentChecks
 
     private const int MaxAddressLength = 255;
 
-    public static void CheckSettings(EnrolmentContext context)
+    public static Refusal? CheckSettings(EnrolmentService enrolment)
     {
-        context.RequireNoManualSetting();
-        HostCertificates.ValidateName(context.Node.HostName);
-        Setting? unsupported = context.Settings switch
+        if ((enrolment.CheckNotManual() ?? HostCertificates.CheckName(enrolment.Node.HostName)) is { } refusal)
+            return refusal;
+        Setting? unsupported = enrolment.Settings switch
         {
             { Enrolment: not null } => null,
             { Port: 0 } => ClusterKeys.Port,
             { Journal.IsShared: true } => ClusterKeys.Journal,
             _ => null,
         };
-        if (unsupported is not null)
-        {
-            throw new EnrolmentException(
+        return unsupported is null
+            ? null
+            : new(
                 RefusalCodes.ConfigurationInvalid,
                 "'cluster init' and 'cluster join' require a fixed port and the SQLite registry. Remove "
                     + $"{unsupported} and restart ipvland, or configure the cluster manually."
             );
-        }
     }
 
     /// <summary>Refuses a host whose journal comes from a cluster with other hosts.</summary>
-    public static void CheckAlone(EnrolmentContext context)
-    {
-        if (context.OtherHosts.FirstOrDefault() is { } other)
-        {
-            throw new EnrolmentException(
+    public static Refusal? CheckAlone(EnrolmentService enrolment) =>
+        enrolment.OtherHosts.FirstOrDefault() is { } other
+            ? new(
                 RefusalCodes.AlreadyMember,
                 $"this host's journal belongs to a cluster with host {other.Name}. Rejoin that cluster, or discard "
                     + "the membership with 'ipvlanctl cluster leave --force'."
-            );
-        }
-    }
+            )
+            : null;
 
     /// <summary>Chooses the address to advertise, and checks that the cluster port is free on it.</summary>
     /// <param name="source">The local address that reaches the cluster, or null for a new cluster.</param>
-    public static AdvertisedAddress ChooseAddress(EnrolmentContext context, string? requested, IPAddress? source)
+    public static Result<AdvertisedAddress> ChooseAddress(
+        EnrolmentService enrolment,
+        string? requested,
+        IPAddress? source
+    )
     {
-        var (settings, kernel) = (context.Settings, context.Models.Kernel.Current.Observed);
+        var (settings, kernel) = (enrolment.Settings, enrolment.Models.Kernel.Current.Observed);
         var choice = requested ?? (settings.Advertise.Length > 0 ? settings.Advertise : source?.ToString());
         var chosen = choice is null
             ? AdvertisedAddress.Detect(kernel, MachineEnvironment.FindDefaultLink())
             : AdvertisedAddress.Resolve(kernel, Truncate(choice));
-        var endpoint = new IPEndPoint(IPAddress.Parse(chosen.Address.ToString()), settings.Port);
+        if (chosen.Refused is not null)
+            return chosen;
+        var endpoint = new IPEndPoint(IPAddress.Parse(chosen.Value.Address.ToString()), settings.Port);
         try
         {
             using var socket = new Socket(endpoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
@@ -65,7 +67,7 @@ internal static class EnrolmentChecks
         }
         catch (SocketException e)
         {
-            throw new EnrolmentException(
+            return new Refusal(
                 RefusalCodes.ConfigurationInvalid,
                 $"cannot listen on {endpoint} ({e.Message}). Free the port, or change {ClusterKeys.Port}."
             );
@@ -73,7 +75,7 @@ internal static class EnrolmentChecks
     }
 
     /// <summary>Parses an IP address or DNS name with an optional port.</summary>
-    public static EndPoint ParseContact(string text)
+    public static Result<EndPoint> ParseContact(string text)
     {
         if (Ip.TryParse(text, out _))
             return new IPEndPoint(IPAddress.Parse(text), DefaultPort);
@@ -87,7 +89,7 @@ internal static class EnrolmentChecks
             && host.Any(char.IsAsciiLetter)
             && Uri.CheckHostName(host) == UriHostNameType.Dns
             ? new DnsEndPoint(host, port)
-            : throw new EnrolmentException(
+            : new Refusal(
                 RefusalCodes.AddressInvalid,
                 $"'{Truncate(text)}' is not a host address. Use a name or address with an optional port, such as "
                     + "192.0.2.1 or [2001:db8::1]:4053."

@@ -20,23 +20,27 @@ internal sealed class EnrolmentClient(NodeContext node, string pin, X509Certific
     private static readonly TimeSpan MaxClockSkew = TimeSpan.FromMinutes(5);
 
     /// <summary>Returns a host's verified greeting, and the local address that was used to reach it.</summary>
-    public Task<(Greeting Greeting, IPAddress Local)> Greet(EndPoint host, CancellationToken cancel) =>
-        Exchange(host, (_, greeting, local, _) => Task.FromResult((greeting, local)), cancel);
-
-    public Task<PeerResponse> Send(string host, PeerRequest request, CancellationToken cancel) =>
+    public Task<Result<(Greeting Greeting, IPAddress Local)>> Greet(EndPoint host, CancellationToken cancel) =>
         Exchange(
+            host,
+            (_, greeting, local, _) => Task.FromResult<Result<(Greeting, IPAddress)>>((greeting, local)),
+            cancel
+        );
+
+    public Task<Result<PeerResponse>> Send(string host, PeerRequest request, CancellationToken cancel) =>
+        Exchange<PeerResponse>(
             IPEndPoint.Parse(host),
             async (stream, _, _, timeout) =>
             {
                 await EnrolmentProtocol.Write(stream, request, EnrolmentJson.Default.PeerRequest, timeout);
                 var response = await EnrolmentProtocol.Read(stream, EnrolmentJson.Default.PeerResponse, timeout);
-                return response.Error is { } error ? throw new EnrolmentException(error.Code, error.Text) : response;
+                return response.Error is { } error ? error : response;
             },
             cancel
         );
 
     /// <param name="source">The name of this host, for the error message.</param>
-    public static async Task<Socket> Connect(string source, EndPoint host, CancellationToken cancel)
+    public static async Task<Result<Socket>> Connect(string source, EndPoint host, CancellationToken cancel)
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
@@ -53,7 +57,7 @@ internal sealed class EnrolmentClient(NodeContext node, string pin, X509Certific
             var advice = e is SocketException { SocketErrorCode: SocketError.ConnectionRefused }
                 ? "that ipvland runs there and belongs to a cluster"
                 : "the address";
-            throw new EnrolmentException(
+            return new Refusal(
                 RefusalCodes.HostUnreachable,
                 $"{source} cannot connect to {Format(host)} ({cause}). Check {advice}, and that no firewall blocks "
                     + "this TCP port."
@@ -61,13 +65,17 @@ internal sealed class EnrolmentClient(NodeContext node, string pin, X509Certific
         }
     }
 
-    private async Task<T> Exchange<T>(
+    private async Task<Result<T>> Exchange<T>(
         EndPoint host,
-        Func<Stream, Greeting, IPAddress, CancellationToken, Task<T>> run,
+        Func<Stream, Greeting, IPAddress, CancellationToken, Task<Result<T>>> run,
         CancellationToken cancel
     )
+        where T : notnull
     {
-        using var socket = await Connect(node.HostName, host, cancel);
+        var connected = await Connect(node.HostName, host, cancel);
+        if (connected.Refused is { } unreachable)
+            return unreachable;
+        using var socket = connected.Value;
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         timeout.CancelAfter(ExchangeTimeout);
         await using var stream = new SslStream(new NetworkStream(socket));
@@ -77,7 +85,8 @@ internal sealed class EnrolmentClient(NodeContext node, string pin, X509Certific
             if (stream.NegotiatedApplicationProtocol != Protocol)
                 throw new AuthenticationException("the host does not support enrolment");
             var greeting = await EnrolmentProtocol.Read(stream, EnrolmentJson.Default.Greeting, timeout.Token);
-            Verify(Format(host), greeting, (X509Certificate2)stream.RemoteCertificate!);
+            if (Verify(Format(host), greeting, (X509Certificate2)stream.RemoteCertificate!) is { } untrusted)
+                return untrusted;
             var local = ((IPEndPoint)socket.LocalEndPoint!).Address;
             return await run(stream, greeting, local.IsIPv4MappedToIPv6 ? local.MapToIPv4() : local, timeout.Token);
         }
@@ -91,7 +100,7 @@ internal sealed class EnrolmentClient(NodeContext node, string pin, X509Certific
             )
         {
             var cause = e is OperationCanceledException ? "timed out" : e.GetBaseException().Message.TrimEnd('.');
-            throw new EnrolmentException(
+            return new Refusal(
                 RefusalCodes.HostUnreachable,
                 $"the enrolment request to {Format(host)} failed ({cause}). Check that its cluster was created with "
                     + "'ipvlanctl cluster init', and see the ipvland log there."
@@ -119,12 +128,12 @@ internal sealed class EnrolmentClient(NodeContext node, string pin, X509Certific
             RemoteCertificateValidationCallback = static (_, presented, _, _) => presented is X509Certificate2,
         };
 
-    private void Verify(string host, Greeting greeting, X509Certificate2 presented)
+    private Refusal? Verify(string host, Greeting greeting, X509Certificate2 presented)
     {
         using var authority = X509Certificate2.CreateFromPem(greeting.Authority);
         if (JoinToken.GetPin(authority) != pin)
         {
-            throw new EnrolmentException(
+            return new Refusal(
                 RefusalCodes.TokenInvalid,
                 $"{host} belongs to another cluster: its CA does not match. Check the address and the token."
             );
@@ -133,7 +142,7 @@ internal sealed class EnrolmentClient(NodeContext node, string pin, X509Certific
         var now = node.Clock.GetUtcNow();
         if ((now - greeting.Time).Duration() > MaxClockSkew)
         {
-            throw new EnrolmentException(
+            return new Refusal(
                 RefusalCodes.ClockSkew,
                 $"this host's clock ({now:u}) differs from that of {host} ({greeting.Time:u}) by more than "
                     + $"{MaxClockSkew.TotalMinutes} minutes. Synchronize both clocks, then retry."
@@ -149,8 +158,9 @@ internal sealed class EnrolmentClient(NodeContext node, string pin, X509Certific
                 : null;
         }
 
-        if (reason is not null)
-            throw new EnrolmentException(RefusalCodes.HostUnreachable, $"rejected the certificate of {host}: {reason}");
+        return reason is null
+            ? null
+            : new(RefusalCodes.HostUnreachable, $"rejected the certificate of {host}: {reason}");
     }
 
     private static string Format(EndPoint host) => host is DnsEndPoint name ? $"{name.Host}:{name.Port}" : $"{host}";

@@ -4,7 +4,7 @@ using IpvlanActors.Runtime.Health;
 namespace IpvlanActors.Daemon.Services.Enrolment;
 
 /// <summary>Runs the background work of enrolment, and reports its failures as health conditions.</summary>
-internal sealed class EnrolmentMonitor(EnrolmentService service)
+internal sealed class EnrolmentMonitor(EnrolmentService enrolment)
 {
     private const int MaxBackoffTicks = 32;
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
@@ -15,8 +15,6 @@ internal sealed class EnrolmentMonitor(EnrolmentService service)
 
     /// <summary>The cluster state at the last offer to hold the CA key. A change may have removed a holder.</summary>
     private (string? Registry, long Removals, int Revocations) _offered;
-
-    private EnrolmentContext Context => service.Context;
 
     /// <summary>Returns why a host that is meant to join a cluster must not allocate yet, or null.</summary>
     public static Refusal? GetFence(DaemonSettings settings) =>
@@ -30,10 +28,10 @@ internal sealed class EnrolmentMonitor(EnrolmentService service)
 
     public async Task Run(CancellationToken stopping)
     {
-        var (address, renewal) = (new AddressFollower(Context), new CertificateRenewal(Context, service.AuthorityKey));
+        var renewal = new CertificateRenewal(enrolment);
         for (; !stopping.IsCancellationRequested; _tick++)
         {
-            await RunTask(HealthCodes.AddressMissing, "update the cluster address", _ => address.Check(), stopping);
+            await RunTask(HealthCodes.AddressMissing, "update the cluster address", FollowAddress, stopping);
             await RunTask(HealthCodes.CaKey, "copy the CA key", CopyKey, stopping);
             await RunTask(HealthCodes.CertificateRenewal, "renew the certificate", renewal.Check, stopping);
             await RunTask(HealthCodes.JoinFailed, "join the cluster", JoinFromFile, stopping);
@@ -45,58 +43,81 @@ internal sealed class EnrolmentMonitor(EnrolmentService service)
     private async Task RunTask(
         string code,
         string action,
-        Func<CancellationToken, Task<HealthCondition?>> task,
+        Func<CancellationToken, Task<Result<TaskReport>>> task,
         CancellationToken stopping
     )
     {
         var (retryAt, backoff) = _failures.GetValueOrDefault(code, (0, 1));
-        if (_tick < retryAt && ReferenceEquals(_settingsAtFailure, Context.Settings))
+        if (_tick < retryAt && ReferenceEquals(_settingsAtFailure, enrolment.Settings))
             return;
+        string cause;
         try
         {
-            var condition = await service.RunExclusive(task, stopping).WaitAsync(stopping);
-            _failures.Remove(code);
-            if (condition is not null || !Context.Models.Reported.Get(code).IsEmpty)
-                Context.Daemon.Report(code, condition is null ? [] : [condition]);
+            var result = await enrolment.RunExclusive(task, stopping).WaitAsync(stopping);
+            if (result.Refused is null)
+            {
+                _failures.Remove(code);
+                if (result.Value.Condition is not null || !enrolment.Models.Reported.Get(code).IsEmpty)
+                    enrolment.Daemon.Report(code, result.Value.Condition is { } condition ? [condition] : []);
+                return;
+            }
+
+            cause = string.Join(' ', result.Refused.Reasons.Select(r => r.Text));
         }
         catch (Exception e)
         {
-            _settingsAtFailure = Context.Settings;
-            _failures[code] = (_tick + backoff + Random.Shared.Next(backoff), Math.Min(2 * backoff, MaxBackoffTicks));
-
-            // A single failure is normal while the registry moves.
-            if (backoff > 1 && !stopping.IsCancellationRequested)
-                Context.Daemon.Report(code, [HealthCondition.Warning(code, $"failed to {action}: {e.Message}")]);
+            cause = e.Message;
         }
+
+        _settingsAtFailure = enrolment.Settings;
+        _failures[code] = (_tick + backoff + Random.Shared.Next(backoff), Math.Min(2 * backoff, MaxBackoffTicks));
+
+        // A single failure is normal while the registry moves.
+        if (backoff > 1 && !stopping.IsCancellationRequested)
+            enrolment.Daemon.Report(code, [HealthCondition.Warning(code, $"failed to {action}: {cause}")]);
     }
 
-    private async Task<HealthCondition?> CopyKey(CancellationToken cancel)
+    private async Task<Result<TaskReport>> FollowAddress(CancellationToken _)
     {
-        if (Context.Settings.Enrolment is null || Context.Registry is null)
-            return null;
-        var catalogue = Context.Models.Catalogue.Current;
+        var address = new AddressFollower(enrolment);
+        return address.UpdateSeeds() is { } failure ? failure : new TaskReport(await address.Check());
+    }
+
+    private async Task<Result<TaskReport>> CopyKey(CancellationToken cancel)
+    {
+        if (enrolment.Settings.Enrolment is null || enrolment.Registry is null)
+            return TaskReport.Healthy;
+        var catalogue = enrolment.Models.Catalogue.Current;
         var state = (
-            Context.Registry,
+            enrolment.Registry,
             catalogue.Tombstones.HostRemovals.Sum(r => (long)r.Value),
             catalogue.Revoked.Count
         );
-        if (state != _offered && (Context.IsRegistered || Context.Models.Cluster.Current.IsRegistryHere))
+        if (state != _offered && (enrolment.IsRegistered || enrolment.Models.Cluster.Current.IsRegistryHere))
         {
-            await service.AuthorityKey.Fetch(cancel);
+            if (await enrolment.AuthorityKey.Fetch(cancel) is { } failure)
+                return failure;
             _offered = state;
         }
 
-        return null;
+        return TaskReport.Healthy;
     }
 
-    private async Task<HealthCondition?> JoinFromFile(CancellationToken cancel)
+    private async Task<Result<TaskReport>> JoinFromFile(CancellationToken cancel)
     {
-        if (Context.Settings is not { JoinFile: { } file, Enrolment: null } || !File.Exists(file))
-            return null;
+        if (enrolment.Settings is not { JoinFile: { } file, Enrolment: null } || !File.Exists(file))
+            return TaskReport.Healthy;
         var text = await File.ReadAllTextAsync(file, cancel);
-        if (text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries) is not [var address, var token])
-            return HealthCondition.Warning(HealthCodes.JoinFailed, $"{file} must contain an address and a join token.");
-        await new JoinHandler(Context, service.AuthorityKey).Handle(new(address, token), cancel);
-        return null;
+        return text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries) is [var address, var token]
+            ? (await new JoinClusterCommand(enrolment, new(address, token)).Join(cancel)).Map(_ => TaskReport.Healthy)
+            : new TaskReport(
+                HealthCondition.Warning(HealthCodes.JoinFailed, $"{file} must contain an address and a join token.")
+            );
     }
+}
+
+/// <param name="Condition">A problem that a background task found and only an operator can fix, or null.</param>
+internal sealed record TaskReport(HealthCondition? Condition)
+{
+    public static TaskReport Healthy { get; } = new(Condition: null);
 }

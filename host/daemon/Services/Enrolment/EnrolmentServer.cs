@@ -1,5 +1,6 @@
 using System.Net;
 using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using IpvlanActors.Client.Security;
 using IpvlanActors.Runtime.Clustering.Protocol;
@@ -7,11 +8,11 @@ using IpvlanActors.Runtime.Clustering.Protocol;
 namespace IpvlanActors.Daemon.Services.Enrolment;
 
 /// <summary>Serves enrolment connections on the cluster port: one greeting, one request and one response.</summary>
-internal sealed class EnrolmentServer(EnrolmentContext context, AuthorityKey authorityKey)
+internal sealed class EnrolmentServer(EnrolmentService enrolment)
 {
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(10);
 
-    private readonly EnrolmentRateLimit _limit = new(context.Node.Clock);
+    private readonly EnrolmentRateLimit _limit = new(enrolment.Node.Clock);
 
     /// <param name="peer">The client's validated certificate, or null if it has none.</param>
     public async Task Serve(Stream stream, IPEndPoint remote, PeerCertificate? peer, CancellationToken cancel)
@@ -20,8 +21,8 @@ internal sealed class EnrolmentServer(EnrolmentContext context, AuthorityKey aut
         timeout.CancelAfter(ReadTimeout);
         try
         {
-            var authority = await File.ReadAllTextAsync(context.Store.AuthorityPath, cancel);
-            var greeting = new Greeting(authority, context.Now, context.ClusterId, context.Registry);
+            var authority = await File.ReadAllTextAsync(enrolment.Store.AuthorityPath, cancel);
+            var greeting = new Greeting(authority, enrolment.Now, enrolment.ClusterId, enrolment.Registry);
             await EnrolmentProtocol.Write(stream, greeting, EnrolmentJson.Default.Greeting, timeout.Token);
             var request = await EnrolmentProtocol.Read(stream, EnrolmentJson.Default.PeerRequest, timeout.Token);
             var response = await Handle(request, remote.Address, peer, cancel);
@@ -42,63 +43,75 @@ internal sealed class EnrolmentServer(EnrolmentContext context, AuthorityKey aut
     {
         if ((peer?.Role != CertificateRole.Host || request.Operation == PeerRequest.Join) && !_limit.TryAcquire(source))
             return new(Error: new(RefusalCodes.Busy, "too many enrolment attempts. Retry in a few seconds."));
-        try
+        var result = request.Operation switch
         {
-            return request.Operation switch
-            {
-                PeerRequest.Join => await Join(request, source, cancel),
-                PeerRequest.Renew => await Renew(RequireMember(peer), request, cancel),
-                PeerRequest.CopyKey => authorityKey.Share(RequireMember(peer)),
-                PeerRequest.DialBack
-                    when peer?.Role == CertificateRole.Host && IPEndPoint.TryParse(request.Address, out var address) =>
-                    await DialBack(address, cancel),
-                _ => new(Error: new(RefusalCodes.RequestUnknown, "unsupported enrolment request.")),
-            };
-        }
-        catch (EnrolmentException e)
-        {
-            if (request.Operation != PeerRequest.CopyKey)
-                context.Log.Warning("refused an enrolment request from {Source}: {Cause}", source, e.Message);
-            return new(Error: e.Refused.Reasons[0]);
-        }
+            PeerRequest.Join => await Join(request, source, cancel),
+            PeerRequest.Renew => CheckMember(peer) ?? await Renew(peer!.Name, request, cancel),
+            PeerRequest.CopyKey => CheckMember(peer) ?? enrolment.AuthorityKey.Share(peer!.Name),
+            PeerRequest.DialBack
+                when peer?.Role == CertificateRole.Host && IPEndPoint.TryParse(request.Address, out var address) =>
+                await DialBack(address, cancel),
+            _ => new PeerResponse(Error: new(RefusalCodes.RequestUnknown, "unsupported enrolment request.")),
+        };
+        if (result.Refusal is not { } refusal)
+            return result.Value;
+        if (request.Operation != PeerRequest.CopyKey)
+            enrolment.Log.Warning("refused an enrolment request from {Source}: {Cause}", source, refusal.Text);
+        return new(Error: refusal);
     }
 
-    private async Task<PeerResponse> Join(PeerRequest request, IPAddress source, CancellationToken cancel)
+    private async Task<Result<PeerResponse>> Join(PeerRequest request, IPAddress source, CancellationToken cancel)
     {
-        HostCertificates.ValidateName(request.Name);
-        var key = HostCertificates.ReadRequest(request.SigningRequest);
-        var keyHash = Convert.ToHexStringLower(SHA256.HashData(key.ExportSubjectPublicKeyInfo()));
-        var token = new JoinToken(context.GetPin(), request.Secret);
-        await context.AskRegistry(
-            new EnrolHostRequest(context.Node.Now($"host at {source}"), request.Name, keyHash, token.Hash)
+        var key = HostCertificates.CheckName(request.Name) ?? HostCertificates.ReadRequest(request.SigningRequest);
+        if (key.Refused is { } invalid)
+            return invalid;
+        var keyHash = Convert.ToHexStringLower(SHA256.HashData(key.Value.ExportSubjectPublicKeyInfo()));
+        var token = new JoinToken(enrolment.GetPin(), request.Secret);
+        var enrolled = await enrolment.AskRegistry(
+            new EnrolHostRequest(enrolment.Node.Now($"host at {source}"), request.Name, keyHash, token.Hash)
         );
-        using var authority = await authorityKey.Load(cancel);
-        context.Log.Info("enrolled host {Name} at {Source} with join token {Token}", request.Name, source, token.Id);
-        return new(HostCertificates.Issue(authority, key, request.Name, context.Now));
+        var response = enrolled.Refused ?? await Issue(key.Value, request.Name, cancel);
+        if (response.Refused is null)
+            enrolment.Log.Info(
+                "enrolled host {Name} at {Source} with join token {Token}",
+                request.Name,
+                source,
+                token.Id
+            );
+        return response;
     }
 
-    private async Task<PeerResponse> Renew(string name, PeerRequest request, CancellationToken cancel)
+    private async Task<Result<PeerResponse>> Renew(string name, PeerRequest request, CancellationToken cancel)
     {
         var key = HostCertificates.ReadRequest(request.SigningRequest);
-        using var authority = await authorityKey.Load(cancel);
-        context.Log.Info("renewing the certificate of host {Name}", name);
-        return new(HostCertificates.Issue(authority, key, name, context.Now));
+        var response = key.Refused ?? await Issue(key.Value, name, cancel);
+        if (response.Refused is null)
+            enrolment.Log.Info("renewing the certificate of host {Name}", name);
+        return response;
     }
 
-    private async Task<PeerResponse> DialBack(IPEndPoint address, CancellationToken cancel)
-    {
-        using var socket = await EnrolmentClient.Connect(context.Node.HostName, address, cancel);
-        return new();
-    }
+    private async Task<Result<PeerResponse>> Issue(PublicKey key, string name, CancellationToken cancel) =>
+        (await enrolment.AuthorityKey.Load(cancel)).Map(authority =>
+        {
+            using (authority)
+                return new PeerResponse(HostCertificates.Issue(authority, key, name, enrolment.Now));
+        });
 
-    /// <summary>Returns the client's name if it is a registered host that has not been revoked.</summary>
-    private string RequireMember(PeerCertificate? peer) =>
+    private async Task<Result<PeerResponse>> DialBack(IPEndPoint address, CancellationToken cancel) =>
+        (await EnrolmentClient.Connect(enrolment.Node.HostName, address, cancel)).Map(socket =>
+        {
+            socket.Dispose();
+            return new PeerResponse();
+        });
+
+    /// <summary>Refuses a client unless it is a registered host that has not been revoked.</summary>
+    private Refusal? CheckMember(PeerCertificate? peer) =>
         peer is { Role: CertificateRole.Host }
-        && context.Models.RevocationList.IsKnown
-        && !context.Models.IsRevoked(peer)
-        && context.Models.Catalogue.Current.Hosts.Values.Any(h => peer.IsOfHost(h.Name))
-            ? peer.Name
-            : throw new EnrolmentException(
+        && enrolment.Models.RevocationList.IsKnown
+        && !enrolment.Models.IsRevoked(peer)
+        && enrolment.Models.Catalogue.Current.Hosts.Values.Any(h => peer.IsOfHost(h.Name))
+            ? null
+            : new(
                 RefusalCodes.Forbidden,
                 $"{peer?.Name ?? "the client"} is revoked or is not a registered host. Check 'ipvlanctl access ls' "
                     + "and 'ipvlanctl cluster status' on the registry host."

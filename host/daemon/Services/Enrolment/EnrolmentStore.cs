@@ -99,13 +99,15 @@ internal sealed class EnrolmentStore(string data)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new EnrolmentException(
-                RefusalCodes.JournalFailed,
+            throw new StoreWriteException(
                 $"failed to write {path}: {e.Message.TrimEnd('.')}. Free space or repair the disk, then retry."
             );
         }
     }
 }
+
+/// <summary>A disk failure, which callers receive as <see cref="RefusalCodes.JournalFailed"/>.</summary>
+internal sealed class StoreWriteException(string message) : IOException(message);
 
 /// <summary>The stored result of <c>cluster init</c> or <c>cluster join</c>.</summary>
 /// <param name="Name">The name in the host's certificate, which is kept if the machine is renamed.</param>

@@ -37,7 +37,7 @@ internal static class HostCertificates
         new CertificateRequest("CN=host", key, HashAlgorithmName.SHA256).CreateSigningRequestPem();
 
     /// <summary>Verifies a signing request and returns its key. Its subject and extensions are ignored.</summary>
-    public static PublicKey ReadRequest(string pem)
+    public static Result<PublicKey> ReadRequest(string pem)
     {
         try
         {
@@ -47,23 +47,18 @@ internal static class HostCertificates
         }
         catch (Exception e) when (e is CryptographicException or NotSupportedException)
         {
-            throw new EnrolmentException(RefusalCodes.RequestInvalid, $"invalid certificate request: {e.Message}");
+            return new Refusal(RefusalCodes.RequestInvalid, $"invalid certificate request: {e.Message}");
         }
     }
 
-    public static void ValidateName(string name)
-    {
-        if (
-            name.Length is 0 or > MaxNameLength
-            || name.Split('.').Any(label => label is "" or ['-', ..] or [.., '-'])
-            || !name.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_')
-        )
-        {
-            throw new EnrolmentException(
+    public static Refusal? CheckName(string name) =>
+        name.Length is 0 or > MaxNameLength
+        || name.Split('.').Any(label => label is "" or ['-', ..] or [.., '-'])
+        || !name.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_')
+            ? new(
                 RefusalCodes.RequestInvalid,
                 $"'{name[..Math.Min(name.Length, 2 * MaxNameLength)]}' cannot be used as a host name in a certificate. "
                     + $"Set ipvland.host.name to a DNS name of at most {MaxNameLength} characters."
-            );
-        }
-    }
+            )
+            : null;
 }

@@ -24,11 +24,11 @@ internal sealed record JoinToken(string Pin, string Secret)
     public static string GetPin(X509Certificate2 authority) =>
         Convert.ToHexStringLower(authority.GetCertHash(HashAlgorithmName.SHA256));
 
-    public static JoinToken Parse(string? text) =>
+    public static Result<JoinToken> Parse(string? text) =>
         text?.Trim().Split('-') is [Prefix, { Length: PinLength } pin, { Length: SecretLength } secret]
         && (pin + secret).All(char.IsAsciiHexDigitLower)
-            ? new(pin, secret)
-            : throw new EnrolmentException(
+            ? new JoinToken(pin, secret)
+            : new Refusal(
                 RefusalCodes.TokenInvalid,
                 $"the join token is {(text is null ? "missing" : "malformed or truncated")}. Run "
                     + "'ipvlanctl cluster token create' on a cluster host, and copy the command that it prints."
