@@ -28,24 +28,18 @@ public sealed partial class IpvlanClient
     private static readonly string[] TransientCodes = ["host-unreachable", "not-ready", OutcomeUnknown];
 
     /// <summary>Sends a read-only request, retrying until the overall timeout.</summary>
-    private async Task<Wire.Reply> SendQuery(Wire.Request request, CancellationToken cancel)
-    {
-        using var deadline = CreateDeadline(cancel);
-        return await SendWithRetry(request, QueryTimeout, deadline, cancel);
-    }
+    private Task<Wire.Reply> SendQuery(Wire.Request request, CancellationToken cancel) =>
+        SendWithRetry(request, QueryTimeout, cancel);
 
     /// <summary>Sends a command with retries. Its idempotency key ensures that it takes effect only once.</summary>
-    private async Task<Wire.Reply> SendIdempotent(Wire.Request request, CancellationToken cancel)
-    {
-        using var deadline = CreateDeadline(cancel);
-        return await SendWithRetry(request, CommandTimeout, deadline, cancel);
-    }
+    private Task<Wire.Reply> SendIdempotent(Wire.Request request, CancellationToken cancel) =>
+        SendWithRetry(request, CommandTimeout, cancel);
 
     /// <summary>Checks that a host is responding, then sends the command without retries.</summary>
     private async Task<Wire.Reply> SendWithoutRetry(Wire.Request request, CancellationToken cancel)
     {
         using var deadline = CreateDeadline(cancel);
-        await SendWithRetry(new() { Cluster = new() }, QueryTimeout, deadline, cancel);
+        await SendQuery(new() { Cluster = new() }, cancel);
         try
         {
             return await Send(request, _timeout, deadline.Token);
@@ -65,13 +59,10 @@ public sealed partial class IpvlanClient
         }
     }
 
-    private async Task<Wire.Reply> SendWithRetry(
-        Wire.Request request,
-        TimeSpan timeout,
-        CancellationTokenSource deadline,
-        CancellationToken cancel
-    )
+    /// <param name="timeout">The timeout for each attempt.</param>
+    private async Task<Wire.Reply> SendWithRetry(Wire.Request request, TimeSpan timeout, CancellationToken cancel)
     {
+        using var deadline = CreateDeadline(cancel);
         IpvlanRefusedException? refused = null;
         for (var delay = InitialRetryDelay; ; delay = delay * 2 < MaxRetryDelay ? delay * 2 : MaxRetryDelay)
         {

@@ -116,6 +116,16 @@ internal static partial class FromWire
     public static NetworkChangeInfo Change(Wire.NetworkChange? c) =>
         new(c!.Subject, c.HasBefore ? c.Before : null, c.HasAfter ? c.After : null, c.Effect);
 
+    public static NetworkHostInfo NetworkHost(Wire.NetworkHost h) =>
+        new(
+            h.Host,
+            h.State,
+            h.Reason,
+            h.Parent,
+            h.HasEndpoints ? h.Endpoints : null,
+            h.HasRevision ? h.Revision : null
+        );
+
     public static partial TraceEndInfo TraceEnd(Wire.TraceEnd end);
 
     public static partial TraceStepInfo TraceStep(Wire.TraceStep step);

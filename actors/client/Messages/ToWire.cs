@@ -6,22 +6,19 @@ namespace IpvlanActors.Client.Messages;
 [Mapper(AllowNullPropertyAssignment = false, AutoUserMappings = false)]
 internal static partial class ToWire
 {
-    public static Wire.Request Convert(CreateNetwork network) =>
+    public static Wire.CreateNetwork Convert(CreateNetwork network) =>
         new()
         {
-            CreateNetwork = new()
-            {
-                Name = network.Name,
-                Subnets = { network.Subnets },
-                Gateways = { network.Gateways },
-                IpRanges = { network.IpRanges },
-                AuxAddresses = { ToPairs(network.AuxAddresses) },
-                Internal = network.Internal,
-                NoIpv4 = !network.Ipv4,
-                Options = { ToPairs(network.Options) },
-                Labels = { ToPairs(network.Labels) },
-                Key = network.Key,
-            },
+            Name = network.Name,
+            Subnets = { network.Subnets },
+            Gateways = { network.Gateways },
+            IpRanges = { network.IpRanges },
+            AuxAddresses = { ToPairs(network.AuxAddresses) },
+            Internal = network.Internal,
+            NoIpv4 = !network.Ipv4,
+            Options = { ToPairs(network.Options) },
+            Labels = { ToPairs(network.Labels) },
+            Key = network.Key,
         };
 
     public static Wire.Request Convert(JoinEndpoint endpoint)

@@ -47,7 +47,7 @@ internal static partial class WireSamples
 
     public static object[] All { get; } =
     [
-        ToWire.Convert(
+        ToRequest(
             new CreateNetwork("web")
             {
                 Subnets = ["10.1.0.0/16", "fd00::/64"],
@@ -61,7 +61,7 @@ internal static partial class WireSamples
                 Key = "once",
             }
         ),
-        ToWire.Convert(new CreateNetwork("least")),
+        ToRequest(new CreateNetwork("least")),
         new Wire.Request
         {
             Host = "h2",
@@ -396,4 +396,6 @@ internal static partial class WireSamples
     ];
 
     private static Dictionary<string, string> Map(string key, string value) => new() { [key] = value };
+
+    private static Wire.Request ToRequest(CreateNetwork network) => new() { CreateNetwork = ToWire.Convert(network) };
 }

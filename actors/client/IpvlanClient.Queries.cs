@@ -3,46 +3,9 @@ using IpvlanActors.Client.Messages;
 
 namespace IpvlanActors.Client;
 
-/// <summary>Network, endpoint and cluster operations.</summary>
+/// <summary>Reads and follows the state of networks, endpoints and the cluster.</summary>
 public sealed partial class IpvlanClient
 {
-    /// <summary>
-    /// Creates a cluster-wide network. Completes once it is persisted and its parent link exists on the target host.
-    /// </summary>
-    public async Task<NetworkRef> CreateNetwork(CreateNetwork network, CancellationToken cancel = default) =>
-        FromWire.Ref(
-            Require(
-                (await SendIdempotent(ToWire.Convert(network with { Key = GetOrCreateKey(network.Key) }), cancel)).Named
-            )
-        );
-
-    /// <summary>Removes a network. Fails if any host still has an endpoint on it.</summary>
-    /// <param name="network">A network name, ID or unique ID prefix.</param>
-    public async Task<NetworkRef> RemoveNetwork(string network, CancellationToken cancel = default) =>
-        FromWire.Ref(
-            Require((await SendWithoutRetry(new() { RemoveNetwork = new() { Network = network } }, cancel)).Named)
-        );
-
-    /// <summary>Joins a container to a network. Completes once the container has its link.</summary>
-    public async Task<EndpointInfo> JoinEndpoint(JoinEndpoint endpoint, CancellationToken cancel = default) =>
-        Endpoint(await SendIdempotent(ToWire.Convert(endpoint with { Key = GetOrCreateKey(endpoint.Key) }), cancel));
-
-    /// <summary>Removes the link from the container. The endpoint keeps its addresses.</summary>
-    public async Task<EndpointInfo> LeaveEndpoint(string endpoint, CancellationToken cancel = default) =>
-        Endpoint(await SendWithoutRetry(new() { LeaveEndpoint = new() { Endpoint = endpoint } }, cancel));
-
-    /// <summary>
-    /// Restores the name, state, MTU, addresses, routes and bandwidth limits of an endpoint's link, or re-creates the
-    /// link if it is missing.
-    /// </summary>
-    public async Task<EndpointInfo> RepairEndpoint(string endpoint, CancellationToken cancel = default) =>
-        Endpoint(await SendWithoutRetry(new() { RepairEndpoint = new() { Endpoint = endpoint } }, cancel));
-
-    /// <summary>Removes an endpoint and releases its addresses.</summary>
-    /// <returns>The endpoint's last state.</returns>
-    public async Task<EndpointInfo> RemoveEndpoint(string endpoint, CancellationToken cancel = default) =>
-        Endpoint(await SendWithoutRetry(new() { RemoveEndpoint = new() { Endpoint = endpoint } }, cancel));
-
     public async Task<NetworkDetail> Network(string network, CancellationToken cancel = default) =>
         FromWire.Detail(Require((await SendQuery(new() { Network = new() { Network = network } }, cancel)).Network));
 
@@ -65,6 +28,53 @@ public sealed partial class IpvlanClient
     /// <inheritdoc cref="Endpoints"/>
     public Task<IReadOnlyList<RouteInfo>> Routes(string network = "", CancellationToken cancel = default) =>
         List<RouteInfo>(ItemKind.Route, network, cancel);
+
+    /// <summary>
+    /// Lists the endpoints of all hosts. The responding host uses its own copy, so the call also succeeds while other
+    /// hosts are unreachable.
+    /// </summary>
+    /// <param name="network">The network to filter by, or empty for all networks.</param>
+    /// <exception cref="IpvlanRefusedException">The network does not exist, or the host runs version 0.9.</exception>
+    public async Task<ClusterEndpoints> AllEndpoints(string network = "", CancellationToken cancel = default)
+    {
+        var (endpoints, warnings, after) = (new List<ClusterEndpoint>(), new List<string>(), "");
+        do
+        {
+            var request = new Wire.Request
+            {
+                Directory = new() { Network = network, After = after },
+            };
+            var page = Require((await SendQuery(request, cancel)).Directory);
+            endpoints.AddRange(page.Endpoints.Select(FromWire.ClusterEndpoint));
+            warnings.AddRange(page.Warnings);
+            after = page.Next;
+        } while (after.Length > 0);
+        return new() { Endpoints = endpoints, Warnings = warnings };
+    }
+
+    /// <summary>
+    /// Finds the endpoints that have or had an address or a name, on any host. Check
+    /// <see cref="WhoisReport.IsComplete"/> before concluding that there is none.
+    /// </summary>
+    /// <param name="addressOrName">An address, a name, or at least 12 digits of a container or endpoint ID.</param>
+    /// <param name="at">Selects only the endpoints that existed at this time.</param>
+    /// <param name="limit">The maximum number of entries, 100 by default. About 250 fit in one response.</param>
+    public async Task<WhoisReport> Whois(
+        string addressOrName,
+        DateTimeOffset? at = null,
+        int? limit = null,
+        CancellationToken cancel = default
+    )
+    {
+        var whois = new Wire.Whois { Text = addressOrName };
+        if (at is { } time)
+            whois.AtMs = time.ToUnixTimeMilliseconds();
+        if (limit is { } max)
+            whois.Limit = max;
+
+        // The host waits for slow peers for longer than the timeout of other queries.
+        return FromWire.Whois(Require((await SendIdempotent(new() { Whois = whois }, cancel)).Whois));
+    }
 
     /// <summary>Returns the responding host's view of the cluster.</summary>
     public async Task<ClusterInfo> Cluster(CancellationToken cancel = default)
@@ -147,29 +157,18 @@ public sealed partial class IpvlanClient
         var after = "";
         do
         {
-            var page = Require(
-                (
-                    await SendQuery(
-                        new()
-                        {
-                            List = new()
-                            {
-                                Kind = (uint)kind,
-                                Network = network,
-                                After = after,
-                            },
-                        },
-                        cancel
-                    )
-                ).Page
-            );
+            var list = new Wire.List
+            {
+                Kind = (uint)kind,
+                Network = network,
+                After = after,
+            };
+            var page = Require((await SendQuery(new() { List = list }, cancel)).Page);
             items.AddRange(page.Items.Select(FromWire.Item).OfType<T>());
             after = page.Next;
         } while (after.Length > 0);
         return items;
     }
-
-    private static string GetOrCreateKey(string key) => key.Length > 0 ? key : Guid.NewGuid().ToString("N");
 
     private EndpointInfo Endpoint(Wire.Reply reply)
     {
