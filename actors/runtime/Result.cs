@@ -37,6 +37,9 @@ public sealed class Result<T> : Result
 
     public static implicit operator Result<T>(Refusal refusal) => new Refused(refusal);
 
+    /// <param name="value">The value, or its type's default if the request was refused.</param>
+    public void Deconstruct(out T? value, out Refusal? refusal) => (value, refusal) = (_value, Refusal);
+
     public TOut Match<TOut>(Func<T, TOut> onSuccess, Func<Refused, TOut> onRefused) =>
         Refused is null ? onSuccess(_value) : onRefused(Refused);
 

@@ -49,22 +49,19 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
     }
 
     /// <summary>Resolves the target host. This host's own name resolves even before it has registered.</summary>
-    private (HostId Host, Refusal? Refusal) ResolveHost(Wire.Request request)
+    private Result<HostId> ResolveHost(Wire.Request request)
     {
         if (request.Needs > ClientProtocol.NodeLevel)
         {
-            return (
-                default,
-                new(
-                    RefusalCodes.RequestUnknown,
-                    $"the client requires API level {request.Needs}, but host {node.HostName} supports only level "
-                        + $"{ClientProtocol.NodeLevel}. Upgrade ipvland on that host."
-                )
+            return new Refusal(
+                RefusalCodes.RequestUnknown,
+                $"the client requires API level {request.Needs}, but host {node.HostName} supports only level "
+                    + $"{ClientProtocol.NodeLevel}. Upgrade ipvland on that host."
             );
         }
 
         return request.Host.Length == 0 || request.Host == node.HostName || request.Host == node.Host.ToString()
-            ? (node.Host, null)
+            ? node.Host
             : ReferenceResolver.ResolveHost(request.Host, node.ReadModels);
     }
 
@@ -78,15 +75,10 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
             return;
         }
 
-        Sender.Tell(
-            ClientReplies.Refused(
-                new(
-                    RefusalCodes.HostUnreachable,
-                    $"host {node.ReadModels.Catalogue.Current.HostName(host)} is unreachable from {node.HostName}. "
-                        + "Check 'ipvlanctl cluster status', and retry when it is reachable."
-                )
-            )
-        );
+        var text =
+            $"host {node.ReadModels.Catalogue.Current.HostName(host)} is unreachable from {node.HostName}. Check "
+            + "'ipvlanctl cluster status', and retry when it is reachable.";
+        Sender.Tell(ClientReplies.Refused(new(RefusalCodes.HostUnreachable, text)));
     }
 
     private async Task<Wire.Reply> HandleLocally(Wire.Request request)
@@ -94,15 +86,12 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
         try
         {
             var reply = await Execute(request);
-            return reply.CalculateSize() <= ClientProtocol.MaxBytes
-                ? reply
-                : ClientReplies.Refused(
-                    new(
-                        RefusalCodes.RequestInvalid,
-                        $"the response is too large ({reply.CalculateSize()} bytes, limit {ClientProtocol.MaxBytes}). "
-                            + $"Use ipvlanctl on host {node.HostName} to view the result."
-                    )
-                );
+            if (reply.CalculateSize() <= ClientProtocol.MaxBytes)
+                return reply;
+            var text =
+                $"the response is too large ({reply.CalculateSize()} bytes, limit {ClientProtocol.MaxBytes}). Use "
+                + $"ipvlanctl on host {node.HostName} to view the result.";
+            return ClientReplies.Refused(new(RefusalCodes.RequestInvalid, text));
         }
         catch (Exception e)
         {
@@ -117,11 +106,11 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
         if (request.AskCase == Wire.Request.AskOneofCase.Follow)
             return await RunWatch(request.Follow);
         if (ClientCommands.Find(request) is not { } binding)
-            return ClientQueryHandler.Handle(request, node);
-        var reply = await commands.Ask(WithCallerContext(request, binding.Read(request)), CommandTimeout);
-        return reply is Refused refused
+            return ClientQueryHandler.Handle(request, node).Match(reply => reply, ClientReplies.ToProto);
+        var result = await commands.Ask(WithCallerContext(request, binding.Read(request)), CommandTimeout);
+        return result is Refused refused
             ? ClientReplies.ToProto(refused)
-            : binding.Write(reply, request, node.ReadModels);
+            : binding.Write(result, request, node.ReadModels);
     }
 
     /// <summary>Attaches the caller and trace context. An invalid traceparent is ignored.</summary>

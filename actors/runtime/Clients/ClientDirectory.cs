@@ -17,14 +17,9 @@ internal static class ClientDirectory
 
     public static Wire.Reply List(Wire.ListDirectory request, ReadModels models)
     {
-        NetworkId? network = null;
-        if (request.Network.Length > 0)
-        {
-            (network, var refusal) = ReferenceResolver.ResolveNetwork(request.Network, models);
-            if (refusal is not null)
-                return ClientReplies.Refused(refusal);
-        }
-
+        var (network, refusal) = ReferenceResolver.ResolveFilter(request.Network, models);
+        if (refusal is not null)
+            return ClientReplies.Refused(refusal);
         var page = new Wire.DirectoryPage { Warnings = { request.After.Length == 0 ? GetWarnings(models) : [] } };
         var bytes = page.CalculateSize();
         foreach (var endpoint in DirectoryListing.ListEndpoints(models, request.After, network))

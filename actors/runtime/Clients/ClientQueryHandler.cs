@@ -13,14 +13,14 @@ internal static class ClientQueryHandler
 
     private const int MaxItems = 1000;
 
-    public static Wire.Reply Handle(Wire.Request request, NodeContext node) =>
+    public static Result<Wire.Reply> Handle(Wire.Request request, NodeContext node) =>
         request.AskCase switch
         {
             Wire.Request.AskOneofCase.List => List(request.List, node),
             Wire.Request.AskOneofCase.Directory => ClientDirectory.List(request.Directory, node.ReadModels),
             Wire.Request.AskOneofCase.Network => GetNetwork(request.Network.Network, node.ReadModels),
             Wire.Request.AskOneofCase.Endpoint => GetEndpoint(request.Endpoint.Endpoint, node.ReadModels),
-            Wire.Request.AskOneofCase.Cluster => new()
+            Wire.Request.AskOneofCase.Cluster => new Wire.Reply
             {
                 Cluster = new()
                 {
@@ -28,45 +28,32 @@ internal static class ClientQueryHandler
                     Registry = ClientMapper.ToHostPort(node.ReadModels.Cluster.Current.Registry ?? ""),
                 },
             },
-            _ => ClientReplies.Refused(
-                new(
-                    RefusalCodes.RequestUnknown,
-                    $"host {node.HostName} does not support this request because its ipvland is older than the client. "
-                        + "Upgrade ipvland on that host."
-                )
+            _ => new Refusal(
+                RefusalCodes.RequestUnknown,
+                $"host {node.HostName} does not support this request because its ipvland is older than the client. "
+                    + "Upgrade ipvland on that host."
             ),
         };
 
     /// <summary>Lists items in key order, so that paging is stable while items are added and removed.</summary>
-    private static Wire.Reply List(Wire.List list, NodeContext node)
+    private static Result<Wire.Reply> List(Wire.List list, NodeContext node)
     {
         if (StateItems.List((StateItemKind)Math.Min(list.Kind, byte.MaxValue), node) is not { } all)
         {
-            return ClientReplies.Refused(
-                new(
-                    RefusalCodes.RequestUnknown,
-                    $"host {node.HostName} does not support list kind {list.Kind} because its ipvland is older than "
-                        + "the client. Upgrade ipvland on that host."
-                )
+            return new Refusal(
+                RefusalCodes.RequestUnknown,
+                $"host {node.HostName} does not support list kind {list.Kind} because its ipvland is older than "
+                    + "the client. Upgrade ipvland on that host."
             );
         }
 
-        if (list.Network.Length > 0)
-        {
-            var (network, refusal) = ReferenceResolver.ResolveNetwork(list.Network, node.ReadModels);
-            if (refusal is not null)
-                return ClientReplies.Refused(refusal);
-            all = all.Where(s => s.NetworkId == network.Value);
-        }
-
-        return new()
-        {
-            Page = BuildPage(
-                all.Where(s => list.After.Length == 0 || string.CompareOrdinal(s.Key, list.After) > 0),
-                list.Limit,
-                node.ReadModels
-            ),
-        };
+        var (network, refusal) = ReferenceResolver.ResolveFilter(list.Network, node.ReadModels);
+        if (refusal is not null)
+            return refusal;
+        if (network is { } id)
+            all = all.Where(s => s.NetworkId == id.Value);
+        var remaining = all.Where(s => list.After.Length == 0 || string.CompareOrdinal(s.Key, list.After) > 0);
+        return new Wire.Reply { Page = BuildPage(remaining, list.Limit, node.ReadModels) };
     }
 
     private static Wire.Page BuildPage(IEnumerable<StateItem> all, uint limit, ReadModels models)
@@ -89,23 +76,20 @@ internal static class ClientQueryHandler
         return page;
     }
 
-    private static Wire.Reply GetEndpoint(string reference, ReadModels models)
-    {
-        var (endpoint, refusal) = ReferenceResolver.ResolveEndpoint(reference, models);
-        if (endpoint is null)
-            return ClientReplies.Refused(refusal!);
-        var row = new EndpointListBuilder(models).GetSummary(endpoint);
-        return new() { Endpoint = ClientMapper.ToProto(row, endpoint, models) };
-    }
+    private static Result<Wire.Reply> GetEndpoint(string reference, ReadModels models) =>
+        ReferenceResolver
+            .ResolveEndpoint(reference, models)
+            .Map(e => new Wire.Reply
+            {
+                Endpoint = ClientMapper.ToProto(new EndpointListBuilder(models).GetSummary(e), e, models),
+            });
 
-    private static Wire.Reply GetNetwork(string reference, ReadModels models)
+    private static Result<Wire.Reply> GetNetwork(string reference, ReadModels models)
     {
         var (id, refusal) = ReferenceResolver.ResolveNetwork(reference, models);
         return refusal is null && StateItems.ListNetworks(models).FirstOrDefault(n => n.Id == id.Value) is { } view
-            ? new() { Network = BuildNetworkDetail(view, id, models) }
-            : ClientReplies.Refused(
-                refusal ?? new(RefusalCodes.NetworkUnknown, $"network {reference} has just been removed.")
-            );
+            ? new Wire.Reply { Network = BuildNetworkDetail(view, id, models) }
+            : refusal ?? new(RefusalCodes.NetworkUnknown, $"network {reference} has just been removed.");
     }
 
     private static Wire.NetworkDetail BuildNetworkDetail(NetworkSummary view, NetworkId id, ReadModels models)

@@ -38,7 +38,7 @@ internal sealed class CniNetworks(CommandContext context)
             var plan = Plan(definition);
             if (plan.Network is { Name: var name } && name != awaited)
             {
-                if (!CniEndpointResolver.MayChange(name))
+                if (!Principal.Current.MayChangeNetwork(name))
                     return Forbid(name);
                 awaited = name;
                 if (await context.ExpectedNetworks.WaitIfPending(name))

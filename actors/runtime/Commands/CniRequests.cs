@@ -47,6 +47,32 @@ internal sealed class CniRequests(CommandContext context, CniNetworks networks)
         return new CniJoin(command, [.. definition.Subnets.Select(s => s.Prefix)]);
     }
 
+    /// <summary>
+    /// Finds an endpoint by name and network. The CNI plugin passes its configuration's name as the network, although
+    /// the endpoint may have joined another network that has its subnet.
+    /// </summary>
+    public static Result<EndpointState> ResolveEndpoint(string name, string network, ReadModels models)
+    {
+        var direct = ReferenceResolver.ResolveEndpoint(name, network, models);
+        if (direct.Refused is null || !name.StartsWith(CniConventions.EndpointPrefix, StringComparison.Ordinal))
+            return direct;
+        var (qualified, view) = (CniConventions.Qualify(name, network), models.View.Current);
+        foreach (var other in view.Networks.Values)
+        {
+            // The dispatcher authorizes only the configuration's name, which need not be the network's.
+            if (
+                other.FindHolderByName(qualified) is { } id
+                && view.Endpoints.TryGetValue(id, out var endpoint)
+                && Principal.Current.MayChangeNetwork(other.Spec!.Name)
+            )
+            {
+                return endpoint;
+            }
+        }
+
+        return direct;
+    }
+
     /// <summary>Directs a check to the network that the endpoint joined.</summary>
     public CheckEndpointCommand Translate(CheckEndpointCommand command)
     {
@@ -58,7 +84,7 @@ internal sealed class CniRequests(CommandContext context, CniNetworks networks)
             return command;
         }
         var models = context.Models;
-        var (endpoint, _) = CniEndpointResolver.Resolve(command.Endpoint, command.Network, models);
+        var (endpoint, _) = ResolveEndpoint(command.Endpoint, command.Network, models);
         if (endpoint is null || models.GetSpec(endpoint.Network) is not { } network)
             return command with { Expected = null };
         // The parent may have come from a previous plugin, so the default route does not identify it.

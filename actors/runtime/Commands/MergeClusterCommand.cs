@@ -48,7 +48,7 @@ internal sealed class MergeHandler(NodeContext node, IActorRef cluster)
         var address = command.Address is null ? null : Normalize(command.Address);
         if (command.Address is not null && address is null)
         {
-            return Refuse(
+            return new Refusal(
                 RefusalCodes.AddressInvalid,
                 $"'{command.Address}' is not a host address. Use the ipvland.cluster.bind address of a host in the "
                     + "other cluster, such as 192.0.2.1, 192.0.2.1:4053 or [2001:db8::1]:4053."
@@ -67,14 +67,14 @@ internal sealed class MergeHandler(NodeContext node, IActorRef cluster)
         }
 
         if (state.Survey is not { } survey)
-            return new Refused(DisconnectedReplies.NotConnected(Models.Cluster.Current.Problem).Reason);
+            return DisconnectedReplies.NotConnected(Models.Cluster.Current.Problem).Reason;
         var hasMerged = Models.Catalogue.Current.Tombstones.All.OfType<MergedCluster>().Any();
         if (address is null && (state.IsMerging || (state.Contacts.IsEmpty && hasMerged)))
             return command.IsDryRun ? AlreadyMerged : await WaitForMerge(AlreadyMerged, [], clock);
         if (address is null && state.Contacts.Length != 1)
         {
             var seen = state.Contacts.IsEmpty ? "no other cluster" : $"clusters at {string.Join(", ", state.Contacts)}";
-            return Refuse(
+            return new Refusal(
                 RefusalCodes.RequestInvalid,
                 $"this host sees {seen}. Name a host of the cluster to join: 'ipvlanctl cluster merge ADDRESS'."
             );
@@ -87,14 +87,14 @@ internal sealed class MergeHandler(NodeContext node, IActorRef cluster)
     {
         if (address == survey.Self)
         {
-            return Refuse(
+            return new Refusal(
                 RefusalCodes.AddressInvalid,
                 $"{address} is this host's own address. Name a host of the cluster to join."
             );
         }
 
         if (await survey.QueryContact(address) is not { } check)
-            return new Refused(MergeSurvey.Unreachable(address));
+            return MergeSurvey.Unreachable(address);
         if (check.IsSameCluster)
             return isDryRun ? AlreadyMerged : await WaitForMerge(AlreadyMerged, [], clock);
 
@@ -143,7 +143,7 @@ internal sealed class MergeHandler(NodeContext node, IActorRef cluster)
         var cause = Models.Cluster.Current.Problem
             ?? Models.Registration.Current.Refusal?.Text
             ?? $"it is waiting for {(peers.Count > 0 ? string.Join(", ", peers) : "the registry")}.";
-        return Refuse(
+        return new Refusal(
             RefusalCodes.OutcomeUnknown,
             $"the merge has not finished after {Timeout.TotalSeconds:0} s: {cause} It continues in the background. "
                 + "Check 'ipvlanctl status'; it is safe to retry."
@@ -168,6 +168,4 @@ internal sealed class MergeHandler(NodeContext node, IActorRef cluster)
                 : text == address || text == endpoint.Address.ToString();
         return isPlain ? address : null;
     }
-
-    private static Refused Refuse(string code, string text) => new(new Refusal(code, text));
 }

@@ -101,11 +101,8 @@ public abstract record ClientCommand<TReply>(CommandQueue Queue, bool IsMutating
             ? StateItems.GetNetworkName(id, models)
             : network;
 
-    protected static Result<string> ResolveEndpointNetwork(string endpoint, ReadModels models)
-    {
-        var (found, notFound) = ReferenceResolver.ResolveEndpoint(endpoint, models);
-        return found is null ? notFound! : StateItems.GetNetworkName(found.Network, models);
-    }
+    protected static Result<string> ResolveEndpointNetwork(string endpoint, ReadModels models) =>
+        ReferenceResolver.ResolveEndpoint(endpoint, models).Map(e => StateItems.GetNetworkName(e.Network, models));
 }
 
 /// <summary>A command for administrators and for the daemon's own services, such as the Docker plugin.</summary>

@@ -27,12 +27,10 @@ internal sealed class PromoteHandler(NodeContext node, IActorRef cluster)
     private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
-    private static readonly Refused Superseded = new(
-        new Refusal(
-            RefusalCodes.HostAlive,
-            "another host took the registry over at the same time. Check 'ipvlanctl cluster status', and retry if the "
-                + "registry should run here."
-        )
+    private static readonly Refusal Superseded = new(
+        RefusalCodes.HostAlive,
+        "another host took the registry over at the same time. Check 'ipvlanctl cluster status', and retry if the "
+            + "registry should run here."
     );
 
     private bool IsSuperseded => Cluster.Members.Any(m => m is { IsSelf: true, CanRunRegistry: false });
@@ -101,17 +99,15 @@ internal sealed class PromoteHandler(NodeContext node, IActorRef cluster)
         }
     }
 
-    private Refused TimedOut()
+    private Refusal TimedOut()
     {
         var cause = Cluster is { IsRegistryHere: false, Registry: { } other }
             ? $"it runs at {other}."
             : Cluster.Problem ?? Registration.Refusal?.Text ?? "it has not started.";
         return new(
-            new Refusal(
-                RefusalCodes.OutcomeUnknown,
-                $"the registry is not ready on this host after {Timeout.TotalSeconds:0} s: {cause} The move may "
-                    + "still complete. Check 'ipvlanctl cluster status'; it is safe to retry."
-            )
+            RefusalCodes.OutcomeUnknown,
+            $"the registry is not ready on this host after {Timeout.TotalSeconds:0} s: {cause} The move may "
+                + "still complete. Check 'ipvlanctl cluster status'; it is safe to retry."
         );
     }
 }

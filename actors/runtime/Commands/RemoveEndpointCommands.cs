@@ -16,13 +16,12 @@ public sealed record LeaveEndpointCommand(string Endpoint) : ClientCommand<Endpo
 
     public override Refusal? CheckLimits() => InputLimits.CheckLength(("endpoint", Endpoint));
 
-    public override async Task<Result<EndpointReply>> Handle(CommandContext context)
-    {
-        var (endpoint, notFound) = ReferenceResolver.ResolveEndpointToRemove(Endpoint, context.Models);
-        return endpoint is null
-            ? notFound!
-            : await Disconnection.Run(context, endpoint, new Leave(endpoint.Network, endpoint.Endpoint));
-    }
+    public override Task<Result<EndpointReply>> Handle(CommandContext context) =>
+        Disconnection.Run(
+            ReferenceResolver.ResolveEndpointToRemove(Endpoint, context.Models),
+            endpoint => new Leave(endpoint.Network, endpoint.Endpoint),
+            context
+        );
 
     [ModuleInitializer]
     internal static void ServeClients() =>
@@ -44,15 +43,14 @@ public sealed record RemoveEndpointCommand(string Endpoint) : ClientCommand<Endp
 
     public override Refusal? CheckLimits() => InputLimits.CheckLength(("endpoint", Endpoint), ("network", Network));
 
-    public override async Task<Result<EndpointReply>> Handle(CommandContext context)
-    {
-        var (endpoint, notFound) = Network is { } network
-            ? CniEndpointResolver.Resolve(Endpoint, network, context.Models)
-            : ReferenceResolver.ResolveEndpointToRemove(Endpoint, context.Models);
-        return endpoint is null
-            ? notFound!
-            : await Disconnection.Run(context, endpoint, new Remove(endpoint.Network, endpoint.Endpoint));
-    }
+    public override Task<Result<EndpointReply>> Handle(CommandContext context) =>
+        Disconnection.Run(
+            Network is { } network
+                ? CniRequests.ResolveEndpoint(Endpoint, network, context.Models)
+                : ReferenceResolver.ResolveEndpointToRemove(Endpoint, context.Models),
+            endpoint => new Remove(endpoint.Network, endpoint.Endpoint),
+            context
+        );
 
     [ModuleInitializer]
     internal static void ServeClients() =>
@@ -69,14 +67,16 @@ file static class Disconnection
     private static readonly TimeSpan ReconcileTimeout = TimeSpan.FromSeconds(50);
 
     public static async Task<Result<EndpointReply>> Run(
-        CommandContext context,
-        EndpointState endpoint,
-        AuditedNetworkRequest<EndpointState> request
+        Result<EndpointState> found,
+        Func<EndpointState, AuditedNetworkRequest<EndpointState>> createRequest,
+        CommandContext context
     )
     {
+        if (found is not ({ } endpoint, null))
+            return found.Refused!;
         if (endpoint.Name == HostEndpoint.Name)
             return HostEndpointRefusal(endpoint, context.Models);
-        var reply = await context.AskEndpoint(request);
+        var reply = await context.AskEndpoint(createRequest(endpoint));
         if (endpoint.Sandbox is { } sandbox && NeedsDefaultRoute(endpoint, sandbox, context.Models.View.Current))
             await context.Services.Reconciler.Ask<KernelReport>(new Reconcile(WithSandboxes: true), ReconcileTimeout);
         return reply;

@@ -30,7 +30,7 @@ internal sealed class SharedNetworks(CommandContext context)
             FindOverlapping(requested) is not { } id
             || GetSpec(id) is not { } existing
             || !NetworkEquivalence.HasSameSubnets(requested, existing)
-            || !MayShare(existing)
+            || !Principal.Current.MayChangeNetwork(existing.Name)
         )
         {
             return overlap;
@@ -76,7 +76,9 @@ internal sealed class SharedNetworks(CommandContext context)
         if (networks.Exists(n => n.Spec.Name == requested.Name))
             return null;
         var candidates = networks
-            .Where(n => NetworkEquivalence.IsIdentifiedByParent(n.Spec) && MayShare(n.Spec))
+            .Where(n =>
+                NetworkEquivalence.IsIdentifiedByParent(n.Spec) && Principal.Current.MayChangeNetwork(n.Spec.Name)
+            )
             .OrderBy(n => n.Spec.Name, StringComparer.Ordinal)
             .ToList();
         await Models.WaitUntil(() => candidates.TrueForAll(n => IsAttachFinished(n.Id)), AttachTimeout);
@@ -126,9 +128,6 @@ internal sealed class SharedNetworks(CommandContext context)
             var change = NetworkUsers.Remove(spec, user, isCreator, context.Node.HostName);
             return change is null ? null : await Update(id, spec, change);
         });
-
-    private static bool MayShare(NetworkSpec spec) =>
-        Principal.Current.Networks.IsEmpty || Principal.Current.MayChangeNetwork(spec.Name);
 
     private bool IsAttachFinished(NetworkId id) =>
         Models.View.Current.Networks.ContainsKey(id) || Models.AttachFailures.Current.ContainsKey(id);

@@ -8,20 +8,26 @@ public static class ReferenceResolver
     /// <summary>
     /// Tries the full ID, the network's own name, its name in Docker and an ID prefix, in this order.
     /// </summary>
-    public static (NetworkId Network, Refusal? Refusal) ResolveNetwork(string text, ReadModels models) =>
+    public static Result<NetworkId> ResolveNetwork(string text, ReadModels models) =>
         Resolve(text, models, acceptsDockerName: true);
 
     /// <summary>
     /// Like <see cref="ResolveNetwork"/>, but ignores names in Docker, which are not unique and can come to mean
     /// another network. Use it for a reference that is stored, or to decide whether a network must be created.
     /// </summary>
-    public static (NetworkId Network, Refusal? Refusal) ResolveOwnName(string text, ReadModels models) =>
+    public static Result<NetworkId> ResolveOwnName(string text, ReadModels models) =>
         Resolve(text, models, acceptsDockerName: false);
 
-    private static (NetworkId Network, Refusal? Refusal) Resolve(string text, ReadModels models, bool acceptsDockerName)
+    /// <summary>Resolves a listing's optional network filter. Both results are null if the text is empty.</summary>
+    public static (NetworkId? Network, Refusal? Refusal) ResolveFilter(string? text, ReadModels models) =>
+        string.IsNullOrEmpty(text)
+            ? default
+            : ResolveNetwork(text, models).Match<(NetworkId?, Refusal?)>(id => (id, null), r => (null, r.Reasons[0]));
+
+    private static Result<NetworkId> Resolve(string text, ReadModels models, bool acceptsDockerName)
     {
         if (FindByFullId(text, models) is { } exact)
-            return (exact, null);
+            return exact;
         var found = models.FindNetworksByName(text);
         if (found.IsEmpty && acceptsDockerName)
             found = NetworkNames.FindByDockerName(text, models);
@@ -31,19 +37,13 @@ public static class ReferenceResolver
             found = FindByAlias(text, models.Catalogue.Current);
         return found.Length switch
         {
-            1 => (found[0], null),
-            0 => (
-                default,
-                CheckCatalogueAvailable(text, models)
-                    ?? new(RefusalCodes.NetworkUnknown, $"network {text} not found. Run 'ipvlanctl network ls'.")
-            ),
-            _ => (
-                default,
-                new(
-                    RefusalCodes.ReferenceAmbiguous,
-                    $"'{text}' matches several networks ({string.Join(", ", found.Select(n => n.Short))}). Use a "
-                        + "longer ID prefix."
-                )
+            1 => found[0],
+            0 => CheckCatalogueAvailable(text, models)
+                ?? new(RefusalCodes.NetworkUnknown, $"network {text} not found. Run 'ipvlanctl network ls'."),
+            _ => new Refusal(
+                RefusalCodes.ReferenceAmbiguous,
+                $"'{text}' matches several networks ({string.Join(", ", found.Select(n => n.Short))}). Use a "
+                    + "longer ID prefix."
             ),
         };
     }
@@ -77,25 +77,25 @@ public static class ReferenceResolver
     /// Like <see cref="ResolveOwnName"/>, but also finds a network hidden because of a merge conflict. A name in Docker
     /// is refused, because repeating a removal could then remove a second network.
     /// </summary>
-    public static (NetworkId Network, Refusal? Refusal) ResolveNetworkToRemove(string text, ReadModels models)
+    public static Result<NetworkId> ResolveNetworkToRemove(string text, ReadModels models)
     {
         var listed = ResolveOwnName(text, models);
         if (listed.Refusal?.Code == RefusalCodes.NetworkUnknown && ResolveNetwork(text, models) is (var docker, null))
         {
             var advice = $"Run 'docker network rm {text}' on the host that created it, or use its ID {docker.Short}.";
-            return (default, new(RefusalCodes.NetworkUnknown, $"{text} is only a network's name in Docker. {advice}"));
+            return new Refusal(RefusalCodes.NetworkUnknown, $"{text} is only a network's name in Docker. {advice}");
         }
 
         var unlisted = models.Catalogue.Current.Conflicts.Where(c =>
             c.Kind == ConflictKind.Network && IsIdPrefix(text, c.Network.Value)
         );
         return listed.Refusal?.Code == RefusalCodes.NetworkUnknown && unlisted.ToList() is [var conflict]
-            ? (conflict.Network, null)
+            ? conflict.Network
             : listed;
     }
 
     /// <summary>Finds a removed network by its name or by any of its IDs.</summary>
-    public static (RemovedNetwork? Network, Refusal? Refusal) ResolveRemovedNetwork(string text, Catalogue catalogue)
+    public static Result<RemovedNetwork> ResolveRemovedNetwork(string text, Catalogue catalogue)
     {
         var found = catalogue.Tombstones.Recoverable.Where(n => n.Name == text).ToList();
         if (found.Count == 0)
@@ -110,25 +110,19 @@ public static class ReferenceResolver
 
         return found.Count switch
         {
-            1 => (found[0], null),
-            0 => (
-                null,
-                new(
-                    RefusalCodes.NetworkUnknown,
-                    $"no removed network matches '{text}'. List them with 'ipvlanctl network removed'."
-                )
+            1 => found[0],
+            0 => new Refusal(
+                RefusalCodes.NetworkUnknown,
+                $"no removed network matches '{text}'. List them with 'ipvlanctl network removed'."
             ),
-            _ => (
-                null,
-                new(
-                    RefusalCodes.ReferenceAmbiguous,
-                    $"'{text}' matches {found.Count} removed networks. Use an ID from 'ipvlanctl network removed'."
-                )
+            _ => new Refusal(
+                RefusalCodes.ReferenceAmbiguous,
+                $"'{text}' matches {found.Count} removed networks. Use an ID from 'ipvlanctl network removed'."
             ),
         };
     }
 
-    public static (HostId Host, Refusal? Refusal) ResolveHost(string text, ReadModels models)
+    public static Result<HostId> ResolveHost(string text, ReadModels models)
     {
         var known = models.Catalogue.Current.Hosts.Keys.Union(KnownMembers.GetAll(models).Select(m => m.Host));
         var found = known.Where(h => h.ToString() == text).ToList();
@@ -140,26 +134,23 @@ public static class ReferenceResolver
             found = [id]; // Already forgotten, but possibly not by every network.
         return found.Count switch
         {
-            1 => (found[0], null),
-            0 => (
-                default,
-                new(RefusalCodes.HostUnknown, $"host {text} not found. List hosts with 'ipvlanctl cluster status'.")
+            1 => found[0],
+            0 => new Refusal(
+                RefusalCodes.HostUnknown,
+                $"host {text} not found. List hosts with 'ipvlanctl cluster status'."
             ),
-            _ => (
-                default,
-                new(
-                    RefusalCodes.ReferenceAmbiguous,
-                    $"'{text}' matches several hosts ({string.Join(", ", found)}). Use an ID."
-                )
+            _ => new Refusal(
+                RefusalCodes.ReferenceAmbiguous,
+                $"'{text}' matches several hosts ({string.Join(", ", found)}). Use an ID."
             ),
         };
     }
 
-    public static (EndpointState? Endpoint, Refusal? Refusal) ResolveEndpoint(string text, ReadModels models)
+    public static Result<EndpointState> ResolveEndpoint(string text, ReadModels models)
     {
         var view = models.View.Current;
         if (EndpointId.TryParse(text, out var id) && view.Endpoints.TryGetValue(id, out var exact))
-            return (exact, null);
+            return exact;
         var found = view
             .Networks.Values.Select(n => n.FindHolderByName(text))
             .OfType<EndpointId>()
@@ -172,20 +163,14 @@ public static class ReferenceResolver
             found = [.. view.Endpoints.Values.Where(e => IsIdPrefix(text, e.Endpoint.Value))];
         return found.Count switch
         {
-            1 => (found[0], null),
-            0 => (
-                null,
-                new(
-                    RefusalCodes.EndpointUnknown,
-                    $"endpoint {text} not found on this host. List endpoints with 'ipvlanctl endpoint ls'."
-                )
+            1 => found[0],
+            0 => new Refusal(
+                RefusalCodes.EndpointUnknown,
+                $"endpoint {text} not found on this host. List endpoints with 'ipvlanctl endpoint ls'."
             ),
-            _ => (
-                null,
-                new(
-                    RefusalCodes.ReferenceAmbiguous,
-                    $"'{text}' matches several endpoints ({string.Join(", ", found.Select(Describe))}). Use an ID."
-                )
+            _ => new Refusal(
+                RefusalCodes.ReferenceAmbiguous,
+                $"'{text}' matches several endpoints ({string.Join(", ", found.Select(Describe))}). Use an ID."
             ),
         };
 
@@ -197,16 +182,13 @@ public static class ReferenceResolver
     /// Finds an endpoint to disconnect. A container's name is refused, because repeating a removal could then
     /// disconnect an unrelated container.
     /// </summary>
-    public static (EndpointState? Endpoint, Refusal? Refusal) ResolveEndpointToRemove(string text, ReadModels models) =>
+    public static Result<EndpointState> ResolveEndpointToRemove(string text, ReadModels models) =>
         ResolveEndpoint(text, models) switch
         {
-            ({ } found, _) when found.Name != text && !IsIdPrefix(text, found.Endpoint.Value) => (
-                null,
-                new(
-                    RefusalCodes.EndpointUnknown,
-                    $"{text} is the name of a container or pod, not of an endpoint. Disconnect it with its runtime, or "
-                        + $"use the endpoint's ID {found.Endpoint.Short}."
-                )
+            ({ } found, _) when found.Name != text && !IsIdPrefix(text, found.Endpoint.Value) => new Refusal(
+                RefusalCodes.EndpointUnknown,
+                $"{text} is the name of a container or pod, not of an endpoint. Disconnect it with its runtime, or "
+                    + $"use the endpoint's ID {found.Endpoint.Short}."
             ),
             var result => result,
         };
@@ -216,11 +198,7 @@ public static class ReferenceResolver
     /// Programs may pass the name of a removed network. Matching it as an ID prefix could then remove another network's
     /// endpoint.
     /// </remarks>
-    public static (EndpointState? Endpoint, Refusal? Refusal) ResolveEndpoint(
-        string name,
-        string network,
-        ReadModels models
-    )
+    public static Result<EndpointState> ResolveEndpoint(string name, string network, ReadModels models)
     {
         var id = FindByFullId(network, models)
             ?? (
@@ -232,14 +210,11 @@ public static class ReferenceResolver
         return
             view.Networks.GetValueOrDefault(id)?.FindHolderByName(name) is { } endpoint
             && view.Endpoints.TryGetValue(endpoint, out var found)
-            ? (found, null)
-            : (
-                null,
-                new(
-                    RefusalCodes.EndpointUnknown,
-                    $"endpoint {name} of network {network} not found on this host. List endpoints with "
-                        + "'ipvlanctl endpoint ls'."
-                )
+            ? found
+            : new Refusal(
+                RefusalCodes.EndpointUnknown,
+                $"endpoint {name} of network {network} not found on this host. List endpoints with "
+                    + "'ipvlanctl endpoint ls'."
             );
     }
 

@@ -196,7 +196,7 @@ internal sealed class PendingWatch
         if (command.Network is { Length: > 0 } name)
         {
             var (found, refusal) = NetworkId.TryParse(name, out var fullId)
-                ? (fullId, null)
+                ? fullId
                 : ReferenceResolver.ResolveNetwork(name, models);
             if (refusal is not null)
                 return (null, null, refusal);

@@ -88,7 +88,7 @@ public static class NodeCommand
     {
         var (configFile, data, socket) = options;
         var settings = DaemonSettings.Read(config, data, socket);
-        LeaveHandler.Complete(settings);
+        EnrolmentStore.CompleteLeave(settings);
         await using var journal = new JournalShutdown(settings.JournalPath);
         await using var docker = await DockerIntegration.Open(settings.Docker, settings.Data);
         DaemonContext? daemon = null;

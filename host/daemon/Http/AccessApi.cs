@@ -17,11 +17,7 @@ internal static class AccessApi
                     ContractJson.Default.RevokedAccess
                 )
             )
-            .WithOperation(
-                "List revoked certificates and tokens, keyed by holder",
-                typeof(IReadOnlyList<RevokedAccess>),
-                OperationMetadata.PagingParameters
-            );
+            .WithList<RevokedAccess>("List revoked certificates and tokens, keyed by holder");
         app.MapPut(Path + "/{holder}", (string holder) =>
                 node.Send(new ChangeAccessCommand(holder, IsRevoked: true)).ToNoContent()
             )

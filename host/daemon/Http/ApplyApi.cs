@@ -30,11 +30,7 @@ internal static class ApplyApi
                         ContractJson.Default.CreateNetworkRequest
                     )
             )
-            .WithOperation(
-                "List the definitions of all networks, keyed by name",
-                typeof(IReadOnlyList<CreateNetworkRequest>),
-                OperationMetadata.PagingParameters
-            );
+            .WithList<CreateNetworkRequest>("List the definitions of all networks, keyed by name");
         app.MapGet("/v1/definitions/{name}", (string name) =>
             {
                 var (id, refusal) = ReferenceResolver.ResolveNetwork(name, models);

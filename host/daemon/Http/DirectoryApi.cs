@@ -10,10 +10,9 @@ internal static class DirectoryApi
     public static void Map(IEndpointRouteBuilder app, ReadModels models)
     {
         app.MapGet("/v1/directory/endpoints", (HttpContext http, string? network) => List(http, network, models))
-            .WithOperation(
+            .WithList<EndpointSummary>(
                 "List the endpoints on all hosts, keyed by HOSTID.ID",
-                typeof(IReadOnlyList<EndpointSummary>),
-                [.. OperationMetadata.PagingParameters, new("network", "query", "Filter by network.")]
+                new OperationParameter("network", "query", "Filter by network.")
             );
         app.MapGet("/v1/directory/hosts", () => ListHosts(models))
             .WithOperation(
@@ -25,14 +24,9 @@ internal static class DirectoryApi
     private static IResult List(HttpContext http, string? network, ReadModels models)
     {
         var (paging, _) = Paging.Read(http.Request);
-        NetworkId? id = null;
-        if (!string.IsNullOrEmpty(network))
-        {
-            (id, var refusal) = ReferenceResolver.ResolveNetwork(network, models);
-            if (refusal is not null)
-                return Problems.From(new Refused(refusal));
-        }
-
+        var (id, refusal) = ReferenceResolver.ResolveFilter(network, models);
+        if (refusal is not null)
+            return Problems.From(new Refused(refusal));
         var endpoints = DirectoryListing.ListEndpoints(models, paging?.After ?? "", id);
         return Paging.List(
             http,

@@ -13,12 +13,12 @@ internal static class EndpointApi
     public static void Map(IEndpointRouteBuilder app, Node node)
     {
         app.MapPost("/v1/endpoints", (HttpContext http, JoinEndpointRequest r) =>
-                Join(node, r, IdempotencyKeyHeader.Read(http), http.RequestAborted).ToJson(ToDetail)
+                Join(node, r, http.GetIdempotencyKey(), http.RequestAborted).ToJson(ToDetail)
             )
             .WithCommand<JoinEndpointCommand>(
                 "Create an endpoint, allocate its addresses and join it to a namespace",
                 typeof(EndpointDetail),
-                OperationMetadata.IdempotencyParameters
+                OperationMetadata.IdempotencyKey
             );
         app.MapPost("/v1/endpoints/{name}/check", (string name, CheckRequest r, CancellationToken aborted) =>
                 node.Send(ToCheck(name, r), aborted).ToJson(ToDetail)
@@ -50,10 +50,9 @@ internal static class EndpointApi
                 new OperationParameter("network", "query", "Only match an endpoint in this network.")
             );
         app.MapGet("/v1/endpoints", (HttpContext http, string? network) => List(http, network, node.Context.ReadModels))
-            .WithOperation(
+            .WithList<EndpointSummary>(
                 "List the endpoints on this host, keyed by ID",
-                typeof(IReadOnlyList<EndpointSummary>),
-                [.. OperationMetadata.PagingParameters, new("network", "query", "Filter by network.")]
+                new OperationParameter("network", "query", "Filter by network.")
             );
         app.MapGet("/v1/endpoints/{name}", (string name) =>
             {
@@ -117,18 +116,12 @@ internal static class EndpointApi
 
     private static IResult List(HttpContext http, string? network, ReadModels models)
     {
-        var endpoints = models.View.Current.Endpoints.Values;
-        if (!string.IsNullOrEmpty(network))
-        {
-            var (id, refusal) = ReferenceResolver.ResolveNetwork(network, models);
-            if (refusal is not null)
-                return Problems.From(new Refused(refusal));
-            endpoints = endpoints.Where(e => e.Network == id);
-        }
-
+        var (id, refusal) = ReferenceResolver.ResolveFilter(network, models);
+        if (refusal is not null)
+            return Problems.From(new Refused(refusal));
         return Paging.List(
             http,
-            endpoints,
+            models.View.Current.Endpoints.Values.Where(e => id is null || e.Network == id),
             e => e.Endpoint.Value,
             all => all.OrderBy(e => e.Created).ThenBy(e => e.Name, StringComparer.Ordinal),
             new EndpointListBuilder(models).GetSummary,

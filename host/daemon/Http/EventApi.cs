@@ -15,100 +15,78 @@ internal static class EventApi
 
     private static readonly TimeSpan PollTimeout = TimeSpan.FromSeconds(60);
 
+    private static readonly Operation Description = new(
+        "Stream journal events and state changes as server-sent events (journal, state, reset, live, "
+            + "position, problem, end)",
+        typeof(string)
+    )
+    {
+        MediaType = "text/event-stream",
+        MessageTypes = [typeof(JournalMessage), typeof(StateMessage), typeof(StreamMessage), typeof(Problem)],
+        Parameters =
+        [
+            new(
+                "from",
+                "query",
+                "Start after this cursor or event number, or use 0 for all events that follow the last "
+                    + "compacted one. Without this and 'since', only new events are sent. The "
+                    + "Last-Event-ID header takes precedence."
+            ),
+            new("only", "query", "Send only 'journal' or only 'state' messages. Defaults to both."),
+            new("network", "query", "Filter by network."),
+            new("endpoint", "query", "Filter by endpoint."),
+            TimeParameter.Describe("since", "Send only journal events at or after this time."),
+            TimeParameter.Describe("until", "Send only journal events up to this time, then end the stream."),
+            new("follow", "query", "If false, close the stream once it has caught up.", "boolean"),
+            new("Last-Event-ID", "header", "Resume after this event ID. Browsers send it on reconnect."),
+        ],
+    };
+
     public static void Map(IEndpointRouteBuilder app, Node node)
     {
         var stopping = app.ServiceProvider.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
-        app.MapGet(
-                Path,
-                async (
-                    HttpContext http,
-                    string? from,
-                    string? only,
-                    string? network,
-                    string? endpoint,
-                    bool? follow,
-                    string? since,
-                    string? until
-                ) =>
-                {
-                    if (only is not (null or "" or EventSelection.Journal or EventSelection.State))
-                    {
-                        return Problems.From(
-                            RefusalCodes.RequestInvalid,
-                            $"invalid parameter only={only}: must be {EventSelection.Journal} or "
-                                + $"{EventSelection.State}. Omit it to receive both."
-                        );
-                    }
+        app.MapGet(Path, Serve).WithOperation(Description);
 
-                    var (first, last) = (
-                        TimeParameter.Parse("since", since, node),
-                        TimeParameter.Parse("until", until, node)
-                    );
-                    if ((first.Error ?? last.Error) is { } error)
-                        return Problems.From(RefusalCodes.RequestInvalid, error);
+        async Task<IResult> Serve(
+            HttpContext http,
+            string? from,
+            string? only,
+            string? network,
+            string? endpoint,
+            bool? follow,
+            string? since,
+            string? until
+        )
+        {
+            if (only is not (null or "" or EventSelection.Journal or EventSelection.State))
+            {
+                return Problems.From(
+                    RefusalCodes.RequestInvalid,
+                    $"invalid parameter only={only}: must be {EventSelection.Journal} or "
+                        + $"{EventSelection.State}. Omit it to receive both."
+                );
+            }
 
-                    using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(
-                        http.RequestAborted,
-                        stopping
-                    );
-                    // The header takes precedence, because a reconnecting browser sends it with the original URL.
-                    var lastEventId = http.Request.Headers["Last-Event-ID"].FirstOrDefault();
-                    var start = (string.IsNullOrEmpty(lastEventId) ? from : lastEventId)
-                        ?? (since is null ? WatchCommand.Now : WatchCommand.Beginning);
-                    return await StreamEvents(
-                        node,
-                        http,
-                        follow ?? true,
-                        new()
-                        {
-                            Events = only == EventSelection.State ? null : start,
-                            State = only == EventSelection.Journal ? null : WatchCommand.Now,
-                            Network = network,
-                            Endpoint = endpoint,
-                            Range = new(first.Time, last.Time),
-                            Limit = BatchSize,
-                        },
-                        cancellation.Token
-                    );
-                }
-            )
-            .WithOperation(
-                new Operation(
-                    "Stream journal events and state changes as server-sent events (journal, state, reset, live, "
-                        + "position, problem, end)",
-                    typeof(string)
-                )
-                {
-                    MediaType = "text/event-stream",
-                    MessageTypes =
-                    [
-                        typeof(JournalMessage),
-                        typeof(StateMessage),
-                        typeof(StreamMessage),
-                        typeof(Problem),
-                    ],
-                    Parameters =
-                    [
-                        new(
-                            "from",
-                            "query",
-                            "Start after this cursor or event number, or use 0 for all events that follow the last "
-                                + "compacted one. Without this and 'since', only new events are sent. The "
-                                + "Last-Event-ID header takes precedence."
-                        ),
-                        new("only", "query", "Send only 'journal' or only 'state' messages. Defaults to both."),
-                        new("network", "query", "Filter by network."),
-                        new("endpoint", "query", "Filter by endpoint."),
-                        TimeParameter.Describe("since", "Send only journal events at or after this time."),
-                        TimeParameter.Describe(
-                            "until",
-                            "Send only journal events up to this time, then end the stream."
-                        ),
-                        new("follow", "query", "If false, close the stream once it has caught up.", "boolean"),
-                        new("Last-Event-ID", "header", "Resume after this event ID. Browsers send it on reconnect."),
-                    ],
-                }
-            );
+            var (first, last) = (TimeParameter.Parse("since", since, node), TimeParameter.Parse("until", until, node));
+            if ((first.Error ?? last.Error) is { } error)
+                return Problems.From(RefusalCodes.RequestInvalid, error);
+
+            using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, stopping);
+            // The header takes precedence, because a reconnecting browser sends it with the original URL.
+            var lastEventId = http.Request.Headers["Last-Event-ID"].FirstOrDefault();
+            var start = (string.IsNullOrEmpty(lastEventId) ? from : lastEventId)
+                ?? (since is null ? WatchCommand.Now : WatchCommand.Beginning);
+            var command = new WatchCommand
+            {
+                Events = only == EventSelection.State ? null : start,
+                State = only == EventSelection.Journal ? null : WatchCommand.Now,
+                Network = network,
+                Endpoint = endpoint,
+                Range = new(first.Time, last.Time),
+                Limit = BatchSize,
+            };
+            return await StreamEvents(node, http, follow ?? true, command, cancellation.Token);
+        }
     }
 
     /// <summary>

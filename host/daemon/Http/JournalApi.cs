@@ -30,11 +30,7 @@ internal static class JournalApi
                     )
                 )
             )
-            .WithOperation(
-                "List the entities in this host's journal, keyed by persistence ID",
-                typeof(IReadOnlyList<JournalSummary>),
-                OperationMetadata.PagingParameters
-            );
+            .WithList<JournalSummary>("List the entities in this host's journal, keyed by persistence ID");
         app.MapGet("/v1/journal/{id}", (string id, long? from, int? limit) =>
                 RunRead(() => GetEvents(path, id, from ?? 1, limit ?? DefaultLimit))
             )

@@ -10,11 +10,11 @@ internal static class NetworkApi
     public static void Map(IEndpointRouteBuilder app, Node node)
     {
         app.MapPost("/v1/networks", (HttpContext http, CreateNetworkRequest request) =>
-                node.Send(ToCommand(request, IdempotencyKeyHeader.Read(http)), http.RequestAborted)
+                node.Send(ToCommand(request, http.GetIdempotencyKey()), http.RequestAborted)
                     .ToJson(ToCreated, StatusCodes.Status201Created)
             )
             .WithOperation(
-                new("Create a network", typeof(NetworkCreatedReply), OperationMetadata.IdempotencyParameters)
+                new("Create a network", typeof(NetworkCreatedReply), OperationMetadata.IdempotencyKey)
                 {
                     Status = StatusCodes.Status201Created,
                     Role = CreateNetworkCommand.Role,
@@ -42,11 +42,7 @@ internal static class NetworkApi
                     ContractJson.Default.NetworkSummary
                 )
             )
-            .WithOperation(
-                "List the cluster's networks as seen by this host, keyed by ID",
-                typeof(IReadOnlyList<NetworkSummary>),
-                OperationMetadata.PagingParameters
-            );
+            .WithList<NetworkSummary>("List the cluster's networks as seen by this host, keyed by ID");
         app.MapGet("/v1/networks/{name}", (string name, bool? allHosts, CancellationToken aborted) =>
                 Inspect(node, name, allHosts == true, aborted)
             )
@@ -66,11 +62,7 @@ internal static class NetworkApi
                     ContractJson.Default.RemovedNetworkSummary
                 )
             )
-            .WithOperation(
-                "List recently removed networks, keyed by ID",
-                typeof(IReadOnlyList<RemovedNetworkSummary>),
-                OperationMetadata.PagingParameters
-            );
+            .WithList<RemovedNetworkSummary>("List recently removed networks, keyed by ID");
 
         app.MapPost("/v1/removed-networks/{name}/recover", (string name, CancellationToken aborted) =>
                 node.Send(new RecoverNetworkCommand(name), aborted).ToNoContent()

@@ -21,14 +21,10 @@ internal static class NodeApi
         app.MapGet("/v1/routes", (HttpContext http, string? host, string? network) =>
                 ListRoutes(http, host, network, node)
             )
-            .WithOperation(
+            .WithList<RouteDetail>(
                 "List advertised and received routes with their status, keyed by hostId/networkId/prefix",
-                typeof(IReadOnlyList<RouteDetail>),
-                [
-                    .. OperationMetadata.PagingParameters,
-                    new("host", "query", "Filter by the name of the advertising host."),
-                    new("network", "query", "Filter by network name or ID."),
-                ]
+                new("host", "query", "Filter by the name of the advertising host."),
+                new("network", "query", "Filter by network name or ID.")
             );
         app.MapGet("/v1/cluster", () => Results.Json(GetClusterStatus(node), ContractJson.Default.ClusterStatus))
             .WithOperation("List the cluster members as seen by this host", typeof(ClusterStatus));

@@ -43,7 +43,7 @@ internal sealed record OperationParameter(string Name, string In, string Descrip
 
 internal static class OperationMetadata
 {
-    public static readonly OperationParameter[] PagingParameters =
+    private static readonly OperationParameter[] PagingParameters =
     [
         new(
             "limit",
@@ -55,16 +55,17 @@ internal static class OperationMetadata
         new("after", "query", "Return the items after this key."),
     ];
 
-    public static readonly OperationParameter[] IdempotencyParameters =
-    [
-        new(
-            "Idempotency-Key",
-            "header",
-            "Makes retries safe. Repeating a request with the same key and body returns the original result. "
-                + "Reusing the key with a different body is rejected. The key is kept for as long as the resource "
-                + "it created exists."
-        ),
-    ];
+    public static readonly OperationParameter IdempotencyKey = new(
+        "Idempotency-Key",
+        "header",
+        "Makes retries safe. Repeating a request with the same key and body returns the original result. "
+            + "Reusing the key with a different body is rejected. The key is kept for as long as the resource "
+            + "it created exists."
+    );
+
+    /// <summary>Returns the Idempotency-Key header, which the node validates, or null if it is absent.</summary>
+    public static string? GetIdempotencyKey(this HttpContext http) =>
+        http.Request.Headers.TryGetValue(IdempotencyKey.Name, out var value) ? value.ToString() : null;
 
     /// <summary>Attaches OpenAPI metadata to a route. A test checks that every route has it.</summary>
     public static RouteHandlerBuilder WithOperation(this RouteHandlerBuilder route, Operation operation) =>
@@ -76,6 +77,13 @@ internal static class OperationMetadata
         Type? responseType,
         params OperationParameter[] parameters
     ) => route.WithOperation(new(summary, responseType, parameters));
+
+    /// <summary>Describes a route that responds with <see cref="Paging.List"/>.</summary>
+    public static RouteHandlerBuilder WithList<TItem>(
+        this RouteHandlerBuilder route,
+        string summary,
+        params OperationParameter[] filters
+    ) => route.WithOperation(summary, typeof(IReadOnlyList<TItem>), [.. PagingParameters, .. filters]);
 
     /// <summary>Describes a route that sends a command, and gives the route the command's role.</summary>
     public static RouteHandlerBuilder WithCommand<TCommand>(

@@ -227,7 +227,7 @@ public class ManyNetworksTests
         AssertVisitsAtMost(MaxVisits, () => hops.Update(view, table.Basis.Kernel));
         models.Catalogue.Current = after;
         AssertVisitsAtMost(MaxVisits, () =>
-            Assert.Equal((Id(NetworkCount + 1), null), ReferenceResolver.ResolveNetwork($"n{NetworkCount + 1}", models))
+            Assert.Equal(Id(NetworkCount + 1), ReferenceResolver.ResolveNetwork($"n{NetworkCount + 1}", models).Value)
         );
     }
 

@@ -61,7 +61,10 @@ public sealed class DirectoryClusterTests : IAsyncLifetime
 
         _hosts[2].ReadModels.DockerNetworkNames.Update(names => names.SetItem(_network, "db_net"));
         await Eventually.True(
-            () => _hosts.All(h => ReferenceResolver.ResolveNetwork("db_net", h.ReadModels).Network == _network),
+            () =>
+                _hosts.All(h =>
+                    ReferenceResolver.ResolveNetwork("db_net", h.ReadModels) is (var id, null) && id == _network
+                ),
             "Docker's name for the network resolves on every host"
         );
         Assert.NotNull(ReferenceResolver.ResolveOwnName("db_net", _hosts[0].ReadModels).Refusal);

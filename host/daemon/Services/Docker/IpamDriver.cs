@@ -214,9 +214,7 @@ internal sealed class IpamDriver(
     {
         if (pool.Network.Length > 0)
         {
-            return ReferenceResolver.ResolveOwnName(pool.Network, models) is { Refusal: null } found
-                ? found.Network
-                : null;
+            return ReferenceResolver.ResolveOwnName(pool.Network, models) is (var found, null) ? found : null;
         }
         foreach (var (id, network) in models.View.Current.Networks)
         {

@@ -1,9 +1,11 @@
+using System.Globalization;
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
 using IpvlanActors.Daemon.Config;
+using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Daemon.Services.Enrolment;
 
@@ -30,6 +32,21 @@ internal sealed class EnrolmentStore(string data)
     public string KeyPath => Path.Combine(Folder, "host.key");
 
     public bool HasAuthorityKey => File.Exists(AuthorityKeyPath);
+
+    /// <summary>Sets aside the journal of a host that has left, so that it starts with a new identity.</summary>
+    /// <remarks>Runs before the node starts. The record is deleted last, so an interrupted run is repeated.</remarks>
+    public static void CompleteLeave(DaemonSettings settings)
+    {
+        var store = new EnrolmentStore(settings.Data);
+        if (settings.ManualSetting is not null || store.Read() is not { HasLeft: true })
+            return;
+        var time = File.GetLastWriteTimeUtc(store.RecordPath).ToString("yyyyMMdd-HHmmss", CultureInfo.InvariantCulture);
+        foreach (var suffix in ((string[])["-shm", "-wal", ""]).Where(s => File.Exists(settings.JournalPath + s)))
+            DurableFile.Rename(settings.JournalPath + suffix, $"{settings.JournalPath}.before-leave-{time}{suffix}");
+        File.Delete(store.AuthorityKeyPath);
+        File.Delete(store.KeyPath);
+        store.Clear();
+    }
 
     /// <summary>Returns the record, or null if this host has not enrolled.</summary>
     /// <exception cref="ConfigException">The record is unreadable.</exception>

@@ -1,7 +1,5 @@
-using System.Globalization;
 using System.Net;
 using IpvlanActors.Daemon.Config;
-using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Daemon.Services.Enrolment;
 
@@ -96,23 +94,5 @@ internal sealed record LeaveCommand(EnrolmentService Enrolment, bool Force) : Ad
         await Enrolment.Reconnect("this host is returning to standalone operation.", Enrolment.Store.Clear);
         await Enrolment.WaitUntil(() => Enrolment.IsRegistered, deadline);
         return null;
-    }
-}
-
-internal static class LeaveHandler
-{
-    /// <summary>Sets aside the journal of a host that has left, so that it starts with a new identity.</summary>
-    /// <remarks>Runs before the node starts. The record is deleted last, so an interrupted run is repeated.</remarks>
-    public static void Complete(DaemonSettings settings)
-    {
-        var store = new EnrolmentStore(settings.Data);
-        if (settings.ManualSetting is not null || store.Read() is not { HasLeft: true })
-            return;
-        var time = File.GetLastWriteTimeUtc(store.RecordPath).ToString("yyyyMMdd-HHmmss", CultureInfo.InvariantCulture);
-        foreach (var suffix in ((string[])["-shm", "-wal", ""]).Where(s => File.Exists(settings.JournalPath + s)))
-            DurableFile.Rename(settings.JournalPath + suffix, $"{settings.JournalPath}.before-leave-{time}{suffix}");
-        File.Delete(store.AuthorityKeyPath);
-        File.Delete(store.KeyPath);
-        store.Clear();
     }
 }
