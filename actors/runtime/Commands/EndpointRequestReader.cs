@@ -7,11 +7,7 @@ namespace IpvlanActors.Runtime.Commands;
 internal static class EndpointRequestReader
 {
     /// <returns>The parsed request or its errors. The caller must still resolve the network namespace.</returns>
-    public static (Join? Join, ImmutableArray<Refusal> Refusals) Read(
-        JoinEndpointCommand command,
-        NetworkId network,
-        EndpointId endpoint
-    )
+    public static Result<Join> Read(JoinEndpointCommand command, NetworkId network, EndpointId endpoint)
     {
         var refusals = new List<Refusal>();
         var name = string.IsNullOrEmpty(command.Name) ? endpoint.Short : command.Name;
@@ -45,23 +41,17 @@ internal static class EndpointRequestReader
             Bandwidth = BandwidthReader.Read(command.Spec.Bandwidth, refusals),
             Published = PortRules.Read(command.Publish, refusals),
         };
-        return refusals.Count > 0
-            ? (null, [.. refusals])
-            : (
-                new(network, endpoint, name, addresses, null!, link)
-                {
-                    Spec = spec,
-                    Names = command.Names,
-                    MustBeNew = command.MustBeNew,
-                },
-                []
-            );
+        if (refusals.Count > 0)
+            return new Refused([.. refusals]);
+        return new Join(network, endpoint, name, addresses, null!, link)
+        {
+            Spec = spec,
+            Names = command.Names,
+            MustBeNew = command.MustBeNew,
+        };
     }
 
-    public static (Create? Create, ImmutableArray<Refusal> Refusals) Read(
-        CreateEndpointCommand command,
-        NetworkId network
-    )
+    public static Result<Create> Read(CreateEndpointCommand command, NetworkId network)
     {
         var refusals = new List<Refusal>();
         if (!string.IsNullOrEmpty(command.Mac))
@@ -89,7 +79,7 @@ internal static class EndpointRequestReader
             Ports = command.Ports,
             Published = PortRules.Read(command.Publish, refusals),
         };
-        return refusals.Count > 0 ? (null, [.. refusals]) : (create, []);
+        return refusals.Count > 0 ? new Refused([.. refusals]) : create;
     }
 
     /// <param name="values">

@@ -170,9 +170,10 @@ internal sealed class JoinEndpointHandler(CommandContext context)
         var (network, notFound) = ReferenceResolver.ResolveNetwork(command.Network, context.Models);
         if (notFound is not null)
             return notFound;
-        var (join, refusals) = EndpointRequestReader.Read(command, network, id);
-        if (join is null)
-            return new Refused(refusals);
+        var request = EndpointRequestReader.Read(command, network, id);
+        if (request.Refused is { } invalid)
+            return invalid;
+        var join = request.Value;
         if (BandwidthReader.Check(join.Spec.Bandwidth, context.Models.GetSpec(network)) is { } unsupported)
             return unsupported;
         if (context.Ports.CheckNetwork(join.Spec.Published, network) is { } unpublishable)

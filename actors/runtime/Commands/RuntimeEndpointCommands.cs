@@ -36,9 +36,10 @@ public sealed record CreateEndpointCommand(
         var (id, notFound) = ReferenceResolver.ResolveNetwork(Network, context.Models);
         if (notFound is not null)
             return notFound;
-        var (create, refusals) = EndpointRequestReader.Read(this, id);
-        if (create is null)
-            return new Refused(refusals);
+        var request = EndpointRequestReader.Read(this, id);
+        if (request.Refused is { } invalid)
+            return invalid;
+        var create = request.Value;
         if (context.Ports.CheckNetwork(create.Published, id) is { } refusal)
             return refusal;
         await context.AddedAddresses.SearchIfUnreserved(create);

@@ -3,7 +3,6 @@ using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Routes;
 using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Networks.Lan;
-using IpvlanActors.Runtime.Networks.Leases;
 
 namespace IpvlanActors.Runtime.Networks;
 
@@ -16,8 +15,7 @@ internal sealed class AddressAllocator(
     NodeContext node,
     HostBlocks blocks,
     HostAccess hostAccess,
-    LanAddressCheck lan,
-    LeaseAllocator leases
+    LanAddressCheck lan
 )
 {
     /// <summary>How long to wait for the catalogue that ends a loan. It normally takes milliseconds.</summary>
@@ -40,7 +38,7 @@ internal sealed class AddressAllocator(
     /// <returns>The ID of the endpoint or reservation, once its addresses are persisted.</returns>
     public ActorTask<Result<EndpointId>> Allocate(Func<AllocateAddresses> createCommand, bool isAdoption = false) =>
         network.PendingState.Spec is { UsesDhcp: true }
-            ? leases.Allocate(createCommand)
+            ? network.LeaseAllocator.Allocate(createCommand)
             : ClaimAndPersist(createCommand, isAdoption);
 
     /// <summary>Allocates the addresses that come from blocks, and journals them with any DHCP lease.</summary>

@@ -31,8 +31,6 @@ internal sealed class HostNetworkActor
     private readonly AddressProbe _probe;
     private readonly LanAddressCheck _lan;
     private readonly LeaseKeeper _leases;
-    private readonly LeaseFailureMonitor _leaseFailures;
-    private readonly LeaseRecovery _leaseRecovery;
 
     /// <summary>The endpoint actors that are stopping, each with the messages for its next instance.</summary>
     private readonly Dictionary<EndpointId, List<(object Message, IActorRef Sender)>> _stopping = [];
@@ -50,10 +48,9 @@ internal sealed class HostNetworkActor
         _lifecycle = new(this, node, services, _blocks, _hostAccess);
 
         var dhcp = new DhcpClient(services.Netlink, node.Clock);
-        (_leases, _leaseFailures) = (new(this, node, dhcp), new(this, node));
-        var leaseAllocator = new LeaseAllocator(this, node, dhcp, _leases, _leaseFailures);
-        _leaseRecovery = new(this, node, services, _leases, leaseAllocator);
-        Addresses = new(this, node, _blocks, _hostAccess, _lan, leaseAllocator);
+        _leases = new(this, node, services, dhcp);
+        LeaseAllocator = new(this, node, dhcp, _leases);
+        Addresses = new(this, node, _blocks, _hostAccess, _lan);
     }
 
     public NetworkId Id { get; }
@@ -62,6 +59,8 @@ internal sealed class HostNetworkActor
     public CatalogueEntry? Entry => _node.ReadModels.Catalogue.Current.Networks.GetValueOrDefault(Id);
 
     public AddressAllocator Addresses { get; }
+
+    public LeaseAllocator LeaseAllocator { get; }
 
     public new IActorRef Self => base.Self;
 
@@ -96,7 +95,7 @@ internal sealed class HostNetworkActor
         _hostAccess.OnEventPersisted(@event);
         _leases.OnEventPersisted(@event);
         if (@event is NetworkDetached)
-            _leaseFailures.Clear();
+            LeaseAllocator.ClearFailure();
     }
 
     protected override void OnFault() => _hasFailed = true;
@@ -107,7 +106,7 @@ internal sealed class HostNetworkActor
     protected override void PostStop()
     {
         base.PostStop();
-        _leaseFailures.Clear(); // Its record is not journaled, so the next instance could not end the condition.
+        LeaseAllocator.ClearFailure(); // It is not journaled, so the next instance could not end the condition.
         if (_hasFailed)
             _services.Reconciler.Tell(new Reconcile(WithSandboxes: false));
     }
@@ -121,8 +120,7 @@ internal sealed class HostNetworkActor
                 break;
             case LeaseKeeper.CheckDue:
                 _leases.Check();
-                _leaseRecovery.Check();
-                _leaseFailures.Check();
+                LeaseAllocator.CheckFailure();
                 break;
 
             case Attach attach:

@@ -1,6 +1,7 @@
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.EventSourcing;
 
 namespace IpvlanActors.Runtime.Networks;
@@ -104,12 +105,7 @@ internal sealed class NetworkLifecycle(
         return report.Failed.FirstOrDefault(f => AffectsNetwork(f.Op)).Fault switch
         {
             null => null,
-            { Class: FaultClass.Unsupported } fault => new(
-                RefusalCodes.KernelLacks,
-                fault.SuggestedFix is { } fix
-                    ? $"{fault.Text}. {fix}"
-                    : $"{fault.Text}: this kernel lacks a required feature. Run 'ipvlanctl doctor'."
-            ),
+            { Class: FaultClass.Unsupported } fault => KernelRefusal.FromFault(fault),
             var fault => new(RefusalCodes.KernelRefused, fault.Text),
         };
     }

@@ -6,9 +6,6 @@ namespace IpvlanActors.Runtime.Clustering.Connection;
 /// <summary>Forwards the registry's requests to this host's networks.</summary>
 internal sealed class HostRequestHandler(NodeContext node, IActorRef networks)
 {
-    private Refusal TimedOut =>
-        new(RefusalCodes.NotReady, $"request to host {node.HostName} timed out. Retry shortly.");
-
     public Task<BlocksSurrendered> Handle(SurrenderRequest surrender) =>
         Surrender(surrender.Network, new Surrender(ToLocalId(surrender.Network)));
 
@@ -22,31 +19,26 @@ internal sealed class HostRequestHandler(NodeContext node, IActorRef networks)
     {
         if (CheckCanSurrender(network) is { } refusal)
             return new(network, node.Host, refusal);
-
-        try
-        {
-            var reply = await networks.Request(request, ClusterNodeActor.RequestTimeout);
-            return new(network, node.Host, reply.Refusal) { Claims = reply.Refusal is null ? reply.Value.Claims : [] };
-        }
-        catch (Exception e) when (e is AskTimeoutException or TaskCanceledException)
-        {
-            return new(network, node.Host, TimedOut);
-        }
+        var reply = await Ask(request);
+        return new(network, node.Host, reply.Refusal) { Claims = reply.Refusal is null ? reply.Value.Claims : [] };
     }
 
     public async Task<AddressLoan> Handle(LendRequest lend)
     {
+        var reply = await Ask(new Lend(ToLocalId(lend.Network), lend.Address, lend.To, lend.Epoch));
+        return new(lend.Network, lend.Address, lend.Epoch, reply.Refusal);
+    }
+
+    private async Task<Result<T>> Ask<T>(IRequest<T> request)
+        where T : notnull
+    {
         try
         {
-            var reply = await networks.Request(
-                new Lend(ToLocalId(lend.Network), lend.Address, lend.To, lend.Epoch),
-                ClusterNodeActor.RequestTimeout
-            );
-            return new(lend.Network, lend.Address, lend.Epoch, reply.Refusal);
+            return await networks.Request(request, ClusterNodeActor.RequestTimeout);
         }
         catch (Exception e) when (e is AskTimeoutException or TaskCanceledException)
         {
-            return new(lend.Network, lend.Address, lend.Epoch, TimedOut);
+            return new Refusal(RefusalCodes.NotReady, $"request to host {node.HostName} timed out. Retry shortly.");
         }
     }
 

@@ -18,6 +18,11 @@ internal sealed class LanAddressCheck(HostNetworkActor network, NodeContext node
 
     private const int MinSequenceLength = 4;
 
+    // Each conflict check probes a few addresses in turn, which limits broadcasts per host and per cluster.
+    private const int MaxPerHost = 64;
+    private const int MinPerHost = 4;
+    private const int MaxPerCluster = 1024;
+
     /// <summary>Longer than the interval between refreshes, and than the default address cooldown.</summary>
     private static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(45);
 
@@ -34,8 +39,12 @@ internal sealed class LanAddressCheck(HostNetworkActor network, NodeContext node
     private static readonly TimeSpan RefreshAge = TimeSpan.FromSeconds(10);
 
     private readonly Dictionary<Prefix, Demand> _demand = [];
-    private readonly LanConflictMonitor _conflicts = new(network, node, probes);
     private TimeSpan? _refreshedAt;
+    private Ip? _lastProbed;
+    private bool _isCheckingConflicts;
+
+    private ImmutableArray<ProbeReply> Conflicts =>
+        node.ReadModels.LanConflicts.Current.GetValueOrDefault(network.Id, []);
 
     private ProbeCache Cache => probes.Cache;
 
@@ -108,10 +117,10 @@ internal sealed class LanAddressCheck(HostNetworkActor network, NodeContext node
     public void Refresh()
     {
         var now = probes.Now;
-        if (now - _refreshedAt < RefreshAge && !_conflicts.HasConflicts)
+        if (now - _refreshedAt < RefreshAge && Conflicts.IsEmpty)
             return; // Releasing an address also schedules the network's periodic check.
         _refreshedAt = now;
-        _ = _conflicts.Check();
+        _ = CheckConflicts();
         Cache.Expire(now - MaxAge, now - OccupiedLifetime);
         foreach (var (prefix, demand) in _demand)
         {
@@ -121,6 +130,50 @@ internal sealed class LanAddressCheck(HostNetworkActor network, NodeContext node
             else if (network.PendingState.Spec!.Subnets.Any(s => s.Prefix == prefix))
                 _ = probes.ProbeInBackground([.. GetStale(demand)], scansLocalLinks: true);
         }
+    }
+
+    /// <summary>
+    /// Finds devices that start to use the address of one of this host's endpoints. The host's own containers do not
+    /// receive its probes, so every reply indicates a conflict. Conflicts are reported, and the endpoint is left alone.
+    /// </summary>
+    private async ActorTask CheckConflicts()
+    {
+        if (_isCheckingConflicts)
+            return;
+        _isCheckingConflicts = true;
+        var replies = await probes.ProbeInBackground(probes.IsEnabled ? SelectAllocated() : [], scansLocalLinks: false);
+        _isCheckingConflicts = false;
+        if (replies is null || (replies.IsEmpty && Conflicts.IsEmpty))
+            return;
+
+        foreach (var conflict in replies.Values.Except(Conflicts))
+        {
+            network.Log.Warning(
+                "address {Address} of network {Network} is also used by {Device}",
+                conflict.Address,
+                network.State.Spec?.Name,
+                conflict.Device
+            );
+        }
+
+        node.ReadModels.LanConflicts.Update(all =>
+            replies.IsEmpty
+                ? all.Remove(network.Id)
+                : all.SetItem(network.Id, [.. replies.Values.OrderBy(r => r.Address)])
+        );
+    }
+
+    /// <summary>Returns the addresses with a known conflict, and the next allocated addresses in turn.</summary>
+    private ImmutableArray<Ip> SelectAllocated()
+    {
+        var hosts = Math.Max(1, node.ReadModels.Catalogue.Current.Hosts.Count);
+        var used = network.PendingState.Blocks.SelectMany(b => b.Value.Used.Keys).ToList();
+        var next = used.OrderBy(a => a <= _lastProbed)
+            .ThenBy(a => a)
+            .Take(Math.Clamp(MaxPerCluster / hosts, MinPerHost, MaxPerHost))
+            .ToList();
+        _lastProbed = next.Count > 0 ? next[^1] : null;
+        return [.. Conflicts.Select(c => c.Address).Intersect(used).Union(next)];
     }
 
     private static ActorTask<Refusal?> Completed(Refusal? refusal)
@@ -167,7 +220,7 @@ internal sealed class LanAddressCheck(HostNetworkActor network, NodeContext node
 
     /// <summary>
     /// Returns whether the address was free at some point since the given time. Its release counts as a probe, because
-    /// <see cref="LanConflictMonitor"/> checks addresses while they are allocated.
+    /// <see cref="CheckConflicts"/> checks addresses while they are allocated.
     /// </summary>
     private bool IsKnownFree(Ip address, TimeSpan since) =>
         !Cache.Occupied.ContainsKey(address)

@@ -12,19 +12,21 @@ namespace IpvlanActors.Runtime.Networks.Leases;
 /// Obtains and journals new leases on a network with <c>addresses=dhcp</c>. It requests one at a time, because dnsmasq
 /// offers the same address to concurrent clients that share a MAC address.
 /// </summary>
-internal sealed class LeaseAllocator(
-    HostNetworkActor network,
-    NodeContext node,
-    DhcpClient client,
-    LeaseKeeper keeper,
-    LeaseFailureMonitor failures
-)
+internal sealed class LeaseAllocator(HostNetworkActor network, NodeContext node, DhcpClient client, LeaseKeeper keeper)
 {
     /// <summary>Keeps a queued join within the timeout of its command.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(40);
 
+    /// <summary>Limits the probes, which a server that ignores this one client would never respond to.</summary>
+    private static readonly TimeSpan UnansweredLifetime = TimeSpan.FromMinutes(5);
+
+    private static readonly TimeSpan RefusedLifetime = TimeSpan.FromMinutes(1);
+
     private const int MinIpv6Mtu = 1280;
 
+    private readonly LeaseBackoff _probeBackoff = new(node.Clock);
+    private Failure? _failure;
+    private bool _isProbing;
     private ActorTask<bool>? _last;
 
     /// <summary>The earliest time from which the timeout of a queued join is measured.</summary>
@@ -118,8 +120,8 @@ internal sealed class LeaseAllocator(
             return await network.Addresses.ClaimAndPersist(() => createCommand() with { Lease = pending });
         }
 
-        var (error, probe) = ($"{prefix}{attempt.Failure}.", query with { IsWanted = _ => false });
-        failures.Report(error, attempt.IsUnanswered, () => Acquire(probe));
+        var error = $"{prefix}{attempt.Failure}.";
+        ReportFailure(error, attempt.IsUnanswered, query);
         return new Refusal(RefusalCodes.LeaseFailed, error);
     }
 
@@ -127,9 +129,59 @@ internal sealed class LeaseAllocator(
     private void OnGranted(Lease lease, Refusal? refusal)
     {
         _timeoutStart = node.Clock.GetTimestamp();
-        failures.Clear();
+        ClearFailure();
         if (!RefusalCodes.HasStopped(refusal?.Code)) // Otherwise the journal may have the lease.
             keeper.ReleaseIfUnused(lease);
+    }
+
+    /// <summary>
+    /// Reports a join that got no lease as a health condition, because a container runtime may only log the error. The
+    /// condition ends when a lease is granted, when a silent server responds to a probe, or after a time limit.
+    /// </summary>
+    private void ReportFailure(string error, bool isUnanswered, Query query)
+    {
+        if (error != _failure?.Error)
+            network.Log.Warning("{Error}", error);
+        _failure = new(error, isUnanswered, node.Clock.GetTimestamp(), query);
+        _probeBackoff.Reset();
+        _probeBackoff.RecordFailure(isUnanswered);
+        CheckFailure();
+    }
+
+    public void ClearFailure()
+    {
+        _failure = null;
+        CheckFailure();
+    }
+
+    /// <summary>Starts a probe if one is due, and updates the health condition.</summary>
+    public void CheckFailure()
+    {
+        var left = _failure is null ? TimeSpan.Zero : _failure.Lifetime - node.Clock.GetElapsedTime(_failure.At);
+        if (left <= TimeSpan.Zero || !network.State.IsAttached)
+            _failure = null;
+        node.ReadModels.Reported.Set(
+            LeaseConditions.GetFailureSource(network.Id),
+            _failure is null ? [] : [LeaseConditions.Failed(_failure.Error)]
+        );
+        if (_failure is null || _isProbing)
+            return;
+        if ((_failure.IsUnanswered ? _probeBackoff.Remaining : left) is { Ticks: > 0 } wait)
+            network.Timers.StartSingleTimer(nameof(CheckFailure), new LeaseKeeper.CheckDue(), wait);
+        else
+            _ = Probe(_failure);
+    }
+
+    /// <summary>Asks for an offer without requesting it.</summary>
+    private async ActorTask Probe(Failure failure)
+    {
+        _isProbing = true;
+        var attempt = await Acquire(failure.Query with { IsWanted = _ => false });
+        _isProbing = false;
+        _probeBackoff.RecordFailure(isUnanswered: true);
+        if (!attempt.IsUnanswered && _failure is { IsUnanswered: true })
+            _failure = null;
+        CheckFailure();
     }
 
     private async ActorTask<LeaseAttempt> Acquire(Query query)
@@ -245,4 +297,24 @@ internal sealed class LeaseAllocator(
 
         public TimeSpan ConfirmationLimit { get; init; } = MaxWait;
     }
+
+    private sealed record Failure(string Error, bool IsUnanswered, long At, Query Query)
+    {
+        public TimeSpan Lifetime => IsUnanswered ? UnansweredLifetime : RefusedLifetime;
+    }
+}
+
+/// <summary>The result of one request for a new lease.</summary>
+/// <param name="Lease">The lease, or null if none was obtained.</param>
+/// <param name="Failure">The reason for having no lease, with advice, or null if there is a lease.</param>
+internal sealed record LeaseAttempt(Lease? Lease, string? Failure)
+{
+    /// <summary>Whether no server responded, or the parent link could not be used.</summary>
+    public bool IsUnanswered { get; init; }
+
+    /// <summary>The identity that was used, or null if the parent link could not be used.</summary>
+    public DhcpIdentity? Client { get; init; }
+
+    /// <inheritdoc cref="LeaseAcquisition.Unwanted"/>
+    public Ip? Offered { get; init; }
 }

@@ -1,13 +1,19 @@
 using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.Networks.Leases;
 
-/// <summary>Renews, ends and releases DHCP leases. <see cref="LeaseRecovery"/> replaces lost ones.</summary>
-internal sealed class LeaseKeeper(HostNetworkActor network, NodeContext node, DhcpClient client)
+/// <summary>Renews, ends and releases DHCP leases, and replaces lost ones.</summary>
+internal sealed class LeaseKeeper(
+    HostNetworkActor network,
+    NodeContext node,
+    NetworkServices services,
+    DhcpClient client
+)
 {
     /// <summary>Limits the burst of requests when many leases are due, as after a restart.</summary>
     private const int MaxBatchSize = 64;
@@ -18,18 +24,26 @@ internal sealed class LeaseKeeper(HostNetworkActor network, NodeContext node, Dh
     /// <summary>The pause after a renewal that could not be sent. Such an attempt puts no load on the server.</summary>
     private static readonly TimeSpan ParentRetryInterval = TimeSpan.FromSeconds(2);
 
+    private static readonly TimeSpan SetbackTolerance = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan TimerMargin = TimeSpan.FromMilliseconds(20);
 
     /// <summary>The last failed attempt to renew each lease.</summary>
     private readonly Dictionary<Lease, FailedRenewal> _failures = [];
 
-    private readonly ClockSetback _clockSetback = new(node.Clock);
+    /// <summary>The recovery of each lost lease.</summary>
+    private readonly Dictionary<Lease, Progress> _progress = [];
+
+    /// <summary>Delays all requests while no server responds, so that many lost leases do not hold up joins.</summary>
+    private readonly LeaseBackoff _silence = new(node.Clock);
+
+    private (DateTimeOffset Time, long Timestamp) _lastReading = (node.Clock.GetUtcNow(), node.Clock.GetTimestamp());
     private TimeSpan _totalSetback;
 
     /// <summary>The state before the event that is being handled.</summary>
     private HostNetworkState _previous = HostNetworkDecider.Initial;
 
     private bool _isRenewing;
+    private bool _isRequesting;
     private bool _isCheckRequested;
 
     /// <summary>Completes when all releases so far have been sent. Never fails.</summary>
@@ -97,12 +111,19 @@ internal sealed class LeaseKeeper(HostNetworkActor network, NodeContext node, Dh
     }
 
     /// <summary>Moves the leases' times back with the system clock, so that they end when the server's do.</summary>
+    /// <remarks>
+    /// A backward step is detected by comparison with the monotonic clock. Forward steps are ignored, because they
+    /// cannot be distinguished from a suspend, during which time really passes.
+    /// </remarks>
     /// <returns>The sum of all backward steps so far.</returns>
     public TimeSpan FollowClock()
     {
-        var step = _clockSetback.Measure();
-        if (step == TimeSpan.Zero)
+        // In this order, a delay between two readings of the clocks can only reduce the step.
+        var expected = _lastReading.Time + node.Clock.GetElapsedTime(_lastReading.Timestamp);
+        _lastReading = (node.Clock.GetUtcNow(), node.Clock.GetTimestamp());
+        if (expected - _lastReading.Time <= SetbackTolerance)
             return _totalSetback;
+        var step = TimeSpan.FromMilliseconds((long)(expected - _lastReading.Time).TotalMilliseconds);
         foreach (var (_, lease) in network.PendingState.GetLeases().ToList())
             _ = network.Execute(new RenewLease(node.Now(), lease, lease.Term.MoveBack(step)));
         _totalSetback += step;
@@ -145,6 +166,7 @@ internal sealed class LeaseKeeper(HostNetworkActor network, NodeContext node, Dh
         Report();
         if (!network.PendingState.Holders.IsEmpty)
             network.Timers.StartSingleTimer(new CheckDue(), new CheckDue(), next - now + TimerMargin);
+        RecoverLost();
     }
 
     private async ActorTask Renew(ImmutableArray<LeaseRenewal> renewals)
@@ -185,6 +207,104 @@ internal sealed class LeaseKeeper(HostNetworkActor network, NodeContext node, Dh
             ]
         );
 
+    /// <summary>
+    /// Recovers endpoints from lost leases in three steps: it removes the address from the link, requests a new lease
+    /// until a server grants one, and adds that lease's address. The journal determines the next step, so a restart of
+    /// the daemon resets only the delays.
+    /// </summary>
+    /// <remarks>
+    /// The address must be gone before the first request, because a server pings an address before it offers it.
+    /// </remarks>
+    private void RecoverLost()
+    {
+        var pending = FindPending();
+        foreach (var finished in _progress.Keys.Except(pending.Select(p => p.Lease)).ToList())
+            _progress.Remove(finished);
+
+        var waits = new List<TimeSpan> { _silence.Remaining };
+        var active = pending.Where(p => !p.IsDisconnected && !p.Progress.IsBusy);
+        foreach (var item in active.OrderBy(p => p.Progress.Backoff.LastFailure).ToList())
+        {
+            if (item.Progress.Backoff.Remaining is { Ticks: > 0 } wait)
+                waits.Add(wait);
+            else if (!item.Progress.IsApplied)
+                _ = Apply(item);
+            else if (item.Lease.Loss is not null && !_isRequesting && _silence.Remaining == TimeSpan.Zero)
+                _ = Request(item);
+        }
+
+        waits.Remove(TimeSpan.Zero);
+        if (waits.Count > 0)
+            network.Timers.StartSingleTimer(nameof(RecoverLost), new CheckDue(), waits.Min());
+        node.ReadModels.Reported.Set(
+            $"{HealthCodes.LeaseLost} {network.Id}",
+            [.. pending.Select(GetCondition).OfType<HealthCondition>()]
+        );
+    }
+
+    /// <summary>Returns the endpoints whose lease is lost, or regained but not yet applied.</summary>
+    private List<Pending> FindPending()
+    {
+        var (endpoints, pending) = (node.View.Current.Endpoints, new List<Pending>());
+        foreach (var (id, holder) in network.State.Holders)
+        {
+            if (
+                holder.Lease is { } lease
+                && endpoints.GetValueOrDefault(id) is { } endpoint
+                && (lease.Loss is not null || !endpoint.Reflects(lease))
+            )
+            {
+                _progress.TryAdd(lease, new(new(node.Clock)));
+                pending.Add(new(endpoint, lease, _progress[lease]));
+            }
+        }
+
+        return [.. pending.OrderBy(p => p.Endpoint.Endpoint)];
+    }
+
+    private async ActorTask Apply(Pending item)
+    {
+        var (endpoint, lease, progress) = item;
+        progress.IsBusy = true;
+        var request = new Readdress(network.Id, endpoint.Endpoint, lease);
+        var reply = await network.WaitFor(
+            network.Self.Request(request, NetworkServices.KernelTimeout),
+            NetworkServices.KernelFailure
+        );
+        progress.Fault = (reply.Refusal ?? reply.Value.Refusal)?.Text;
+        (progress.IsBusy, progress.IsApplied) = (false, progress.Fault is null);
+        if (progress.IsApplied) // Updates the link's MTU and the routes for host_access.
+            services.Reconciler.Tell(new Reconcile(WithSandboxes: true), ActorRefs.NoSender);
+        else
+            progress.Backoff.RecordFailure(isUnanswered: true);
+        RequestCheck();
+    }
+
+    private async ActorTask Request(Pending item)
+    {
+        var (endpoint, lease, progress) = item;
+        (_isRequesting, progress.IsBusy) = (true, true);
+        var attempt = await network.LeaseAllocator.Regain(endpoint, lease);
+        (_isRequesting, progress.IsBusy, progress.LastAttempt) = (false, false, attempt);
+        progress.Backoff.RecordFailure(attempt.IsUnanswered); // A success replaces the lease and its progress.
+        if (attempt.IsUnanswered)
+            _silence.RecordFailure(isUnanswered: true);
+        else
+            _silence.Reset();
+        RequestCheck();
+    }
+
+    private HealthCondition? GetCondition(Pending item)
+    {
+        var (endpoint, lease, progress) = item;
+        var holder = LeaseConditions.DescribeHolder(endpoint.Endpoint, network.State, node.ReadModels);
+        return item.IsDisconnected ? LeaseConditions.Disconnected(holder, lease)
+            : progress.Fault is { } fault ? LeaseConditions.NotApplied(holder, lease, fault)
+            : lease.Loss is null ? null
+            : progress.LastAttempt?.Offered is { } other ? LeaseConditions.NeedsRestart(holder, lease, other, endpoint)
+            : LeaseConditions.Lost(holder, lease, progress.LastAttempt?.Failure);
+    }
+
     private async Task Release(Task earlier, LinkName parent, Lease lease, ILoggingAdapter log)
     {
         await earlier;
@@ -210,7 +330,7 @@ internal sealed class LeaseKeeper(HostNetworkActor network, NodeContext node, Dh
         node.View.Current.Endpoints.GetValueOrDefault(endpoint)?.IsJoined == true;
 
     /// <summary>Requests one check for a whole batch of events.</summary>
-    public void RequestCheck()
+    private void RequestCheck()
     {
         if (!_isCheckRequested)
             network.Self.Tell(new CheckDue());
@@ -223,27 +343,54 @@ internal sealed class LeaseKeeper(HostNetworkActor network, NodeContext node, Dh
         public string Cause => ParentProblem ?? "no server renewed it";
     }
 
+    private sealed record Pending(EndpointState Endpoint, Lease Lease, Progress Progress)
+    {
+        /// <summary>Whether the link was deleted for a lost address, as version 0.10 did for a lost lease.</summary>
+        public bool IsDisconnected =>
+            Lease.Loss is not null && Endpoint is { Stage: EndpointStage.Left, Reason.Length: > 0 };
+    }
+
+    private sealed class Progress(LeaseBackoff backoff)
+    {
+        public LeaseBackoff Backoff => backoff;
+
+        public bool IsBusy { get; set; }
+
+        /// <summary>Whether the link is known to match the lease. The endpoint's state does not prove it.</summary>
+        public bool IsApplied { get; set; }
+
+        /// <summary>Why the link could not be changed, or null.</summary>
+        public string? Fault { get; set; }
+
+        public LeaseAttempt? LastAttempt { get; set; }
+    }
+
     /// <summary>Schedules a call to <see cref="Check"/>.</summary>
     internal sealed record CheckDue;
 }
 
-/// <summary>
-/// Detects that the system clock was set back, by comparing it with the monotonic clock. Forward steps are ignored,
-/// because they cannot be distinguished from a suspend, during which time really passes.
-/// </summary>
-internal sealed class ClockSetback(TimeProvider clock)
+/// <summary>Tracks the delays of <see cref="LeaseSchedule.GetBackoff"/> on the monotonic clock.</summary>
+internal sealed class LeaseBackoff(TimeProvider clock)
 {
-    private static readonly TimeSpan Tolerance = TimeSpan.FromSeconds(1);
+    private int _failures;
+    private bool _isUnanswered;
 
-    private (DateTimeOffset Time, long Timestamp) _last = (clock.GetUtcNow(), clock.GetTimestamp());
+    /// <summary>The timestamp of the last failure, or 0 if there was none.</summary>
+    public long LastFailure { get; private set; }
 
-    /// <summary>Returns how far the clock was set back since the last call, in whole milliseconds, or zero.</summary>
-    public TimeSpan Measure()
+    /// <summary>The time until the next attempt, or zero if it is due.</summary>
+    public TimeSpan Remaining =>
+        _failures > 0
+        && LeaseSchedule.GetBackoff(_failures, _isUnanswered) - clock.GetElapsedTime(LastFailure) is { Ticks: > 0 } left
+            ? left
+            : TimeSpan.Zero;
+
+    /// <summary>Starts the next delay. The delays start over when a server begins or ceases to respond.</summary>
+    public void RecordFailure(bool isUnanswered)
     {
-        // In this order, a delay between two readings of the clocks can only reduce the result.
-        var expected = _last.Time + clock.GetElapsedTime(_last.Timestamp);
-        _last = (clock.GetUtcNow(), clock.GetTimestamp());
-        var step = expected - _last.Time;
-        return step > Tolerance ? TimeSpan.FromMilliseconds((long)step.TotalMilliseconds) : TimeSpan.Zero;
+        _failures = isUnanswered == _isUnanswered ? _failures + 1 : 1;
+        (_isUnanswered, LastFailure) = (isUnanswered, clock.GetTimestamp());
     }
+
+    public void Reset() => _failures = 0;
 }
