@@ -91,9 +91,8 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
     /// </summary>
     protected override void PostStop()
     {
-        foreach (
-            var replyTo in _links.Callers.Concat(_currentRunCallers.Concat(_nextRunCallers).Select(c => c.ReplyTo))
-        )
+        var runCallers = _currentRunCallers.Concat(_nextRunCallers).Select(c => c.ReplyTo);
+        foreach (var replyTo in _links.Callers.Concat(runCallers))
             FailureReplies.Tell(replyTo, FailureReplies.ToLocalReply(FailureReplies.Interrupted));
     }
 
