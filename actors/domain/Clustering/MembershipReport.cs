@@ -55,13 +55,10 @@ public sealed record MembershipReport(HostId Host, Guid Cluster, long Term, long
     /// <summary>The sender has seen no networks or peers, so it can join another cluster without loss.</summary>
     public bool IsPristine { get; init; }
 
-    /// <summary>Whether the sender is its cluster's only host. Always false from ipvland 0.9 or older.</summary>
+    /// <summary>Whether the sender is its cluster's only host. False if it does not report that.</summary>
     public bool IsAlone { get; init; }
 
-    /// <summary>
-    /// The cluster roles that all members must agree on, space-separated. Senders on version 0.9 or older leave it
-    /// empty.
-    /// </summary>
+    /// <summary>The roles that all members must agree on, space-separated. Empty if not reported.</summary>
     public string Roles { get; init; } = "";
 
     /// <summary>

@@ -1,3 +1,5 @@
+using IpvlanActors.Domain.Registry;
+
 namespace IpvlanActors.Domain.Clustering;
 
 /// <summary>Decides whether the registry can be moved to this host.</summary>
@@ -39,11 +41,7 @@ public sealed record PromotionCheck
                 "it is not running, and with PostgreSQL it fails over automatically. Retry once it runs. If most "
                     + "hosts are gone for good, run 'ipvlanctl cluster form' first."
             ),
-            { Outdated.IsEmpty: false } => Refuse(
-                RefusalCodes.HostAlive,
-                $"the version of ipvland on {string.Join(", ", Outdated)} cannot hand it over. Upgrade it, or stop "
-                    + "it and wait until 'ipvlanctl cluster status' no longer shows it as reachable. Then retry."
-            ),
+            { Outdated.IsEmpty: false } => Refuse(RefusalCodes.HostAlive, UpgradeAdvice.RegistryHandover(Outdated)),
             { IsShared: false, IsPlanned: true, Missing.IsEmpty: false } => Refuse(
                 RefusalCodes.HostUnreachable,
                 "the registry could not allocate addresses after the move, because these hosts are unreachable: "

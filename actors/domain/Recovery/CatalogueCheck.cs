@@ -19,7 +19,7 @@ public static class CatalogueCheck
             return view.Networks.Keys.All(n => next.Networks.ContainsKey(n) || next.HasRemoved(n));
         if (current.Cluster != next.Cluster)
             return false;
-        return !next.RecordsRemovals
+        return !next.RegistrySupports(Capability.Merging)
             || (
                 current.Revoked.All(r =>
                     next.Revoked.ContainsKey(r.Key)
@@ -71,7 +71,7 @@ public static class CatalogueCheck
         ILookup<NetworkId, Ip> unjournaled
     )
     {
-        if (!catalogue.RecordsRemovals || view.Host.Id is not { } self)
+        if (!catalogue.RegistrySupports(Capability.Merging) || view.Host.Id is not { } self)
             return [];
         var journaled = view.Networks.Where(n => !IsConsistent(catalogue, self, n.Value)).Select(n => n.Key);
         return catalogue.Hosts.Count > 1
@@ -119,11 +119,9 @@ public static class CatalogueCheck
             || entry.Granted?.ChangedSince(before).All(h => entry.CoversEpoch(h, before.GetValueOrDefault(h))) != false;
     }
 
-    /// <summary>
-    /// Returns whether the registry lacks a network update. One of version 0.9 cannot record updates.
-    /// </summary>
+    /// <summary>Returns whether the registry lacks a network update that it could have recorded.</summary>
     private static bool IsOutdated(CatalogueEntry entry, NetworkSpec known, Catalogue catalogue) =>
-        catalogue.RecordsRemovals && entry.Spec.Revision < known.Revision;
+        catalogue.RegistrySupports(Capability.NetworkUpdates) && entry.Spec.Revision < known.Revision;
 
     private static bool IsInConflict(Catalogue catalogue, NetworkId network) =>
         catalogue.Conflicts.Any(c =>

@@ -48,7 +48,7 @@ internal sealed class ClaimEvidence(MergeDraft draft, CatalogueEntry registered,
     {
         if (IsRegistryTrusted && Lists(registered, owner) && Lists(registered, loan))
             return true;
-        if (draft.Reports.GetValueOrDefault(owner.Host) is not { IsLegacy: false })
+        if (draft.Reports.GetValueOrDefault(owner.Host)?.Supports(Capability.DetailedReports) != true)
         {
             return sources.Exists(s =>
                 s.Report is not null
@@ -84,8 +84,11 @@ internal sealed class ClaimEvidence(MergeDraft draft, CatalogueEntry registered,
         {
             return false; // The block's owner has not yet agreed to lend this address.
         }
-        if (report is { IsLegacy: true } && registered.Contested.FindLongestMatch(claim.Block) is not null)
-            return Holds(claim); // An older release cannot acknowledge a dispute, only give up the block.
+        if (
+            report?.Supports(Capability.Merging) == false
+            && registered.Contested.FindLongestMatch(claim.Block) is not null
+        )
+            return Holds(claim); // The host cannot acknowledge a dispute, only give up the block.
         if (IsRegistryTrusted && registered.CoversEpoch(claim.Host, claim.Epoch))
             return Lists(registered, claim);
 
@@ -111,8 +114,9 @@ internal sealed class ClaimEvidence(MergeDraft draft, CatalogueEntry registered,
         if (source is not { Report: { } report, Holding: { } holding })
             return epochs;
 
-        // Older hosts omit the sequence numbers (epochs) of address blocks they gave up, so use the network's highest.
-        return epochs.Append((report.Host, Math.Max(holding.LastEpoch, report.IsLegacy ? source.Entry!.LastEpoch : 0)));
+        // Other reports omit the epochs of the blocks that the host gave up, so use the network's highest.
+        var minimum = report.Supports(Capability.DetailedReports) ? 0 : source.Entry!.LastEpoch;
+        return epochs.Append((report.Host, Math.Max(holding.LastEpoch, minimum)));
     }
 
     private static IEnumerable<HostClaim> GetListedClaims(CatalogueEntry? entry) =>

@@ -30,8 +30,7 @@ public sealed record Holding(NetworkSpec? Spec, DateTimeOffset Created, long Las
 /// </summary>
 public sealed record HostReport(HostId Host, Catalogue Catalogue, SortedMap<NetworkId, Holding> Holdings)
 {
-    /// <summary>The host runs version 0.9 or older, which reports its blocks but not the addresses in use.</summary>
-    public bool IsLegacy { get; private init; }
+    public Capability Capabilities { get; init; } = Capability.All;
 
     /// <summary>The addresses of the hosts in the sender's cluster.</summary>
     public ImmutableArray<KnownMember> Members { get; init; } = [];
@@ -49,32 +48,7 @@ public sealed record HostReport(HostId Host, Catalogue Catalogue, SortedMap<Netw
         return new(view.Host.Id!.Value, catalogue, holdings) { Members = view.Host.Cluster?.Members ?? [] };
     }
 
-    /// <summary>Converts a report from version 0.9 or older: the cluster state plus the host's own blocks.</summary>
-    public static HostReport FromLegacy(HostId host, Catalogue catalogue) =>
-        new(host, catalogue, catalogue.Networks.ToSortedMap(n => n.Key, n => CreateHolding(host, n.Value)))
-        {
-            IsLegacy = true,
-        };
-
-    /// <summary>Writes the format that a registry of version 0.9 or older expects.</summary>
-    public Catalogue ToLegacy()
-    {
-        var networks = Catalogue.Networks;
-        foreach (var (id, holding) in Holdings.Where(h => !h.Value.Claims.IsEmpty))
-        {
-            var entry = networks.GetValueOrDefault(id)
-                ?? new(holding.Spec!, holding.Created, PrefixMap<BlockOwner>.Empty);
-            var unlisted = holding
-                .Claims.Where(c => c.Value > entry.LastEpoch)
-                .Select(c => KeyValuePair.Create(c.Key, new BlockOwner(Host, c.Value)));
-            networks = networks.SetItem(id, entry with { Blocks = entry.Blocks.SetItems(unlisted) });
-        }
-
-        return Catalogue with
-        {
-            Networks = networks,
-        };
-    }
+    public bool Supports(Capability capability) => Capabilities.HasFlag(capability);
 
     private static Holding CreateHolding(HostNetworkState network) =>
         new(network.Spec, network.Created, network.LastEpoch)
@@ -86,10 +60,4 @@ public sealed record HostReport(HostId Host, Catalogue Catalogue, SortedMap<Netw
                 .Where(l => !l.Value.IsInUse)
                 .ToPrefixMap(l => Prefix.Single(l.Key), l => l.Value.Epoch),
         };
-
-    private static Holding CreateHolding(HostId host, CatalogueEntry entry)
-    {
-        var claims = entry.Blocks.Where(b => b.Value.Host == host).ToPrefixMap(b => b.Key, b => b.Value.Epoch);
-        return new(entry.Spec, entry.Created, claims.Values.DefaultIfEmpty().Max()) { Claims = claims };
-    }
 }

@@ -58,9 +58,9 @@ public sealed record MergeCheck(
     /// Whether a merge preview would be wrong, because the contacted host has not yet received its own cluster's state.
     /// </summary>
     public bool IsUnsettled =>
-        Target[0] is { IsLegacy: false, Catalogue: var catalogue }
+        Target[0].Supports(Capability.DetailedReports)
         && Other.Registry != default
-        && (catalogue.Version == 0 || catalogue.Cluster != Other.Cluster);
+        && (Target[0].Catalogue.Version == 0 || Target[0].Catalogue.Cluster != Other.Cluster);
 
     /// <summary>
     /// Whether the contacted host runs a registry that lists this host. A recovering registry publishes nothing until
@@ -102,12 +102,7 @@ public sealed record MergeCheck(
             return Refuse(RefusalCodes.NotReady, "it was merged into this cluster. Its hosts follow automatically.");
         var hasData = !Own.IsAlone || !Joining[0].Catalogue.Networks.IsEmpty || !Joining[0].Holdings.IsEmpty;
         if (hasData && FormatOutdatedHosts() is { Length: > 0 } outdated)
-        {
-            return Refuse(
-                RefusalCodes.MergeConflict,
-                $"the version of ipvland on {outdated} cannot merge networks. Upgrade every host of both clusters."
-            );
-        }
+            return Refuse(RefusalCodes.MergeConflict, UpgradeAdvice.Merging(outdated));
 
         return hasRegistry || Own.IsAlone
             ? null
@@ -120,10 +115,11 @@ public sealed record MergeCheck(
     private string FormatOutdatedHosts()
     {
         var all = Target.AddRange(Joining);
-        var names = string.Join(", ", all.Where(r => r.IsLegacy).Select(r => r.Catalogue.HostName(r.Host)));
-        return names.Length == 0 && all.Any(r => r.Catalogue is { RecordsRemovals: false, Hosts.Count: > 1 })
+        if (all.RemoveAll(r => r.Supports(Capability.Merging)) is { IsEmpty: false } outdated)
+            return string.Join(", ", outdated.Select(r => r.Catalogue.HostName(r.Host)));
+        return all.Any(r => r.Catalogue.Hosts.Count > 1 && !r.Catalogue.RegistrySupports(Capability.Merging))
             ? "the registry's host"
-            : names;
+            : "";
     }
 
     private static bool HasAbsorbed(ImmutableArray<HostReport> side, Guid cluster) =>

@@ -129,7 +129,7 @@ internal static class NetworkMerge
     /// <summary>
     /// Returns whether two networks with the same name can be combined into one that has both IDs. Each host keeps the
     /// ID it knows, so no host may know both. The networks must therefore come from different clusters and must not
-    /// already be recorded as conflicting. Hosts on version 0.9 or older do not support combined networks.
+    /// already be recorded as conflicting.
     /// </summary>
     private static bool CanUnify(
         MergeDraft draft,
@@ -148,7 +148,7 @@ internal static class NetworkMerge
             && !conflicts.Any(c => c.Kind == ConflictKind.Network && c.Network == draft.Resolve(sources[0].Network))
             && !NetworkDifferences.Between(sources[0].Spec!, draft.State.Networks[existingId]).Any()
             && reports.Exists(draft.IsForeign)
-            && !reports.Exists(r => r.IsLegacy)
+            && reports.TrueForAll(r => r.Supports(Capability.Merging))
             && reports.DistinctBy(r => r.Host).Count() == reports.Count;
     }
 

@@ -104,7 +104,7 @@ public static class RegistryMerge
 
     /// <summary>
     /// Raises the registry's state version to the highest that any host has seen, because hosts ignore older versions.
-    /// Hosts on release 0.9 or older count even if they come from another cluster, as they compare only versions.
+    /// Hosts without a cluster ID count even if they come from another cluster, as they compare only versions.
     /// </summary>
     private static void RaiseVersion(MergeDraft draft)
     {

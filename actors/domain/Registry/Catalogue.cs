@@ -19,12 +19,16 @@ public sealed record Catalogue(
     /// <summary>The ID of the cluster whose registry published this state, or default if it is unknown.</summary>
     public Guid Cluster { get; init; }
 
-    /// <summary>Whether the registry keeps a record of each removed network. False for version 0.9 or older.</summary>
+    /// <summary>Whether the registry keeps a record of each removed network.</summary>
     public bool RecordsRemovals { get; init; }
 
     public Tombstones Tombstones { get; init; } = Tombstones.Empty;
 
     public ImmutableArray<Conflict> Conflicts { get; init; } = [];
+
+    /// <summary>Every registry that records removals also has the other capabilities.</summary>
+    public bool RegistrySupports(Capability capability) =>
+        (RecordsRemovals ? Capability.All : Capability.None).HasFlag(capability);
 
     /// <summary>Compares versions. Catalogues of different clusters have no order.</summary>
     public bool IsOlderThan(Catalogue other) => Cluster == other.Cluster && Version < other.Version;
@@ -83,7 +87,7 @@ public sealed record CatalogueEntry(
 {
     /// <summary>
     /// The sequence number of each host's latest block assignment (<see cref="NetworkState.Granted"/>), or null if the
-    /// registry runs version 0.9 or older.
+    /// registry does not support <see cref="Capability.Merging"/>.
     /// </summary>
     public SortedMap<HostId, long>? Granted { get; init; }
 

@@ -40,12 +40,7 @@ internal static class RegistryUpdateRules
     private static Refusal? CheckHosts(RegistryState state) =>
         state.Hosts.Where(h => !state.FollowingHosts.Contains(h.Key)).Select(h => h.Value.Name).Order().ToList()
             is { Count: > 0 } outdated
-            ? new(
-                RefusalCodes.ConfigurationInvalid,
-                $"cannot update a network: {string.Join(", ", outdated)} would not apply the change, because no "
-                    + "ipvland 0.10 or later has registered from there. Upgrade and start every host, or remove a "
-                    + "lost one with 'ipvlanctl cluster forget HOST'."
-            )
+            ? new(RefusalCodes.ConfigurationInvalid, UpgradeAdvice.HostUpdates(outdated))
             : null;
 
     private static Refusal? CheckOtherNetworks(NetworkId network, NetworkSpec spec, RegistryState state)

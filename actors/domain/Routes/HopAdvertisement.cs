@@ -13,7 +13,7 @@ public readonly record struct HopAdvertisement(NetworkId Network, IpFamily Famil
     public Ip? Tunnel { get; init; }
 
     /// <summary>
-    /// Whether the host accepts tunnelled packets for <see cref="NextHop"/> itself. Versions 0.9 and older drop them.
+    /// Whether the host accepts tunnelled packets for <see cref="NextHop"/> itself, rather than dropping them.
     /// </summary>
     public bool AcceptsHostTraffic { get; init; }
 

@@ -109,7 +109,7 @@ internal sealed class ApplyNetworksHandler(CommandContext context)
         where refusal is not null
         select ApplyPlan.ForNetwork(step.Spec.Name, refusal);
 
-    /// <summary>Finds endpoints that would prevent a removal. Hosts before version 0.10 publish none.</summary>
+    /// <summary>Finds endpoints that would prevent a removal. Hosts without an endpoint feed are missed.</summary>
     private IEnumerable<Refusal> CheckRemovals(ApplyPlan plan)
     {
         var removed = plan.Steps.Where(s => s.Action == ApplyAction.Remove).ToDictionary(s => s.Network);

@@ -25,7 +25,7 @@ public sealed record BindNetworkCommand(string Network, string Key, bool IsCreat
             return refused;
 
         // A runtime network that repeats the definition shares the network with its creator. Binding by name must also
-        // work without the registry and with 0.9 hosts, so a refusal only leaves this user unrecorded.
+        // work without the registry or network updates, so a refusal only leaves this user unrecorded.
         if (
             !IsCreator
             && !Requested.Options.IsEmpty
@@ -72,7 +72,7 @@ public sealed record UnbindNetworkCommand(string Key) : AdminCommand<NetworkRepl
             await context.AskNetwork(new Forget(id, leftover.Endpoint));
 
         var isCreator = context.Models.View.Current.Networks.GetValueOrDefault(id)?.Binding is { IsMaker: true };
-        // A cluster with a 0.9 host refuses every update, so a retry would not help.
+        // A cluster refuses every update while a host lacks that capability, so a retry would not help.
         if (
             await context.SharedNetworks.Leave(id, NetworkUsers.ForDocker(Key), isCreator) is
             { Code: not RefusalCodes.ConfigurationInvalid } refusal

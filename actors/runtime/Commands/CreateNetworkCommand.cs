@@ -172,13 +172,8 @@ internal sealed class CreateNetworkHandler(CommandContext context)
         var (spec, refusals) = NetworkSpecReader.Read(request);
         if (spec is null)
             return (null, [.. refusals, .. CheckParent(request, kernel)]);
-        if (spec.UsesDhcp && context.Models.Cluster.Current.Members.Any(m => m.IsLegacy))
-        {
-            const string Text =
-                "addresses=dhcp requires version 0.10 on every host, because older hosts would connect containers "
-                + "without an IPv4 address. Upgrade them first.";
-            return (null, [new(RefusalCodes.OptionInvalid, Text)]);
-        }
+        if (spec.UsesDhcp && context.Models.Cluster.Current.Members.Any(m => m.Lacks(Capability.Dhcp)))
+            return (null, [new(RefusalCodes.OptionInvalid, UpgradeAdvice.Dhcp)]);
 
         var auto = context.Services.GetAutoParent(spec, context.Node.HostName);
         var (parent, refusal) = AttachRules.Check(

@@ -152,11 +152,9 @@ internal sealed class UpdateNetworkHandler(CommandContext context)
             );
 
     private Refusal? CheckRegistryVersion() =>
-        context.Models.Catalogue.Current is { Version: > 0, RecordsRemovals: false }
-            ? new(
-                RefusalCodes.ConfigurationInvalid,
-                "cannot update a network: the registry's host runs ipvland 0.9 or older. Upgrade every host."
-            )
+        context.Models.Catalogue.Current is { Version: > 0 } catalogue
+        && !catalogue.RegistrySupports(Capability.NetworkUpdates)
+            ? new(RefusalCodes.ConfigurationInvalid, UpgradeAdvice.RegistryUpdates)
             : null;
 
     /// <summary>Checks the parent and subnets, unless an unrelated problem keeps the network unattached.</summary>

@@ -99,8 +99,8 @@ public static class DirectoryListing
         host != models.View.Current.Host.Id
         && feed.Mark.Incarnation < models.Catalogue.Current.Hosts.GetValueOrDefault(host)?.Incarnation;
 
-    internal static bool IsLegacy(HostId host, ReadModels models) =>
-        models.Cluster.Current.Members.Any(m => m.Host == host && m is { IsLegacy: true, Reachable: true });
+    internal static bool LacksFeed(HostId host, ReadModels models) =>
+        models.Cluster.Current.Members.Any(m => m.Host == host && m.Reachable && m.Lacks(Capability.EndpointFeed));
 
     private static DirectoryHost GetHost(HostId host, ReadModels models)
     {
@@ -109,7 +109,7 @@ public static class DirectoryListing
             return new(name, host.ToString(), "current", "");
         var cause =
             models.IsHostStale(host) ? "is unreachable"
-            : IsLegacy(host, models) ? "runs ipvland 0.9 or older, which does not publish endpoints"
+            : LacksFeed(host, models) ? UpgradeAdvice.EndpointFeed
             : "has just started or connected";
         return models.Directory.Current.FindFeed(host) is null
             ? new(name, host.ToString(), "missing", $"host {name} {cause}, so its endpoints are not listed.")

@@ -399,9 +399,9 @@ internal sealed class HostBlocks(
             || now.At - _idleSince[block] >= IdleTimeout;
     }
 
-    /// <summary>A registry of version 0.9 or older cannot recall a loan, so none is kept while it runs.</summary>
+    /// <summary>Keeps no loan while the registry cannot recall it.</summary>
     private IEnumerable<Prefix> GetKeptLoans(DateTimeOffset now, ImmutableArray<Prefix> exhausted) =>
-        node.ReadModels.Catalogue.Current.RecordsRemovals || network.Entry is null
+        node.ReadModels.Catalogue.Current.RegistrySupports(Capability.AddressRecall) || network.Entry is null
             ? LoanRetention.FindKept(network.PendingState, now, exhausted, network.Entry, node.ReadModels.IsHostStale)
             : [];
 

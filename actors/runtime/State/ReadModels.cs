@@ -282,8 +282,10 @@ public sealed record ClusterMember(
     /// <summary>Whether the host is attached to the cluster without being an Akka.Cluster member.</summary>
     public bool IsAgent { get; init; }
 
-    /// <summary>Whether the host runs version 0.9 or older.</summary>
-    public bool IsLegacy { get; init; }
+    public Capability Capabilities { get; init; } = Capability.All;
+
+    /// <summary>Returns whether the member is a host whose version lacks a capability.</summary>
+    public bool Lacks(Capability capability) => Host is not null && !Capabilities.HasFlag(capability);
 
     /// <summary>The member's IP address, or null if it is addressed by host name.</summary>
     public Ip? Ip =>

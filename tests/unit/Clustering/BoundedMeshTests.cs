@@ -4,6 +4,7 @@ using Akka.Cluster;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Domain.Feeds;
+using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Clustering.Replication;
@@ -138,7 +139,7 @@ public sealed class BoundedMeshTests
 
     private static HostId Host(int n) => new(new Guid(n + 1, 0, 0, new byte[8]));
 
-    private static Peer Member(int n, string role = MemberRoles.Relays) =>
+    private static Peer Member(int n, string role = OlderReleases.RelayRole) =>
         new(new(new("akka.tcp", "ipvland", $"10.0.0.{n}", 4053), n), $"{MemberRoles.Host(Host(n))} {role}", n);
 
     private static Peer Agent(int n) => Member(n) with { IsAgent = true };

@@ -181,5 +181,5 @@ public sealed class MemberCompatibilityTests
         );
     }
 
-    private static MemberCapabilities CreateMember(string address, params string[] roles) => new(address, [.. roles]);
+    private static MemberProfile CreateMember(string address, params string[] roles) => new(address, [.. roles]);
 }

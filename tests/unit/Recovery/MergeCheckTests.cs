@@ -3,6 +3,7 @@ using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Recovery;
 using IpvlanActors.Domain.Registry;
+using IpvlanActors.Runtime.Clustering.Compatibility;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Recovery;
@@ -44,7 +45,7 @@ public sealed class MergeCheckTests
     [Fact]
     public void Cluster_on_an_older_release_accepts_only_a_joining_host_without_networks()
     {
-        var legacy = HostReport.FromLegacy(One, Report(One).Catalogue);
+        var legacy = OlderReleases.ReadReport(One, Report(One).Catalogue);
         var empty = Report(Two);
         var used = empty with { Holdings = empty.Holdings.SetItem(default, new(null, default, 0)) };
         Assert.Empty(Check(empty, legacy).Evaluate(Clean));

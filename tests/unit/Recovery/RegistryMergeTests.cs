@@ -1,6 +1,7 @@
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Recovery;
 using IpvlanActors.Domain.Registry;
+using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Protocol.Mapping;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
@@ -22,7 +23,7 @@ public class RegistryMergeTests
     [Fact]
     public void Merging_an_empty_network_list_from_an_older_release_removes_no_networks()
     {
-        var standalone = HostReport.FromLegacy(HostA, Catalogue.Empty with { Version = 500 });
+        var standalone = OlderReleases.ReadReport(HostA, Catalogue.Empty with { Version = 500 });
 
         var result = Merge(WithWeb, standalone);
 

@@ -6,6 +6,7 @@ using IpvlanActors.Domain.Recovery;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal;
 using IpvlanActors.Journal.Inspection;
+using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
@@ -81,7 +82,9 @@ public sealed class ReleasedDataTests : IDisposable
             StoredJournal.ReadCatalogue(journal),
             OrphanedLinks.None.ByNetwork
         );
-        var parts = isUpgraded ? HostReportParts.Split(report) : HostReportParts.Split(report.Host, report.ToLegacy());
+        var parts = isUpgraded
+            ? HostReportParts.Split(report)
+            : HostReportParts.Split(report.Host, OlderReleases.WriteReport(report));
         return HostReportParts.Assemble(
             report.Host,
             new(0, 0, report.Catalogue.Version, [.. parts.SelectMany(p => p.Part.Changes)])

@@ -33,7 +33,12 @@ public sealed class DirectoryListingTests
     {
         Register(HostB, incarnation);
         _models.Cluster.Current = new(
-            [new(HostB, "b:1", "Up", isReachable, false, false) { IsLegacy = isLegacy }],
+            [
+                new(HostB, "b:1", "Up", isReachable, false, false)
+                {
+                    Capabilities = isLegacy ? Capability.None : Capability.All,
+                },
+            ],
             null
         );
         if (hasFeed)

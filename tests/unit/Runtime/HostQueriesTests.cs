@@ -2,6 +2,7 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Connection;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.State;
@@ -55,8 +56,8 @@ public sealed class HostQueriesTests
     }
 
     [Theory]
-    [InlineData(MemberRoles.Relays, true, null)]
-    [InlineData(MemberRoles.Relays, false, RefusalCodes.HostUnreachable)]
+    [InlineData(OlderReleases.RelayRole, true, null)]
+    [InlineData(OlderReleases.RelayRole, false, RefusalCodes.HostUnreachable)]
     [InlineData(MemberRoles.Registry, true, RefusalCodes.RequestUnknown)]
     public void Only_reachable_hosts_of_this_version_are_queried(string role, bool isReachable, string? code)
     {

@@ -73,6 +73,7 @@ public sealed partial class RegistryActorTests
     {
         public HashSet<HostId> Legacy { get; } = [];
 
-        public bool IsLegacy(HostId host) => Legacy.Contains(host);
+        public bool Lacks(HostId host, Capability capability) =>
+            capability == Capability.AddressRecall && Legacy.Contains(host);
     }
 }

@@ -4,9 +4,9 @@ using IpvlanActors.Runtime.Clustering.Protocol;
 namespace IpvlanActors.Runtime.Clustering.Compatibility;
 
 /// <summary>The properties of a member that determine compatibility.</summary>
-internal sealed record MemberCapabilities(string Address, ImmutableHashSet<string> Roles)
+internal sealed record MemberProfile(string Address, ImmutableHashSet<string> Roles)
 {
-    public static MemberCapabilities From(Peer member) =>
+    public static MemberProfile From(Peer member) =>
         new(member.Address.HostPort(), [.. member.Roles.Split(' ')]) { Promotion = MemberRoles.GetPromotion(member) };
 
     public Promotion? Promotion { get; init; }
@@ -28,22 +28,19 @@ internal sealed record MemberCapabilities(string Address, ImmutableHashSet<strin
 internal static class MemberCompatibility
 {
     public static string? FindMismatch(Peer self, IEnumerable<Peer> members) =>
-        FindMismatch(
-            MemberCapabilities.From(self),
-            members.Where(m => m.IsOlderThan(self)).Select(MemberCapabilities.From)
-        );
+        FindMismatch(MemberProfile.From(self), members.Where(m => m.IsOlderThan(self)).Select(MemberProfile.From));
 
     /// <param name="olderMembers">
     /// Members that joined earlier, including unreachable ones. Client applications among them are skipped.
     /// </param>
     /// <returns>The mismatch and how to fix it, or null if compatible.</returns>
-    public static string? FindMismatch(MemberCapabilities self, IEnumerable<MemberCapabilities> olderMembers) =>
+    public static string? FindMismatch(MemberProfile self, IEnumerable<MemberProfile> olderMembers) =>
         olderMembers
             .Where(e => !e.Roles.Contains(MemberRoles.Service))
             .Select(e => Compare(self, e))
             .FirstOrDefault(w => w is not null);
 
-    private static string? Compare(MemberCapabilities self, MemberCapabilities olderMember)
+    private static string? Compare(MemberProfile self, MemberProfile olderMember)
     {
         if (olderMember.ProtocolRole != self.ProtocolRole)
         {

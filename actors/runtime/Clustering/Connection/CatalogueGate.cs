@@ -1,5 +1,6 @@
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Recovery;
+using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering.Connection;
@@ -35,15 +36,7 @@ internal sealed class CatalogueGate(NodeContext node, ClusterListeners host)
         lock (_lock)
         {
             var (wasPending, conflicts) = (_pending is not null, _delivered?.Conflicts ?? []);
-
-            // Updates from ipvland 0.9 or older have no cluster ID, so assume this host's cluster.
-            _pending =
-                catalogue.Cluster != default
-                    ? catalogue
-                    : catalogue with
-                    {
-                        Cluster = node.View.Current.Host.Cluster?.Id ?? default,
-                    };
+            _pending = OlderReleases.WithClusterId(catalogue, node.View.Current.Host);
             TryDeliver();
             return _pending is not null
                 ? !wasPending

@@ -22,7 +22,8 @@ internal sealed class ClusterDirectory(ActorSystem system) : IHostDirectory
 
     public bool IsRunning(HostId host) => Roster.Primaries.GetValueOrDefault(host) is { IsStaying: true };
 
-    public bool IsLegacy(HostId host) => Roster.Primaries.GetValueOrDefault(host)?.HasRole(MemberRoles.Relays) == false;
+    public bool Lacks(HostId host, Capability capability) =>
+        Roster.Primaries.GetValueOrDefault(host)?.Supports(capability) == false;
 
     /// <summary>
     /// Returns another member that uses the same host ID and takes precedence, or null. Normally only an older,

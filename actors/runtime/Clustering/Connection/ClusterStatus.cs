@@ -78,7 +78,7 @@ internal sealed class ClusterStatus(NodeContext node, ILoggingAdapter log)
             )
             {
                 IsAgent = m.IsAgent,
-                IsLegacy = m.Host is not null && !m.HasRole(MemberRoles.Relays),
+                Capabilities = m.Capabilities,
                 HasNoRole =
                     (m.Id == cluster.SelfUniqueAddress ? certificates.Local : certificates.FindHost(m.Address))?.Role
                     == CertificateRole.None,

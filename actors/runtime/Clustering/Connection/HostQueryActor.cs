@@ -20,11 +20,8 @@ internal sealed class HostQueryActor(NodeContext node) : UntypedActor
         roster.Primaries.GetValueOrDefault(host) switch
         {
             null => queries.Unreachable(host, "is unreachable"),
-            var peer when peer.HasRole(MemberRoles.Relays) => peer.Address,
-            _ => new Refusal(
-                RefusalCodes.RequestUnknown,
-                $"host {queries.GetName(host)} runs ipvland 0.9 or older, which cannot be queried. Upgrade that host."
-            ),
+            var peer when peer.Supports(Capability.Queries) => peer.Address,
+            _ => new Refusal(RefusalCodes.RequestUnknown, UpgradeAdvice.Queries(queries.GetName(host))),
         };
 
     protected override void PreStart() => node.Queries.Connect(_router);

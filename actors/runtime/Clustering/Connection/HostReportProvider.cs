@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Recovery;
+using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering.Connection;
@@ -25,7 +26,13 @@ internal sealed class HostReportProvider(NodeContext node)
         var report = Build(node.ReadModels);
         _parts = request.IsDetailed
             ? HostReportParts.Split(report)
-            : HostReportParts.Split(node.Host, report.ToLegacy() with { Version = GetComparableVersion() });
+            : HostReportParts.Split(
+                node.Host,
+                OlderReleases.WriteReport(report) with
+                {
+                    Version = OlderReleases.GetComparableVersion(node),
+                }
+            );
         return _parts[0];
     }
 
@@ -36,7 +43,7 @@ internal sealed class HostReportProvider(NodeContext node)
             node.Now(),
             node.HostName,
             self.Incarnation,
-            GetComparableVersion(),
+            OlderReleases.GetComparableVersion(node),
             self.MustConfirm,
             node.InstanceId
         )
@@ -46,17 +53,5 @@ internal sealed class HostReportProvider(NodeContext node)
             Cluster = node.ReadModels.Catalogue.Current.Cluster,
             NeedsMerge = needsMerge,
         };
-    }
-
-    /// <summary>
-    /// Returns the version of this host's copy of the cluster state, or 0 if the copy may be from another cluster. A
-    /// registry of ipvland 0.9 or older would mistake a higher version for its own data loss, and delete every network
-    /// missing from the copy.
-    /// </summary>
-    private long GetComparableVersion()
-    {
-        var catalogue = node.ReadModels.Catalogue.Current;
-        var isForeign = catalogue.Cluster != default && catalogue.Cluster != node.View.Current.Host.Cluster?.Id;
-        return isForeign || catalogue.Hosts.Keys.All(h => h == node.Host) ? 0 : catalogue.Version;
     }
 }

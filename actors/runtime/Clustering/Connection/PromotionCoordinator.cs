@@ -81,13 +81,13 @@ internal sealed class PromotionCoordinator(
         {
             KnowsCluster = !KnownMembers.GetAll(node.ReadModels).IsEmpty,
             IsShared = MembershipSettings.HasSharedRegistry(cluster.System.Settings.Config),
-            HasDatabase = new MemberCapabilities("", cluster.SelfRoles).DatabaseId is not null,
+            HasDatabase = new MemberProfile("", cluster.SelfRoles).DatabaseId is not null,
             IsPlanned = roster.Registry is { Status: MemberStatus.Up },
             Outdated =
             [
                 .. roster
                     .Primaries.Where(s =>
-                        s.Value.HasRole(MemberRoles.Registry) && !s.Value.HasRole(MemberRoles.SupportsHandover)
+                        s.Value.HasRole(MemberRoles.Registry) && !s.Value.Supports(Capability.RegistryHandover)
                     )
                     .Select(s => KnownMembers.GetName(s.Key, node.ReadModels)),
             ],

@@ -1,6 +1,7 @@
 using Akka.Cluster;
 using Akka.Configuration;
 using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
@@ -38,7 +39,7 @@ internal sealed class RegistryPlacement(NodeContext node, ClusterConnection conn
         string[] promoted = promotion is null ? [] : [MemberRoles.PromotionRole(promotion)];
         return MembershipSettings.WithRegistryRoles(
             config,
-            [MemberRoles.Registry, MemberRoles.SupportsHandover, .. promoted]
+            [MemberRoles.Registry, OlderReleases.HandoverRole, .. promoted]
         );
     }
 

@@ -31,7 +31,7 @@ internal sealed class MemberSeats(int limit, TimeSpan vacancyDelay)
     /// <see cref="ShouldTakeSeat"/> fills the vacancies. A restarted member must join, which removes its old instance.
     /// </summary>
     public bool IsFull(Roster roster, Address applicant) =>
-        (roster.HasAgents || !roster.HasLegacyMembers)
+        (roster.HasAgents || roster.AllMembersRelay)
         && roster.Members.All(m => m.Address != applicant)
         && roster
             .Peers.Where(IsActive)

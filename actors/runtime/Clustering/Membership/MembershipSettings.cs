@@ -1,4 +1,5 @@
 using Akka.Configuration;
+using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering.Membership;
@@ -95,7 +96,7 @@ internal sealed record MembershipSettings(
             .GetStringList(RolesKey)
             .Where(r => r != MemberRoles.Registry)
             .Concat(roles)
-            .Append(MemberRoles.Relays);
+            .Append(OlderReleases.RelayRole);
         return ConfigurationFactory.ParseString($"{RolesKey} = [{QuoteList(all)}]").WithFallback(config);
     }
 

@@ -41,10 +41,9 @@ internal sealed class MergeSurvey(NodeContext node, ActorSystem system)
 
         // Omit this host's cluster ID, so that the queried host does not warn about a second cluster.
         var query = new MembershipQuestion(new(node.Host, default, 0, 0), TimeSpan.Zero);
-        var other = (await Ask<MembershipAnswer>(address, MembershipActor.Name, query))?.Report;
-        if (other is null && !contact.IsLegacy)
+        var reply = await Ask<MembershipAnswer>(address, MembershipActor.Name, query);
+        if ((reply?.Report ?? OlderReleases.AssumeMembership(contact)) is not { } other)
             return null;
-        other ??= new(contact.Host, default, 0, 0) { ReachableCount = 1 }; // early builds have no membership actor
         var own = new MembershipReportBuilder(node, _cluster, _settings).Build(default, null);
         return new(address, own, other, [self], [contact])
         {
@@ -54,7 +53,7 @@ internal sealed class MergeSurvey(NodeContext node, ActorSystem system)
             Incompatibility =
                 other.Roles.Length == 0
                     ? null
-                    : MemberCompatibility.FindMismatch(GetCapabilities(Self, own), [GetCapabilities(address, other)]),
+                    : MemberCompatibility.FindMismatch(GetProfile(Self, own), [GetProfile(address, other)]),
         };
     }
 
@@ -64,10 +63,12 @@ internal sealed class MergeSurvey(NodeContext node, ActorSystem system)
         var sides = await Task.WhenAll(WithPeers(check.Joining[0], check), WithPeers(check.Target[0], check));
 
         // During a merge, both clusters may list the same host. Use the cluster ID that the host itself reports.
-        var joining = sides[0].RemoveAll(r => !r.IsLegacy && r.Catalogue.Cluster != sides[0][0].Catalogue.Cluster);
+        var joining = sides[0].RemoveAll(r => HasClusterId(r) && r.Catalogue.Cluster != sides[0][0].Catalogue.Cluster);
         var target = sides[1]
-            .RemoveAll(r => r.Host != check.Target[0].Host && !r.IsLegacy && joining.Any(j => j.Host == r.Host));
+            .RemoveAll(r => r.Host != check.Target[0].Host && HasClusterId(r) && joining.Any(j => j.Host == r.Host));
         return check with { Joining = joining, Target = target };
+
+        static bool HasClusterId(HostReport report) => report.Supports(Capability.DetailedReports);
     }
 
     /// <summary>Returns a host's report, or null if it does not deliver a readable one.</summary>
@@ -97,7 +98,7 @@ internal sealed class MergeSurvey(NodeContext node, ActorSystem system)
         return null;
     }
 
-    private static MemberCapabilities GetCapabilities(string address, MembershipReport report) =>
+    private static MemberProfile GetProfile(string address, MembershipReport report) =>
         new(address, [.. report.Roles.Split(' ')]);
 
     private async Task<ImmutableArray<HostReport>> WithPeers(HostReport first, MergeCheck check)

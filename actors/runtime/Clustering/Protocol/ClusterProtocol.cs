@@ -67,7 +67,7 @@ public sealed record CreateNetworkRequest(
 /// <summary>Removes a network. Replies once all its blocks are released.</summary>
 public sealed record RemoveNetworkRequest(Stamp Stamp, NetworkId Network) : IRegistryRequest<NetworkGone>
 {
-    /// <summary>The revision that the network must have, or null for any. Version 0.9 has no revisions.</summary>
+    /// <summary>The revision that the network must have, or null for any.</summary>
     public long? ExpectedRevision { get; init; }
 }
 
@@ -182,7 +182,8 @@ public sealed record LendRequest(NetworkId Network, Ip Address, HostId To, long 
 
 /// <summary>
 /// Asks a host to give up an unused address that it has borrowed, or owns as a block of one address. The reply is
-/// <see cref="BlocksSurrendered"/>. Version 0.9 and older do not reply, and return unused loans after their cooldown.
+/// <see cref="BlocksSurrendered"/>. Hosts without <see cref="Capability.AddressRecall"/> do not reply, and return
+/// unused loans after their cooldown.
 /// </summary>
 public sealed record RecallRequest(NetworkId Network, Ip Address) : IClusterMessage;
 
@@ -199,9 +200,7 @@ public sealed record AddressLoan(NetworkId Network, Ip Address, long Epoch, Refu
 /// <param name="Part">The zero-based index of the requested part.</param>
 public sealed record HostReportRequest(int Part) : IClusterMessage
 {
-    /// <summary>
-    /// Whether to reply in the detailed format. Callers up to version 0.9 read only the older format, a network list.
-    /// </summary>
+    /// <summary>Whether the caller supports <see cref="Capability.DetailedReports"/>.</summary>
     public bool IsDetailed { get; init; }
 }
 

@@ -3,6 +3,7 @@ using System.Runtime.Serialization;
 using Google.Protobuf;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Recovery;
+using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Protocol.Mapping;
 
 namespace IpvlanActors.Runtime.Clustering.Protocol;
@@ -22,7 +23,7 @@ internal static class HostReportParts
             report.ToProto().ToByteArray().Chunk(ChunkBytes).DefaultIfEmpty([]).Select(ToFeedItem)
         );
 
-    /// <summary>Splits a report in the format of version 0.9 and older.</summary>
+    /// <summary>Splits a report that consists only of a catalogue.</summary>
     public static ImmutableArray<HostReportPart> Split(HostId host, Catalogue catalogue) => Split(host, catalogue, []);
 
     /// <exception cref="SerializationException">The report is not readable by this version.</exception>
@@ -34,7 +35,7 @@ internal static class HostReportParts
             .OrderBy(c => BinaryPrimitives.ReadInt32BigEndian(c.Key.Span[1..]))
             .ToList();
         return chunks.Count == 0
-            ? HostReport.FromLegacy(host, catalogue)
+            ? OlderReleases.ReadReport(host, catalogue)
             : CatalogueItems
                 .Parse(
                     Wire.Holdings.Parser,

@@ -16,12 +16,6 @@ public static class MemberRoles
     internal const string ProtocolPrefix = "speaks-";
     internal const string StorePrefix = "store-";
 
-    /// <summary>The role of a registry host whose ipvland is new enough to hand the registry to another host.</summary>
-    internal const string SupportsHandover = "hands-over";
-
-    /// <summary>The role of a host whose ipvland is new enough to serve agents.</summary>
-    internal const string Relays = "relays";
-
     private const string PromotedPrefix = "promoted-";
 
     /// <summary>

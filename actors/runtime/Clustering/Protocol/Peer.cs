@@ -1,4 +1,5 @@
 using Akka.Cluster;
+using IpvlanActors.Runtime.Clustering.Compatibility;
 
 namespace IpvlanActors.Runtime.Clustering.Protocol;
 
@@ -11,6 +12,8 @@ public sealed record Peer(UniqueAddress Id, string Roles, long Order)
 
     /// <summary>The host ID, or null for a client application.</summary>
     public HostId? Host { get; } = MemberRoles.GetHostId(Roles.Split(' '));
+
+    public Capability Capabilities { get; } = OlderReleases.GetCapabilities(Roles.Split(' '));
 
     public MemberStatus Status { get; init; } = MemberStatus.Up;
 
@@ -28,6 +31,8 @@ public sealed record Peer(UniqueAddress Id, string Roles, long Order)
         {
             Status = member.Status,
         };
+
+    public bool Supports(Capability capability) => Capabilities.HasFlag(capability);
 
     public bool HasRole(string role)
     {

@@ -28,8 +28,8 @@ internal sealed class Roster
 
     public bool HasAgents => Peers.Length > Members.Length;
 
-    /// <summary>Whether a member runs a release that does not know about agents.</summary>
-    public bool HasLegacyMembers => Members.Any(m => m.Host is not null && !m.HasRole(MemberRoles.Relays));
+    /// <summary>Whether every host among the members knows about agents.</summary>
+    public bool AllMembersRelay => Members.All(m => m.Host is null || m.Supports(Capability.Relaying));
 
     /// <summary>
     /// The peer that represents each reachable host. If several share an ID (a copied data directory, or a stale member

@@ -14,8 +14,8 @@ public interface IHostDirectory
     /// <summary>Returns whether the host is reachable and has not announced that it is stopping.</summary>
     bool IsRunning(HostId host) => Find(host) is not null;
 
-    /// <summary>Returns whether the host is reachable and runs version 0.9 or older.</summary>
-    bool IsLegacy(HostId host) => false;
+    /// <summary>Returns whether the host is reachable and its version lacks a capability.</summary>
+    bool Lacks(HostId host, Capability capability) => false;
 
     /// <summary>Finds another cluster member that has the same host ID and takes precedence.</summary>
     /// <param name="claimant">The address of the host being checked.</param>

@@ -123,7 +123,10 @@ internal sealed class NetworkActor(NodeContext node, NetworkId network, IHostDir
     /// </returns>
     private async ActorTask<Refusal?> Recall(ClaimBlock claim)
     {
-        if (RecallRules.FindHolder(claim, PendingState) is not { } holder || hosts.IsLegacy(holder.Host))
+        if (
+            RecallRules.FindHolder(claim, PendingState) is not { } holder
+            || hosts.Lacks(holder.Host, Capability.AddressRecall)
+        )
             return null;
         var waiting = new WaitingClaim(claim.Stamp.Host);
         _waitingClaims.Add(waiting);

@@ -259,7 +259,8 @@ internal sealed partial class RegistryActor
         // Discard the state that hosts reported, unless it is still needed to resolve an ownership conflict.
         foreach (var (host, report) in _reports.Where(_ => !State.IsInRecovery).ToList())
         {
-            if (!IsInConflict(host) || (!report.IsLegacy && report.Catalogue.Cluster != State.Cluster))
+            var isForeign = report.Supports(Capability.DetailedReports) && report.Catalogue.Cluster != State.Cluster;
+            if (isForeign || !IsInConflict(host))
                 _reports.Remove(host);
         }
 

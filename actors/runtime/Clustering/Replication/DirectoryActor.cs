@@ -99,9 +99,9 @@ internal sealed class DirectoryActor(NodeContext node, Latest<Feed> ownFeed) : U
     private static EndpointDirectory Drop(EndpointDirectory directory, Func<HostId, bool> predicate) =>
         directory.Hosts.Where(predicate).Aggregate(directory, (rest, host) => rest.Without(host));
 
-    /// <summary>A host that was rolled back to version 0.9 never replaces the last feed that it published.</summary>
+    /// <summary>A host that was rolled back to a version without the feed never replaces its last one.</summary>
     private bool IsFromBeforeDowngrade(HostId host, Feed feed) =>
-        DirectoryListing.IsFromEarlierRun(host, feed, _models) && DirectoryListing.IsLegacy(host, _models);
+        DirectoryListing.IsFromEarlierRun(host, feed, _models) && DirectoryListing.LacksFeed(host, _models);
 
     private void Audit(EndpointDirectory directory)
     {

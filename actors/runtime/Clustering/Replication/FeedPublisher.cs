@@ -106,10 +106,10 @@ internal sealed class FeedPublisher(
         _changed.Clear();
     }
 
-    /// <summary>Gossips the digests of agents' feeds for members of older releases, which cannot use a relay.</summary>
+    /// <summary>Gossips the digests of agents' feeds for members that cannot use a relay.</summary>
     public void GossipForAgents()
     {
-        if (members.Roster is not { IsSelfMember: true, HasAgents: true, HasLegacyMembers: true })
+        if (members.Roster is not { IsSelfMember: true, HasAgents: true, AllMembersRelay: false })
             return;
         foreach (
             var id in store

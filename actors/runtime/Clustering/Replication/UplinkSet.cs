@@ -67,7 +67,7 @@ internal sealed class UplinkSet(UniqueAddress self, Func<UniqueAddress, Uplink> 
         );
 
     private bool IsRelay(Peer peer) =>
-        peer is { IsAgent: false, IsStaying: true } && peer.Id != self && peer.HasRole(MemberRoles.Relays);
+        peer is { IsAgent: false, IsStaying: true } && peer.Id != self && peer.Supports(Capability.Relaying);
 
     /// <summary>
     /// Ranks by rendezvous hashing, which spreads agents evenly and moves few when the members change.

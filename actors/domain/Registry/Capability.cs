@@ -1,0 +1,70 @@
+namespace IpvlanActors.Domain.Registry;
+
+/// <summary>
+/// The features that some released versions lack. Ask whether a host supports one instead of asking for its version.
+/// Hosts do not exchange this value: it is derived from their roles, reports and catalogues. Version 0.9 has none of
+/// these features, and 0.10 has all.
+/// </summary>
+[Flags]
+public enum Capability
+{
+    None = 0,
+
+    /// <summary>Serves agents, and gets their feeds from the relays of other members.</summary>
+    Relaying = 1 << 0,
+
+    /// <summary>Answers the queries of other hosts, such as those of whois and trace.</summary>
+    Queries = 1 << 1,
+
+    /// <summary>Publishes its endpoints to the directory.</summary>
+    EndpointFeed = 1 << 2,
+
+    Dhcp = 1 << 3,
+
+    /// <summary>Gives up an unused address on request. A registry makes such requests.</summary>
+    AddressRecall = 1 << 4,
+
+    /// <summary>Hands the registry to a promoted host. Known only for hosts with the registry role.</summary>
+    RegistryHandover = 1 << 5,
+
+    NetworkUpdates = 1 << 6,
+
+    /// <summary>
+    /// Reports its cluster, the addresses that it uses or has lent, and its highest epoch, rather than only its blocks.
+    /// </summary>
+    DetailedReports = 1 << 7,
+
+    /// <summary>Takes part in merges: acknowledges contested blocks, and accepts several IDs for a network.</summary>
+    Merging = 1 << 8,
+
+    All = (1 << 9) - 1,
+}
+
+/// <summary>The messages for operations that a host's version does not support.</summary>
+public static class UpgradeAdvice
+{
+    public const string Dhcp =
+        "addresses=dhcp requires version 0.10 on every host, because older hosts would connect containers without an "
+        + "IPv4 address. Upgrade them first.";
+
+    public const string RegistryUpdates =
+        "cannot update a network: the registry's host runs ipvland 0.9 or older. Upgrade every host.";
+
+    /// <summary>Follows a host's name.</summary>
+    public const string EndpointFeed = "runs ipvland 0.9 or older, which does not publish endpoints";
+
+    public static string HostUpdates(IEnumerable<string> hosts) =>
+        $"cannot update a network: {string.Join(", ", hosts)} would not apply the change, because no ipvland 0.10 or "
+        + "later has registered from there. Upgrade and start every host, or remove a lost one with "
+        + "'ipvlanctl cluster forget HOST'.";
+
+    public static string Queries(string host) =>
+        $"host {host} runs ipvland 0.9 or older, which cannot be queried. Upgrade that host.";
+
+    public static string RegistryHandover(IEnumerable<string> hosts) =>
+        $"the version of ipvland on {string.Join(", ", hosts)} cannot hand it over. Upgrade it, or stop it and wait "
+        + "until 'ipvlanctl cluster status' no longer shows it as reachable. Then retry.";
+
+    public static string Merging(string hosts) =>
+        $"the version of ipvland on {hosts} cannot merge networks. Upgrade every host of both clusters.";
+}

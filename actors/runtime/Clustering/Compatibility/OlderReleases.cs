@@ -1,0 +1,78 @@
+using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Recovery;
+
+namespace IpvlanActors.Runtime.Clustering.Compatibility;
+
+/// <summary>
+/// Translates between this version and 0.9 or older: roles into capabilities, and old reports and catalogues into
+/// current ones. Other code sees only the results.
+/// </summary>
+internal static class OlderReleases
+{
+    /// <summary>The role of every host since version 0.10.</summary>
+    public const string RelayRole = "relays";
+
+    /// <summary>The role of every registry host since version 0.10.</summary>
+    public const string HandoverRole = "hands-over";
+
+    public static Capability GetCapabilities(string[] roles) =>
+        (roles.Contains(RelayRole) ? Capability.All & ~Capability.RegistryHandover : Capability.None)
+        | (roles.Contains(HandoverRole) ? Capability.RegistryHandover : Capability.None);
+
+    /// <summary>Converts a report from version 0.9 or older: a catalogue that includes the host's own blocks.</summary>
+    public static HostReport ReadReport(HostId host, Catalogue catalogue) =>
+        new(host, catalogue, catalogue.Networks.ToSortedMap(n => n.Key, n => ReadHolding(host, n.Value)))
+        {
+            Capabilities = Capability.None,
+        };
+
+    /// <summary>Converts a report to the format that a registry of version 0.9 or older expects.</summary>
+    public static Catalogue WriteReport(HostReport report)
+    {
+        var networks = report.Catalogue.Networks;
+        foreach (var (id, holding) in report.Holdings.Where(h => !h.Value.Claims.IsEmpty))
+        {
+            var entry = networks.GetValueOrDefault(id)
+                ?? new(holding.Spec!, holding.Created, PrefixMap<BlockOwner>.Empty);
+            var unlisted = holding
+                .Claims.Where(c => c.Value > entry.LastEpoch)
+                .Select(c => KeyValuePair.Create(c.Key, new BlockOwner(report.Host, c.Value)));
+            networks = networks.SetItem(id, entry with { Blocks = entry.Blocks.SetItems(unlisted) });
+        }
+
+        return report.Catalogue with
+        {
+            Networks = networks,
+        };
+    }
+
+    /// <summary>
+    /// Returns the version to report for this host's catalogue, which is 0 if it may be from another cluster. A
+    /// registry of version 0.9 or older would mistake a higher version for its own data loss, and delete every network
+    /// missing from the catalogue.
+    /// </summary>
+    public static long GetComparableVersion(NodeContext node)
+    {
+        var catalogue = node.ReadModels.Catalogue.Current;
+        var isForeign = catalogue.Cluster != default && catalogue.Cluster != node.View.Current.Host.Cluster?.Id;
+        return isForeign || catalogue.Hosts.Keys.All(h => h == node.Host) ? 0 : catalogue.Version;
+    }
+
+    /// <summary>Gives this host's cluster ID to a catalogue from version 0.9 or older, which has none.</summary>
+    public static Catalogue WithClusterId(Catalogue catalogue, HostState host) =>
+        catalogue.Cluster == default ? catalogue with { Cluster = host.Cluster?.Id ?? default } : catalogue;
+
+    /// <summary>
+    /// Stands in for the reply of a host that ignored a membership query, because the first build of version 0.9 has no
+    /// membership actor. Returns null for a newer host.
+    /// </summary>
+    public static MembershipReport? AssumeMembership(HostReport report) =>
+        report.Supports(Capability.DetailedReports) ? null : new(report.Host, default, 0, 0) { ReachableCount = 1 };
+
+    private static Holding ReadHolding(HostId host, CatalogueEntry entry)
+    {
+        var claims = entry.Blocks.Where(b => b.Value.Host == host).ToPrefixMap(b => b.Key, b => b.Value.Epoch);
+        return new(entry.Spec, entry.Created, claims.Values.DefaultIfEmpty().Max()) { Claims = claims };
+    }
+}
