@@ -20,6 +20,8 @@ using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal;
 using IpvlanActors.Netlink;
 using IpvlanActors.Netlink.Tracing;
+using IpvlanActors.Runtime.Clustering.Connection;
+using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Hosting;
 using IpvlanActors.Runtime.Kernel;
@@ -91,13 +93,12 @@ public static class Composition
             () => parts.Kernel(new LinuxKernel(asMacvlan: MacvlanOverride.IsEnabled)),
             MachineEnvironment.FindDefaultLink,
             MachineEnvironment.GetUsedPrefixes,
-            ClusterConfig(settings, host)
+            () => CreateClusterOptions(current(), host)
         )
         {
             ClusterSetup = ClusterSetup(current, daemon, RegistryJournal.CreateMonitor(models)),
             RegistryStore = settings is { Registry: true, Journal.IsShared: true } ? settings.Journal.Identify : null,
             Probe = CreateProbeSettings(current),
-            ClusterOptions = () => new(ClusterConfig(current(), host), current().ServesClients),
             OpenHistory = () => new HostHistory(settings.JournalPath),
         };
         new TraceCollector(context, new PathInspector()).Register();
@@ -124,29 +125,30 @@ public static class Composition
             .WithFallback(HoconFiles.Host)
             .WithFallback(JournalSerializer.Config);
 
-    private static Akka.Configuration.Config ClusterConfig(DaemonSettings settings, HostId host)
+    private static ClusterOptions CreateClusterOptions(DaemonSettings settings, HostId host)
     {
         var self = $"{FormatUriHost(settings.Bind.ToString())}:{settings.Port}";
         var seeds =
             settings.Seeds.Count > 0 ? settings.Seeds
             : settings.Port > 0 ? [self]
             : [];
-        string[] roles =
+        ImmutableArray<string> roles =
         [
             MemberRoles.Host(host),
             MemberRoles.ProtocolRole(settings.Journal.Kind),
             .. settings.Registry ? [MemberRoles.Registry] : Array.Empty<string>(),
         ];
         var scheme = settings.Tls is null ? "akka.tcp" : "akka.ssl.tcp";
-        return ConfigurationFactory
+        var membership = new MembershipSettings([.. seeds.Select(s => $"{scheme}://ipvland@{s}")], roles)
+        {
+            IsSingle = settings.Seeds.Count == 0,
+            AutoMerge = settings.AutoMerge,
+        };
+        var config = ConfigurationFactory
             .ParseString(
                 $$"""
                 akka.remote.dot-netty.tcp.hostname = "{{settings.Bind}}"
                 akka.remote.dot-netty.tcp.port = {{settings.Port.ToString(CultureInfo.InvariantCulture)}}
-                akka.cluster.seed-nodes = [{{string.Join(", ", seeds.Select(s => $"\"{scheme}://ipvland@{s}\""))}}]
-                ipvland.membership.is-single = {{(settings.Seeds.Count == 0 ? "on" : "off")}}
-                ipvland.membership.auto-merge = {{(settings.AutoMerge ? "on" : "off")}}
-                akka.cluster.roles = [{{string.Join(", ", roles.Select(r => $"\"{r}\""))}}]
                 """
             )
             .WithFallback(settings.Tls is null ? Akka.Configuration.Config.Empty : HoconFiles.ClusterTls)
@@ -159,6 +161,7 @@ public static class Composition
             .WithFallback(IpvlanClient.Config)
             .WithFallback(DistributedData.DefaultConfig())
             .WithFallback(ClusterSingleton.DefaultConfig());
+        return new(config, membership, settings.ServesClients);
     }
 
     /// <summary>

@@ -1,5 +1,4 @@
 using Akka.Actor.Setup;
-using Akka.Configuration;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime.Clients;
@@ -20,12 +19,12 @@ namespace IpvlanActors.Runtime.Hosting;
 /// <param name="OpenKernel">Opens a kernel connection. Each netlink worker has its own.</param>
 /// <param name="DefaultLink">Returns the link of the current default route.</param>
 /// <param name="GetHostPrefixes">Routes and name servers that a default subnet must not overlap.</param>
-/// <param name="ClusterConfig">The configuration of the cluster actor system.</param>
+/// <param name="ClusterOptions">Returns the current cluster settings.</param>
 public sealed record NodeMachine(
     Func<IKernel> OpenKernel,
     Func<LinkName?> DefaultLink,
     Func<ImmutableArray<Prefix>> GetHostPrefixes,
-    Config ClusterConfig
+    Func<ClusterOptions> ClusterOptions
 )
 {
     /// <summary>
@@ -41,12 +40,6 @@ public sealed record NodeMachine(
     public Func<TimeSpan, Task<string>>? RegistryStore { get; init; }
 
     public ProbeSettings Probe { get; init; } = ProbeSettings.Off;
-
-    /// <summary>Whether the cluster port accepts client commands. See <see cref="ClientApiActor"/>.</summary>
-    public bool ServesClients { get; init; }
-
-    /// <summary>Returns the current cluster settings. Null if they never change.</summary>
-    public Func<ClusterOptions>? ClusterOptions { get; init; }
 
     /// <summary>Opens the host's journal for event subscribers.</summary>
     public required Func<IHistory> OpenHistory { get; init; }
@@ -157,10 +150,7 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
         cluster.Tell(
             new ClusterListeners(networks, routes, host)
             {
-                ClientApi =
-                    machine.ServesClients || machine.ClusterOptions is not null
-                        ? Props.Create<ClientApiActor>(node, commands)
-                        : null,
+                ClientApi = Props.Create<ClientApiActor>(node, commands),
                 Catalogue = catalogue,
                 Directory = directory,
                 OwnEndpoints = ownEndpoints,
@@ -185,13 +175,7 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
     private Supervised Cluster =>
         new(
             Props.Create(() =>
-                new ClusterSupervisor(
-                    node,
-                    machine.ClusterConfig,
-                    machine.ClusterSetup,
-                    machine.RegistryStore,
-                    machine.ClusterOptions
-                )
+                new ClusterSupervisor(node, machine.ClusterOptions, machine.ClusterSetup, machine.RegistryStore)
             )
         )
         {

@@ -14,6 +14,7 @@ using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Journal;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering.Connection;
+using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.State;
 
@@ -67,9 +68,14 @@ internal sealed class BareCluster : IAsyncDisposable
         _setup = () => (setup?.Invoke() ?? ActorSystemSetup.Empty).And(monitor);
         _system = ActorSystem.Create("host", QuietConfig);
         Func<ActorSystemSetup> counted = Setup;
-        var config = ClusterConfig(seed, overrides, [MemberRoles.Host(_node.Host), .. roles]);
+        var scheme = overrides.GetBoolean("akka.remote.dot-netty.tcp.enable-ssl") ? "akka.ssl.tcp" : "akka.tcp";
+        var membership = new MembershipSettings(
+            [$"{scheme}://ipvland@127.0.0.1:{seed}"],
+            [MemberRoles.Host(_node.Host), .. roles]
+        );
+        Func<ClusterOptions> options = () => new(ClusterConfig(overrides), membership, ServesClients: false);
         _supervisor = _system.ActorOf(
-            Props.Create(() => new ClusterSupervisor(_node, config, counted, store)),
+            Props.Create(() => new ClusterSupervisor(_node, options, counted, store)),
             "cluster"
         );
         _supervisor.Tell(new ClusterListeners(_system.DeadLetters, _system.DeadLetters, _system.DeadLetters));
@@ -130,10 +136,8 @@ internal sealed class BareCluster : IAsyncDisposable
         return _dead ? throw new InvalidOperationException("this host is dead") : _setup();
     }
 
-    private Config ClusterConfig(int seed, Config overrides, string[] roles)
-    {
-        var scheme = overrides.GetBoolean("akka.remote.dot-netty.tcp.enable-ssl") ? "akka.ssl.tcp" : "akka.tcp";
-        return ConfigurationFactory
+    private Config ClusterConfig(Config overrides) =>
+        ConfigurationFactory
             .ParseString(
                 string.Create(
                     CultureInfo.InvariantCulture,
@@ -143,8 +147,6 @@ internal sealed class BareCluster : IAsyncDisposable
                     akka.remote.dot-netty.tcp.port = {{Port}}
                     akka.remote.retry-gate-closed-for = 300 ms
                     akka.loglevel = WARNING
-                    akka.cluster.seed-nodes = ["{{scheme}}://ipvland@127.0.0.1:{{seed}}"]
-                    akka.cluster.roles = [{{string.Join(", ", roles.Select(r => $"\"{r}\""))}}]
                     akka.cluster.gossip-interval = 100 ms
                     akka.cluster.leader-actions-interval = 100 ms
                     akka.cluster.seed-node-timeout = 1 s
@@ -159,7 +161,6 @@ internal sealed class BareCluster : IAsyncDisposable
             .WithFallback(ClusterSerializer.Config)
             .WithFallback(DistributedData.DefaultConfig())
             .WithFallback(ClusterSingleton.DefaultConfig());
-    }
 }
 
 /// <summary>Gives tests access to each host's cluster actor system, by port.</summary>

@@ -191,18 +191,11 @@ public sealed class TlsTests : IAsyncLifetime
     /// <summary>A host that uses the daemon's TLS setup and counts rejected certificates.</summary>
     private sealed class TlsHost : IAsyncDisposable
     {
-        /// <summary>
-        /// Prevents join timeouts. They restart the connection, which tests would mistake for a TLS failure.
-        /// </summary>
-        private static readonly Config NoJoinTimeout = ConfigurationFactory.ParseString(
-            "ipvland.membership.join-patience = 1 h"
-        );
-
         private readonly BareCluster _mesh;
 
         /// <param name="credentials">Called each time the cluster connection starts.</param>
         public TlsHost(int port, int seed, Func<HostCredentials> credentials) =>
-            _mesh = new(port, seed, NoJoinTimeout.WithFallback(HoconFiles.ClusterTls), [], () =>
+            _mesh = new(port, seed, HoconFiles.ClusterTls, [], () =>
                 ActorSystemSetup.Create(credentials().ForRemoting())
             );
 

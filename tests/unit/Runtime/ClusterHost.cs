@@ -13,6 +13,8 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Journal;
 using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Clustering.Connection;
+using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Hosting;
 using IpvlanActors.Runtime.State;
@@ -111,16 +113,16 @@ internal sealed class ClusterHost(string name, string address, int port, params 
         );
         var monitor = RegistryJournal.CreateMonitor(_context.ReadModels);
         Func<ImmutableArray<Prefix>> getLocalPrefixes = static () => [];
+        var options = CreateClusterOptions(host, persistence);
         var machine = new NodeMachine(
             () => new KernelGate(Kernel).Open(),
             static () => null,
             getLocalPrefixes,
-            Cluster(host, persistence)
+            () => options
         )
         {
             ClusterSetup = () => (Credentials?.Invoke() ?? ActorSystemSetup.Empty).And(monitor),
             RegistryStore = IsCandidate ? new RegistryJournal(MemberRoles.PostgresRegistry, Database!).Identify : null,
-            ServesClients = true,
             OpenHistory = () => new HostHistory(Journal),
         };
         var ready = await _system
@@ -209,16 +211,22 @@ internal sealed class ClusterHost(string name, string address, int port, params 
         Directory.Delete(_folder, recursive: true);
     }
 
-    private Config Cluster(HostId host, Config persistence)
+    private ClusterOptions CreateClusterOptions(HostId host, Config persistence)
     {
         var registry = Database is null ? RegistryJournal.InFile : new(MemberRoles.PostgresRegistry, Database);
         var scheme = Credentials is not null ? "akka.ssl.tcp" : "akka.tcp";
 
-        var roles =
-            (HasRegistry ?? (Seeds.Length == 0 || Port == Seeds[0])) || IsCandidate
-                ? $"\"{MemberRoles.Registry}\", "
-                : "";
-        return ConfigurationFactory
+        ImmutableArray<string> roles = [MemberRoles.ProtocolRole(registry.Kind), MemberRoles.Host(host)];
+        if ((HasRegistry ?? (Seeds.Length == 0 || Port == Seeds[0])) || IsCandidate)
+            roles = roles.Add(MemberRoles.Registry);
+        var membership = new MembershipSettings([.. Seeds.Select(s => $"{scheme}://ipvland@127.0.0.1:{s}")], roles)
+        {
+            IsSingle = Seeds.Length == 0,
+            AutoMerge = AutoMerge,
+            MaxMembers = MaxMembers,
+            VacancyDelay = TimeSpan.FromSeconds(1),
+        };
+        var config = ConfigurationFactory
             .ParseString(
                 string.Create(
                     CultureInfo.InvariantCulture,
@@ -226,19 +234,9 @@ internal sealed class ClusterHost(string name, string address, int port, params 
                     akka.extensions = ["{{typeof(KillSwitch).FullName}}, {{typeof(KillSwitch).Assembly.GetName().Name}}"]
                     akka.remote.dot-netty.tcp.hostname = "127.0.0.1"
                     akka.remote.dot-netty.tcp.port = {{Port}}
-                    akka.cluster.seed-nodes = [{{string.Join(
-                        ", ",
-                        Seeds.Select(s => $"\"{scheme}://ipvland@127.0.0.1:{s}\"")
-                    )}}]
-                    ipvland.membership.is-single = {{(Seeds.Length == 0 ? "on" : "off")}}
-                    ipvland.membership.auto-merge = {{(AutoMerge ? "on" : "off")}}
-                    ipvland.membership { max-members = {{MaxMembers}}, vacancy-delay = 1 s }
                     akka.loglevel = WARNING
                     akka.cluster.seed-node-timeout = 500 ms
                     akka.cluster.allow-weakly-up-members = 200 ms
-                    akka.cluster.roles = [{{roles}}"{{MemberRoles.ProtocolRole(registry.Kind)}}", "{{MemberRoles.Host(
-                        host
-                    )}}"]
                     akka.cluster.gossip-interval = 100 ms
                     akka.cluster.leader-actions-interval = 100 ms
                     akka.cluster.failure-detector { heartbeat-interval = 500 ms, acceptable-heartbeat-pause = 3 s }
@@ -256,5 +254,6 @@ internal sealed class ClusterHost(string name, string address, int port, params 
             .WithFallback(IpvlanClient.Config)
             .WithFallback(DistributedData.DefaultConfig())
             .WithFallback(ClusterSingleton.DefaultConfig());
+        return new(config, membership, ServesClients: true);
     }
 }

@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 using Akka.Cluster;
-using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Clustering.Membership;
 
 namespace IpvlanActors.Runtime.Clustering.Connection;
 
@@ -30,6 +30,7 @@ internal sealed class ClusterConnection(
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(10);
 
+    private readonly Queue<Func<Task>> _whileClosed = [];
     private Task<ClusterSystem>? _opening;
 
     /// <summary>The reason for the close in progress, or null.</summary>
@@ -90,6 +91,19 @@ internal sealed class ClusterConnection(
             ResetBackoff();
         status.Problem = _closeReason = reason;
         Cluster!.System.Terminate();
+    }
+
+    /// <summary>Queues a task that runs while the connection is closed, before it is next opened.</summary>
+    public void RunWhileClosed(Func<Task> task) => _whileClosed.Enqueue(task);
+
+    /// <summary>Starts a queued task, and triggers another reconnect when it ends.</summary>
+    /// <returns>False if no task is queued, so the connection may be opened.</returns>
+    public bool TryStartQueuedTask()
+    {
+        if (!_whileClosed.TryDequeue(out var task))
+            return false;
+        task().PipeTo(supervisor, success: () => new Reconnect(), failure: _ => new Reconnect());
+        return true;
     }
 
     /// <summary>Reconnects to present a new certificate. A pending retry runs immediately.</summary>
@@ -180,11 +194,9 @@ internal sealed class ClusterConnection(
             cluster = opening.IsCompletedSuccessfully ? await opening : null;
         }
 
-        if (cluster?.System is not { } system)
-            return;
-        _ = system.Terminate();
-        if (system.Settings.Config.GetStringList("akka.cluster.roles").Contains(MemberRoles.Registry))
-            await system.WhenTerminated;
+        _ = cluster?.System.Terminate();
+        if (cluster is { Settings.HasRegistry: true })
+            await cluster.System.WhenTerminated;
     }
 
     private void ScheduleReconnect(string problem)
@@ -223,4 +235,10 @@ public sealed record CredentialsRenewed;
 public sealed record ReconfigureCluster(string Reason, Func<Task> WhileClosed);
 
 /// <summary>The settings that can change between two cluster connections.</summary>
-public sealed record ClusterOptions(Akka.Configuration.Config Config, bool ServesClients);
+/// <param name="Config">Configures the cluster actor system, except for its seeds and roles.</param>
+/// <param name="ServesClients">Whether the cluster port accepts client commands.</param>
+public sealed record ClusterOptions(
+    Akka.Configuration.Config Config,
+    MembershipSettings Membership,
+    bool ServesClients
+);

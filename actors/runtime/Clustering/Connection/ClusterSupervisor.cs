@@ -1,6 +1,5 @@
 using Akka.Actor.Setup;
 using Akka.Cluster;
-using Akka.Configuration;
 using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Merge;
@@ -15,30 +14,39 @@ namespace IpvlanActors.Runtime.Clustering.Connection;
 /// terminate at any time, for example after removal by peers, while the host keeps running.
 /// This actor opens it, closes it if the host must not be a member, and sends its registry requests.
 /// </summary>
+/// <param name="options">Returns the current settings.</param>
 /// <param name="setup">Called at each start. An exception aborts that start.</param>
 /// <param name="database">
 /// Identifies the registry's database. Null if the registry never runs here or uses this host's SQLite file.
 /// </param>
 public sealed class ClusterSupervisor(
     NodeContext node,
-    Config config,
+    Func<ClusterOptions> options,
     Func<ActorSystemSetup> setup,
-    Func<TimeSpan, Task<string>>? database = null,
-    Func<ClusterOptions>? options = null
+    Func<TimeSpan, Task<string>>? database = null
 ) : UntypedActor, IWithTimers, IWithUnboundedStash
 {
+    private static readonly TimeSpan DatabaseRetryInterval = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan DatabaseTimeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>A shorter timeout for a host that has peer routes, which are not updated during the wait.</summary>
+    private static readonly TimeSpan DatabaseTimeoutWithRoutes = TimeSpan.FromSeconds(5);
+
+    private readonly MembershipSettings _configured = options().Membership;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly ClusterStatus _status = new(node, Context.GetLogger());
     private ClusterConnection _connection = null!;
-    private DatabaseIdResolver? _database;
     private ClusterListeners _listeners = null!;
-    private ClusterConnectionStarter _starter = null!;
     private RegistryRequestQueue _requests = null!;
     private RegistryPlacement _placement = null!;
-    private PromotionCoordinator _promotions = null!;
-    private MergeJournal _mergeJournal = null!;
     private ClusterMergeCoordinator? _otherClusters;
     private OwnRoutes? _localRoutes;
+
+    /// <summary>The member to join at the next start, or null to use the seeds.</summary>
+    private JoinInstead? _joinTarget;
+
+    /// <summary>The ID of the registry's database, if it arrived only after the connection had been opened.</summary>
+    private string? _lateDatabaseId;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -48,7 +56,7 @@ public sealed class ClusterSupervisor(
     {
         _connection = new(Self, Timers, _status, _log);
         _requests = new(Self, _connection, _status, TimeProvider.System, _log);
-        node.ReadModels.HasSeeds = !MembershipSettings.From(config).IsSingle;
+        node.ReadModels.HasSeeds = !_configured.IsSingle;
         Context.System.EventStream.Subscribe(Self, typeof(CredentialsRenewed));
         // Poll, because Akka's cluster state can lag behind its membership events.
         Timers.StartPeriodicTimer(new Tick(), new Tick(), TimeSpan.FromSeconds(1));
@@ -77,19 +85,21 @@ public sealed class ClusterSupervisor(
                 Start(listeners with { Events = Context.System.EventStream });
                 break;
             case ReconfigureCluster request:
-                _starter.Reconfigure(request);
+                _joinTarget = null;
+                _connection.RunWhileClosed(request.WhileClosed);
+                _connection.Restart(request.Reason);
                 break;
             case Reconnect:
-                _starter.Start();
+                Connect();
                 break;
             case CredentialsRenewed:
                 _connection.OnCredentialsRenewed();
                 break;
-            case DatabaseIdResolver.Retry:
-                _database!.Query(isStart: false);
+            case RetryDatabaseQuery:
+                QueryDatabaseId(isStart: false);
                 break;
             case DatabaseIdentified found:
-                _starter.OnDatabaseIdentified(found);
+                OnDatabaseIdentified(found);
                 break;
             case ClusterTerminated ended when ended.Cluster == _connection.Cluster:
                 _connection.OnTerminated();
@@ -127,10 +137,10 @@ public sealed class ClusterSupervisor(
                 Sender.Tell(false);
                 break;
             case StartPromotion promotion:
-                _promotions.Start(promotion, Sender);
+                _placement.Promote(promotion, Sender);
                 break;
             case PromotionPersisted persisted:
-                _promotions.OnPersisted(persisted, Sender);
+                _placement.OnPromotionPersisted(persisted, Sender);
                 break;
             case IMergeMessage merge:
                 _otherClusters!.Handle(merge, Sender);
@@ -144,7 +154,7 @@ public sealed class ClusterSupervisor(
                 Sender.Tell(DisconnectedReplies.ForgetIncomplete);
                 break;
             case RemoveNetworkRequest remove when _otherClusters is { IsWaitingAlone: true }:
-                _mergeJournal.Remove(remove).PipeTo(Sender);
+                _otherClusters.RemoveNetwork(remove).PipeTo(Sender);
                 break;
             case IRegistryRequest request:
                 _requests.Send(request, Sender);
@@ -175,22 +185,86 @@ public sealed class ClusterSupervisor(
     {
         Context.System.EventStream.Subscribe(Self, typeof(ReconfigureCluster));
         _listeners = listeners;
-        _database = database is null ? null : new(database, node, _status, Self, Timers);
-        _placement = new(node, _connection, listeners.Host, MembershipSettings.HasSharedRegistry(config));
-        _promotions = new(node, _connection, _placement, listeners.Host, Self);
-        var current = options ?? (() => new(config, listeners.ClientApi is not null));
-        _starter = new(node, current, setup, _database, _connection, _placement, listeners, Self, _log);
-        _mergeJournal = new(node, listeners);
-        _otherClusters = new(
-            node,
-            _connection,
-            _starter,
-            _mergeJournal,
-            MembershipSettings.IsAutoMergeEnabled(config),
-            Self,
-            _log
-        );
-        _starter.Start();
+        _placement = new(node, _connection, listeners.Host, Self, _configured.IsShared);
+        _otherClusters = new(node, _connection, listeners, _configured.AutoMerge, Self, _log);
+        Connect();
+    }
+
+    private void Connect()
+    {
+        if (_connection.TryStartQueuedTask())
+            return;
+
+        // Reuse the ID from the previous query, because a slow database would time out again.
+        if (database is null || _lateDatabaseId is not null)
+            Open(_lateDatabaseId ?? "");
+        else
+            QueryDatabaseId(isStart: true);
+        _lateDatabaseId = null;
+    }
+
+    /// <summary>
+    /// Queries the identity of the registry's database, which must match on all members. Routes need no database, so if
+    /// it is unavailable the host joins anyway and rejoins once it responds. A host that was never in a cluster uses a
+    /// longer timeout: waiting delays no route updates, and avoids joining the wrong cluster.
+    /// </summary>
+    private void QueryDatabaseId(bool isStart)
+    {
+        var hasRoutes = isStart && node.ReadModels.Catalogue.Current.Version > 0;
+        if (isStart)
+        {
+            _status.Problem ??=
+                "waiting for the registry's database to return its ID. This host will join the cluster when the "
+                + $"database responds, or after at most {DatabaseTimeout.TotalSeconds:0} s.";
+        }
+
+        database!(hasRoutes ? DatabaseTimeoutWithRoutes : DatabaseTimeout)
+            .PipeTo(
+                Self,
+                success: id => new DatabaseIdentified(isStart, id, ""),
+                failure: e => new DatabaseIdentified(isStart, "", e.GetBaseException().Message)
+            );
+    }
+
+    private void OnDatabaseIdentified(DatabaseIdentified result)
+    {
+        if (_connection.HasLeft || (_connection.Cluster is null && !result.IsStart))
+            return;
+        if (result.Database.Length == 0)
+        {
+            _log.Warning(
+                "failed to read the ID of the registry's database, so this host cannot verify that the other hosts use "
+                    + "the same database: {Why}",
+                result.Error
+            );
+            Timers.StartSingleTimer(new RetryDatabaseQuery(), new RetryDatabaseQuery(), DatabaseRetryInterval);
+        }
+
+        if (result.IsStart)
+        {
+            Open(result.Database);
+        }
+        else if (result.Database.Length > 0)
+        {
+            _lateDatabaseId = result.Database;
+            _connection.Close("the registry's database is now reachable. Rejoining to advertise the database ID.");
+        }
+    }
+
+    /// <param name="databaseId">The ID of the registry's database, or empty if there is none or it is unknown.</param>
+    private void Open(string databaseId)
+    {
+        var (config, settings, servesClients) = options();
+        settings = _placement.Apply(settings);
+        if (databaseId.Length > 0)
+            settings = settings.WithRoles(MemberRoles.StorePrefix + databaseId);
+        if (_joinTarget is not null)
+            settings = settings.WithJoinTarget(_joinTarget);
+        _joinTarget = null;
+        node.ReadModels.HasSeeds = !settings.IsSingle;
+
+        var (self, listeners) = (Self, servesClients ? _listeners : _listeners with { ClientApi = null });
+        _connection.Open(() => ClusterSystem.Start(config, settings, setup(), node, self, listeners));
     }
 
     private void OnOpened(ClusterOpened opened)
@@ -214,7 +288,12 @@ public sealed class ClusterSupervisor(
                 _otherClusters!.OnClusterDetected(other);
                 break;
             case JoinInstead other:
-                _starter.JoinInstead(other);
+                _joinTarget = other;
+                _connection.Close(
+                    $"the cluster has split, and the partition containing {other.Address.HostPort()} takes precedence. "
+                        + "Joining that partition.",
+                    resetBackoff: true
+                );
                 break;
             case RegistryReplaced replaced:
                 _placement.OnRegistryReplaced(replaced);
@@ -258,6 +337,12 @@ public sealed class ClusterSupervisor(
         _listeners.Host.Tell(new MembersUpdated());
         _listeners.Routes.Tell(new MembersUpdated());
     }
+
+    /// <param name="IsStart">This host is waiting for the result before it joins.</param>
+    /// <param name="Database">The database's identity, or empty if the query failed.</param>
+    private sealed record DatabaseIdentified(bool IsStart, string Database, string Error);
+
+    private sealed record RetryDatabaseQuery;
 
     private sealed record Tick;
 }

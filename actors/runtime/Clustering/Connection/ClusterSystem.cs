@@ -1,11 +1,11 @@
 using Akka.Actor.Setup;
-using Akka.Cluster;
 using Akka.Cluster.Tools.Client;
 using Akka.Cluster.Tools.Singleton;
 using Akka.Configuration;
 using IpvlanActors.Client.Messages;
 using IpvlanActors.Client.Remoting;
 using IpvlanActors.Domain.Feeds;
+using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Clustering.Registry;
@@ -16,6 +16,7 @@ namespace IpvlanActors.Runtime.Clustering.Connection;
 /// <summary>This host's cluster connection: the member actor system and its entry-point actors.</summary>
 internal sealed record ClusterSystem(
     ActorSystem System,
+    MembershipSettings Settings,
     IActorRef Node,
     IActorRef Locator,
     IActorRef Feeds,
@@ -30,6 +31,7 @@ internal sealed record ClusterSystem(
     /// <param name="host">The local actors that receive all other messages from the cluster.</param>
     public static ClusterSystem Start(
         Config config,
+        MembershipSettings settings,
         ActorSystemSetup setup,
         NodeContext node,
         IActorRef supervisor,
@@ -41,6 +43,12 @@ internal sealed record ClusterSystem(
             IsRevoked = node.ReadModels.IsRevoked,
             HasRevocationList = () => node.ReadModels.RevocationList.IsKnown,
             Clock = node.Clock,
+        };
+        var roles = string.Join(", ", settings.WithRoles(OlderReleases.RelayRole).Roles.Select(r => $"\"{r}\""));
+        config = ConfigurationFactory.ParseString($"akka.cluster.roles = [{roles}]").WithFallback(config);
+        settings = settings with
+        {
+            HasResolver = config.GetString("akka.cluster.downing-provider-class") is { Length: > 0 },
         };
         var system = ActorSystem.Create(Name, setup.And(access).And(BootstrapSetup.Create().WithConfig(config)));
 
@@ -61,16 +69,16 @@ internal sealed record ClusterSystem(
         var relay = system.ActorOf(Props.Create<RelayActor>(node, store, feeds, uplink), RelayActor.Name);
         system.ActorOf(Props.Create<HostQueryActor>(node), HostQueryActor.Name);
         system.EventStream.Subscribe(supervisor, typeof(RosterChanged));
-        if (Cluster.Get(system).SelfRoles.Contains(MemberRoles.Registry))
+        if (settings.HasRegistry)
             StartRegistry(system, node, feeds);
         if (host.ClientApi is { } clientApi)
             ClusterClientReceptionist.Get(system).RegisterService(system.ActorOf(clientApi, ClientProtocol.ActorName));
 
         var membership = system.ActorOf(
-            Props.Create<MembershipActor>(node, supervisor, host.Host, uplink),
+            Props.Create<MembershipActor>(node, settings, supervisor, host.Host, uplink),
             MembershipActor.Name
         );
-        return new(system, clusterNode, locator, feeds, relay, membership);
+        return new(system, settings, clusterNode, locator, feeds, relay, membership);
     }
 
     /// <summary>

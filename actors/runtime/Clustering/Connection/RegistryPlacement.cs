@@ -1,5 +1,4 @@
 using Akka.Cluster;
-using Akka.Configuration;
 using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Membership;
@@ -7,14 +6,28 @@ using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering.Connection;
 
+/// <summary>Starts moving the registry to this host. The reply is <see cref="Done"/> or a refusal.</summary>
+internal sealed record StartPromotion(Stamp Stamp) : IRequest<Done>;
+
+/// <param name="Refusal">The failure, or null if the promotion is journaled.</param>
+internal sealed record PromotionPersisted(Promotion Promotion, Refusal? Refusal);
+
 /// <summary>
 /// Decides whether this host has the registry role. Akka fixes a member's roles when it joins, so each change reopens
 /// the cluster connection. To move the registry (a promotion), the new host rejoins with a role that announces the
 /// move. The old host then rejoins too, and Akka hands the registry over. Runs inside <see cref="ClusterSupervisor"/>.
 /// </summary>
 /// <param name="isShared">The registry is in PostgreSQL, where a promotion only reorders the candidates.</param>
-internal sealed class RegistryPlacement(NodeContext node, ClusterConnection connection, IActorRef host, bool isShared)
+internal sealed class RegistryPlacement(
+    NodeContext node,
+    ClusterConnection connection,
+    IActorRef host,
+    IActorRef supervisor,
+    bool isShared
+)
 {
+    private static readonly TimeSpan JournalTimeout = TimeSpan.FromSeconds(10);
+
     /// <summary>Whether this host gave up the registry. Kept in memory, so that it works with a full disk.</summary>
     private bool _hasSteppedDown;
 
@@ -22,33 +35,100 @@ internal sealed class RegistryPlacement(NodeContext node, ClusterConnection conn
     private Promotion? _pending;
 
     /// <summary>Sets the registry roles for the next connection.</summary>
-    public Config Apply(Config config)
+    public MembershipSettings Apply(MembershipSettings settings)
     {
         var state = node.View.Current.Host;
-        var isConfigured = MembershipSettings.HasRegistry(config);
+        var isConfigured = settings.HasRegistry;
         var isReplaced = _hasSteppedDown || state.IsReplaced;
         // A recorded registry move overrides the configured role. Clear it once obsolete, so the setting applies again.
         if (isShared ? isReplaced || state.Promotion is not null : isReplaced && !isConfigured)
             host.Tell(new SetRegistryAllowed(IsAllowed: true));
 
         var promotion = isShared ? _pending : state.Promotion;
+        settings = settings with { Roles = settings.Roles.Remove(MemberRoles.Registry) };
         if ((isReplaced && !isShared) || (promotion is null && !isConfigured))
-            return MembershipSettings.WithRegistryRoles(config);
-        if (_pending is not null && !isShared)
-            config = MembershipSettings.WithoutQuorum(config);
-        string[] promoted = promotion is null ? [] : [MemberRoles.PromotionRole(promotion)];
-        return MembershipSettings.WithRegistryRoles(
-            config,
-            [MemberRoles.Registry, OlderReleases.HandoverRole, .. promoted]
-        );
+            return settings;
+        settings = settings.WithRoles(MemberRoles.Registry, OlderReleases.HandoverRole) with
+        {
+            IgnoresQuorum = _pending is not null && !isShared,
+        };
+        return promotion is null ? settings : settings.WithRoles(MemberRoles.PromotionRole(promotion));
     }
 
-    public void Promote(Promotion promotion)
+    /// <summary>Validates and journals a request to move the registry to this host.</summary>
+    public void Promote(StartPromotion request, IActorRef replyTo)
     {
-        (_hasSteppedDown, _pending) = (false, promotion);
-        if (connection.IsOpen)
-            connection.Close("this host was promoted and is rejoining to run the registry.", resetBackoff: true);
+        if (!connection.IsOpen)
+        {
+            var problem = node.ReadModels.Cluster.Current.Problem;
+            replyTo.Tell(
+                (connection.HasLeft ? DisconnectedReplies.HasLeft : DisconnectedReplies.NotConnected(problem)).Reason
+            );
+            return;
+        }
+
+        var cluster = Cluster.Get(connection.Cluster!.System);
+        var roster = ClusterRoster.Get(cluster.System).Current;
+        if (roster.Registry?.Id == cluster.SelfUniqueAddress)
+        {
+            replyTo.Tell(Done.Instance); // the registry arrived after the caller checked
+            return;
+        }
+
+        var check = BuildPromotionCheck(cluster, roster);
+        if (check.Evaluate() is { } refusal)
+        {
+            replyTo.Tell(refusal);
+            return;
+        }
+
+        var state = node.View.Current.Host;
+        var newest = roster.Members.Select(MemberRoles.GetPromotion).Append(state.Promotion).Max(p => p?.Term);
+        var promotion = new Promotion(node.Host, Math.Max(newest ?? 0, state.Cluster?.Term ?? 0) + 1);
+        if (isShared)
+        {
+            OnPromotionPersisted(new(promotion, null), replyTo);
+            return;
+        }
+
+        host.Request(new PersistPromotion(new(request.Stamp, promotion)), JournalTimeout)
+            .PipeTo(
+                supervisor,
+                replyTo,
+                success: result => new PromotionPersisted(promotion, result.Refusal),
+                failure: _ => new PromotionPersisted(promotion, FailureReplies.Interrupted)
+            );
     }
+
+    public void OnPromotionPersisted(PromotionPersisted persisted, IActorRef replyTo)
+    {
+        if (persisted.Refusal is null)
+        {
+            (_hasSteppedDown, _pending) = (false, persisted.Promotion);
+            if (connection.IsOpen)
+                connection.Close("this host was promoted and is rejoining to run the registry.", resetBackoff: true);
+        }
+
+        replyTo.Reply(persisted.Refusal);
+    }
+
+    private PromotionCheck BuildPromotionCheck(Cluster cluster, Roster roster) =>
+        new()
+        {
+            KnowsCluster = !KnownMembers.GetAll(node.ReadModels).IsEmpty,
+            IsShared = isShared,
+            HasDatabase = new MemberProfile("", cluster.SelfRoles).DatabaseId is not null,
+            IsPlanned = roster.Registry is { Status: MemberStatus.Up },
+            Outdated =
+            [
+                .. roster
+                    .Primaries.Where(s =>
+                        s.Value.HasRole(MemberRoles.Registry) && !s.Value.Supports(Capability.RegistryHandover)
+                    )
+                    .Select(s => KnownMembers.GetName(s.Key, node.ReadModels)),
+            ],
+            Missing = KnownMembers.GetMissingNames(node.ReadModels),
+        };
 
     public void Reclaim()
     {

@@ -70,6 +70,6 @@ internal sealed class ClusterFinder(
         if (facts.Peers.Length < settings.MaxMembers)
             return facts.Peers;
         var contacts = SearchContacts.Select(Search, facts, settings.Seeds, now);
-        return settings.JoinTarget is { } target ? contacts.Append(target) : contacts;
+        return settings.JoinTarget is { } target ? contacts.Append(target.Address.ToString()) : contacts;
     }
 }

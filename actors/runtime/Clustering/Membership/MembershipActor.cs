@@ -14,9 +14,13 @@ namespace IpvlanActors.Runtime.Clustering.Membership;
 /// </summary>
 /// <param name="supervisor">Receives the search status and requests to join elsewhere.</param>
 /// <param name="host">Persists the cluster's identity.</param>
-internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IActorRef host, IActorRef uplink)
-    : UntypedActor,
-        IWithTimers
+internal sealed class MembershipActor(
+    NodeContext node,
+    MembershipSettings settings,
+    IActorRef supervisor,
+    IActorRef host,
+    IActorRef uplink
+) : UntypedActor, IWithTimers
 {
     public const string Name = "membership";
 
@@ -33,18 +37,17 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
     private static readonly TimeSpan RemovalTimeout = TimeSpan.FromSeconds(3);
 
     private readonly Cluster _cluster = Cluster.Get(Context.System);
-    private readonly MembershipSettings _settings = MembershipSettings.From(Context.System.Settings.Config);
     private readonly ClusterRoster _roster = ClusterRoster.Get(Context.System);
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly long _start = node.Clock.GetTimestamp();
     private readonly Dictionary<string, (int Unanswered, TimeSpan DueAt)> _queries = [];
     private readonly PortProbe _ports = new(Context.Self, PeerTable.Of(Context.System));
+    private readonly MemberSeats _seats = new(settings.MaxMembers, settings.VacancyDelay);
     private readonly LegacyMemberProbe _probe = new(Context, PartitionResolver.SettleTime);
     private MembershipReportBuilder _reports = null!;
     private PartitionResolver _partitions = null!;
     private RegistryRolePolicy _registry = null!;
     private ClusterFinder _finder = null!;
-    private MemberSeats _seats = null!;
     private (string Address, TimeSpan At)? _joinAttempt;
     private TimeSpan? _downSince;
     private bool _wasMember;
@@ -61,15 +64,14 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
     /// <summary>The registry runs only on members, and all hosts connect to the seeds anyway.</summary>
     private bool MustBeMember =>
         _cluster.SelfRoles.Contains(MemberRoles.Registry)
-        || _settings.Seeds.Take(SearchContacts.MaxSeeds).Contains(_cluster.SelfAddress.ToString());
+        || settings.Seeds.Take(SearchContacts.MaxSeeds).Contains(_cluster.SelfAddress.ToString());
 
     protected override void PreStart()
     {
-        _reports = new(node, _cluster, _settings);
+        _reports = new(node, _cluster, settings);
         _partitions = new(_cluster, supervisor);
-        _registry = new(node, _settings, supervisor, host);
-        _finder = new(_settings, _reports, _ports, _cluster.SelfAddress.ToString());
-        _seats = new(_settings.MaxMembers, _settings.VacancyDelay);
+        _registry = new(node, settings, supervisor, host);
+        _finder = new(settings, _reports, _ports, _cluster.SelfAddress.ToString());
         Self.Tell(new Tick());
         Timers.StartPeriodicTimer(nameof(Tick), new Tick(), TickInterval);
     }
@@ -89,8 +91,8 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
                 if (_seats.ShouldTakeSeat(roster, Now) && _roster.Uplinks is [var member, ..])
                     TryJoin(member.ToString());
                 break;
-            case Tick when _settings.PreferredSeed is { } first && Now < LegacyMemberProbe.JoinTimeout:
-                TryJoin(first);
+            case Tick when settings.JoinTarget is { SkipsSearch: true } target && Now < LegacyMemberProbe.JoinTimeout:
+                TryJoin(target.Address.ToString());
                 break;
             case Tick:
                 Search();
@@ -166,7 +168,7 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
                 sentAt is null
                 && own.IsPristine
                 && report is { IsMember: true, KnownHosts.Length: > 1 }
-                && !_settings.IsSingle
+                && !settings.IsSingle
             )
             {
                 QueryHosts([address.ToString()]);
@@ -254,9 +256,9 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
         // Query all missing hosts if there are few, and otherwise the seeds and one random host.
         var missing = _reports.GetPeerAddresses().RemoveAll(reachable.Contains);
         QueryHosts(
-            missing.Length < _settings.MaxMembers
+            missing.Length < settings.MaxMembers
                 ? missing
-                : _settings
+                : settings
                     .Seeds.Intersect(missing)
                     .Take(SearchContacts.MaxSeeds)
                     .Append(missing[Random.Shared.Next(missing.Length)])
@@ -272,7 +274,7 @@ internal sealed class MembershipActor(NodeContext node, IActorRef supervisor, IA
     private void DownBlockingMembers()
     {
         var state = _cluster.State;
-        if (_settings.HasResolver || state.Members.All(m => m.Status != MemberStatus.Down))
+        if (settings.HasResolver || state.Members.All(m => m.Status != MemberStatus.Down))
         {
             _downSince = null;
             return;

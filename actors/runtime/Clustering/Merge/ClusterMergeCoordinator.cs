@@ -4,6 +4,8 @@ using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Recovery;
 using IpvlanActors.Runtime.Clustering.Connection;
 using IpvlanActors.Runtime.Clustering.Membership;
+using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Networks;
 
 namespace IpvlanActors.Runtime.Clustering.Merge;
 
@@ -14,18 +16,20 @@ namespace IpvlanActors.Runtime.Clustering.Merge;
 internal sealed class ClusterMergeCoordinator(
     NodeContext node,
     ClusterConnection connection,
-    ClusterConnectionStarter start,
-    MergeJournal journal,
+    ClusterListeners listeners,
     bool autoMerge,
     IActorRef supervisor,
     ILoggingAdapter log
 )
 {
+    private const int MaxListed = 5;
+
     /// <summary>Hosts query each other twice a second, so a contact that is silent for this long is gone.</summary>
     private static readonly TimeSpan ContactTimeout = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan SurveyInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan IntervalPerHost = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan JournalTimeout = TimeSpan.FromSeconds(10);
 
     private readonly Dictionary<string, (Guid Cluster, long At, bool RunsRegistry)> _contacts = [];
     private readonly Dictionary<Guid, MergeCandidate> _candidates = [];
@@ -38,7 +42,7 @@ internal sealed class ClusterMergeCoordinator(
         && _candidates.Values.Any(m => m.Check is { Own.IsAlone: true, MustFollow: false })
         && node.ReadModels.Cluster.Current.Registry is null;
 
-    private MergeSurvey? Survey => connection.IsOpen ? new(node, connection.Cluster!.System) : null;
+    private MergeSurvey? Survey => connection.IsOpen ? new(node, connection.Cluster!) : null;
 
     public void OnClusterDetected(OtherCluster other)
     {
@@ -124,7 +128,7 @@ internal sealed class ClusterMergeCoordinator(
 
         ImmutableList<Conflict> conflicts = _merge is null
             ? [.. _candidates.Values.Select(m => m.Conflict).OfType<Conflict>()]
-            : [MergeConflictFactory.InProgress(node, _merge)];
+            : [DescribeMerging(_merge)];
         if (!conflicts.SequenceEqual(models.ClusterConflicts.Current))
             models.ClusterConflicts.Current = conflicts;
     }
@@ -164,7 +168,7 @@ internal sealed class ClusterMergeCoordinator(
             return;
         }
 
-        var conflict = MergeConflictFactory.NotMerged(node, result.Address, check, shared, refusals);
+        var conflict = DescribeUnmerged(result.Address, check, shared, refusals);
         if (candidate.Conflict is null)
             log.Warning("{Conflict} {Advice}", conflict.Text, conflict.Advice);
         candidate.Conflict = conflict;
@@ -189,9 +193,126 @@ internal sealed class ClusterMergeCoordinator(
         }
 
         (_merge, _isCommitted) = (merge, false);
-        start.Reopen($"this host is merging into the cluster at {merge.Check.Address}.", async () =>
-            supervisor.Tell(new Committed(await journal.Commit(merge)), replyTo)
+        connection.RunWhileClosed(async () => supervisor.Tell(new Committed(await Commit(merge)), replyTo));
+        connection.Close($"this host is merging into the cluster at {merge.Check.Address}.", resetBackoff: true);
+    }
+
+    /// <summary>
+    /// Records that this host now belongs to the cluster it is merging into. Close the cluster connection first, or the
+    /// old cluster's registry could overwrite the record.
+    /// </summary>
+    /// <returns>The failure, or null on success.</returns>
+    private async Task<Refusal?> Commit(StartMerge merge)
+    {
+        var (check, other) = (merge.Check, merge.Check.Other);
+
+        // If the cached network list has no cluster ID, give it a placeholder. Otherwise the next start would assume
+        // that the list came from the new cluster.
+        if (
+            check is { MustFollow: false, Joining: [var own, ..] }
+            && own.Catalogue.Cluster == default
+            && other.Cluster != default
+            && await Amend(c => c with { Cluster = node.Host.Value }) is { } failure
+        )
+        {
+            return failure;
+        }
+
+        KnownMember[] members =
+        [
+            new(node.Host, node.HostName, check.Self),
+            new(other.Host, check.Target[0].Catalogue.HostName(other.Host), check.Address),
+            .. check.Target[0].Members,
+        ];
+        Promotion? registry =
+            !check.OwnsRegistry ? null
+            : other.Registry != default ? new(other.Registry, other.Term)
+            : node.View.Current.Host.Promotion is not null ? new(node.Host, other.Term + 1)
+            : null;
+        return await Write(
+            listeners.Host,
+            new PersistMerge(
+                new(merge.Stamp, other.Cluster, other.Term, [.. members.DistinctBy(m => m.Host).OrderBy(m => m.Host)]),
+                registry
+            )
         );
+    }
+
+    /// <summary>
+    /// Removes an unused network without the registry. A standalone host has no registry while it waits to merge into a
+    /// cluster.
+    /// </summary>
+    public async Task<IClusterMessage> RemoveNetwork(RemoveNetworkRequest request)
+    {
+        var id = request.Network;
+        var tombstone = new RemovedNetwork(id, node.ReadModels.GetSpec(id)?.Name ?? id.Short, request.Stamp.At)
+        {
+            Spec = node.ReadModels.GetSpec(id),
+        };
+        var (_, _, refusal) = await new HostRequestHandler(node, listeners.Networks).Handle(new SurrenderRequest(id));
+
+        // Increment the cached network list's version, so that a registry started here later adopts the removal.
+        refusal ??= await Amend(c =>
+            c with
+            {
+                Version = c.Version + 1,
+                RecordsRemovals = true,
+                Networks = c.Networks.Remove(id),
+                Tombstones = c.Tombstones.With(tombstone),
+            }
+        );
+        return refusal is null ? new NetworkGone(id) : new RegistryRefused(refusal);
+    }
+
+    private Task<Refusal?> Amend(Func<Catalogue, Catalogue> change) =>
+        Write(listeners.Catalogue, new CatalogueCacheActor.Amend(change));
+
+    private static async Task<Refusal?> Write(IActorRef actor, IRequest<Done> message)
+    {
+        try
+        {
+            return (await actor.Request(message, JournalTimeout)).Refusal;
+        }
+        catch (Exception e) when (e is AskTimeoutException or TaskCanceledException)
+        {
+            return FailureReplies.Interrupted;
+        }
+    }
+
+    /// <param name="check">The state of both clusters, or null if the other cluster has not sent its state.</param>
+    /// <param name="refusals">Why the automatic merge was refused. Empty if none was attempted.</param>
+    private Conflict DescribeUnmerged(
+        string address,
+        MergeCheck? check,
+        ImmutableArray<Prefix> shared,
+        ImmutableArray<Refusal> refusals
+    )
+    {
+        var other = check?.Target[0].Catalogue.HostName(check.Other.Host) ?? "the host";
+        var reverse = check is { Own.IsMember: true } ? ", or 'ipvlanctl cluster merge' there to join this one" : "";
+        var reasons = string.Join(' ', refusals.Take(MaxListed).Select(r => r.Text));
+        return CreateConflict(
+            shared,
+            $"{node.HostName} and {other} at {address} are in different clusters",
+            refusals.IsEmpty
+                ? $"Run 'ipvlanctl cluster merge {address}' here to join that cluster{reverse}. Add '--dry-run' "
+                    + "for a preview. To keep them apart, correct ipvland.cluster.seeds."
+                : $"The merge is blocked: {reasons} Run 'ipvlanctl cluster merge --dry-run' to check again."
+        );
+    }
+
+    private Conflict DescribeMerging(StartMerge merge) =>
+        CreateConflict(
+            merge.Shared,
+            $"{node.HostName} and the cluster at {merge.Check.Address} are still merging",
+            "Retry shortly. If this persists, run 'ipvlanctl status' on both hosts."
+        );
+
+    private static Conflict CreateConflict(ImmutableArray<Prefix> shared, string text, string advice)
+    {
+        var more = shared.Length > MaxListed ? $" and {shared.Length - MaxListed} more" : "";
+        var subnets = shared.IsEmpty ? "" : $", and both use {string.Join(", ", shared.Take(MaxListed))}{more}";
+        return new(ConflictKind.Cluster, default, shared, [], $"{text}{subnets}.", advice);
     }
 
     private sealed class MergeCandidate

@@ -14,14 +14,14 @@ namespace IpvlanActors.Runtime.Clustering.Merge;
 /// Fetches the state of both clusters' hosts for a merge preview, without joining or changing anything. All addresses
 /// have the form host:port.
 /// </summary>
-internal sealed class MergeSurvey(NodeContext node, ActorSystem system)
+internal sealed class MergeSurvey(NodeContext node, ClusterSystem connection)
 {
     private const int MaxRestarts = 5;
     private const int MaxAttempts = 3;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
-    private readonly Cluster _cluster = Cluster.Get(system);
-    private readonly MembershipSettings _settings = MembershipSettings.From(system.Settings.Config);
+    private readonly Cluster _cluster = Cluster.Get(connection.System);
+    private readonly MembershipSettings _settings = connection.Settings;
 
     public string Self => KnownMembers.HostPort(_cluster.SelfAddress.ToString());
 
@@ -117,7 +117,7 @@ internal sealed class MergeSurvey(NodeContext node, ActorSystem system)
         var path = $"{MembershipSettings.ToAkkaAddress(address, _cluster.SelfAddress)}/user/{actor}";
         for (var attempt = 0; attempt < MaxAttempts && !_cluster.IsTerminated; attempt++)
         {
-            var reply = system.ActorSelection(path).Ask<object>(request, Timeout);
+            var reply = connection.System.ActorSelection(path).Ask<object>(request, Timeout);
             await ((Task)reply).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (reply.IsCompletedSuccessfully)
                 return await reply as T;

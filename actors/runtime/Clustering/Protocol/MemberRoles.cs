@@ -1,5 +1,4 @@
 using System.Globalization;
-using Akka.Configuration;
 using IpvlanActors.Client.Messages;
 using IpvlanActors.Domain.Clustering;
 
@@ -50,17 +49,6 @@ public static class MemberRoles
         }
 
         return null;
-    }
-
-    /// <summary>Adds the role that identifies a registry candidate's database, if it is known.</summary>
-    internal static Config WithDatabaseRole(Config config, string store)
-    {
-        if (store.Length == 0)
-            return config;
-        var roles = config.GetStringList("akka.cluster.roles").Append(StorePrefix + store);
-        return ConfigurationFactory
-            .ParseString($"akka.cluster.roles = [{string.Join(", ", roles.Select(r => $"\"{r}\""))}]")
-            .WithFallback(config);
     }
 
     internal static bool MustMatch(string role) =>
