@@ -1,5 +1,6 @@
 using IpvlanActors.Client.Messages;
 using IpvlanActors.Domain.Listings;
+using IpvlanActors.Runtime.Directory;
 using IpvlanActors.Runtime.Watching;
 using Wire = IpvlanActors.Client.Wire;
 
@@ -8,16 +9,20 @@ namespace IpvlanActors.Runtime.Clients;
 /// <summary>Serves client queries from the read models.</summary>
 internal static class ClientQueryHandler
 {
-    /// <summary>Leaves room for the rest of the message.</summary>
+    /// <summary>Leaves room for the rest of the message, or for one more endpoint with the longest names.</summary>
     private const int MaxPageBytes = ClientProtocol.MaxBytes * 3 / 4;
 
     private const int MaxItems = 1000;
+    private const int MaxWarnings = 200;
+
+    /// <summary>The size of a repeated field's tag and length prefix.</summary>
+    private const int FieldOverheadBytes = 4;
 
     public static Result<Wire.Reply> Handle(Wire.Request request, NodeContext node) =>
         request.AskCase switch
         {
             Wire.Request.AskOneofCase.List => List(request.List, node),
-            Wire.Request.AskOneofCase.Directory => ClientDirectory.List(request.Directory, node.ReadModels),
+            Wire.Request.AskOneofCase.Directory => ListDirectory(request.Directory, node.ReadModels),
             Wire.Request.AskOneofCase.Network => GetNetwork(request.Network.Network, node.ReadModels),
             Wire.Request.AskOneofCase.Endpoint => GetEndpoint(request.Endpoint.Endpoint, node.ReadModels),
             Wire.Request.AskOneofCase.Cluster => new Wire.Reply
@@ -63,7 +68,7 @@ internal static class ClientQueryHandler
         foreach (var view in all.OrderBy(s => s.Key, StringComparer.Ordinal))
         {
             var item = ClientReplies.ToProto(view.Kind, view.Key, view, models);
-            bytes += item.CalculateSize() + 4; // protobuf tag and length prefix
+            bytes += item.CalculateSize() + FieldOverheadBytes;
             if (page.Items.Count == max || (bytes > MaxPageBytes && page.Items.Count > 0))
             {
                 page.Next = page.Items[^1].Key;
@@ -74,6 +79,36 @@ internal static class ClientQueryHandler
         }
 
         return page;
+    }
+
+    /// <summary>Lists the endpoints of all hosts, one page at a time.</summary>
+    public static Result<Wire.Reply> ListDirectory(Wire.ListDirectory request, ReadModels models)
+    {
+        var (network, refusal) = ReferenceResolver.ResolveFilter(request.Network, models);
+        if (refusal is not null)
+            return refusal;
+        var page = new Wire.DirectoryPage { Warnings = { request.After.Length == 0 ? GetWarnings(models) : [] } };
+        var bytes = page.CalculateSize();
+        foreach (var endpoint in DirectoryListing.ListEndpoints(models, request.After, network))
+        {
+            page.Endpoints.Add(ClientMapper.ToDirectoryEndpoint(endpoint));
+            bytes += page.Endpoints[^1].CalculateSize() + FieldOverheadBytes;
+            if (bytes > MaxPageBytes)
+            {
+                page.Next = DirectoryListing.GetKey(endpoint);
+                break;
+            }
+        }
+
+        return new Wire.Reply { Directory = page };
+    }
+
+    private static List<string> GetWarnings(ReadModels models)
+    {
+        List<string> all = [.. DirectoryListing.ListHosts(models).Select(h => h.Reason).Where(r => r.Length > 0)];
+        return all.Count <= MaxWarnings
+            ? all
+            : [.. all[..MaxWarnings], $"{all.Count - MaxWarnings} more hosts are stale or missing."];
     }
 
     private static Result<Wire.Reply> GetEndpoint(string reference, ReadModels models) =>

@@ -37,7 +37,7 @@ public sealed record CheckEndpointCommand(string Endpoint, string Network)
         if (DesiredKernel.GetSlave(endpoint, context.Models.View.Current) is not { } link)
             return NoLinkRefusal(endpoint);
         var observed = await context.Kernel.Observe([link.Sandbox]);
-        return CheckLink(link, observed) is { } missing ? missing : await context.Links.AddTo(new(endpoint));
+        return CheckLink(link, observed) is { } missing ? missing : await context.AddLinkDetails(new(endpoint));
     }
 
     private static Refusal NoLinkRefusal(EndpointState endpoint)

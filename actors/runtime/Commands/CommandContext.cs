@@ -17,6 +17,7 @@ public sealed record CommandContext
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(50);
 
     private readonly IActorRef _networks;
+    private readonly Func<ImmutableArray<Prefix>> _getHostPrefixes;
 
     /// <param name="getHostPrefixes">Routes and name servers that a default subnet must not overlap.</param>
     internal CommandContext(
@@ -27,11 +28,9 @@ public sealed record CommandContext
         ILoggingAdapter log
     )
     {
-        (Node, Services, _networks, Log) = (node, services, networks, log);
-        Links = new(node, Kernel);
+        (Node, Services, _networks, _getHostPrefixes, Log) = (node, services, networks, getHostPrefixes, log);
         Ports = new(node, Kernel);
         AddedAddresses = new(node, Kernel);
-        DefaultSubnets = new(node, Kernel, getHostPrefixes);
         NetworkCreation = new(this);
         NetworkUpdates = new(this);
         SharedNetworks = new(this);
@@ -53,10 +52,8 @@ public sealed record CommandContext
     internal NetlinkWorkerPool Kernel => Services.Netlink;
 
     internal ActiveIdempotencyKeys Keys { get; } = new();
-    internal LinkDetails Links { get; }
     internal PortAdmission Ports { get; }
     internal AddedAddresses AddedAddresses { get; }
-    internal DefaultSubnets DefaultSubnets { get; }
     internal CreateNetworkHandler NetworkCreation { get; }
     internal UpdateNetworkHandler NetworkUpdates { get; }
     internal SharedNetworks SharedNetworks { get; }
@@ -77,6 +74,25 @@ public sealed record CommandContext
             RefusalCodes.EndpointUnknown,
             $"endpoint {id.Short} not found on this host: it was removed, or never created."
         );
+
+    /// <summary>Returns the prefixes that a default subnet must not overlap on this host.</summary>
+    internal ImmutableArray<Prefix> GetLocalPrefixes(ObservedKernel observed) =>
+        [.. observed.Addresses.Select(a => a.Address.Prefix), .. _getHostPrefixes()];
+
+    /// <summary>
+    /// Adds the parent link's MAC address and MTU to the reply. An MTU that is configured takes precedence. Queries the
+    /// kernel if the parent is too new to be cached.
+    /// </summary>
+    internal async Task<EndpointReply> AddLinkDetails(EndpointReply reply)
+    {
+        var network = Models.View.Current.Networks.GetValueOrDefault(reply.Endpoint.Network);
+        if (network is not { Spec: { } spec, Parent.Name: var parent })
+            return reply;
+        var link = reply.Endpoint is { Parent: { } sandboxParent, Sandbox: { } sandbox }
+            ? (await Kernel.ReadSandbox(sandbox)).Link(sandboxParent)
+            : Models.Kernel.Current.Observed.Link(parent) ?? await Kernel.Find(parent);
+        return link is null ? reply : reply with { Mac = link.Mac, Mtu = reply.Endpoint.GetMtu(spec) ?? link.Mtu };
+    }
 
     /// <summary>Sends a request to one local network on behalf of the current caller.</summary>
     internal Task<Result<T>> AskNetwork<T>(AuditedNetworkRequest<T> request)

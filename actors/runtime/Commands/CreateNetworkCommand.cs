@@ -102,10 +102,10 @@ internal sealed class CreateNetworkHandler(CommandContext context)
             && !request.Subnets.Any(s => s.Contains(':', StringComparison.Ordinal))
         )
         {
-            var (subnet, exhausted) = await context.DefaultSubnets.Choose(IpFamily.V6, []);
-            if (subnet is null)
+            var (chosen, exhausted) = await new ChooseSubnetCommand(IpFamily.V6, []).Handle(context);
+            if (chosen is null)
                 return exhausted!;
-            request = request with { Subnets = request.Subnets.Add(subnet.Value.ToString()) };
+            request = request with { Subnets = request.Subnets.Add(chosen.Subnet.ToString()) };
         }
 
         // Validate before writing to any journal, so that common errors have no side effects.
@@ -125,7 +125,7 @@ internal sealed class CreateNetworkHandler(CommandContext context)
             return await context.SharedNetworks.Share(equivalent.Id, equivalent.Spec, sharedAs);
         }
 
-        var avoid = spec.WantsDefaultSubnet ? context.DefaultSubnets.GetLocalPrefixes(kernel) : [];
+        var avoid = spec.WantsDefaultSubnet ? context.GetLocalPrefixes(kernel) : [];
         var granted = await context.AskRegistry(
             new CreateNetworkRequest(context.Now(), id, spec, avoid) { Pools = context.Node.Pools }
         );

@@ -142,7 +142,7 @@ internal sealed class JoinEndpointHandler(CommandContext context)
             if (!key.IsSameRequest(endpoint.Endpoint.Value))
                 return IdempotencyKey.RefuseReuse(command.Key!, $"endpoint {endpoint.Endpoint.Short}");
             if (endpoint.IsJoined)
-                return await context.Links.AddTo(new(endpoint));
+                return await context.AddLinkDetails(new(endpoint));
             // The earlier attempt was interrupted, so complete it.
             var retry = command with { Name = endpoint.Name, MustBeNew = false };
             return await Handle(retry, endpoint.Endpoint, trace);
@@ -188,6 +188,6 @@ internal sealed class JoinEndpointHandler(CommandContext context)
                 _added.Join(join, context.AskEndpoint, () => IdempotencyKey.Of(id.Value).NewId())
             )
         );
-        return result.Refused is null ? await context.Links.AddTo(result.Value) : result;
+        return result.Refused is null ? await context.AddLinkDetails(result.Value) : result;
     }
 }

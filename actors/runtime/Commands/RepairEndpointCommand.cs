@@ -35,7 +35,7 @@ public sealed record RepairEndpointCommand(string Endpoint) : ClientCommand<Endp
             new Reconcile(WithSandboxes: true) { Repairs = [endpoint.Endpoint] },
             NetworkServices.KernelTimeout
         );
-        return GetFailure(endpoint, report) is { } failure ? failure : await context.Links.AddTo(new(endpoint));
+        return GetFailure(endpoint, report) is { } failure ? failure : await context.AddLinkDetails(new(endpoint));
     }
 
     [ModuleInitializer]

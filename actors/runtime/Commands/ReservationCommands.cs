@@ -5,7 +5,7 @@ namespace IpvlanActors.Runtime.Commands;
 // Commands for container runtimes that request a subnet before creating a network, and an address before creating an
 // endpoint.
 
-/// <summary>Chooses a default subnet for a network that does not exist yet.</summary>
+/// <summary>Chooses a default subnet for a new network, without contacting the registry.</summary>
 /// <param name="Avoid">Subnets returned earlier that are not in use yet.</param>
 public sealed record ChooseSubnetCommand(IpFamily Family, ImmutableArray<Prefix> Avoid)
     : AdminCommand<SubnetReply>(CommandQueue.Networks, IsMutating: false)
@@ -14,8 +14,19 @@ public sealed record ChooseSubnetCommand(IpFamily Family, ImmutableArray<Prefix>
 
     public override async Task<Result<SubnetReply>> Handle(CommandContext context)
     {
-        var (subnet, refusal) = await context.DefaultSubnets.Choose(Family, Avoid);
-        return subnet is { } chosen ? new SubnetReply(chosen) : refusal!;
+        var node = context.Node;
+        var networks = node
+            .ReadModels.Catalogue.Current.Networks.Values.Select(n => n.Spec)
+            .Concat(node.View.Current.Networks.Values.Select(n => n.Spec!));
+        ImmutableArray<Prefix> taken =
+        [
+            .. networks.SelectMany(n => n.Subnets).Select(s => s.Prefix),
+            .. context.GetLocalPrefixes(await context.Kernel.GetLinks()),
+            .. Avoid,
+        ];
+        return node.Pools.FindFirstFree(Family, taken) is { } subnet
+            ? new SubnetReply(subnet)
+            : new Refusal(RefusalCodes.PoolsExhausted, node.Pools.FormatExhaustedError(Family));
     }
 }
 

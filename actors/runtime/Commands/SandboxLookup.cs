@@ -9,7 +9,7 @@ internal static class SandboxLookup
     private const string NetnsDirectory = "/run/netns/";
 
     /// <param name="netns">A path, a name under /run/netns, or <c>pid:N</c>.</param>
-    public static async Task<(Sandbox? Sandbox, Refusal? Refusal)> Find(string netns, NetlinkWorkerPool kernel)
+    public static async Task<Result<Sandbox>> Find(string netns, NetlinkWorkerPool kernel)
     {
         if (ResolvePath(netns) is not { } path)
         {
@@ -32,7 +32,7 @@ internal static class SandboxLookup
         var host = await hostLookup;
         return host.Sandbox?.Inode == found.Sandbox.Inode
             ? Refuse($"--netns {netns} is the host's own namespace. An endpoint requires a separate namespace.")
-            : (found.Sandbox, null);
+            : found.Sandbox;
     }
 
     private static string? ResolvePath(string netns)
@@ -44,6 +44,5 @@ internal static class SandboxLookup
         return netns is "" or "." or ".." ? null : NetnsDirectory + netns;
     }
 
-    private static (Sandbox? Sandbox, Refusal? Refusal) Refuse(string text) =>
-        (null, new(RefusalCodes.SandboxInvalid, text));
+    private static Refusal Refuse(string text) => new(RefusalCodes.SandboxInvalid, text);
 }

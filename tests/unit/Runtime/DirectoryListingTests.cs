@@ -76,7 +76,7 @@ public sealed class DirectoryListingTests
         var (keys, warnings, after, pages) = (new List<string>(), 0, "", 0);
         do
         {
-            var page = ClientDirectory.List(new() { After = after }, _models).Directory;
+            var page = ClientQueryHandler.ListDirectory(new() { After = after }, _models).Value.Directory;
             keys.AddRange(page.Endpoints.Select(e => e.HostId + e.Id));
             (after, warnings, pages) = (page.Next, warnings + page.Warnings.Count, pages + 1);
         } while (after.Length > 0);
