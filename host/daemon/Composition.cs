@@ -216,7 +216,7 @@ public sealed record Node(ActorSystem System, NodeContext Context, IActorRef Com
     /// Cancelled when the caller disconnects. A queued command is then not started.
     /// </param>
     public Task<Result<T>> Ask<T>(
-        INodeCommand<T> command,
+        NodeCommand<T> command,
         TimeSpan timeout,
         CancellationToken cancellationToken = default
     )
@@ -224,7 +224,7 @@ public sealed record Node(ActorSystem System, NodeContext Context, IActorRef Com
 
     public Task<Result<T>> Ask<T>(
         Principal principal,
-        INodeCommand<T> command,
+        NodeCommand<T> command,
         TimeSpan timeout,
         CancellationToken cancellationToken = default
     )

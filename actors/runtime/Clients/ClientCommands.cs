@@ -22,14 +22,14 @@ internal static class ClientCommands
 
     public static void Add<TReply>(
         Wire.Request.AskOneofCase kind,
-        Func<Wire.Request, INodeCommand<TReply>> read,
+        Func<Wire.Request, NodeCommand<TReply>> read,
         Func<TReply, Wire.Reply> write
     )
         where TReply : notnull => Add(kind, read, (reply, _, _) => write(reply));
 
     public static void Add<TReply>(
         Wire.Request.AskOneofCase kind,
-        Func<Wire.Request, INodeCommand<TReply>> read,
+        Func<Wire.Request, NodeCommand<TReply>> read,
         Func<TReply, Wire.Request, ReadModels, Wire.Reply> write
     )
         where TReply : notnull =>

@@ -24,10 +24,6 @@ public interface INodeCommand
     Task<Result> Run(CommandContext context);
 }
 
-/// <summary>A command whose reply is a <typeparamref name="TReply"/> or <see cref="Refused"/>.</summary>
-public interface INodeCommand<TReply> : INodeCommand, IRequest<TReply>
-    where TReply : notnull;
-
 /// <summary>Exposes the role of a command type, so that an API can check it before reading the request.</summary>
 public interface IRequiresRole
 {
@@ -45,7 +41,8 @@ public enum CommandQueue
     Traces,
 }
 
-public abstract record NodeCommand<TReply>(CommandQueue Queue, bool IsMutating) : INodeCommand<TReply>
+/// <summary>A command whose reply is a <typeparamref name="TReply"/> or <see cref="Refused"/>.</summary>
+public abstract record NodeCommand<TReply>(CommandQueue Queue, bool IsMutating) : INodeCommand, IRequest<TReply>
     where TReply : notnull
 {
     public abstract Refusal? Authorize(Principal caller, ReadModels models);
@@ -131,6 +128,6 @@ public record CommandEnvelope(INodeCommand Command, ActivityContext Parent)
 public sealed record CommandEnvelope<TReply> : CommandEnvelope, IRequest<TReply>
     where TReply : notnull
 {
-    public CommandEnvelope(INodeCommand<TReply> command, ActivityContext parent)
+    public CommandEnvelope(NodeCommand<TReply> command, ActivityContext parent)
         : base(command, parent) { }
 }

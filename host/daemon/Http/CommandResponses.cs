@@ -7,7 +7,7 @@ internal static class CommandResponses
     private static readonly TimeSpan QueuedTimeout = TimeSpan.FromSeconds(55);
 
     /// <remarks>A command without a queue, such as a merge or a compaction, sets its own deadlines.</remarks>
-    public static Task<Result<T>> Send<T>(this Node node, INodeCommand<T> command, CancellationToken aborted = default)
+    public static Task<Result<T>> Send<T>(this Node node, NodeCommand<T> command, CancellationToken aborted = default)
         where T : notnull =>
         node.Ask(command, command.Queue == CommandQueue.None ? Timeout.InfiniteTimeSpan : QueuedTimeout, aborted);
 

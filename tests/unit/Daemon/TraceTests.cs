@@ -71,7 +71,7 @@ public sealed class TraceTests : IAsyncLifetime
     }
 
     /// <summary>Runs a command and returns the spans of its trace, which excludes those of concurrent tests.</summary>
-    private async Task<Dictionary<string, Activity>> RunTraced(INodeCommand<EndpointReply> command)
+    private async Task<Dictionary<string, Activity>> RunTraced(NodeCommand<EndpointReply> command)
     {
         var ended = new ConcurrentQueue<Activity>();
         using var apiSource = new ActivitySource("test door");

@@ -10,7 +10,7 @@ internal sealed class DockerCommands(Node node)
     /// <summary>Runs when an endpoint's link has been handed to Docker. It must not block.</summary>
     public Action<EndpointState>? OnHandedOver { get; init; }
 
-    public async Task<Result<T>> Send<T>(INodeCommand<T> command)
+    public async Task<Result<T>> Send<T>(NodeCommand<T> command)
         where T : notnull
     {
         var result = await node.Ask(GetPrincipal(command), command, CommandTimeout);
@@ -20,7 +20,7 @@ internal sealed class DockerCommands(Node node)
     }
 
     /// <exception cref="RefusedException">The node refused the command.</exception>
-    public async Task<T> SendOrThrow<T>(INodeCommand<T> command)
+    public async Task<T> SendOrThrow<T>(NodeCommand<T> command)
         where T : notnull =>
         (await Send(command)).Match(reply => reply, refused => throw new RefusedException(refused));
 

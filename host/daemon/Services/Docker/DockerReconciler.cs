@@ -133,7 +133,7 @@ internal sealed class DockerReconciler(
             .Select(e => e.Endpoint);
     }
 
-    private async Task SendCommand<T>(INodeCommand<T> command)
+    private async Task SendCommand<T>(NodeCommand<T> command)
         where T : notnull
     {
         if (await commands.Send(command) is { Refused: { } refused })

@@ -135,7 +135,7 @@ internal sealed class EnrolmentService(DaemonContext daemon)
         return await new EnrolmentClient(Node, GetPin(), certificate).Send(host, request, cancel);
     }
 
-    public Task<Result<T>> Ask<T>(INodeCommand<T> command)
+    public Task<Result<T>> Ask<T>(NodeCommand<T> command)
         where T : notnull => daemon.Node.Ask(command, RequestTimeout);
 
     public Task<Result<JoinTokenList>> AskRegistry(IEnrolmentRequest request) => Ask(new EnrolmentCommand(request));
