@@ -1,8 +1,6 @@
 using System.Net;
 using IpvlanActors.Daemon;
 using IpvlanActors.Daemon.Services.Retention;
-using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.Commands;
 using IpvlanActors.Tests.Unit.Runtime;
 using IpvlanActors.Tests.Web.Support;
 using Microsoft.Playwright;

@@ -88,7 +88,10 @@ internal sealed class ClaimEvidence(MergeDraft draft, CatalogueEntry registered,
             report?.Supports(Capability.Merging) == false
             && registered.Contested.FindLongestMatch(claim.Block) is not null
         )
+        {
             return Holds(claim); // The host cannot acknowledge a dispute, only give up the block.
+        }
+
         if (IsRegistryTrusted && registered.CoversEpoch(claim.Host, claim.Epoch))
             return Lists(registered, claim);
 

@@ -21,9 +21,12 @@ internal sealed class CniNetworks(CommandContext context)
     {
         var likely = context.ExpectedNetworks.Find(definition.Name);
         if (!Covers(likely) && !definition.Spec.Subnets.IsEmpty)
+        {
             likely = _sharedNetworks.TryGetValue(definition.Name, out var name)
                 ? context.ExpectedNetworks.Find(name)
                 : null;
+        }
+
         return CniPlanner.Plan(definition, Covers(likely) ? [likely!] : ListNetworks(), Host);
 
         bool Covers(NetworkSpec? network) => network is not null && definition.IsCoveredBy(network);

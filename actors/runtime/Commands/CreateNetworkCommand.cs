@@ -135,10 +135,13 @@ internal sealed class CreateNetworkHandler(CommandContext context)
             return refused;
 
         if (await context.Attach(granted.Value) is not { } reason)
+        {
             return new NetworkReply(id, spec.Name)
             {
                 Warnings = ListNetworkHostsCommand.GetWarnings(id, spec, context.Node),
             };
+        }
+
         return await RemoveNetworkCommand.Remove(id, context) is { } rollbackFailure
             ? new Refused([
                 reason,

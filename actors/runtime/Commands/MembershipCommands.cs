@@ -32,7 +32,10 @@ public sealed record ForgetHostCommand(string Host) : AdminCommand<HostReply>(Co
                 || !IsStopping(host, context.Models)
                 || stopwatch.Elapsed > StopTimeout
             )
+            {
                 return refusal;
+            }
+
             await Task.Delay(StopInterval);
         }
     }

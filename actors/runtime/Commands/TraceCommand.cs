@@ -53,6 +53,7 @@ public sealed record TraceCommand(string From, string To, int? Port = null)
         );
         var sourceEnd = await Query(context.Node, source, sourceAddress, probe, SourceTimeout);
         if (watch is not null && targetEnd.Facts is not null)
+        {
             targetEnd = await Query(
                 context.Node,
                 target!,
@@ -63,6 +64,8 @@ public sealed record TraceCommand(string From, string To, int? Port = null)
                 },
                 TargetTimeout
             );
+        }
+
         return TraceDiagnosis.Diagnose(sourceEnd, targetEnd, Port ?? 0);
     }
 

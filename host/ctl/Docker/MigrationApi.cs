@@ -28,7 +28,9 @@ internal sealed class MigrationApi(string socket, TimeSpan timeout) : DockerApi(
                 await InspectContainer(summary.Id) is { } container
                 && container.NetworkSettings.Find(network) is not null
             )
+            {
                 found.Add(container);
+            }
         }
 
         return [.. found.OrderBy(c => c.Name, StringComparer.Ordinal)];

@@ -281,9 +281,12 @@ public sealed class JournalCommand
     {
         var (id, reason) = JournalReader.Find(GetJournalPath(parsed), parsed.GetRequiredValue(_syntax.Id));
         if (id is null)
+        {
             return Fail(
                 (reason ?? throw new UnreachableException()) + GetPostgresHint(parsed.GetRequiredValue(_syntax.Id))
             );
+        }
+
         action(id);
         return 0;
     }

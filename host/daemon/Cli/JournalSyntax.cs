@@ -1,4 +1,6 @@
+#pragma warning disable IDE0005 // ipvlanctl also compiles this file, and imports the namespace globally.
 using System.CommandLine;
+#pragma warning restore IDE0005
 
 namespace IpvlanActors.Daemon.Cli;
 

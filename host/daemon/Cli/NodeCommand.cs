@@ -15,7 +15,6 @@ using IpvlanActors.Daemon.Services.Cni;
 using IpvlanActors.Daemon.Services.Dns;
 using IpvlanActors.Daemon.Services.Docker;
 using IpvlanActors.Daemon.Services.Enrolment;
-using IpvlanActors.Daemon.Services.Retention;
 using IpvlanActors.Daemon.Services.Slaac;
 using IpvlanActors.Daemon.Telemetry;
 using IpvlanActors.Daemon.Web;

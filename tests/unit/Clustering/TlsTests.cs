@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text;
 using Akka.Actor.Setup;
-using Akka.Configuration;
 using IpvlanActors.Client.Remoting;
 using IpvlanActors.Client.Security;
 using IpvlanActors.Daemon.Config;

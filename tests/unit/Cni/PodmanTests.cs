@@ -2,7 +2,6 @@ extern alias cni;
 using System.Text;
 using System.Text.Json.Nodes;
 using IpvlanActors.Daemon.Health;
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Runtime;
 using Xunit;
 using CniEnvironment = cni::IpvlanActors.Cni.CniEnvironment;

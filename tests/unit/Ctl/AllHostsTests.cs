@@ -1,10 +1,8 @@
 using Akka.Actor;
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Listings;
-using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering.Replication;
 using IpvlanActors.Runtime.State;
 using IpvlanActors.Tests.Unit.Http;

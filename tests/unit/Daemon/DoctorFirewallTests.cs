@@ -1,5 +1,4 @@
 using IpvlanActors.Daemon.Health;
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Runtime;
 using IpvlanActors.Tests.Unit.Routes;
 using Xunit;

@@ -1,6 +1,5 @@
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Health.Probes;
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Runtime;
 using IpvlanActors.Tests.Unit.Routes;

@@ -1,5 +1,4 @@
 using IpvlanActors.Daemon.Health;
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Networks;

@@ -2,7 +2,6 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Health;
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Daemon.Security;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.State;

@@ -1,6 +1,5 @@
 using IpvlanActors.Daemon.Cli;
 using IpvlanActors.Daemon.Health;
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime;
 using Xunit;

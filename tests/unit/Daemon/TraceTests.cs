@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using IpvlanActors.Daemon;
-using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Telemetry;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;

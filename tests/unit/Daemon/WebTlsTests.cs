@@ -5,7 +5,6 @@ using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Telemetry;
 using IpvlanActors.Daemon.Web;
-using IpvlanActors.Runtime;
 using IpvlanActors.Tests.Unit.Clustering;
 using IpvlanActors.Tests.Unit.Http;
 using IpvlanActors.Tests.Unit.Runtime;

@@ -2,7 +2,6 @@ using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Reconciling;
-using IpvlanActors.Runtime;
 using IpvlanActors.Tests.Unit.Runtime;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;

@@ -1,10 +1,8 @@
-using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
 using Akka.Event;
 using IpvlanActors.Daemon.Services;
 using IpvlanActors.Daemon.Services.Dns;
-using IpvlanActors.Runtime;
 using IpvlanActors.Tests.Unit.Runtime;
 using IpvlanActors.Tests.Unit.Support;
 using Microsoft.Extensions.Time.Testing;

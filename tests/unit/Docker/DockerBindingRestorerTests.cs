@@ -4,7 +4,6 @@ using IpvlanActors.Daemon.Services.Docker.Engine;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.State;
 using IpvlanActors.Tests.Unit.Ctl;
 using IpvlanActors.Tests.Unit.Runtime;

@@ -1,7 +1,6 @@
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Listings;
-using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;

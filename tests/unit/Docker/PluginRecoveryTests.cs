@@ -2,7 +2,6 @@ using System.Net.Sockets;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Services.Docker;
 using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Runtime;
 using IpvlanActors.Tests.Unit.Runtime;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;

@@ -3,7 +3,6 @@ using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Services.Docker;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Runtime;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
 

@@ -7,7 +7,6 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Clustering.Protocol.Mapping;
 using IpvlanActors.Tests.Unit.Ctl;

@@ -5,7 +5,6 @@ using System.Text.Json;
 using CsCheck;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Http.Contract;
-using IpvlanActors.Runtime;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;

@@ -1,5 +1,4 @@
 using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Tests.Unit.Runtime;
 using IpvlanActors.Tests.Unit.Support;

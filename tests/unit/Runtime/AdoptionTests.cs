@@ -2,7 +2,6 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Reconciling;
-using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
 using Xunit;
 

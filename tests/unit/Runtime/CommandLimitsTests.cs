@@ -4,7 +4,6 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Networks;
-using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;

@@ -1,5 +1,4 @@
 using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Runtime;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;

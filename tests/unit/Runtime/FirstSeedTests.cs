@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using IpvlanActors.Domain.Clustering;
-using IpvlanActors.Runtime;
 using IpvlanActors.Tests.Unit.Clustering;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;

@@ -1,6 +1,5 @@
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Networks;
-using IpvlanActors.Runtime;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;

@@ -2,7 +2,6 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal;
-using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.State;
 using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Tests.Unit.Watching;

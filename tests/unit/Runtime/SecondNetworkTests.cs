@@ -4,7 +4,6 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Listings;
-using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.Watching;
 using Xunit;

@@ -2,7 +2,6 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Reconciling;
-using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;

@@ -3,7 +3,6 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal.Inspection;
-using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Tests.Unit.Journal;
 using Xunit;

@@ -5,7 +5,6 @@ using IpvlanActors.Client.Security;
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;

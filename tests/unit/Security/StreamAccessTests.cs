@@ -1,7 +1,6 @@
 using System.Net;
 using IpvlanActors.Client.Security;
 using IpvlanActors.Daemon.Security;
-using IpvlanActors.Runtime;
 using IpvlanActors.Tests.Unit.Clustering;
 using IpvlanActors.Tests.Unit.Runtime;
 using IpvlanActors.Tests.Unit.Services;

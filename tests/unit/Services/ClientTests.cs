@@ -5,7 +5,6 @@ using Akka.Configuration;
 using IpvlanActors.Client;
 using IpvlanActors.Client.Messages;
 using IpvlanActors.Daemon.Services.Retention;
-using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Telemetry;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;

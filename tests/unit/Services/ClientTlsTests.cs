@@ -7,7 +7,6 @@ using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Security;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal.Inspection;
-using IpvlanActors.Runtime;
 using IpvlanActors.Tests.Unit.Clustering;
 using IpvlanActors.Tests.Unit.Runtime;
 using IpvlanActors.Tests.Unit.Support;

@@ -1,11 +1,9 @@
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Listings;
 using IpvlanActors.Domain.Networks;
-using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Sqlite;
 using IpvlanActors.Tests.Unit.Runtime;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Watching;

@@ -127,7 +127,10 @@ internal sealed class NetworkActor(NodeContext node, NetworkId network, IHostDir
             RecallRules.FindHolder(claim, PendingState) is not { } holder
             || hosts.Lacks(holder.Host, Capability.AddressRecall)
         )
+        {
             return null;
+        }
+
         var waiting = new WaitingClaim(claim.Stamp.Host);
         _waitingClaims.Add(waiting);
         var refusal = await Transfer(claim, holder, waiting);

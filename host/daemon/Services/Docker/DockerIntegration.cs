@@ -34,11 +34,15 @@ internal sealed class DockerIntegration(DockerSettings settings, string data) : 
     public void Serve(Node node, ServiceRunner services)
     {
         if (Server is null)
+        {
             services.Start(
                 new($"opening {settings.Socket} for Docker", WaitForDocker) { RetryDelay = DetectionInterval }
             );
+        }
         else
+        {
             StartServices(node, services);
+        }
 
         async Task WaitForDocker(CancellationToken stop)
         {

@@ -43,9 +43,11 @@ internal sealed class AuthorityKey(EnrolmentService enrolment)
             return null;
         var cluster = enrolment.Models.Cluster.Current;
         if (!cluster.IsRegistryHere)
+        {
             return enrolment.Registry is { } registry
                 ? await Copy(registry, cancel)
                 : EnrolmentService.RegistryUnreachable;
+        }
 
         foreach (var member in cluster.Members.Where(m => m is { IsSelf: false, Reachable: true, Host: not null }))
         {

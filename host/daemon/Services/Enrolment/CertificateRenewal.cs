@@ -14,7 +14,9 @@ internal sealed class CertificateRenewal(EnrolmentService enrolment)
             enrolment.Daemon.Credentials?.Certificate is { } inUse
             && !HostCertificates.IsRenewalDue(inUse, enrolment.Now)
         )
+        {
             return TaskReport.Healthy;
+        }
 
         var store = enrolment.Store;
         using var certificate = store.LoadCertificate();
@@ -42,7 +44,10 @@ internal sealed class CertificateRenewal(EnrolmentService enrolment)
             (renewed.Refusal ?? enrolment.Update(() => store.Write(store.CertificatePath, renewed.Value))) is
             { } failure
         )
+        {
             return failure;
+        }
+
         if (isLocal)
             enrolment.Daemon.Node.System.EventStream.Publish(new CredentialsRenewed());
         enrolment.Log.Info("renewed this host's certificate");

@@ -72,12 +72,15 @@ internal sealed class EnrolmentServer(EnrolmentService enrolment)
         );
         var response = enrolled.Refused ?? await Issue(key.Value, request.Name, cancel);
         if (response.Refused is null)
+        {
             enrolment.Log.Info(
                 "enrolled host {Name} at {Source} with join token {Token}",
                 request.Name,
                 source,
                 token.Id
             );
+        }
+
         return response;
     }
 

@@ -23,7 +23,10 @@ internal sealed record LeaveCommand(EnrolmentService Enrolment, bool Force) : Ad
             (Force && Enrolment.OtherHosts.Any() ? Enrolment.CheckNotManual() : Enrolment.CheckEnrolled()) is
             { } refusal
         )
+        {
             return refusal;
+        }
+
         if (Enrolment.Settings.Web is { Port: > 0 } web && !IPAddress.IsLoopback(web.Address))
         {
             return new Refusal(

@@ -1,4 +1,3 @@
-using IpvlanActors.Runtime;
 using IpvlanActors.Tests.Unit.Runtime;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
