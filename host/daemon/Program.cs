@@ -8,8 +8,6 @@ using IpvlanActors.Daemon.Machine;
 
 [assembly: SupportedOSPlatform("linux")]
 
-const int UsageExitCode = 2;
-
 PrivateFiles.SetUmask();
 
 // Escape control characters in all output. Keep the raw stderr for the progress display, which needs them.
@@ -74,4 +72,4 @@ var parseResult = root.Parse(args);
 var code = await parseResult.InvokeAsync(new() { ProcessTerminationTimeout = TimeSpan.FromMinutes(10) });
 
 // System.CommandLine returns 1 for usage errors, but ipvland uses 1 for a failed start.
-return parseResult.Action is ParseErrorAction ? UsageExitCode : code;
+return parseResult.Action is ParseErrorAction ? CommandSupport.UsageExitCode : code;

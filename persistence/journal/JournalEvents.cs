@@ -191,14 +191,7 @@ public static class JournalEvents
                 {
                     return read(parser.ParseFrom(bytes));
                 }
-                catch (Exception e)
-                    when (e
-                            is InvalidProtocolBufferException
-                                or InvalidDataException
-                                or FormatException
-                                or ArgumentException
-                                or OverflowException
-                    )
+                catch (Exception e) when (UnreadableEventException.IsDecodingError(e))
                 {
                     throw new UnreadableEventException(manifest, e.Message.TrimEnd('.'), e);
                 }
@@ -222,4 +215,13 @@ public sealed class UnreadableEventException : Exception
         : base($"{location}: {cause.Message}", cause) => Manifest = cause.Manifest;
 
     public string Manifest { get; }
+
+    /// <summary>Matches the exceptions that parsing or mapping invalid bytes can throw.</summary>
+    internal static bool IsDecodingError(Exception e) =>
+        e
+            is InvalidProtocolBufferException
+                or InvalidDataException
+                or FormatException
+                or ArgumentException
+                or OverflowException;
 }

@@ -56,14 +56,7 @@ public sealed class SnapshotSerializer(ExtendedActorSystem system) : SerializerW
         {
             return read();
         }
-        catch (Exception e)
-            when (e
-                    is InvalidProtocolBufferException
-                        or InvalidDataException
-                        or FormatException
-                        or ArgumentException
-                        or OverflowException
-            )
+        catch (Exception e) when (UnreadableEventException.IsDecodingError(e))
         {
             return null;
         }

@@ -11,11 +11,6 @@ namespace IpvlanActors.Sqlite;
 /// </summary>
 public static class SqliteJournalFile
 {
-    /// <summary>
-    /// The number of rows per read transaction. Short transactions keep a slow consumer from blocking WAL reuse.
-    /// </summary>
-    private const int ChunkSize = 1000;
-
     private static readonly TimeSpan BusyTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
@@ -32,43 +27,17 @@ public static class SqliteJournalFile
     /// <summary>Reads all events in order from the given position, including those written during the read.</summary>
     public static IEnumerable<JournalRow> Read(string path, long fromOrdering = 0)
     {
-        using var connection = Open(path);
-        using var command = connection.Prepare(
-            Schema.ReadAfter,
-            ("$after", SqliteType.Integer),
-            ("$max", SqliteType.Integer)
-        );
-        var after = fromOrdering - 1;
-        for (
-            List<JournalRow> chunk;
-            (chunk = ReadConnection.ReadRows(command.Bind(after, ChunkSize))).Count > 0;
-            after = chunk[^1].Ordering
-        )
-        {
-            foreach (var row in chunk)
-                yield return row;
-        }
+        using var connection = new ReadConnection(Open(path));
+        foreach (var row in connection.ReadAll(fromOrdering - 1))
+            yield return row;
     }
 
     /// <summary>Reads all events of one persistence ID in order, starting at a sequence number.</summary>
     public static IEnumerable<JournalRow> ReadStream(string path, string persistenceId, long fromSequenceNr = 0)
     {
-        using var connection = Open(path);
-        using var command = connection.Prepare(
-            Schema.ReadStream,
-            ("$id", SqliteType.Text),
-            ("$from", SqliteType.Integer),
-            ("$max", SqliteType.Integer)
-        );
-        for (
-            List<JournalRow> chunk;
-            (chunk = ReadConnection.ReadRows(command.Bind(persistenceId, fromSequenceNr, ChunkSize))).Count > 0;
-            fromSequenceNr = chunk[^1].SequenceNr + 1
-        )
-        {
-            foreach (var row in chunk)
-                yield return row;
-        }
+        using var connection = new ReadConnection(Open(path));
+        foreach (var row in connection.ReadStream(persistenceId, fromSequenceNr))
+            yield return row;
     }
 
     /// <summary>Returns the highest journal position ever assigned, including deleted events, or 0 if none.</summary>

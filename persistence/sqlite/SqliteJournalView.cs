@@ -8,8 +8,6 @@ namespace IpvlanActors.Sqlite;
 /// </summary>
 public sealed class SqliteJournalView : IDisposable
 {
-    private const int ChunkSize = 1000;
-
     /// <summary>The number of positions that a search scans between checks for cancellation.</summary>
     private const int ScanSize = 20_000;
 
@@ -29,18 +27,8 @@ public sealed class SqliteJournalView : IDisposable
     public IReadOnlyList<string> ListIds(string prefix) => _connection.ListIds(prefix);
 
     /// <summary>Reads all events of one persistence ID in order, starting at a sequence number.</summary>
-    public IEnumerable<JournalRow> ReadEvents(string persistenceId, long fromSequenceNr = 0)
-    {
-        for (
-            List<JournalRow> chunk;
-            (chunk = _connection.ReadStream(persistenceId, fromSequenceNr, ChunkSize)).Count > 0;
-            fromSequenceNr = chunk[^1].SequenceNr + 1
-        )
-        {
-            foreach (var row in chunk)
-                yield return row;
-        }
-    }
+    public IEnumerable<JournalRow> ReadEvents(string persistenceId, long fromSequenceNr = 0) =>
+        _connection.ReadStream(persistenceId, fromSequenceNr);
 
     /// <summary>Returns the highest sequence number, or 0 if the ID has no events.</summary>
     public long LastSequenceNr(string persistenceId) => _connection.HighestSequenceNr(persistenceId);
@@ -52,14 +40,7 @@ public sealed class SqliteJournalView : IDisposable
             : null;
 
     /// <summary>Reads the events of all persistence IDs in write order.</summary>
-    public IEnumerable<JournalRow> ReadAll()
-    {
-        for (var after = 0L; _connection.ReadAfter(after, ChunkSize) is [_, ..] chunk; after = chunk[^1].Ordering)
-        {
-            foreach (var row in chunk)
-                yield return row;
-        }
-    }
+    public IEnumerable<JournalRow> ReadAll() => _connection.ReadAll(after: 0);
 
     /// <summary>Returns the matching rows, newest first.</summary>
     public IEnumerable<JournalRow> FindRows(PayloadSearch search, CancellationToken cancellationToken)

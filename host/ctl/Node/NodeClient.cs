@@ -68,11 +68,7 @@ internal sealed class NodeClient : IDisposable
                 IsWaitingToRetry = false;
             }
         }
-        catch (HttpRequestException error)
-        {
-            return new NodeCallUnreachable(ConnectionErrorFormatter.Format(_socket, error.InnerException));
-        }
-        catch (OperationCanceledException error) when (error.InnerException is TimeoutException)
+        catch (Exception error) when (IsUnreachable(error))
         {
             return new NodeCallUnreachable(ConnectionErrorFormatter.Format(_socket, error.InnerException));
         }
@@ -128,15 +124,14 @@ internal sealed class NodeClient : IDisposable
                 onEvent(items.Current);
             }
         }
-        catch (HttpRequestException error)
-        {
-            return new NodeCallUnreachable(ConnectionErrorFormatter.Format(_socket, error.InnerException));
-        }
-        catch (OperationCanceledException error) when (error.InnerException is TimeoutException)
+        catch (Exception error) when (IsUnreachable(error))
         {
             return new NodeCallUnreachable(ConnectionErrorFormatter.Format(_socket, error.InnerException));
         }
     }
+
+    private static bool IsUnreachable(Exception error) =>
+        error is HttpRequestException or OperationCanceledException { InnerException: TimeoutException };
 
     private static NodeCallError? CheckSize(string path, byte[]? body) =>
         RequestLimits.FindExcess(path, body?.Length ?? 0) is { } excess

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.CommandLine.Help;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
@@ -15,7 +14,6 @@ namespace IpvlanActors.Daemon.Cli;
 public static class CertificatesCommand
 {
     private const int FailureExitCode = 1;
-    private const int UsageExitCode = 2;
     private const int AuthorityDays = 3650;
     private const string AuthorityName = "ca";
     private const UnixFileMode KeyMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
@@ -73,8 +71,6 @@ public static class CertificatesCommand
             renew,
             hosts,
         };
-        root.HelpName = "ipvland certs";
-        root.Options.Remove(root.Options.First(o => o is VersionOption));
         root.SetAction(parsed =>
             CreateCertificates(
                 parsed.GetRequiredValue(folder),
@@ -90,25 +86,9 @@ public static class CertificatesCommand
                 output
             )
         );
-        var parsed = root.Parse(args);
-        if (parsed.Errors.Count > 0 && parsed.Action is not HelpAction)
-        {
-            foreach (var problem in parsed.Errors)
-                error.WriteLine($"ipvland certs: {problem.Message}");
-            error.WriteLine("See 'ipvland certs --help'.");
-            return UsageExitCode;
-        }
-
         try
         {
-            return parsed.Invoke(
-                new()
-                {
-                    Output = output,
-                    Error = error,
-                    EnableDefaultExceptionHandler = false,
-                }
-            );
+            return CommandSupport.Invoke(root, "ipvland certs", args, output, error);
         }
         catch (Exception e)
             when (e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException)

@@ -19,13 +19,7 @@ internal static class DoctorCommand
             HelpName = "FILE",
         };
         var data = new Option<string?>("--data") { Description = "Data directory of the node.", HelpName = "DIR" };
-        var format = new Option<string>("--format")
-        {
-            Description = "Output format: table or json",
-            HelpName = "FORMAT",
-            DefaultValueFactory = _ => "table",
-        };
-        format.AcceptOnlyFromAmong("table", "json");
+        var format = CommandSupport.CreateFormatOption();
         var command = new Command(
             "doctor",
             "Diagnose why ipvland cannot run on this host. If it is running, use 'ipvlanctl doctor'."

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.CommandLine.Help;
 using System.Diagnostics;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Journal;
@@ -12,12 +11,11 @@ using Microsoft.Data.Sqlite;
 namespace IpvlanActors.Daemon.Cli;
 
 /// <summary><c>ipvland journal ...</c>: reads the file itself, so it works with the daemon up or down.</summary>
-public sealed class JournalCommand
+internal sealed class JournalCommand(TextWriter output, TextWriter error, ProgressLine progress)
 {
     public const string FileName = "journal.db";
 
     private const int FailureExitCode = 1;
-    private const int UsageExitCode = 2;
 
     private readonly Option<string?> _data = new("--data")
     {
@@ -26,25 +24,8 @@ public sealed class JournalCommand
         Recursive = true,
     };
 
-    private readonly Option<string> _format = new Option<string>("--format")
-    {
-        Description = "Output format: table or json",
-        HelpName = "FORMAT",
-        DefaultValueFactory = _ => "table",
-        Recursive = true,
-    }.AcceptOnlyFromAmong("table", "json");
-
+    private readonly Option<string> _format = CommandSupport.CreateFormatOption(isRecursive: true);
     private readonly JournalSyntax _syntax = new("ipvland");
-    private readonly ProgressLine _progress;
-    private readonly TextWriter _error;
-    private readonly TextWriter _output;
-
-    private JournalCommand(TextWriter output, TextWriter error, ProgressLine progress)
-    {
-        _output = output;
-        _error = error;
-        _progress = progress;
-    }
 
     /// <param name="args">The arguments after <c>ipvland journal</c>.</param>
     /// <param name="terminal">The terminal for progress output, or null if there is none.</param>
@@ -53,24 +34,8 @@ public sealed class JournalCommand
     {
         using var progress = new ProgressLine(terminal);
         var command = new JournalCommand(output, error, progress);
-        var parsed = command.BuildRoot().Parse(args);
-        if (parsed.Errors.Count > 0 && parsed.Action is not HelpAction)
-        {
-            foreach (var problem in parsed.Errors)
-                error.WriteLine($"ipvland journal: {problem.Message}");
-            error.WriteLine("See 'ipvland journal --help'.");
-            return UsageExitCode;
-        }
-
         return command.RunWithErrorHandling(() =>
-            parsed.Invoke(
-                new()
-                {
-                    Output = output,
-                    Error = error,
-                    EnableDefaultExceptionHandler = false,
-                }
-            )
+            CommandSupport.Invoke(command.BuildRoot(), "ipvland journal", args, output, error)
         );
     }
 
@@ -82,11 +47,7 @@ public sealed class JournalCommand
             If the registry uses PostgreSQL, read registry and network events with 'journal export --config FILE'.
             Example: ipvland journal show endpoint-5f2a --data /var/lib/ipvland
             """
-        )
-        {
-            HelpName = "ipvland journal",
-        };
-        root.Options.Remove(root.Options.First(o => o is VersionOption));
+        );
         root.Add(_data);
         root.Add(_format);
         root.Add(Build(_syntax.List, List));
@@ -168,14 +129,14 @@ public sealed class JournalCommand
 
     private int Verify(ParseResult parsed)
     {
-        var report = JournalCheck.Run(GetJournalPath(parsed), _progress);
+        var report = JournalCheck.Run(GetJournalPath(parsed), progress);
         CreatePrinter(parsed).Print(report);
         return report.IsSound ? 0 : FailureExitCode;
     }
 
     private int Backup(ParseResult parsed)
     {
-        var copy = JournalBackup.Create(GetJournalPath(parsed), parsed.GetRequiredValue(_syntax.Output), _progress);
+        var copy = JournalBackup.Create(GetJournalPath(parsed), parsed.GetRequiredValue(_syntax.Output), progress);
         CreatePrinter(parsed).Print(copy);
         return 0;
     }
@@ -183,7 +144,7 @@ public sealed class JournalCommand
     private int Restore(ParseResult parsed)
     {
         var file = parsed.GetRequiredValue(_syntax.BackupFile);
-        var result = JournalRestore.Run(GetJournalPath(parsed), file, DateTimeOffset.UtcNow, _progress);
+        var result = JournalRestore.Run(GetJournalPath(parsed), file, DateTimeOffset.UtcNow, progress);
         CreatePrinter(parsed).Print(result);
         return 0;
     }
@@ -197,7 +158,7 @@ public sealed class JournalCommand
         try
         {
             using var database = SqliteDatabase.Open(path);
-            var compactor = new JournalCompactor(database) { Progress = _progress };
+            var compactor = new JournalCompactor(database) { Progress = progress };
             return await compactor.Run(
                 period,
                 DateTimeOffset.UtcNow,
@@ -226,8 +187,8 @@ public sealed class JournalCommand
         if (!journal.IsShared && isRegistryOnly && File.Exists(path))
             await EnsureNotInUse(path);
         var report = journal.IsShared
-            ? await JournalTransfer.Export(journal.GetPersistenceConfig(path), file, _progress)
-            : JournalTransfer.Export(path, file, isRegistryOnly, _progress);
+            ? await JournalTransfer.Export(journal.GetPersistenceConfig(path), file, progress)
+            : JournalTransfer.Export(path, file, isRegistryOnly, progress);
         CreatePrinter(parsed).Print(report);
     }
 
@@ -239,7 +200,7 @@ public sealed class JournalCommand
             RejectHostEvents(file);
         else
             await EnsureNotInUse(path);
-        var report = await JournalTransfer.Import(file, journal.GetPersistenceConfig(path), _progress);
+        var report = await JournalTransfer.Import(file, journal.GetPersistenceConfig(path), progress);
         CreatePrinter(parsed).Print(report);
     }
 
@@ -300,8 +261,8 @@ public sealed class JournalCommand
 
     private JournalPrinter CreatePrinter(ParseResult parsed)
     {
-        _progress.Dispose(); // Erase the progress line before printing.
-        return new(_output, parsed.GetRequiredValue(_format) == "json");
+        progress.Dispose(); // Erase the progress line before printing.
+        return new(output, parsed.GetRequiredValue(_format) == "json");
     }
 
     private string GetJournalPath(ParseResult parsed) =>
@@ -338,8 +299,8 @@ public sealed class JournalCommand
 
     private int Fail(string reason)
     {
-        _progress.Dispose();
-        _error.WriteLine($"ipvland journal: {reason}");
+        progress.Dispose();
+        error.WriteLine($"ipvland journal: {reason}");
         return FailureExitCode;
     }
 }

@@ -28,13 +28,7 @@ public static class UninstallCommand
             HelpName = "DIR",
         };
         var dryRun = new Option<bool>("--dry-run") { Description = "Only show what would be removed." };
-        var format = new Option<string>("--format")
-        {
-            Description = "Output format: table or json",
-            HelpName = "FORMAT",
-            DefaultValueFactory = _ => "table",
-        };
-        format.AcceptOnlyFromAmong("table", "json");
+        var format = CommandSupport.CreateFormatOption();
         var command = new Command(
             "uninstall",
             "Remove all kernel objects that ipvland created. Stop ipvland first. The journal is kept."

@@ -1,7 +1,6 @@
-using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Net.Sockets;
-using Tmds.Linux;
+using IpvlanActors.Netlink.Occupancy;
 
 namespace IpvlanActors.Netlink.Dhcp;
 
@@ -12,21 +11,20 @@ namespace IpvlanActors.Netlink.Dhcp;
 /// </summary>
 internal sealed class DhcpChannel : IDhcpChannel
 {
-    private const ushort AllProtocols = 3; // ETH_P_ALL
     private const int MaxFrameLength = 2048;
 
     /// <summary>The classic BPF program for "ip and udp dst port 68".</summary>
     private static readonly sock_filter[] Filter =
     [
-        Instruction(0x28, 12), // load the EtherType
-        Instruction(0x15, Packets.ETH_P_IP, skipIfFalse: 6),
-        Instruction(0x30, 23), // load the IP protocol
-        Instruction(0x15, 17, skipIfFalse: 4),
-        Instruction(0xB1, 14), // load the IP header length as the index
-        Instruction(0x48, 16), // load the destination port
-        Instruction(0x15, 68, skipIfFalse: 1),
-        Instruction(0x06, MaxFrameLength), // accept
-        Instruction(0x06, 0), // drop
+        Bpf.LoadHalfWord(12), // the EtherType
+        Bpf.SkipUnless(Packets.ETH_P_IP, 6),
+        Bpf.LoadByte(23), // the IP protocol
+        Bpf.SkipUnless(17, 4),
+        Bpf.LoadHeaderLength(14),
+        Bpf.LoadIndexedHalfWord(16), // the destination port
+        Bpf.SkipUnless(68, 1),
+        Bpf.Return(MaxFrameLength),
+        Bpf.Return(0),
     ];
 
     private readonly byte[] _buffer = new byte[MaxFrameLength];
@@ -77,48 +75,6 @@ internal sealed class DhcpChannel : IDhcpChannel
     /// <summary>Closes the socket without making the caller wait for an RCU grace period.</summary>
     public void Dispose() => _ = Task.Run(_socket.Dispose);
 
-    private static unsafe Socket OpenSocket(int link)
-    {
-        var fd = LibC.socket(Packets.AF_PACKET, LibC.SOCK_RAW | LibC.SOCK_CLOEXEC, 0);
-        if (fd < 0)
-            throw NetlinkException.FromErrno("socket(AF_PACKET)");
-        var handle = new SafeSocketHandle(fd, ownsHandle: true);
-        try
-        {
-            fixed (sock_filter* instructions = Filter)
-            {
-                var program = new sock_fprog { len = (ushort)Filter.Length, filter = instructions };
-                if (
-                    LibC.setsockopt(fd, LibC.SOL_SOCKET, Packets.SO_ATTACH_FILTER, &program, (uint)sizeof(sock_fprog))
-                    != 0
-                )
-                {
-                    throw NetlinkException.FromErrno("setsockopt(SO_ATTACH_FILTER)");
-                }
-            }
-
-            var address = new sockaddr_ll
-            {
-                sll_family = Packets.AF_PACKET,
-                sll_protocol = BinaryPrimitives.ReverseEndianness(AllProtocols),
-                sll_ifindex = link,
-            };
-            return LibC.bind(fd, (sockaddr*)&address, (uint)sizeof(sockaddr_ll)) == 0
-                ? new(handle) { Blocking = false }
-                : throw NetlinkException.FromErrno("bind(AF_PACKET)");
-        }
-        catch
-        {
-            handle.Dispose();
-            throw;
-        }
-    }
-
-    private static sock_filter Instruction(ushort code, uint operand, byte skipIfFalse = 0) =>
-        new()
-        {
-            code = code,
-            jf = skipIfFalse,
-            k = operand,
-        };
+    private static Socket OpenSocket(int link) =>
+        PacketSocket.OpenFiltered(link, TrafficControl.ETH_P_ALL, Filter).Detach();
 }

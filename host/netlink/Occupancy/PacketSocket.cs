@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Net.Sockets;
 using Microsoft.Win32.SafeHandles;
 using Tmds.Linux;
 using static Tmds.Linux.LibC;
@@ -8,11 +9,6 @@ namespace IpvlanActors.Netlink.Occupancy;
 /// <summary>Sends and receives whole frames of one protocol on one link (packet(7)).</summary>
 internal sealed class PacketSocket : SafeHandleZeroOrMinusOneIsInvalid
 {
-    // linux/bpf_common.h: load a byte at an offset; compare with a number; return
-    private const ushort LoadByte = 0x30;
-    private const ushort JumpIfEqual = 0x15;
-    private const ushort Return = 0x06;
-
     // SOL_PACKET and PACKET_ADD_MEMBERSHIP
     private const int PacketLevel = 263;
     private const int AddMembership = 1;
@@ -20,21 +16,37 @@ internal sealed class PacketSocket : SafeHandleZeroOrMinusOneIsInvalid
     private PacketSocket(int fd)
         : base(ownsHandle: true) => SetHandle(fd);
 
+    /// <param name="match">The byte that a frame must have, or null for the protocol's default filter.</param>
+    public static PacketSocket Open(int link, ushort etherType, (uint Offset, uint Value)? match = null) =>
+        OpenFiltered(
+            link,
+            etherType,
+            (match ?? ProbeFrames.GetFilter(etherType)) is var (offset, value)
+                ? [Bpf.LoadByte(offset), Bpf.SkipUnless(value, 1), Bpf.Return(ushort.MaxValue), Bpf.Return(0)]
+                : []
+        );
+
     /// <summary>
     /// Opens a socket in the calling thread's namespace. It receives nothing until bound, so no frame bypasses the
     /// filter.
     /// </summary>
-    /// <param name="match">The byte that a frame must have, or null for the protocol's default filter.</param>
-    public static unsafe PacketSocket Open(int link, ushort etherType, (uint Offset, uint Value)? match = null)
+    /// <param name="link">The index of the link, or 0 for all links.</param>
+    /// <param name="hasLinkHeader">False if packets, and the filter's offsets, begin at the IP header.</param>
+    public static unsafe PacketSocket OpenFiltered(
+        int link,
+        ushort etherType,
+        ReadOnlySpan<sock_filter> filter,
+        bool hasLinkHeader = true
+    )
     {
-        var fd = socket(Packets.AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);
+        var fd = socket(Packets.AF_PACKET, (hasLinkHeader ? SOCK_RAW : SOCK_DGRAM) | SOCK_CLOEXEC, 0);
         if (fd < 0)
             throw NetlinkException.FromErrno("socket(AF_PACKET)");
         var opened = new PacketSocket(fd);
         try
         {
-            if ((match ?? ProbeFrames.GetFilter(etherType)) is { } filter)
-                opened.AttachFilter(filter.Offset, filter.Value);
+            if (!filter.IsEmpty)
+                opened.AttachFilter(filter);
             if (etherType == Packets.ETH_P_IPV6)
                 opened.JoinAllNodes(link);
             var address = new sockaddr_ll
@@ -83,16 +95,29 @@ internal sealed class PacketSocket : SafeHandleZeroOrMinusOneIsInvalid
     }
 
     /// <returns>The frame length, or 0 if no frame is waiting.</returns>
-    public unsafe int Receive(Span<byte> buffer)
+    public int Receive(Span<byte> buffer) => Receive(buffer, out _);
+
+    /// <inheritdoc cref="Receive(Span{byte})"/>
+    public unsafe int Receive(Span<byte> buffer, out bool isOutgoing)
     {
+        sockaddr_ll from = default;
+        socklen_t fromLength = (uint)sizeof(sockaddr_ll);
         fixed (byte* bytes = buffer)
         {
-            var length = (long)recv((int)handle, bytes, buffer.Length, MSG_DONTWAIT);
+            var length = (long)recvfrom((int)handle, bytes, buffer.Length, MSG_DONTWAIT, (sockaddr*)&from, &fromLength);
+            isOutgoing = from.sll_pkttype == Packets.PACKET_OUTGOING;
             if (length >= 0)
                 return (int)length;
         }
 
         return errno is Errno.EAGAIN or Errno.EINTR ? 0 : throw NetlinkException.FromErrno("recv(AF_PACKET)");
+    }
+
+    /// <summary>Hands the descriptor over to a socket that can receive asynchronously.</summary>
+    public Socket Detach()
+    {
+        SetHandleAsInvalid();
+        return new(new SafeSocketHandle(handle, ownsHandle: true)) { Blocking = false };
     }
 
     /// <summary>Closes the socket without making the caller wait for an RCU grace period.</summary>
@@ -119,23 +144,13 @@ internal sealed class PacketSocket : SafeHandleZeroOrMinusOneIsInvalid
         }
     }
 
-    private unsafe void AttachFilter(uint offset, uint value)
+    private unsafe void AttachFilter(ReadOnlySpan<sock_filter> filter)
     {
-        var program = stackalloc sock_filter[]
+        fixed (sock_filter* instructions = filter)
         {
-            new() { code = LoadByte, k = offset },
-            new()
-            {
-                code = JumpIfEqual,
-                jt = 0,
-                jf = 1,
-                k = value,
-            },
-            new() { code = Return, k = ushort.MaxValue },
-            new() { code = Return, k = 0 },
-        };
-        var attached = new sock_fprog { len = 4, filter = program };
-        if (setsockopt((int)handle, SOL_SOCKET, Packets.SO_ATTACH_FILTER, &attached, (uint)sizeof(sock_fprog)) != 0)
-            throw NetlinkException.FromErrno("setsockopt(SO_ATTACH_FILTER)");
+            var program = new sock_fprog { len = (ushort)filter.Length, filter = instructions };
+            if (setsockopt((int)handle, SOL_SOCKET, Packets.SO_ATTACH_FILTER, &program, (uint)sizeof(sock_fprog)) != 0)
+                throw NetlinkException.FromErrno("setsockopt(SO_ATTACH_FILTER)");
+        }
     }
 }

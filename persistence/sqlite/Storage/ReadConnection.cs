@@ -6,6 +6,11 @@ namespace IpvlanActors.Sqlite.Storage;
 /// <summary>A read-only connection and its prepared statements. Used by one reader thread only.</summary>
 internal sealed class ReadConnection(SqliteConnection connection) : IDisposable
 {
+    /// <summary>
+    /// The number of rows per read transaction. Short transactions keep a slow consumer from blocking WAL reuse.
+    /// </summary>
+    private const int ChunkSize = 1000;
+
     private SqliteCommand? _highest;
     private SqliteCommand? _replay;
     private SqliteCommand? _loadSnapshot;
@@ -59,6 +64,26 @@ internal sealed class ReadConnection(SqliteConnection connection) : IDisposable
             ("$max", SqliteType.Integer)
         );
         return ReadRows(_readAfter.Bind(ordering, max));
+    }
+
+    /// <summary>Reads all events after a position, in chunks.</summary>
+    public IEnumerable<JournalRow> ReadAll(long after)
+    {
+        for (; ReadAfter(after, ChunkSize) is [_, ..] chunk; after = chunk[^1].Ordering)
+        {
+            foreach (var row in chunk)
+                yield return row;
+        }
+    }
+
+    /// <summary>Reads the events of one persistence ID from a sequence number, in chunks.</summary>
+    public IEnumerable<JournalRow> ReadStream(string persistenceId, long from)
+    {
+        for (; ReadStream(persistenceId, from, ChunkSize) is [_, ..] chunk; from = chunk[^1].SequenceNr + 1)
+        {
+            foreach (var row in chunk)
+                yield return row;
+        }
     }
 
     public List<JournalRow> ReadStream(string persistenceId, long fromSequenceNr, int max)
