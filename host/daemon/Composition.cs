@@ -67,6 +67,7 @@ public static class Composition
         {
             FenceRule = (state, cluster, registration) =>
                 parts.Fence(state, cluster, registration) ?? EnrolmentMonitor.GetFence(current()),
+            Reported = { Log = system.Log },
         };
         var context = new NodeContext(
             host,

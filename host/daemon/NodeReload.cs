@@ -57,7 +57,10 @@ internal sealed class NodeReload(
 
     /// <summary>Raises a health condition for each mistake in the configuration that is in use.</summary>
     public void ReportMistakes() =>
-        daemon.Report(HealthCodes.Config, [.. daemon.Settings.Mistakes.Select(m => m.ToCondition())]);
+        daemon.Node.Context.ReadModels.Reported.Set(
+            HealthCodes.Config,
+            [.. daemon.Settings.Mistakes.Select(m => m.ToCondition())]
+        );
 
     /// <summary>Changes the enrolment files and applies them, without rereading the configuration file.</summary>
     public void UpdateEnrolment(Action change)

@@ -171,8 +171,6 @@ internal sealed class HostAccess(HostNetworkActor network, NodeContext node, Net
             $"{HealthCodes.HostAccessFailed} {network.Id}",
             refusal.Length == 0 ? [] : [HealthCondition.Error(HealthCodes.HostAccessFailed, text, Advice)]
         );
-        if (refusal.Length > 0)
-            network.Log.Warning("failed to configure host_access, so {Problem}", text);
     }
 
     /// <summary>

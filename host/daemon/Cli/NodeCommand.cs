@@ -93,7 +93,6 @@ public static class NodeCommand
         DaemonContext? daemon = null;
         var node = await Composition.Start(settings, () => daemon);
         daemon = new DaemonContext(node, settings, started, DateTimeOffset.UtcNow);
-        node.Context.ReadModels.Reported.Log = node.System.Log;
         daemon.Reload = new(daemon, config, configFile, data, socket);
         daemon.Reload.ReportMistakes();
 
@@ -119,7 +118,7 @@ public static class NodeCommand
         new HealthMonitor(daemon, Doctor.ProbeKernel).Start(services);
         if (settings.JournalKeep is { } keep)
             services.Start(daemon.Retention.CreateService(keep));
-        services.Start(new("enrolment", new EnrolmentMonitor(daemon.Enrolment).Run));
+        new EnrolmentMonitor(daemon.Enrolment).Start(services);
 
         var isStopping = await WaitForShutdown(daemon.Enrolment.WhenLeft, cancellationToken);
         if (isStopping)

@@ -13,10 +13,18 @@ namespace IpvlanActors.Daemon.Http;
 /// <param name="readyAt">When the APIs opened.</param>
 internal sealed class DaemonContext(Node node, DaemonSettings settings, long startedTicks, DateTimeOffset readyAt)
 {
+    private readonly Latest<DaemonSettings> _settings = new(settings);
+
     public Node Node => node;
 
     /// <summary>The current settings, including reloaded values.</summary>
-    public DaemonSettings Settings { get; set; } = settings;
+    public DaemonSettings Settings
+    {
+        get => _settings.Current;
+        set => _settings.Current = value;
+    }
+
+    public Task NextSettingsChange => _settings.NextChange;
 
     /// <summary>The host's TLS credentials, or null if TLS is off or the files were unreadable at startup.</summary>
     public HostCredentials? Credentials { get; set; } = HostCredentials.TryLoad(settings.Tls);
@@ -34,8 +42,4 @@ internal sealed class DaemonContext(Node node, DaemonSettings settings, long sta
     public DateTimeOffset ReadyAt => readyAt;
 
     public double ReadySeconds { get; } = Stopwatch.GetElapsedTime(startedTicks).TotalSeconds;
-
-    /// <inheritdoc cref="ReportedConditions.Set"/>
-    public void Report(string source, ImmutableArray<HealthCondition> conditions) =>
-        node.Context.ReadModels.Reported.Set(source, conditions);
 }

@@ -42,7 +42,7 @@ internal static class WebServer
                     + "metrics are unavailable",
                 "Free the port or choose another, and restart ipvland."
             );
-            daemon.Report(nameof(WebServer), [failed]);
+            daemon.Node.Context.ReadModels.Reported.Set(nameof(WebServer), [failed]);
             return null;
         }
     }

@@ -6,12 +6,8 @@ namespace IpvlanActors.Daemon.Services.Enrolment;
 /// <summary>Runs the background work of enrolment, and reports its failures as health conditions.</summary>
 internal sealed class EnrolmentMonitor(EnrolmentService enrolment)
 {
-    private const int MaxBackoffTicks = 32;
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
-
-    private readonly Dictionary<string, (long RetryAt, int Backoff)> _failures = [];
-    private long _tick;
-    private DaemonSettings? _settingsAtFailure;
+    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(64);
 
     /// <summary>The cluster state at the last offer to hold the CA key. A change may have removed a holder.</summary>
     private (string? Registry, long Removals, int Revocations) _offered;
@@ -26,55 +22,39 @@ internal sealed class EnrolmentMonitor(EnrolmentService enrolment)
             )
             : null;
 
-    public async Task Run(CancellationToken stopping)
+    public void Start(ServiceRunner services)
     {
         var renewal = new CertificateRenewal(enrolment);
-        for (; !stopping.IsCancellationRequested; _tick++)
-        {
-            await RunTask(HealthCodes.AddressMissing, "update the cluster address", FollowAddress, stopping);
-            await RunTask(HealthCodes.CaKey, "copy the CA key", CopyKey, stopping);
-            await RunTask(HealthCodes.CertificateRenewal, "renew the certificate", renewal.Check, stopping);
-            await RunTask(HealthCodes.JoinFailed, "join the cluster", JoinFromFile, stopping);
-            await Task.Delay(Interval, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
+        services.Start(CreateService(HealthCodes.AddressMissing, "update the cluster address", FollowAddress));
+        services.Start(CreateService(HealthCodes.CaKey, "copy the CA key", CopyKey));
+        services.Start(CreateService(HealthCodes.CertificateRenewal, "renew the certificate", renewal.Check));
+        services.Start(CreateService(HealthCodes.JoinFailed, "join the cluster", JoinFromFile));
     }
 
-    /// <summary>Runs a task, with exponential backoff after failures until the settings change.</summary>
-    private async Task RunTask(
+    /// <summary>Repeats a task, with exponential backoff after failures until the settings change.</summary>
+    private DaemonService CreateService(
         string code,
         string action,
-        Func<CancellationToken, Task<Result<TaskReport>>> task,
-        CancellationToken stopping
+        Func<CancellationToken, Task<Result<TaskReport>>> task
     )
     {
-        var (retryAt, backoff) = _failures.GetValueOrDefault(code, (0, 1));
-        if (_tick < retryAt && ReferenceEquals(_settingsAtFailure, enrolment.Settings))
-            return;
-        string cause;
-        try
+        return new(code, Run)
         {
-            var result = await enrolment.RunExclusive(task, stopping).WaitAsync(stopping);
-            if (result.Refused is null)
-            {
-                _failures.Remove(code);
-                if (result.Value.Condition is not null || !enrolment.Models.Reported.Get(code).IsEmpty)
-                    enrolment.Daemon.Report(code, result.Value.Condition is { } condition ? [condition] : []);
-                return;
-            }
+            Interval = Interval,
+            RetryDelay = Interval,
+            MaxRetryDelay = MaxRetryDelay,
+            RetryTrigger = () => enrolment.Daemon.NextSettingsChange,
+            ToleratedFailures = 1, // A single failure is normal while the registry moves.
+            DescribeFailure = e => HealthCondition.Warning(code, $"failed to {action}: {e.Message}"),
+        };
 
-            cause = string.Join(' ', result.Refused.Reasons.Select(r => r.Text));
-        }
-        catch (Exception e)
+        async Task Run(CancellationToken stop)
         {
-            cause = e.Message;
+            var result = await enrolment.RunExclusive(task, stop).WaitAsync(stop);
+            if (result.Refused is { } refused)
+                throw new InvalidOperationException(string.Join(' ', refused.Reasons.Select(r => r.Text)));
+            enrolment.Models.Reported.Set(code, result.Value.Condition is { } condition ? [condition] : []);
         }
-
-        _settingsAtFailure = enrolment.Settings;
-        _failures[code] = (_tick + backoff + Random.Shared.Next(backoff), Math.Min(2 * backoff, MaxBackoffTicks));
-
-        // A single failure is normal while the registry moves.
-        if (backoff > 1 && !stopping.IsCancellationRequested)
-            enrolment.Daemon.Report(code, [HealthCondition.Warning(code, $"failed to {action}: {cause}")]);
     }
 
     private async Task<Result<TaskReport>> FollowAddress(CancellationToken _)
