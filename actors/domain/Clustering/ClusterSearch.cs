@@ -4,7 +4,7 @@ namespace IpvlanActors.Domain.Clustering;
 /// <param name="Own">This host's own membership status.</param>
 /// <param name="Peers">Possible peer addresses. Empty for a standalone host.</param>
 /// <param name="MayForm">This host may form the cluster: it was a member before, or is configured to create it.</param>
-public sealed record SearchFacts(MembershipReport Own, ImmutableArray<string> Peers, bool MayForm)
+public sealed record SearchInput(MembershipReport Own, ImmutableArray<string> Peers, bool MayForm)
 {
     /// <summary>
     /// The host whose vote breaks a tie when exactly half of the hosts vote, or <c>default</c> if there is none. It is
@@ -99,12 +99,12 @@ public sealed record ClusterSearch(TimeSpan StartedAt)
     /// Votes for the most up-to-date host, unless an earlier vote is still binding. Call before sending this host's
     /// status.
     /// </summary>
-    public ClusterSearch CastVote(SearchFacts facts, TimeSpan now)
+    public ClusterSearch CastVote(SearchInput input, TimeSpan now)
     {
         var hasActiveVote = VotedFor != default && now < VoteExpiresAt;
         if (now - StartedAt < VoteWindow)
             return this;
-        var choice = FindCandidate(facts.MayForm ? facts.Own : null, now).Report?.Host ?? default;
+        var choice = FindCandidate(input.MayForm ? input.Own : null, now).Report?.Host ?? default;
         return hasActiveVote && VotedFor != choice
             ? this
             : this with
@@ -145,8 +145,8 @@ public sealed record ClusterSearch(TimeSpan StartedAt)
         [.. Reports.Values.Where(a => IsFresh(a, now) && a.Report.Cluster == cluster).Select(a => a.Report)];
 
     /// <summary>Returns whether a peer that does not reply is known to be stopped, unreachable or hung.</summary>
-    public bool IsDown(string address, SearchFacts facts, TimeSpan now) =>
-        facts.AcceptingSince.TryGetValue(address, out var since)
+    public bool IsDown(string address, SearchInput input, TimeSpan now) =>
+        input.AcceptingSince.TryGetValue(address, out var since)
         && (since is null || (now - since >= HungTimeout && now - GetLastReportTime(address) >= HungTimeout));
 
     /// <summary>Returns a member that has reported recently, or null.</summary>
@@ -163,36 +163,36 @@ public sealed record ClusterSearch(TimeSpan StartedAt)
 
     public HostId GetVote(TimeSpan now) => now < VoteExpiresAt ? VotedFor : default;
 
-    public SearchStep Next(SearchFacts facts, TimeSpan now)
+    public SearchStep Next(SearchInput input, TimeSpan now)
     {
-        if (facts.Peers.IsEmpty)
+        if (input.Peers.IsEmpty)
             return SearchStep.Form;
         var fresh = Reports.Where(a => IsFresh(a.Value, now)).ToList();
-        var silent = facts.Peers.Where(o => !HasReplied(o, now)).ToList();
+        var silent = input.Peers.Where(o => !HasReplied(o, now)).ToList();
         var allReplied = silent.Count == 0;
-        if (FindBestMember(facts.Own, fresh) is { } member)
+        if (FindBestMember(input.Own, fresh) is { } member)
         {
             return allReplied || now - StartedAt >= ReplyCollectionDelay
                 ? new(member, ShouldForm: false)
                 : SearchStep.KeepSearching;
         }
 
-        var areDown = now - StartedAt >= ResponseTimeout && silent.TrueForAll(s => IsDown(s, facts, now));
-        if (facts is { IgnoresQuorum: true, IsNew: false } && areDown)
+        var areDown = now - StartedAt >= ResponseTimeout && silent.TrueForAll(s => IsDown(s, input, now));
+        if (input is { IgnoresQuorum: true, IsNew: false } && areDown)
             return SearchStep.Form;
-        if (!facts.MayForm || VotedFor != facts.Own.Host || now >= VoteExpiresAt)
+        if (!input.MayForm || VotedFor != input.Own.Host || now >= VoteExpiresAt)
             return SearchStep.KeepSearching;
-        var mayClusterExist = FindMember(now) is not null || !silent.TrueForAll(facts.RefusingPeers.Contains);
-        if (facts.IsNew && mayClusterExist && now - StartedAt < FoundingDelay)
+        var mayClusterExist = FindMember(now) is not null || !silent.TrueForAll(input.RefusingPeers.Contains);
+        if (input.IsNew && mayClusterExist && now - StartedAt < FoundingDelay)
             return SearchStep.KeepSearching;
 
         var voters = fresh
-            .Where(f => f.Value.Report.Vote == facts.Own.Host && f.Value.RequestedAt > now - VoteWindow)
+            .Where(f => f.Value.Report.Vote == input.Own.Host && f.Value.RequestedAt > now - VoteWindow)
             .Select(f => f.Value.Report.Host)
-            .Append(facts.Own.Host)
+            .Append(input.Own.Host)
             .ToHashSet();
-        var (votes, hosts) = (facts.Own.KnownHosts.Count(voters.Contains), facts.Own.KnownHosts.Length);
-        var winsTie = areDown && 2 * votes == hosts && voters.Contains(facts.TieBreaker);
+        var (votes, hosts) = (input.Own.KnownHosts.Count(voters.Contains), input.Own.KnownHosts.Length);
+        var winsTie = areDown && 2 * votes == hosts && voters.Contains(input.TieBreaker);
         return (allReplied || areDown) && (2 * votes > hosts || winsTie) ? SearchStep.Form : SearchStep.KeepSearching;
     }
 

@@ -24,34 +24,34 @@ public static class SearchContacts
     /// Returns the addresses from which known hosts have recently contacted this host, if it has not recorded them.
     /// Only the reply to a query carries a valid vote.
     /// </summary>
-    public static IEnumerable<string> GetMovedHosts(ClusterSearch search, SearchFacts facts, TimeSpan now) =>
+    public static IEnumerable<string> GetMovedHosts(ClusterSearch search, SearchInput input, TimeSpan now) =>
         search
             .Reports.Where(r =>
                 search.HasReplied(r.Key, now)
-                && r.Value.Report.Host != facts.Own.Host
-                && facts.Own.KnownHosts.Contains(r.Value.Report.Host)
+                && r.Value.Report.Host != input.Own.Host
+                && input.Own.KnownHosts.Contains(r.Value.Report.Host)
             )
             .Select(r => r.Key)
-            .Except(facts.Peers);
+            .Except(input.Peers);
 
     /// <summary>Returns the seeds, meeting points and voters to query in a large cluster.</summary>
-    /// <param name="facts">Lists all peers, in the same order on every host.</param>
+    /// <param name="input">Lists all peers, in the same order on every host.</param>
     public static IEnumerable<string> Select(
         ClusterSearch search,
-        SearchFacts facts,
+        SearchInput input,
         IEnumerable<string> seeds,
         TimeSpan now
     )
     {
-        var contacts = seeds.Take(MaxSeeds).Where(facts.Peers.Contains).ToList();
+        var contacts = seeds.Take(MaxSeeds).Where(input.Peers.Contains).ToList();
         if (contacts.Count > 0 && now - search.StartedAt < SeedsOnlyTime)
             return contacts;
 
         var live = 0;
-        foreach (var peer in facts.Peers.TakeWhile(_ => live < MeetingPoints))
+        foreach (var peer in input.Peers.TakeWhile(_ => live < MeetingPoints))
         {
             contacts.Add(peer);
-            if (search.HasReplied(peer, now) || !search.IsDown(peer, facts, now))
+            if (search.HasReplied(peer, now) || !search.IsDown(peer, input, now))
                 live++;
         }
 
@@ -59,7 +59,7 @@ public static class SearchContacts
             search
                 .Reports.Where(r =>
                     search.HasReplied(r.Key, now)
-                    && (r.Value.Report.Vote == facts.Own.Host || r.Value.Report.Host == search.VotedFor)
+                    && (r.Value.Report.Vote == input.Own.Host || r.Value.Report.Host == search.VotedFor)
                 )
                 .Select(r => r.Key)
         );

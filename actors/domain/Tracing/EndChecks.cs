@@ -5,11 +5,11 @@ namespace IpvlanActors.Domain.Tracing;
 /// <summary>Evaluates a container's link, and names the firewalls that its packets pass.</summary>
 internal static class EndChecks
 {
-    public static Verdict CheckLink(TraceEnd end, EndFacts facts)
+    public static Verdict CheckLink(TraceEnd end, EndState state)
     {
-        var (parent, place) = (facts.ParentName, facts.IsParentInContainer ? $"in {end.Name}" : $"on {end.Host}");
-        var runOnParent = facts.IsParentInContainer ? $"{Enter(facts)} " : "";
-        return facts switch
+        var (parent, place) = (state.ParentName, state.IsParentInContainer ? $"in {end.Name}" : $"on {end.Host}");
+        var runOnParent = state.IsParentInContainer ? $"{Enter(state)} " : "";
+        return state switch
         {
             { Netns: "" } => Verdict.Broken(
                 $"{end.Name} is not connected to network {end.Network}",
@@ -24,12 +24,12 @@ internal static class EndChecks
                 $"Run '{runOnParent}ip link set {parent} up' on {end.Host}."
             ),
             { Link: null } => Verdict.Broken(
-                $"{end.Name} has no link to network {end.Network} in {facts.Netns}",
+                $"{end.Name} has no link to network {end.Network} in {state.Netns}",
                 "Restart the container, or connect it to the network again."
             ),
             { Link: { IsUp: false } link } => Verdict.Broken(
                 $"{link.Name} is down in {end.Name}",
-                $"Restart the container, or run '{Enter(facts)} ip link set {link.Name} up' on {end.Host} and restore "
+                $"Restart the container, or run '{Enter(state)} ip link set {link.Name} up' on {end.Host} and restore "
                     + "its routes."
             ),
             { Link: { } link, HasAddress: false } => Verdict.Broken(
@@ -41,40 +41,40 @@ internal static class EndChecks
                 $"Check the cable and the switch port of {end.Host}."
             ),
             { Link: { } link } => Verdict.Ok(
-                $"{link.Name} in {end.Name} is up with {end.Address} (ipvlan {facts.Mode} on {parent} {place})"
+                $"{link.Name} in {end.Name} is up with {end.Address} (ipvlan {state.Mode} on {parent} {place})"
             ),
         };
     }
 
     /// <summary>Returns the command prefix that runs a program in the container's network namespace.</summary>
-    public static string Enter(EndFacts facts) => $"nsenter --net={facts.Netns}";
+    public static string Enter(EndState state) => $"nsenter --net={state.Netns}";
 
     /// <summary>
     /// Lists the filters between the wire and the container. The host's IP hooks see incoming packets only in L3S
     /// mode, where they replace the container's own.
     /// </summary>
-    public static string DescribeInboundFilters(TraceEnd end, EndFacts facts) =>
-        facts.NatUplink is { } uplink
-            ? $"{end.Host} must forward them from {uplink}, because the parent is {facts.ParentName}. Run 'ipvlanctl "
+    public static string DescribeInboundFilters(TraceEnd end, EndState state) =>
+        state.NatUplink is { } uplink
+            ? $"{end.Host} must forward them from {uplink}, because the parent is {state.ParentName}. Run 'ipvlanctl "
                 + "doctor' there to check IP forwarding and the firewall's forward chain."
-        : facts.Mode == IpvlanMode.L3S
+        : state.Mode == IpvlanMode.L3S
             ? $"On {end.Host}, check the host's prerouting and input rules ('nft list ruleset', 'iptables-save'), "
-                + $"which apply to containers in L3S mode, and 'tc filter show dev {facts.ParentName} ingress'."
-        : $"On {end.Host}, check 'tc filter show dev {facts.ParentName} ingress', the netdev tables in 'nft list "
-            + $"ruleset', and the container's own rules ('{Enter(facts)} nft list ruleset').";
+                + $"which apply to containers in L3S mode, and 'tc filter show dev {state.ParentName} ingress'."
+        : $"On {end.Host}, check 'tc filter show dev {state.ParentName} ingress', the netdev tables in 'nft list "
+            + $"ruleset', and the container's own rules ('{Enter(state)} nft list ruleset').";
 
     /// <summary>Lists the filters between the container and the wire.</summary>
-    public static string DescribeOutboundFilters(TraceEnd end, EndFacts facts)
+    public static string DescribeOutboundFilters(TraceEnd end, EndState state)
     {
-        var hostRules = facts.IsRoutedByHost
+        var hostRules = state.IsRoutedByHost
             ? "the host's output and postrouting rules ('nft list ruleset', 'iptables-save')"
             : "the netdev tables in 'nft list ruleset'";
-        return $"On {end.Host}, check {hostRules}, 'tc filter show dev {facts.ParentName} egress', and the "
-            + $"container's own rules ('{Enter(facts)} nft list ruleset').";
+        return $"On {end.Host}, check {hostRules}, 'tc filter show dev {state.ParentName} egress', and the "
+            + $"container's own rules ('{Enter(state)} nft list ruleset').";
     }
 
     /// <summary>Names the filters between two containers on one parent, whose packets bypass the host.</summary>
-    public static string DescribeContainerFilters(TraceEnd end, EndFacts facts) =>
-        $"On {end.Host}, check the rules in both containers, starting with '{Enter(facts)} nft list ruleset' and "
-        + $"'{Enter(facts)} tc filter show dev {facts.Link?.Name} ingress'.";
+    public static string DescribeContainerFilters(TraceEnd end, EndState state) =>
+        $"On {end.Host}, check the rules in both containers, starting with '{Enter(state)} nft list ruleset' and "
+        + $"'{Enter(state)} tc filter show dev {state.Link?.Name} ingress'.";
 }

@@ -2,18 +2,18 @@ using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Domain.Tracing;
 
-/// <summary>Collects the kernel's facts for a trace. Thread-safe. Every method blocks, for a bounded time.</summary>
+/// <summary>Collects the kernel's state for a trace. Thread-safe. Every method blocks, for a bounded time.</summary>
 public interface IPathInspector
 {
     /// <summary>Reads the container's link, its parent, and the routes and neighbours towards the peer.</summary>
-    /// <param name="known">The facts from the journal, to which the kernel's are added.</param>
-    EndFacts Inspect(InspectedEndpoint endpoint, EndFacts known);
+    /// <param name="known">The state from the journal, to which the kernel's is added.</param>
+    EndState Inspect(InspectedEndpoint endpoint, EndState known);
 
     /// <summary>Returns the container's echo counters, or null if its link is missing.</summary>
     EchoCounters? ReadCounters(InspectedEndpoint endpoint);
 
     /// <summary>Probes the peer from the container's namespace. Returns null if its link is missing.</summary>
-    ProbeFacts? Probe(InspectedEndpoint endpoint, ProbePlan plan);
+    ProbeResult? Probe(InspectedEndpoint endpoint, ProbePlan plan);
 
     /// <summary>Returns whether the peer replies to a ping that the host sends through the parent link.</summary>
     bool PingFromHost(InspectedEndpoint endpoint);

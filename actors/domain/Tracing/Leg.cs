@@ -3,37 +3,37 @@ using IpvlanActors.Domain.Networks;
 namespace IpvlanActors.Domain.Tracing;
 
 /// <summary>Evaluates one direction of a path: the requests from the source, or the replies from the target.</summary>
-/// <param name="facts">The facts of <paramref name="from"/>.</param>
+/// <param name="state">The state of <paramref name="from"/>.</param>
 /// <param name="isReturn">Whether this is the direction of the replies.</param>
 /// <param name="isLost">Whether packets were sent in this direction and are not known to have been delivered.</param>
-internal sealed class Leg(TraceEnd from, EndFacts facts, TraceEnd to, bool isReturn, bool isLost)
+internal sealed class Leg(TraceEnd from, EndState state, TraceEnd to, bool isReturn, bool isLost)
 {
     private string Packets => isReturn ? "replies" : "requests";
 
     /// <summary>Whether both containers use the same link of one host as their parent.</summary>
     private bool SharesParent =>
-        to.Facts is { IsParentInContainer: false } other
-        && !facts.IsParentInContainer
-        && (from.Host, facts.ParentName) == (to.Host, other.ParentName);
+        to.State is { IsParentInContainer: false } other
+        && !state.IsParentInContainer
+        && (from.Host, state.ParentName) == (to.Host, other.ParentName);
 
     /// <summary>Whether ipvlan delivers the packets itself. In L2 mode, it does not if they go to a gateway.</summary>
     private bool IsDirect =>
         SharesParent
-        && facts.Flag != IpvlanFlag.Vepa
-        && (facts.Mode != IpvlanMode.L2 || facts.ContainerRoute?.Gateway is null);
+        && state.Flag != IpvlanFlag.Vepa
+        && (state.Mode != IpvlanMode.L2 || state.ContainerRoute?.Gateway is null);
 
     /// <summary>The route that selects the next hop on the wire.</summary>
-    private RouteFacts? LastRoute => facts.IsRoutedByHost ? facts.HostRoute : facts.ContainerRoute;
+    private RouteInfo? LastRoute => state.IsRoutedByHost ? state.HostRoute : state.ContainerRoute;
 
     /// <summary>Whether the sending host transmitted the packets, or null if they were not captured.</summary>
-    public bool? HasLeft => facts.Seen?.HasFlag(isReturn ? Sightings.ReplyOut : Sightings.RequestOut);
+    public bool? HasLeft => state.Seen?.HasFlag(isReturn ? Sightings.ReplyOut : Sightings.RequestOut);
 
     /// <summary>Whether the receiving host received the packets, or null if they were not captured.</summary>
-    private bool? HasArrived => to.Facts?.Seen?.HasFlag(isReturn ? Sightings.ReplyIn : Sightings.RequestIn);
+    private bool? HasArrived => to.State?.Seen?.HasFlag(isReturn ? Sightings.ReplyIn : Sightings.RequestIn);
 
     public Verdict CheckContainerRoute()
     {
-        if (facts.IsIsolated && !SharesParent)
+        if (state.IsIsolated && !SharesParent)
         {
             return Verdict.Broken(
                 $"network {from.Network} is internal or has no parent, so {from.Name} reaches only its containers on "
@@ -42,18 +42,18 @@ internal sealed class Leg(TraceEnd from, EndFacts facts, TraceEnd to, bool isRet
             );
         }
 
-        var run = $"{EndChecks.Enter(facts)} ip route";
+        var run = $"{EndChecks.Enter(state)} ip route";
         var add =
-            $"Restart the container, or run '{run} add {to.Address} dev {facts.Link?.Name}' on {from.Host}"
-            + (facts.Mode == IpvlanMode.L2 ? ", with 'via GATEWAY' if the address is on another segment." : ".");
-        return facts.ContainerRoute switch
+            $"Restart the container, or run '{run} add {to.Address} dev {state.Link?.Name}' on {from.Host}"
+            + (state.Mode == IpvlanMode.L2 ? ", with 'via GATEWAY' if the address is on another segment." : ".");
+        return state.ContainerRoute switch
         {
             null => Verdict.Broken($"{from.Name} has no route to {to.Address}", add),
             { Discards: true } route => Verdict.Broken(
                 $"{from.Name} discards packets to {to.Address} because of the route '{route.Text}'",
                 $"Run '{run} del {route.Text}' on {from.Host}."
             ),
-            var route when facts.UsesOtherLink => new(
+            var route when state.UsesOtherLink => new(
                 // The other link may well lead to a destination outside this network.
                 isLost || from.Network == to.Network
                     ? StepStatus.Broken
@@ -61,7 +61,7 @@ internal sealed class Leg(TraceEnd from, EndFacts facts, TraceEnd to, bool isRet
                 $"{from.Name} sends packets to {to.Address} through {route.Device}, which is not its link to network "
                     + $"{from.Network}: {route.Text}",
                 $"To use network {from.Network}, remove that route or add a more specific one through "
-                    + $"{facts.Link?.Name}. List the routes with '{run}' on {from.Host}."
+                    + $"{state.Link?.Name}. List the routes with '{run}' on {from.Host}."
             ),
             var route => Verdict.Ok(route.Text),
         };
@@ -69,7 +69,7 @@ internal sealed class Leg(TraceEnd from, EndFacts facts, TraceEnd to, bool isRet
 
     public Verdict CheckHostRoute()
     {
-        if (facts.IsPeerOwnHost)
+        if (state.IsPeerOwnHost)
         {
             return Verdict.Broken(
                 $"{to.Address} belongs to {from.Host}, and ipvlan does not connect containers to their own host",
@@ -79,10 +79,10 @@ internal sealed class Leg(TraceEnd from, EndFacts facts, TraceEnd to, bool isRet
         }
 
         if (IsDirect)
-            return Verdict.Skipped($"both containers are on {facts.ParentName} of {from.Host}");
-        if (!facts.IsRoutedByHost)
+            return Verdict.Skipped($"both containers are on {state.ParentName} of {from.Host}");
+        if (!state.IsRoutedByHost)
             return Verdict.Skipped($"the routes of {from.Host} do not apply to this link");
-        return facts.HostRoute switch
+        return state.HostRoute switch
         {
             { Discards: false } route => Verdict.Ok($"{route.Text} on {from.Host}"),
             { IsOwn: false } route => Verdict.Broken(
@@ -90,24 +90,24 @@ internal sealed class Leg(TraceEnd from, EndFacts facts, TraceEnd to, bool isRet
                     + "not add",
                 $"Run 'ip route del {route.Text}' on {from.Host}."
             ),
-            _ when facts.DeadHop is { } hop => Verdict.Skipped($"{from.Host} withdrew its route through {hop}"),
-            _ when facts.RouteRejection.Length > 0 => Verdict.Broken(
-                $"{from.Host} has no route to {to.Address}: {facts.RouteRejection}",
+            _ when state.DeadHop is { } hop => Verdict.Skipped($"{from.Host} withdrew its route through {hop}"),
+            _ when state.RouteRejection.Length > 0 => Verdict.Broken(
+                $"{from.Host} has no route to {to.Address}: {state.RouteRejection}",
                 $"Correct that cause, then check 'ipvlanctl route ls' on {from.Host}."
             ),
             { } route when !to.IsContainer => Verdict.Broken(
                 $"{to.Address} is in a container subnet, but no known container has it ({route.Text})",
                 $"Check the address with 'ipvlanctl whois {to.Address}'."
             ),
-            _ when facts.IsTranslated => Verdict.Broken(
+            _ when state.IsTranslated => Verdict.Broken(
                 $"{from.Host} has no route to {to.Address}",
                 $"Containers in a NAT network use the host's routes. Check 'ip route get {to.Address}' on {from.Host}."
             ),
             _ => Verdict.Broken(
-                $"{from.Host} has no route to {to.Address} through {facts.ParentName}",
-                $"In {facts.Mode} mode, containers use the host's routes through the parent link. On {from.Host}, "
+                $"{from.Host} has no route to {to.Address} through {state.ParentName}",
+                $"In {state.Mode} mode, containers use the host's routes through the parent link. On {from.Host}, "
                     + $"check 'ipvlanctl route ls' and 'ip rule', or run 'ip route add {to.Address} via ROUTER dev "
-                    + $"{facts.ParentName}'."
+                    + $"{state.ParentName}'."
             ),
         };
     }
@@ -116,9 +116,9 @@ internal sealed class Leg(TraceEnd from, EndFacts facts, TraceEnd to, bool isRet
     {
         if (IsDirect)
         {
-            return facts.Flag == IpvlanFlag.Private
+            return state.Flag == IpvlanFlag.Private
                 ? Verdict.Broken(
-                    $"ipvlan_flag=private on {facts.ParentName} blocks traffic between containers on {from.Host}",
+                    $"ipvlan_flag=private on {state.ParentName} blocks traffic between containers on {from.Host}",
                     "Use a network with ipvlan_flag=bridge on another parent link."
                 )
                 : Verdict.Ok($"ipvlan delivers the packets within {from.Host}");
@@ -126,7 +126,7 @@ internal sealed class Leg(TraceEnd from, EndFacts facts, TraceEnd to, bool isRet
 
         if (LastRoute is not { Discards: false } route)
         {
-            return facts.DeadHop is { } dead
+            return state.DeadHop is { } dead
                 ? Verdict.Broken($"the next hop {dead} does not respond to {from.Host}", DescribeSegment())
                 : Verdict.Skipped("there is no route");
         }
@@ -139,7 +139,7 @@ internal sealed class Leg(TraceEnd from, EndFacts facts, TraceEnd to, bool isRet
         {
             return Verdict.Broken(
                 $"{from.Name} sends the {Packets}, but they do not leave {from.Host}: a firewall drops them",
-                EndChecks.DescribeOutboundFilters(from, facts)
+                EndChecks.DescribeOutboundFilters(from, state)
             );
         }
 
@@ -159,11 +159,11 @@ internal sealed class Leg(TraceEnd from, EndFacts facts, TraceEnd to, bool isRet
     /// <summary>Reports packets that reached the receiver's host but not the receiver, or returns null.</summary>
     public Verdict? FindInboundDrop()
     {
-        if (!isLost || to.Facts is not { } receiver)
+        if (!isLost || to.State is not { } receiver)
             return null;
         if (IsDirect)
         {
-            return facts.Flag == IpvlanFlag.Private || facts.ContainerRoute is not { Discards: false }
+            return state.Flag == IpvlanFlag.Private || state.ContainerRoute is not { Discards: false }
                 ? null
                 : Verdict.Broken(
                     $"the {Packets} do not reach {to.Name}: a firewall in one of the containers drops them",
@@ -179,10 +179,10 @@ internal sealed class Leg(TraceEnd from, EndFacts facts, TraceEnd to, bool isRet
             : null;
     }
 
-    private Verdict DescribeUnresolved(RouteFacts route)
+    private Verdict DescribeUnresolved(RouteInfo route)
     {
         var hop = route.Gateway ?? to.Address;
-        var link = facts.NatUplink ?? facts.ParentName;
+        var link = state.NatUplink ?? state.ParentName;
         var text = $"{hop} does not respond to {(hop.IsV4 ? "ARP" : "neighbour discovery")} on {link}";
         if (hop != to.Address)
         {
@@ -191,27 +191,27 @@ internal sealed class Leg(TraceEnd from, EndFacts facts, TraceEnd to, bool isRet
                 $"Check that {hop} is up and is the right gateway. {DescribeSegment()}"
             );
         }
-        return to.Facts is { } other && EndChecks.CheckLink(to, other).IsBroken
+        return to.State is { } other && EndChecks.CheckLink(to, other).IsBroken
             ? Verdict.Skipped($"{text}, because its own link is broken")
             : Verdict.Broken(
                 text,
-                (to.Facts is null ? $"Check that {(to.IsContainer ? to.Host : hop)} is up. " : "") + DescribeSegment()
+                (to.State is null ? $"Check that {(to.IsContainer ? to.Host : hop)} is up. " : "") + DescribeSegment()
             );
     }
 
     private string DescribeSegment()
     {
-        if (facts.NatUplink is { } uplink)
+        if (state.NatUplink is { } uplink)
             return $"Check that {uplink} on {from.Host} is connected to the right segment.";
         var ports = to.IsContainer && to.Host != from.Host ? $"{from.Host} and {to.Host}" : from.Host;
-        if (facts.Parent is { Vlan: > 0 and var vlan })
+        if (state.Parent is { Vlan: > 0 and var vlan })
             return $"Allow VLAN {vlan} on the switch ports of {ports}, and on every trunk along the path.";
-        return to.Facts is { } other && to.Host != from.Host
-            ? $"Check that the switches connect {facts.ParentName} on {from.Host} to {other.ParentName} on {to.Host}."
-            : $"Check that {facts.ParentName} on {from.Host} is connected to the right segment.";
+        return to.State is { } other && to.Host != from.Host
+            ? $"Check that the switches connect {state.ParentName} on {from.Host} to {other.ParentName} on {to.Host}."
+            : $"Check that {state.ParentName} on {from.Host} is connected to the right segment.";
     }
 
-    private string DescribeTransit(RouteFacts route)
+    private string DescribeTransit(RouteInfo route)
     {
         if (route.TunnelPort > 0)
         {
@@ -225,14 +225,14 @@ internal sealed class Leg(TraceEnd from, EndFacts facts, TraceEnd to, bool isRet
                 + $"{from.Address} from {from.Host}.";
         }
 
-        return to.Facts is { IsRoutedByHost: true }
+        return to.State is { IsRoutedByHost: true }
             ? $"Check that the router {route.Gateway} forwards them. It needs {DescribeRouteTo(to)}."
             : $"Check that the router {route.Gateway} forwards packets from {from.Address} to {to.Address}.";
     }
 
     /// <summary>Describes the route that a router needs to reach a container in L3 or L3S mode.</summary>
     public static string DescribeRouteTo(TraceEnd end) =>
-        end.Facts is { Block: { } block, HostAddress: { } host }
+        end.State is { Block: { } block, HostAddress: { } host }
             ? $"a route to {block} via {host}"
             : $"a route to {end.Address} via {end.Host}";
 }

@@ -3,34 +3,34 @@ using System.Globalization;
 namespace IpvlanActors.Domain.Tracing;
 
 /// <summary>
-/// Turns the facts from both ends into the steps of a trace. The probe takes precedence over the tables: if the target
-/// responded, no route is reported as broken. A step whose facts are missing is unverified, never guessed.
+/// Turns the state from both ends into the steps of a trace. The probe takes precedence over the tables: if the target
+/// responded, no route is reported as broken. A step whose state is missing is unverified, never guessed.
 /// </summary>
 public sealed class TraceDiagnosis
 {
     private readonly TraceEnd _source;
     private readonly TraceEnd _target;
-    private readonly ProbeFacts? _probe;
+    private readonly ProbeResult? _probe;
     private readonly Leg? _forward;
     private readonly Leg? _return;
 
     private TraceDiagnosis(TraceEnd source, TraceEnd target)
     {
-        (_source, _target, _probe) = (source, target, source.Facts?.Probe);
+        (_source, _target, _probe) = (source, target, source.State?.Probe);
         var hasFailed = _probe is { Sent: > 0 } && !HasResponded;
-        if (source.Facts is { } sourceFacts)
-            _forward = new(source, sourceFacts, target, isReturn: false, hasFailed && IsDelivered != true);
-        if (target.Facts is { } targetFacts)
-            _return = new(target, targetFacts, source, isReturn: true, hasFailed && IsDelivered == true && HasReplied);
+        if (source.State is { } sourceState)
+            _forward = new(source, sourceState, target, isReturn: false, hasFailed && IsDelivered != true);
+        if (target.State is { } targetState)
+            _return = new(target, targetState, source, isReturn: true, hasFailed && IsDelivered == true && HasReplied);
     }
 
     /// <summary>Whether the source received an echo reply or a TCP response.</summary>
     private bool HasResponded => _probe is { RoundTrip: not null } or { Port: PortState.Open or PortState.Refused };
 
     /// <summary>Whether the target's kernel received the requests, or null if that is unknown.</summary>
-    private bool? IsDelivered => _target.Facts?.Echoes is { } echoes ? CoversProbe(echoes.Requests) : null;
+    private bool? IsDelivered => _target.State?.Echoes is { } echoes ? CoversProbe(echoes.Requests) : null;
 
-    private bool HasReplied => _target.Facts?.Echoes is { } echoes && CoversProbe(echoes.Replies);
+    private bool HasReplied => _target.State?.Echoes is { } echoes && CoversProbe(echoes.Replies);
 
     /// <param name="port">The TCP port that was tested, or 0 for none.</param>
     public static TraceReport Diagnose(TraceEnd source, TraceEnd target, int port = 0) =>
@@ -41,7 +41,7 @@ public sealed class TraceDiagnosis
 
     private IEnumerable<TraceStep> GetSteps(int port)
     {
-        var link = _source.Facts is { } facts ? EndChecks.CheckLink(_source, facts) : DescribeFailedQuery(_source);
+        var link = _source.State is { } state ? EndChecks.CheckLink(_source, state) : DescribeFailedQuery(_source);
         yield return UnlessResponded(link).ToStep(StepNames.Link);
 
         // After a broken step, the packets' absence from later ones is a consequence and not a finding.
@@ -58,7 +58,7 @@ public sealed class TraceDiagnosis
                 _forward is null ? Verdict.Unverified($"requires the state of {_source.Host}")
                 : blocker is not null ? Verdict.Skipped($"depends on the step {blocker}")
                 : UnlessResponded(check(_forward));
-            if (verdict.IsBroken || _source.Facts is { UsesOtherLink: true })
+            if (verdict.IsBroken || _source.State is { UsesOtherLink: true })
                 blocker ??= name;
             yield return verdict.ToStep(name);
         }
@@ -87,9 +87,9 @@ public sealed class TraceDiagnosis
     {
         if (!_target.IsContainer)
             return Verdict.Skipped($"{_target.Address} is not a known container");
-        if (_target.Facts is not { } facts)
+        if (_target.State is not { } state)
             return DescribeFailedQuery(_target);
-        if (_probe?.RoundTrip is not null && facts.Echoes is { Requests: 0 })
+        if (_probe?.RoundTrip is not null && state.Echoes is { Requests: 0 })
         {
             return Verdict.Broken(
                 $"{_target.Address} replies, but {_target.Name} received no request: another machine uses its address",
@@ -97,7 +97,7 @@ public sealed class TraceDiagnosis
             );
         }
 
-        var link = EndChecks.CheckLink(_target, facts);
+        var link = EndChecks.CheckLink(_target, state);
         if (HasResponded || link.IsBroken)
             return UnlessResponded(link);
         return isReached && IsDelivered == false ? _forward?.FindInboundDrop() ?? link : link;
@@ -109,9 +109,9 @@ public sealed class TraceDiagnosis
             return Verdict.Ok($"responses from {_target.Address} reach {_source.Name}");
         if (!_target.IsContainer)
             return isReached ? CheckReturnFromAddress() : Verdict.Skipped($"no request reached {_target.Name}");
-        if (_return is null || _target.Facts is not { } facts)
+        if (_return is null || _target.State is not { } state)
             return Verdict.Unverified($"requires the state of {_target.Host}");
-        if (EndChecks.CheckLink(_target, facts).IsBroken)
+        if (EndChecks.CheckLink(_target, state).IsBroken)
             return Verdict.Skipped($"depends on the step {StepNames.RemoteEndpoint}");
         Verdict[] routes = [_return.CheckContainerRoute(), _return.CheckHostRoute()];
         if (routes.FirstOrDefault(r => r.IsBroken) is { } broken)
@@ -128,7 +128,7 @@ public sealed class TraceDiagnosis
             var setting = _target.Address.IsV4 ? "net.ipv4.icmp_echo_ignore_all" : "net.ipv6.icmp.echo_ignore_all";
             return Verdict.Broken(
                 $"{_target.Name} receives the requests, but does not reply to ping",
-                $"Check '{EndChecks.Enter(facts)} sysctl {setting}' on {_target.Host}, or trace with --port."
+                $"Check '{EndChecks.Enter(state)} sysctl {setting}' on {_target.Host}, or trace with --port."
             );
         }
 
@@ -142,16 +142,16 @@ public sealed class TraceDiagnosis
     /// <summary>Evaluates the replies from a machine that cannot be inspected.</summary>
     private Verdict CheckReturnFromAddress()
     {
-        if (_source.Facts is { Seen: { } seen } facts && seen.HasFlag(Sightings.ReplyIn))
+        if (_source.State is { Seen: { } seen } state && seen.HasFlag(Sightings.ReplyIn))
         {
             return Verdict.Broken(
                 $"the replies arrive at {_source.Host}, but do not reach {_source.Name}: a firewall or rp_filter "
                     + "drops them",
-                EndChecks.DescribeInboundFilters(_source, facts)
+                EndChecks.DescribeInboundFilters(_source, state)
             );
         }
 
-        return _probe is { RepliesToHost: true, IcmpError: "" } && _source.Facts is { IsTranslated: false }
+        return _probe is { RepliesToHost: true, IcmpError: "" } && _source.State is { IsTranslated: false }
             ? Verdict.Broken(
                 $"{_target.Address} replies to {_source.Host}, but no reply for {_source.Address} arrives there",
                 $"Give {_target.Address} or its router {Leg.DescribeRouteTo(_source)}, for example with 'ipvlanctl "
@@ -173,7 +173,7 @@ public sealed class TraceDiagnosis
             { Sent: 0 } => Verdict.Broken(
                 $"{ping} cannot be sent: {_probe.SendError}",
                 $"On {_source.Host}, check the container's routes and its own firewall "
-                    + $"('{EndChecks.Enter(_source.Facts!)} nft list ruleset')."
+                    + $"('{EndChecks.Enter(_source.State!)} nft list ruleset')."
             ),
             { IcmpError.Length: > 0 } => Verdict.Broken(
                 $"{ping} was rejected: {_probe.IcmpError}",
@@ -187,19 +187,19 @@ public sealed class TraceDiagnosis
     {
         if (_target.IsContainer)
         {
-            return _target.Facts is null
+            return _target.State is null
                 ? $"The steps on {_target.Host} are unverified. Check that host and run 'ipvlanctl doctor' on it."
                 : $"Run 'ipvlanctl doctor' on {_source.Host} and {_target.Host}.";
         }
 
-        var route = _source.Facts is { IsRoutedByHost: true, IsTranslated: false }
+        var route = _source.State is { IsRoutedByHost: true, IsTranslated: false }
             ? $" and has {Leg.DescribeRouteTo(_source)}"
             : "";
         return $"Check that {_target.Address} is up{route}. If it ignores ping, trace with --port.";
     }
 
     private Verdict DescribeMissingProbe() =>
-        _source.Facts is null
+        _source.State is null
             ? Verdict.Unverified($"requires a probe from {_source.Host}")
             : Verdict.Skipped($"{_source.Name} cannot send to {_target.Address} through network {_source.Network}");
 
@@ -224,7 +224,7 @@ public sealed class TraceDiagnosis
     }
 
     private string DescribeTargetFilters() =>
-        _target.Facts is { } facts ? EndChecks.DescribeInboundFilters(_target, facts) : "";
+        _target.State is { } state ? EndChecks.DescribeInboundFilters(_target, state) : "";
 
     private Verdict CheckMtu()
     {
@@ -248,10 +248,10 @@ public sealed class TraceDiagnosis
             );
         }
 
-        var linkMtu = _source.Facts!.Link?.Mtu ?? expected;
+        var linkMtu = _source.State!.Link?.Mtu ?? expected;
         return Verdict.Ok(
             expected >= linkMtu ? $"packets of {expected} bytes pass"
-            : expected == _target.Facts?.Link?.Mtu
+            : expected == _target.State?.Link?.Mtu
                 ? $"packets of {expected} bytes pass, which is the MTU of {_target.Name}"
             : $"packets of {expected} bytes pass, and {_source.Name} is notified that larger ones are too big"
         );

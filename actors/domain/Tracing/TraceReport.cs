@@ -5,8 +5,8 @@ namespace IpvlanActors.Domain.Tracing;
 /// <param name="Network">The name of the container's network, or empty for a plain address.</param>
 public sealed record TraceEnd(string Name, string Host, string Network, Ip Address)
 {
-    /// <summary>The facts from the container's host, or null for a plain address or if the query failed.</summary>
-    public EndFacts? Facts { get; init; }
+    /// <summary>The state from the container's host, or null for a plain address or if the query failed.</summary>
+    public EndState? State { get; init; }
 
     /// <summary>The reason the query to the container's host failed, or empty.</summary>
     public string Failure { get; init; } = "";
@@ -25,7 +25,7 @@ public sealed record TraceReport(TraceEnd Source, TraceEnd Target, ImmutableArra
     /// <summary><c>reachable</c>, <c>broken</c>, or <c>unverified</c> if no probe could be sent.</summary>
     public string Outcome =>
         FirstBroken is not null ? "broken"
-        : Source.Facts?.Probe is null ? "unverified"
+        : Source.State?.Probe is null ? "unverified"
         : "reachable";
 }
 
@@ -49,7 +49,7 @@ public enum StepStatus : byte
     Ok,
     Broken,
 
-    /// <summary>The step applies, but the facts to evaluate it are unavailable or inconclusive.</summary>
+    /// <summary>The step applies, but the state to evaluate it is unavailable or inconclusive.</summary>
     Unverified,
 
     /// <summary>The step does not apply to this path, or cannot be evaluated until another is fixed.</summary>

@@ -45,14 +45,14 @@ public sealed record TraceCommand(string From, string To, int? Port = null)
         var targetEnd = watch is null
             ? TraceEnd.ForAddress(targetAddress)
             : await Query(context.Node, target!, targetAddress, watch, TargetTimeout);
-        var mtu = Math.Clamp(targetEnd.Facts?.Link?.Mtu ?? 0, 0, ushort.MaxValue);
+        var mtu = Math.Clamp(targetEnd.State?.Link?.Mtu ?? 0, 0, ushort.MaxValue);
         var probe = new TraceSourceQuery(
             new(source.Endpoint, sourceAddress, targetAddress),
             new(echoId, mtu, (ushort)(Port ?? 0)),
             PingsFromHost: target is null
         );
         var sourceEnd = await Query(context.Node, source, sourceAddress, probe, SourceTimeout);
-        if (watch is not null && targetEnd.Facts is not null)
+        if (watch is not null && targetEnd.State is not null)
         {
             targetEnd = await Query(
                 context.Node,
@@ -93,7 +93,7 @@ public sealed record TraceCommand(string From, string To, int? Port = null)
         NodeContext node,
         DirectoryEntry entry,
         Ip address,
-        IHostQuery<TraceFactsReply> query,
+        IHostQuery<TraceStateReply> query,
         TimeSpan timeout
     )
     {
@@ -111,7 +111,7 @@ public sealed record TraceCommand(string From, string To, int? Port = null)
             }
             : end with
             {
-                Facts = result.Value.Facts,
+                State = result.Value.State,
             };
     }
 }

@@ -6,7 +6,7 @@ using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.Kernel;
 
-/// <summary>Handles the host queries of a trace by collecting the facts about one local endpoint.</summary>
+/// <summary>Handles the host queries of a trace by collecting the state of one local endpoint.</summary>
 public sealed class TraceCollector(NodeContext node, IPathInspector inspector)
 {
     internal const int MaxWatches = 16;
@@ -18,10 +18,10 @@ public sealed class TraceCollector(NodeContext node, IPathInspector inspector)
 
     public void Register()
     {
-        node.Queries.Register<TraceSourceQuery, TraceFactsReply>(
+        node.Queries.Register<TraceSourceQuery, TraceStateReply>(
             (query, cancel) => Collect(query.End, (endpoint, known) => Probe(query, endpoint, known), cancel)
         );
-        node.Queries.Register<TraceTargetQuery, TraceFactsReply>(
+        node.Queries.Register<TraceTargetQuery, TraceStateReply>(
             (query, cancel) =>
                 Collect(
                     query.End,
@@ -32,9 +32,9 @@ public sealed class TraceCollector(NodeContext node, IPathInspector inspector)
         );
     }
 
-    private async Task<Result<TraceFactsReply>> Collect(
+    private async Task<Result<TraceStateReply>> Collect(
         TracedEndpoint end,
-        Func<InspectedEndpoint, EndFacts, EndFacts> inspect,
+        Func<InspectedEndpoint, EndState, EndState> inspect,
         CancellationToken cancel
     )
     {
@@ -59,12 +59,12 @@ public sealed class TraceCollector(NodeContext node, IPathInspector inspector)
             Block = network.Blocks.Keys.Where(b => b.Contains(end.Address)).Cast<Prefix?>().FirstOrDefault(),
         };
         if (state is not { IsJoined: true, Sandbox: { } sandbox })
-            return new TraceFactsReply(known);
+            return new TraceStateReply(known);
         var alias = Ownership.SlaveAlias(state.Network, state.Endpoint);
         try
         {
             // The inspector blocks for seconds, so it must not use a pool thread.
-            return new TraceFactsReply(
+            return new TraceStateReply(
                 await Task.Factory.StartNew(
                     () =>
                         inspect(
@@ -89,8 +89,8 @@ public sealed class TraceCollector(NodeContext node, IPathInspector inspector)
         }
     }
 
-    /// <summary>Returns facts that contain only the reason, if any, why ipvland has no route to the peer.</summary>
-    private EndFacts GetRouteStatus(Ip peer)
+    /// <summary>Returns a state that contains only the reason, if any, why ipvland has no route to the peer.</summary>
+    private EndState GetRouteStatus(Ip peer)
     {
         var verdict = node
             .ReadModels.Routes.Current.Peers.Values.SelectMany(blocks => blocks)
@@ -108,7 +108,7 @@ public sealed class TraceCollector(NodeContext node, IPathInspector inspector)
         };
     }
 
-    private EndFacts Probe(TraceSourceQuery query, InspectedEndpoint endpoint, EndFacts known)
+    private EndState Probe(TraceSourceQuery query, InspectedEndpoint endpoint, EndState known)
     {
         known = known with
         {
@@ -121,19 +121,19 @@ public sealed class TraceCollector(NodeContext node, IPathInspector inspector)
         var probe = inspector.Probe(endpoint, query.Plan);
 
         // Read the state again, because only the probe makes the kernel resolve the next hop.
-        var facts = inspector.Inspect(endpoint, known) with { Seen = capture?.Read() };
-        var isUnanswered = probe is { RoundTrip: null } && facts.Seen?.HasFlag(Sightings.RequestOut) == true;
-        if (query.PingsFromHost && isUnanswered && facts is { IsRoutedByHost: true, IsIsolated: false })
+        var state = inspector.Inspect(endpoint, known) with { Seen = capture?.Read() };
+        var isUnanswered = probe is { RoundTrip: null } && state.Seen?.HasFlag(Sightings.RequestOut) == true;
+        if (query.PingsFromHost && isUnanswered && state is { IsRoutedByHost: true, IsIsolated: false })
             probe = probe! with { RepliesToHost = inspector.PingFromHost(endpoint) };
-        return facts with { Probe = probe };
+        return state with { Probe = probe };
     }
 
     /// <summary>Starts observing the probe. Above the limit, the trace proceeds without these observations.</summary>
-    private EndFacts StartWatch(TraceTargetQuery query, InspectedEndpoint endpoint, EndFacts known)
+    private EndState StartWatch(TraceTargetQuery query, InspectedEndpoint endpoint, EndState known)
     {
-        var facts = inspector.Inspect(endpoint, known);
+        var state = inspector.Inspect(endpoint, known);
         if (_watches.Count >= MaxWatches)
-            return facts;
+            return state;
         var counters = inspector.ReadCounters(endpoint);
         var watch = new Watch(
             counters,
@@ -142,10 +142,10 @@ public sealed class TraceCollector(NodeContext node, IPathInspector inspector)
         );
         if (!_watches.TryAdd(query, watch))
             watch.Dispose();
-        return facts;
+        return state;
     }
 
-    private EndFacts EndWatch(TraceTargetQuery query, InspectedEndpoint endpoint, EndFacts known)
+    private EndState EndWatch(TraceTargetQuery query, InspectedEndpoint endpoint, EndState known)
     {
         using var watch = Take(query with { IsAfterProbe = false });
         return inspector.Inspect(endpoint, known) with

@@ -39,7 +39,7 @@ internal static class ReturnRouteChecks
                     var reply = await node.Queries.Ask(node.Host, query, Timeout);
                     return reply.Refusal is { } refusal
                         ? NotChecked(target, refusal.Text.TrimEnd('.'))
-                        : Evaluate(target, reply.Value.Facts, isOnlyHost);
+                        : Evaluate(target, reply.Value.State, isOnlyHost);
                 })
         );
         if (targets.Count <= MaxProbes)
@@ -73,15 +73,15 @@ internal static class ReturnRouteChecks
     }
 
     /// <param name="isOnlyHost">Whether one route for the whole subnet can replace a route per block.</param>
-    public static HealthCondition Evaluate(RouterProbeTarget target, EndFacts facts, bool isOnlyHost)
+    public static HealthCondition Evaluate(RouterProbeTarget target, EndState state, bool isOnlyHost)
     {
         var (network, (_, address, router)) = (target.Network.Name, target.End);
-        if (facts.Probe is not { Sent: > 0 } probe)
+        if (state.Probe is not { Sent: > 0 } probe)
             return NotChecked(target, $"{address} cannot send to {router}");
-        var hasReplyArrived = facts.Seen?.HasFlag(Sightings.ReplyIn) == true;
+        var hasReplyArrived = state.Seen?.HasFlag(Sightings.ReplyIn) == true;
 
         // Only in L3S mode do incoming packets pass the host's firewall. In L3 mode, the container dropped the reply.
-        if (probe.RoundTrip is not null || (hasReplyArrived && facts.Mode != IpvlanMode.L3S))
+        if (probe.RoundTrip is not null || (hasReplyArrived && state.Mode != IpvlanMode.L3S))
             return CheckResult.Passed(Check, $"router {router} has a route back to {address} in network {network}");
         if (hasReplyArrived)
         {
@@ -90,17 +90,17 @@ internal static class ReturnRouteChecks
                 $"replies from router {router} arrive at this host, but do not reach {address} in L3S network "
                     + network,
                 "Allow the network's subnets in the host's prerouting and input rules ('nft list ruleset', "
-                    + $"'iptables-save'), and check 'tc filter show dev {facts.ParentName} ingress'."
+                    + $"'iptables-save'), and check 'tc filter show dev {state.ParentName} ingress'."
             );
         }
 
-        if (facts is { Seen: Sightings.None, HostRoute: { Discards: false, IsResolved: not false } })
+        if (state is { Seen: Sightings.None, HostRoute: { Discards: false, IsResolved: not false } })
         {
             return CheckResult.Warning(
                 FirewallChecks.Check,
                 $"pings from {address} in network {network} to router {router} do not leave this host",
                 "Allow the network's subnets in the host's output and postrouting rules ('nft list ruleset', "
-                    + $"'iptables-save'), and check 'tc filter show dev {facts.ParentName} egress'."
+                    + $"'iptables-save'), and check 'tc filter show dev {state.ParentName} egress'."
             );
         }
 
@@ -111,9 +111,9 @@ internal static class ReturnRouteChecks
                 probe.IcmpError.Length > 0 ? probe.IcmpError : $"{router} does not reply to ping"
             );
         }
-        var destination = (isOnlyHost ? target.Network.FindSubnet(address)?.Prefix : facts.Block)
+        var destination = (isOnlyHost ? target.Network.FindSubnet(address)?.Prefix : state.Block)
             ?? Prefix.Single(address);
-        var nextHop = facts.HostAddress?.ToString() ?? $"this host's address on {facts.ParentName}";
+        var nextHop = state.HostAddress?.ToString() ?? $"this host's address on {state.ParentName}";
         return CheckResult.Warning(
             Check,
             $"router {router} replies to this host, but not to {address}. It probably has no route back to network "

@@ -25,19 +25,19 @@ internal sealed class NodeGauges : IDisposable
     private readonly HashSet<(string Code, string Level)> _seenConditions = [(HealthCodes.Fenced, "error")];
     private readonly Meter _meter = new(Instruments.MeterName);
     private readonly SqliteDatabase _journal;
-    private readonly DaemonContext _facts;
+    private readonly DaemonContext _daemon;
 
-    public NodeGauges(DaemonContext facts)
+    public NodeGauges(DaemonContext daemon)
     {
-        _facts = facts;
-        _journal = SqliteDatabase.Open(facts.Settings.JournalPath);
+        _daemon = daemon;
+        _journal = SqliteDatabase.Open(daemon.Settings.JournalPath);
         AddNetworkMetrics();
         AddRouteMetrics();
         AddHealthMetrics();
         AddJournalMetrics();
     }
 
-    private ReadModels ReadModels => _facts.Node.Context.ReadModels;
+    private ReadModels ReadModels => _daemon.Node.Context.ReadModels;
 
     public void Dispose()
     {
@@ -141,7 +141,7 @@ internal sealed class NodeGauges : IDisposable
         _meter.CreateObservableGauge(
             "ipvland.database.away",
             () =>
-                (ReadModels.Database.Current.UnavailableSince ?? _facts.DatabaseUnreachableSince) is { } since
+                (ReadModels.Database.Current.UnavailableSince ?? _daemon.DatabaseUnreachableSince) is { } since
                     ? Math.Max(0.001, (DateTimeOffset.UtcNow - since).TotalSeconds)
                     : 0,
             "s",
@@ -155,7 +155,7 @@ internal sealed class NodeGauges : IDisposable
         );
         _meter.CreateObservableGauge(
             "ipvland.start.duration",
-            () => _facts.ReadySeconds,
+            () => _daemon.ReadySeconds,
             "s",
             "Time from process start until the APIs were ready, including journal replay."
         );
@@ -195,19 +195,19 @@ internal sealed class NodeGauges : IDisposable
         );
         _meter.CreateObservableGauge(
             "ipvland.journal.events",
-            () => SqliteJournalFile.MaxOrdering(_facts.Settings.JournalPath),
+            () => SqliteJournalFile.MaxOrdering(_daemon.Settings.JournalPath),
             "{event}",
             "Total number of events ever written to this host's journal."
         );
         _meter.CreateObservableGauge(
             "ipvland.journal.size",
-            () => GetJournalSize(_facts.Settings.JournalPath),
+            () => GetJournalSize(_daemon.Settings.JournalPath),
             "By",
             "Size of the journal file and its write-ahead log."
         );
         _meter.CreateObservableGauge(
             "ipvland.disk.free",
-            () => new DriveInfo(_facts.Settings.Data).AvailableFreeSpace,
+            () => new DriveInfo(_daemon.Settings.Data).AvailableFreeSpace,
             "By",
             "Free space on the journal's file system."
         );
@@ -292,13 +292,13 @@ internal sealed class NodeGauges : IDisposable
 
     private IEnumerable<Measurement<long>> ObserveRoutes() =>
         RouteListBuilder
-            .Build(_facts.Node.Context)
+            .Build(_daemon.Node.Context)
             .CountBy(r => r.State)
             .Select(s => Measure(s.Value, StateTag, s.Key));
 
     private IEnumerable<Measurement<long>> ObservePaths() =>
         RouteListBuilder
-            .Build(_facts.Node.Context)
+            .Build(_daemon.Node.Context)
             .Where(r => r.Path != "-")
             .CountBy(r => r.Path)
             .Select(p => Measure(p.Value, PathTag, p.Key));
@@ -326,13 +326,13 @@ internal sealed class NodeGauges : IDisposable
     }
 
     private IEnumerable<Domain.Addressing.HostId> GetOtherHosts() =>
-        ReadModels.Catalogue.Current.Hosts.Keys.Where(h => h != _facts.Node.Context.Host);
+        ReadModels.Catalogue.Current.Hosts.Keys.Where(h => h != _daemon.Node.Context.Host);
 
     private static string GetNetworkName(HostView view, Domain.Addressing.NetworkId network) =>
         view.Networks.GetValueOrDefault(network)?.Spec?.Name ?? network.Short;
 
     private IEnumerable<Measurement<double>> ObserveCertificate() =>
-        _facts.Settings.Tls is { } files ? [new(GetSecondsUntilExpiry(files))] : [];
+        _daemon.Settings.Tls is { } files ? [new(GetSecondsUntilExpiry(files))] : [];
 
     private static double GetSecondsUntilExpiry(TlsFiles files)
     {

@@ -21,23 +21,23 @@ internal sealed class NodeTelemetry : IDisposable
     private readonly NodeGauges _gauges;
     private readonly TracerProvider? _traces;
 
-    public NodeTelemetry(DaemonContext facts, bool enableScraping)
+    public NodeTelemetry(DaemonContext daemon, bool enableScraping)
     {
-        _gauges = new(facts);
+        _gauges = new(daemon);
         var node = ResourceBuilder
             .CreateEmpty()
             .AddService(
                 "ipvland",
                 serviceVersion: NodeApi.GetVersion().Version,
-                serviceInstanceId: facts.Node.Context.Host.ToString()
+                serviceInstanceId: daemon.Node.Context.Host.ToString()
             )
-            .AddAttributes([new("host.name", facts.Node.Context.HostName)]);
+            .AddAttributes([new("host.name", daemon.Node.Context.HostName)]);
         var metrics = Sdk.CreateMeterProviderBuilder()
             .SetResourceBuilder(node)
             .AddMeter(Instruments.MeterName, RuntimeMeter);
         if (enableScraping)
             metrics.AddPrometheusExporter(o => o.ScrapeResponseCacheDurationMilliseconds = 0);
-        if (facts.Settings.Collector is { } collector)
+        if (daemon.Settings.Collector is { } collector)
         {
             metrics
                 .SetExemplarFilter(ExemplarFilterType.TraceBased)

@@ -60,9 +60,9 @@ public static class Pinger
     internal static ushort CreateId() => (ushort)Random.Shared.Next();
 
     /// <summary>Sends small requests until one is answered.</summary>
-    internal static async Task<ProbeFacts> Ping(EchoSocket socket, Ip peer, ushort id, int rounds)
+    internal static async Task<ProbeResult> Ping(EchoSocket socket, Ip peer, ushort id, int rounds)
     {
-        var (result, sentAt) = (new ProbeFacts(0, null), new List<long>());
+        var (result, sentAt) = (new ProbeResult(0, null), new List<long>());
         for (var round = 0; round < rounds; round++)
         {
             for (var n = 0; n < RequestsPerRound; n++)

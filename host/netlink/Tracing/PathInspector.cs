@@ -7,17 +7,17 @@ using IpvlanActors.Netlink.Tunnels;
 namespace IpvlanActors.Netlink.Tracing;
 
 /// <summary>
-/// Collects the facts for a trace. The host namespace is that of the calling thread. Each call opens its own
+/// Collects the state for a trace. The host namespace is that of the calling thread. Each call opens its own
 /// connection, so that a probe delays no other kernel work and no namespace stays open afterwards.
 /// </summary>
 public sealed class PathInspector : IPathInspector
 {
-    public EndFacts Inspect(InspectedEndpoint endpoint, EndFacts known)
+    public EndState Inspect(InspectedEndpoint endpoint, EndState known)
     {
         using var connection = new NetlinkConnection();
         using var container = FindContainer(connection, endpoint);
-        var facts = container is null ? known : InspectContainer(connection, container, endpoint, known);
-        return known.IsParentInContainer ? facts : InspectHost(connection, endpoint, facts);
+        var state = container is null ? known : InspectContainer(connection, container, endpoint, known);
+        return known.IsParentInContainer ? state : InspectHost(connection, endpoint, state);
     }
 
     public EchoCounters? ReadCounters(InspectedEndpoint endpoint)
@@ -29,7 +29,7 @@ public sealed class PathInspector : IPathInspector
             : connection.RunIn(container.Namespace, () => SnmpCounters.Read(endpoint.Address.Family));
     }
 
-    public ProbeFacts? Probe(InspectedEndpoint endpoint, ProbePlan plan)
+    public ProbeResult? Probe(InspectedEndpoint endpoint, ProbePlan plan)
     {
         using var connection = new NetlinkConnection();
         using var container = FindContainer(connection, endpoint);
@@ -66,11 +66,11 @@ public sealed class PathInspector : IPathInspector
     private static T Wait<T>(Task<T> probe) => probe.GetAwaiter().GetResult();
 #pragma warning restore VSTHRD002
 
-    private static EndFacts InspectContainer(
+    private static EndState InspectContainer(
         NetlinkConnection connection,
         Container container,
         InspectedEndpoint endpoint,
-        EndFacts known
+        EndState known
     )
     {
         using var socket = connection.OpenIn(container.Namespace);
@@ -82,22 +82,22 @@ public sealed class PathInspector : IPathInspector
             Netns = container.Namespace.Path,
             Mode = link.Mode ?? known.Mode,
             Flag = link.Flag ?? known.Flag,
-            Link = ToFacts(link),
+            Link = ToLinkInfo(link),
             HasAddress = hasAddress,
-            Parent = ToFacts(parent),
+            Parent = ToLinkInfo(parent),
             ContainerRoute = routes.Find(endpoint.Peer, hasAddress ? endpoint.Address : null, link: 0),
         };
     }
 
-    private static EndFacts InspectHost(NetlinkConnection connection, InspectedEndpoint endpoint, EndFacts facts)
+    private static EndState InspectHost(NetlinkConnection connection, InspectedEndpoint endpoint, EndState state)
     {
         var routes = new SelectedRoutes(connection.Host);
         if (routes.Links.FirstOrDefault(l => l.Name == endpoint.Parent) is not { } parent)
-            return facts;
+            return state;
         var addresses = KernelTables.Addresses(connection.Host);
-        facts = facts with
+        state = state with
         {
-            Parent = ToFacts(parent),
+            Parent = ToLinkInfo(parent),
             HostAddress = addresses
                 .Find(a =>
                     a.LinkIndex == parent.Index
@@ -111,8 +111,8 @@ public sealed class PathInspector : IPathInspector
                 && !routes.Links.Any(l => l.Index == a.LinkIndex && Ownership.IsOurAlias(l.Alias) && l.Mode is not null)
             ),
         };
-        if (!facts.IsRoutedByHost)
-            return facts;
+        if (!state.IsRoutedByHost)
+            return state;
         var tunnels = routes.Links.Any(l => Ownership.IsTunnelAlias(l.Alias))
             ? new TunnelOps(connection, new HostLinks(connection, new(connection))).Read().ToTunnels(routes.GetLinkName)
             : null;
@@ -120,11 +120,11 @@ public sealed class PathInspector : IPathInspector
         // ipvlan looks up routes with the parent as the output link. IPv6 treats that link as a preference when there
         // is a source address. An IPv4 query cannot name a source that is not the host's.
         var source = endpoint.Address.IsV6 ? endpoint.Address : (Ip?)null;
-        var link = facts.IsTranslated ? 0 : parent.Index; // NAT repeats the lookup without an output link.
-        return facts with { HostRoute = routes.Find(endpoint.Peer, source, link, tunnels) };
+        var link = state.IsTranslated ? 0 : parent.Index; // NAT repeats the lookup without an output link.
+        return state with { HostRoute = routes.Find(endpoint.Peer, source, link, tunnels) };
     }
 
-    private static LinkFacts? ToFacts(ObservedLink? link) =>
+    private static LinkInfo? ToLinkInfo(ObservedLink? link) =>
         link is null ? null : new(link.Name.Value, link.Up, link.Running, link.Mtu) { Vlan = link.Vlan?.Value ?? 0 };
 
     /// <summary>Opens the namespace that contains the endpoint's link, or returns null if there is none.</summary>

@@ -18,7 +18,7 @@ internal sealed class SelectedRoutes(NetlinkSocket socket)
     /// <summary>Returns the route to the destination, or null if no route matches.</summary>
     /// <param name="link">The index of the required output link, or 0 for any.</param>
     /// <param name="tunnels">The namespace's tunnels, or null if it has none.</param>
-    public RouteFacts? Find(Ip destination, Ip? source, int link, HostTunnels? tunnels = null)
+    public RouteInfo? Find(Ip destination, Ip? source, int link, HostTunnels? tunnels = null)
     {
         var failure = socket.Query<RouteReply>(
             (ref writer, sequence) => RouteMessages.Get(ref writer, sequence, destination, link, source),

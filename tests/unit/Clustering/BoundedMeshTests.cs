@@ -87,7 +87,7 @@ public sealed class BoundedMeshTests
     [Fact]
     public void Searching_host_queries_its_seeds_and_then_the_first_two_live_hosts_and_its_voters()
     {
-        var facts = new SearchFacts(
+        var input = new SearchInput(
             new(Host(0), default, 1, 1),
             [.. Enumerable.Range(1, 150).Select(n => $"h{n}")],
             MayForm: true
@@ -96,12 +96,12 @@ public sealed class BoundedMeshTests
             AcceptingSince = ImmutableDictionary<string, TimeSpan?>.Empty.Add("h1", null),
         };
         var search = new ClusterSearch(default);
-        Assert.Equal(["h50"], SearchContacts.Select(search, facts, ["h50"], default));
+        Assert.Equal(["h50"], SearchContacts.Select(search, input, ["h50"], default));
 
         search = search
             .RecordReport("h90", new(Host(90), default, 1, 1) { Vote = Host(0) }, null, Delay)
             .RecordReport("h91", new(Host(91), default, 1, 1), null, Delay);
-        Assert.Equal(["h50", "h1", "h2", "h3", "h90"], SearchContacts.Select(search, facts, ["h50"], Delay));
+        Assert.Equal(["h50", "h1", "h2", "h3", "h90"], SearchContacts.Select(search, input, ["h50"], Delay));
     }
 
     [Fact]

@@ -15,7 +15,7 @@ namespace IpvlanActors.Tests.Unit.Daemon;
 /// <summary>Tests which routers <c>doctor</c> probes, and how it evaluates the result.</summary>
 public sealed class DoctorReturnRouteTests : DoctorTestBase
 {
-    private static readonly EndFacts Unanswered = TraceSamples.Source with
+    private static readonly EndState Unanswered = TraceSamples.Source with
     {
         Seen = Sightings.RequestOut,
         Probe = new(18, null) { RepliesToHost = true },
@@ -71,11 +71,11 @@ public sealed class DoctorReturnRouteTests : DoctorTestBase
         AssertFinding(Evaluate(Unanswered with { Probe = null }), "return-route", "ok", "cannot send");
     }
 
-    private HealthCondition[] Evaluate(EndFacts facts, bool isOnlyHost = false) =>
+    private HealthCondition[] Evaluate(EndState state, bool isOnlyHost = false) =>
         [
             ReturnRouteChecks.Evaluate(
                 new(Scene.Spec, new(Endpoint(1), I("10.1.0.2"), I("10.0.0.254"))),
-                facts,
+                state,
                 isOnlyHost
             ),
         ];

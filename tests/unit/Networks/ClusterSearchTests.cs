@@ -74,11 +74,11 @@ public sealed class ClusterSearchTests
     [Fact]
     public void Former_member_never_forms_a_cluster_without_a_quorum()
     {
-        var facts = new SearchFacts(CreateReport(One, One, Two, Three), ["two", "three"], MayForm: true)
+        var input = new SearchInput(CreateReport(One, One, Two, Three), ["two", "three"], MayForm: true)
         {
             TieBreaker = One,
         };
-        Assert.Equal(SearchStep.KeepSearching, GetStepAfter(TimeSpan.FromDays(30), facts));
+        Assert.Equal(SearchStep.KeepSearching, GetStepAfter(TimeSpan.FromDays(30), input));
     }
 
     /// <summary>
@@ -110,54 +110,54 @@ public sealed class ClusterSearchTests
         );
         Assert.Equal(SearchStep.Form, GetStepAfter(late, new(newcomer, ["two"], MayForm: true)));
 
-        var facts = new SearchFacts(newcomer, ["two"], MayForm: true);
+        var input = new SearchInput(newcomer, ["two"], MayForm: true);
         var search = new ClusterSearch(default)
             .RecordReport("two", CreateReport(Two, Two, Three), late, late)
-            .CastVote(facts, late);
+            .CastVote(input, late);
         // The other host is a former member that is searching for its cluster.
-        Assert.Equal((Two, SearchStep.KeepSearching), (search.VotedFor, search.Next(facts, late)));
+        Assert.Equal((Two, SearchStep.KeepSearching), (search.VotedFor, search.Next(input, late)));
     }
 
     [Fact]
     public void New_host_waits_a_minute_to_create_a_cluster_while_a_silent_peer_might_be_in_one()
     {
-        var facts = new SearchFacts(CreateReport(One, One), ["two", "three"], MayForm: true)
+        var input = new SearchInput(CreateReport(One, One), ["two", "three"], MayForm: true)
         {
             IsNew = true,
             RefusingPeers = ["two"],
             AcceptingSince = ImmutableDictionary<string, TimeSpan?>.Empty.Add("two", null),
         };
         var soon = ClusterSearch.ResponseTimeout;
-        Assert.Equal(SearchStep.KeepSearching, GetStepAfter(TimeSpan.FromSeconds(59), facts));
-        Assert.Equal(SearchStep.Form, GetStepAfter(TimeSpan.FromSeconds(60), facts));
-        Assert.Equal(SearchStep.Form, GetStepAfter(soon, facts with { RefusingPeers = ["two", "three"] }));
-        Assert.Equal(SearchStep.Form, GetStepAfter(soon, facts with { IsNew = false }));
+        Assert.Equal(SearchStep.KeepSearching, GetStepAfter(TimeSpan.FromSeconds(59), input));
+        Assert.Equal(SearchStep.Form, GetStepAfter(TimeSpan.FromSeconds(60), input));
+        Assert.Equal(SearchStep.Form, GetStepAfter(soon, input with { RefusingPeers = ["two", "three"] }));
+        Assert.Equal(SearchStep.Form, GetStepAfter(soon, input with { IsNew = false }));
         Assert.Equal(SearchStep.Form, WithReply(new(Three, default, 0, 0)));
         Assert.False(WithReply(new(Three, Id(8).Value, 1, 1) { ReachableCount = 2 }).ShouldForm);
 
         SearchStep WithReply(MembershipReport reply) =>
-            new ClusterSearch(default).RecordReport("three", reply, soon, soon).CastVote(facts, soon).Next(facts, soon);
+            new ClusterSearch(default).RecordReport("three", reply, soon, soon).CastVote(input, soon).Next(input, soon);
     }
 
     [Fact]
     public void A_host_joins_its_own_cluster_and_no_other()
     {
-        var facts = new SearchFacts(CreateReport(One, One, Two), ["two", "three"], MayForm: true);
+        var input = new SearchInput(CreateReport(One, One, Two), ["two", "three"], MayForm: true);
         var now = TimeSpan.FromSeconds(3);
         var foreignReport = new MembershipReport(Three, Id(8).Value, 5, 9) { ReachableCount = 4 };
-        var search = new ClusterSearch(default).RecordReport("three", foreignReport, now, now).CastVote(facts, now);
-        Assert.Equal(SearchStep.KeepSearching, search.Next(facts, now));
+        var search = new ClusterSearch(default).RecordReport("three", foreignReport, now, now).CastVote(input, now);
+        Assert.Equal(SearchStep.KeepSearching, search.Next(input, now));
         var agreed = search.RecordReport("two", CreateReport(Two, One, Two) with { Vote = One }, now, now);
-        Assert.Equal(SearchStep.Form, agreed.Next(facts, now)); // host three's unrelated cluster is ignored
+        Assert.Equal(SearchStep.Form, agreed.Next(input, now)); // host three's unrelated cluster is ignored
         Assert.Equal(
             new("two", ShouldForm: false),
             search
                 .RecordReport("two", CreateReport(Two, One, Two) with { ReachableCount = 1 }, now, now)
-                .Next(facts, now)
+                .Next(input, now)
         );
         Assert.Equal(
             new("three", ShouldForm: false),
-            search.Next(facts with { Own = facts.Own with { IsPristine = true } }, now)
+            search.Next(input with { Own = input.Own with { IsPristine = true } }, now)
         );
     }
 
@@ -200,7 +200,7 @@ public sealed class ClusterSearchTests
     public void Cluster_is_not_formed_while_a_peer_accepts_TCP_connections_but_does_not_reply()
     {
         var now = 2 * ClusterSearch.HungTimeout;
-        var alone = new SearchFacts(CreateReport(One, One, Two, Three), ["two", "three"], MayForm: true);
+        var alone = new SearchInput(CreateReport(One, One, Two, Three), ["two", "three"], MayForm: true);
         var search = new ClusterSearch(default)
             .CastVote(alone, now)
             .RecordReport("two", CreateReport(Two, One, Two, Three) with { Vote = One }, now, now);
@@ -223,10 +223,10 @@ public sealed class ClusterSearchTests
     /// <summary>
     /// Returns the host's decision (form a cluster or keep searching) at the given time, with all other hosts down.
     /// </summary>
-    private static SearchStep GetStepAfter(TimeSpan time, SearchFacts facts)
+    private static SearchStep GetStepAfter(TimeSpan time, SearchInput input)
     {
-        facts = facts with { AcceptingSince = facts.Peers.ToImmutableDictionary(o => o, _ => default(TimeSpan?)) };
-        return new ClusterSearch(default).CastVote(facts, time).Next(facts, time);
+        input = input with { AcceptingSince = input.Peers.ToImmutableDictionary(o => o, _ => default(TimeSpan?)) };
+        return new ClusterSearch(default).CastVote(input, time).Next(input, time);
     }
 
     private static MembershipReport CreateReport(HostId host, params HostId[] known) =>

@@ -75,9 +75,9 @@ internal sealed class SearchWorld
     {
         if (host.Membership == 0)
         {
-            var facts = CreateFacts(host);
-            host.Search = host.Search.CastVote(facts, Now);
-            var step = host.Search.Next(facts, Now);
+            var input = CreateInput(host);
+            host.Search = host.Search.CastVote(input, Now);
+            var step = host.Search.Next(input, Now);
             if (step.ShouldForm)
                 Form(host);
             else if (step.Join is { } address)
@@ -105,7 +105,7 @@ internal sealed class SearchWorld
         {
             host.Search = host
                 .Search.RecordReport($"{from}", report, requestedAt, Now)
-                .CastVote(CreateFacts(host), Now);
+                .CastVote(CreateInput(host), Now);
         }
         else if (
             report.IsMember
@@ -147,7 +147,7 @@ internal sealed class SearchWorld
             _inFlight.Add((_now + 1 + _random.Next(Loss > 0 ? 12 : 2), to, @do));
     }
 
-    private SearchFacts CreateFacts(Host host) =>
+    private SearchInput CreateInput(Host host) =>
         new(CreateReport(host), [.. _hosts.Where(h => h != host).Select(h => $"{h.Number}")], MayForm: true)
         {
             TieBreaker = _hosts[0].Id,

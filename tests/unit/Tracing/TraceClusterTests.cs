@@ -75,7 +75,7 @@ public sealed class TraceClusterTests : ClientClusterTestBase
     {
         private int _echoes;
 
-        public EndFacts Inspect(InspectedEndpoint endpoint, EndFacts known) =>
+        public EndState Inspect(InspectedEndpoint endpoint, EndState known) =>
             TraceSamples.Source with
             {
                 Probe = null,
@@ -83,7 +83,7 @@ public sealed class TraceClusterTests : ClientClusterTestBase
 
         public EchoCounters ReadCounters(InspectedEndpoint endpoint) => new(_echoes += 3, _echoes);
 
-        public ProbeFacts Probe(InspectedEndpoint endpoint, ProbePlan plan)
+        public ProbeResult Probe(InspectedEndpoint endpoint, ProbePlan plan)
         {
             calls.Enqueue($"{host} probe {endpoint.Peer}:{plan.Port}");
             return TraceSamples.Answered with { Port = PortState.Refused };

@@ -8,27 +8,27 @@ namespace IpvlanActors.Tests.Unit.Tracing;
 
 public sealed class TraceDiagnosisTests
 {
-    private static readonly ProbeFacts Silence = new(18, null);
-    private static readonly RouteFacts Blackhole = new("blackhole 10.0.0.0/8", "", null) { Discards = true };
-    private static readonly RouteFacts OtherLink = new("default via 172.17.0.1 dev eth1", "eth1", null);
+    private static readonly ProbeResult Silence = new(18, null);
+    private static readonly RouteInfo Blackhole = new("blackhole 10.0.0.0/8", "", null) { Discards = true };
+    private static readonly RouteInfo OtherLink = new("default via 172.17.0.1 dev eth1", "eth1", null);
     private static readonly TraceEnd Server = TraceEnd.ForAddress(Ip.Parse("198.51.100.7"));
 
     /// <summary>A source whose requests never left its host.</summary>
-    private static readonly EndFacts Stuck = Source with { Probe = Silence, Seen = Sightings.None };
+    private static readonly EndState Stuck = Source with { Probe = Silence, Seen = Sightings.None };
 
     /// <summary>A source whose requests left its host and got no reply.</summary>
-    private static readonly EndFacts Sent = Stuck with { Seen = Sightings.RequestOut };
+    private static readonly EndState Sent = Stuck with { Seen = Sightings.RequestOut };
 
     /// <summary>A target whose host saw no request.</summary>
-    private static readonly EndFacts Unreached = Target with { Seen = Sightings.None, Echoes = new(0, 0) };
+    private static readonly EndState Unreached = Target with { Seen = Sightings.None, Echoes = new(0, 0) };
 
     /// <summary>A target that received every request and sent no reply.</summary>
-    private static readonly EndFacts Mute = Target with { Seen = Sightings.RequestIn, Echoes = new(18, 0) };
+    private static readonly EndState Mute = Target with { Seen = Sightings.RequestIn, Echoes = new(18, 0) };
 
-    private static readonly EndFacts Replying = Target with { Echoes = new(18, 18) };
+    private static readonly EndState Replying = Target with { Echoes = new(18, 18) };
 
     /// <summary>A source behind NAT whose requests left by a link other than the parent.</summary>
-    private static readonly EndFacts Translated = Sent with { IsTranslated = true, HostRoute = OtherLink };
+    private static readonly EndState Translated = Sent with { IsTranslated = true, HostRoute = OtherLink };
 
     /// <summary>Maps a fault to its trace, the first broken step, and a pattern for that step's text and fix.</summary>
     private static readonly Dictionary<string, (TraceReport Trace, string Step, string Pattern)> Faults = new()
@@ -201,7 +201,7 @@ public sealed class TraceDiagnosisTests
     [Fact]
     public void Steps_of_a_target_host_that_cannot_be_queried_are_unverified()
     {
-        var trace = TraceDiagnosis.Diagnose(Web with { Facts = Sent }, Db with { Failure = "host h2 is unreachable." });
+        var trace = TraceDiagnosis.Diagnose(Web with { State = Sent }, Db with { Failure = "host h2 is unreachable." });
 
         Assert.Equal(["remote-endpoint", "return-path"], GetNames(trace, StepStatus.Unverified));
         Assert.Equal(["probe"], GetNames(trace, StepStatus.Broken));
@@ -210,7 +210,7 @@ public sealed class TraceDiagnosisTests
     [Fact]
     public void Outcome_is_unverified_when_the_source_host_cannot_be_queried()
     {
-        var trace = TraceDiagnosis.Diagnose(Web with { Failure = "timeout" }, Db with { Facts = Unreached });
+        var trace = TraceDiagnosis.Diagnose(Web with { Failure = "timeout" }, Db with { State = Unreached });
 
         Assert.Equal("unverified", trace.Outcome);
         Assert.Equal(
@@ -226,12 +226,12 @@ public sealed class TraceDiagnosisTests
     private static IEnumerable<string> GetNames(TraceReport trace, StepStatus status) =>
         trace.Steps.Where(s => s.Status == status).Select(s => s.Name);
 
-    private static TraceReport Trace(EndFacts source, EndFacts target, int port = 0) =>
-        TraceDiagnosis.Diagnose(Web with { Facts = source }, Db with { Facts = target }, port);
+    private static TraceReport Trace(EndState source, EndState target, int port = 0) =>
+        TraceDiagnosis.Diagnose(Web with { State = source }, Db with { State = target }, port);
 
-    private static TraceReport TraceSiblings(EndFacts source) =>
-        TraceDiagnosis.Diagnose(Web with { Facts = source }, Db with { Host = "h1", Facts = Unreached });
+    private static TraceReport TraceSiblings(EndState source) =>
+        TraceDiagnosis.Diagnose(Web with { State = source }, Db with { Host = "h1", State = Unreached });
 
-    private static TraceReport TraceServer(EndFacts source) =>
-        TraceDiagnosis.Diagnose(Web with { Facts = source }, Server);
+    private static TraceReport TraceServer(EndState source) =>
+        TraceDiagnosis.Diagnose(Web with { State = source }, Server);
 }

@@ -6,25 +6,25 @@ using Wire = IpvlanActors.Client.Wire;
 
 namespace IpvlanActors.Tests.Unit.Tracing;
 
-/// <summary>The facts of a working L3 path from web on h1 to db on h2, and sample messages.</summary>
+/// <summary>The state of a working L3 path from web on h1 to db on h2, and sample messages.</summary>
 internal static class TraceSamples
 {
     public static readonly TraceEnd Web = new("web", "h1", "net", Ip.Parse("10.1.0.2"));
     public static readonly TraceEnd Db = new("db", "h2", "net", Ip.Parse("10.1.0.66"));
 
-    public static readonly ProbeFacts Answered = new(3, TimeSpan.FromMilliseconds(0.25))
+    public static readonly ProbeResult Answered = new(3, TimeSpan.FromMilliseconds(0.25))
     {
         ExpectedMtu = 1500,
         LargestPacket = 1500,
     };
 
-    public static readonly EndFacts Source = Create("web", 1, "10.1.0.0/26", "10.1.0.64/26") with
+    public static readonly EndState Source = Create("web", 1, "10.1.0.0/26", "10.1.0.64/26") with
     {
         Seen = Sightings.RequestOut | Sightings.ReplyIn,
         Probe = Answered,
     };
 
-    public static readonly EndFacts Target = Create("db", 2, "10.1.0.64/26", "10.1.0.0/26") with
+    public static readonly EndState Target = Create("db", 2, "10.1.0.64/26", "10.1.0.0/26") with
     {
         Seen = Sightings.RequestIn | Sightings.ReplyOut,
         Echoes = new(5, 5),
@@ -36,9 +36,9 @@ internal static class TraceSamples
         Db.Address
     );
 
-    private static readonly LinkFacts FullLink = new("e", true, true, 1500) { Vlan = 30 };
+    private static readonly LinkInfo FullLink = new("e", true, true, 1500) { Vlan = 30 };
 
-    private static readonly RouteFacts FullRoute = new("r", "e", Ip.Parse("10.0.0.2"))
+    private static readonly RouteInfo FullRoute = new("r", "e", Ip.Parse("10.0.0.2"))
     {
         Discards = true,
         IsOwn = true,
@@ -51,7 +51,7 @@ internal static class TraceSamples
         [
             new TraceSourceQuery(End, new(7, 1500, 80), PingsFromHost: true),
             new TraceTargetQuery(End, 7, IsAfterProbe: true),
-            new TraceFactsReply(
+            new TraceStateReply(
                 new()
                 {
                     Netns = "n",
@@ -124,7 +124,7 @@ internal static class TraceSamples
             },
         ];
 
-    private static EndFacts Create(string name, int host, string block, string otherBlock) =>
+    private static EndState Create(string name, int host, string block, string otherBlock) =>
         new()
         {
             Netns = $"/run/netns/{name}",

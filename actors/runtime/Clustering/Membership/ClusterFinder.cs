@@ -3,7 +3,7 @@ using IpvlanActors.Domain.Clustering;
 namespace IpvlanActors.Runtime.Clustering.Membership;
 
 /// <summary>
-/// Runs a <see cref="ClusterSearch"/>: supplies its facts and selects the peers to query. Runs inside
+/// Runs a <see cref="ClusterSearch"/>: supplies its input and selects the peers to query. Runs inside
 /// <see cref="MembershipActor"/>.
 /// </summary>
 internal sealed class ClusterFinder(
@@ -32,44 +32,44 @@ internal sealed class ClusterFinder(
         ports.Reset(address);
         Search = Search.RecordReport(address, report, sentAt, now);
         if (Search.Reports.Count < settings.MaxMembers) // with more reports, voting once per round is cheaper
-            Search = Search.CastVote(reports.BuildSearchFacts(Search.GetVote(now)), now);
+            Search = Search.CastVote(reports.BuildSearchInput(Search.GetVote(now)), now);
     }
 
-    /// <summary>Decides the next step. The caller queries the peers in the facts for the following round.</summary>
-    public (SearchStep Step, SearchFacts Facts) RunRound(TimeSpan now)
+    /// <summary>Decides the next step. The caller queries the peers in the input for the following round.</summary>
+    public (SearchStep Step, SearchInput Input) RunRound(TimeSpan now)
     {
-        var facts = reports.BuildSearchFacts(Search.GetVote(now)) with
+        var input = reports.BuildSearchInput(Search.GetVote(now)) with
         {
             AcceptingSince = ports.AcceptingSince,
             RefusingPeers = ports.Refusing,
         };
-        Search = Search.CastVote(facts, now);
-        if (!facts.Peers.IsEmpty)
+        Search = Search.CastVote(input, now);
+        if (!input.Peers.IsEmpty)
         {
-            facts = facts with
+            input = input with
             {
                 Peers =
                 [
-                    .. SelectPeers(facts, now)
-                        .Union(SearchContacts.GetReferrals(Search, facts.Own, now))
-                        .Union(SearchContacts.GetMovedHosts(Search, facts, now))
+                    .. SelectPeers(input, now)
+                        .Union(SearchContacts.GetReferrals(Search, input.Own, now))
+                        .Union(SearchContacts.GetMovedHosts(Search, input, now))
                         .Where(a => a != self),
                 ],
             };
         }
-        ports.Probe(facts.Peers.Where(peer => !Search.HasReplied(peer, now)), now);
-        return (Search.Next(facts, now), facts);
+        ports.Probe(input.Peers.Where(peer => !Search.HasReplied(peer, now)), now);
+        return (Search.Next(input, now), input);
     }
 
-    private IEnumerable<string> SelectPeers(SearchFacts facts, TimeSpan now)
+    private IEnumerable<string> SelectPeers(SearchInput input, TimeSpan now)
     {
         // The founder of a new cluster must check all of its seeds.
-        if (facts is { IsNew: true, MayForm: true })
-            return facts.Peers;
-        _candidate = Search.FindCandidate(facts.MayForm ? facts.Own : null, now).Address;
-        if (facts.Peers.Length < settings.MaxMembers)
-            return facts.Peers;
-        var contacts = SearchContacts.Select(Search, facts, settings.Seeds, now);
+        if (input is { IsNew: true, MayForm: true })
+            return input.Peers;
+        _candidate = Search.FindCandidate(input.MayForm ? input.Own : null, now).Address;
+        if (input.Peers.Length < settings.MaxMembers)
+            return input.Peers;
+        var contacts = SearchContacts.Select(Search, input, settings.Seeds, now);
         return settings.JoinTarget is { } target ? contacts.Append(target.Address.ToString()) : contacts;
     }
 }

@@ -182,17 +182,17 @@ internal sealed class MembershipActor(
     private void Search()
     {
         var now = Now;
-        var (step, facts) = _finder.RunRound(now);
-        QueryHosts(facts.Peers);
+        var (step, input) = _finder.RunRound(now);
+        QueryHosts(input.Peers);
         if (step.ShouldForm)
-            Form(facts.Peers.IsEmpty ? "this is the only host" : "elected by the reachable hosts");
+            Form(input.Peers.IsEmpty ? "this is the only host" : "elected by the reachable hosts");
         else if (step.Join is { } address)
             Join(address, _finder.Search.Reports[address].Report);
 
         var unconfirmed = step.Join is null ? null : _registry.UnconfirmedHost;
         var text = unconfirmed is { } registry
             ? SearchStatusFormatter.FormatRegistryWait(registry, node)
-            : SearchStatusFormatter.Format(facts, _finder.Search, now, node, GetRejectionReason);
+            : SearchStatusFormatter.Format(input, _finder.Search, now, node, GetRejectionReason);
         supervisor.Tell(new SearchStatusChanged(text));
     }
 

@@ -43,7 +43,7 @@ internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster,
             .Where(a => a != cluster.SelfAddress.ToString());
 
     /// <param name="vote">This host's vote for the host that should re-form the cluster, or default if none.</param>
-    public SearchFacts BuildSearchFacts(HostId vote)
+    public SearchInput BuildSearchInput(HostId vote)
     {
         var own = Build(vote, null);
         var isRegistryShared = settings.HasResolver; // the registry's journal is in a database

@@ -25,7 +25,7 @@ public sealed record MembershipSettings(ImmutableArray<string> Seeds, ImmutableA
     /// <summary>The member whose cluster this host has left its own for, or null.</summary>
     internal JoinInstead? JoinTarget { get; private init; }
 
-    /// <inheritdoc cref="Domain.Clustering.SearchFacts.IgnoresQuorum"/>
+    /// <inheritdoc cref="Domain.Clustering.SearchInput.IgnoresQuorum"/>
     internal bool IgnoresQuorum { get; init; }
 
     /// <summary>Akka's split brain resolver decides which members are down.</summary>

@@ -17,10 +17,10 @@ internal sealed class PortProbe(IActorRef membership, PeerTable peers)
 
     private readonly Dictionary<string, (int Count, TimeSpan DueAt)> _schedule = [];
 
-    /// <inheritdoc cref="Domain.Clustering.SearchFacts.AcceptingSince"/>
+    /// <inheritdoc cref="Domain.Clustering.SearchInput.AcceptingSince"/>
     public ImmutableDictionary<string, TimeSpan?> AcceptingSince { get; private set; } = [];
 
-    /// <inheritdoc cref="Domain.Clustering.SearchFacts.RefusingPeers"/>
+    /// <inheritdoc cref="Domain.Clustering.SearchInput.RefusingPeers"/>
     public ImmutableHashSet<string> Refusing { get; private set; } = [];
 
     /// <summary>

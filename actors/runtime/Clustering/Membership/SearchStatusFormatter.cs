@@ -7,25 +7,25 @@ internal static class SearchStatusFormatter
 {
     /// <param name="getRejectionReason">Returns why this host rejects the peer at an address, or null.</param>
     public static string Format(
-        SearchFacts facts,
+        SearchInput input,
         ClusterSearch search,
         TimeSpan now,
         NodeContext node,
         Func<string, string?> getRejectionReason
     )
     {
-        if (facts.Peers.IsEmpty)
+        if (input.Peers.IsEmpty)
             return "this host is standalone and is starting its registry.";
         var since = (node.Clock.GetUtcNow() - (now - search.StartedAt)).UtcDateTime;
         if (search.FindMember(now) is { } member)
         {
-            return ClusterSearch.CanJoin(facts.Own, member.Report)
+            return ClusterSearch.CanJoin(input.Own, member.Report)
                 ? $"this host is about to join {FormatHosts([member.Address], node)}."
                 : FormatOtherCluster(member, node);
         }
 
-        var unresponsive = facts.Peers.Where(o => !search.HasReplied(o, now)).ToList();
-        var searching = facts.Peers.Where(o => search.HasReplied(o, now)).ToList();
+        var unresponsive = input.Peers.Where(o => !search.HasReplied(o, now)).ToList();
+        var searching = input.Peers.Where(o => search.HasReplied(o, now)).ToList();
         var rejected = unresponsive.Where(o => getRejectionReason(KnownMembers.HostPort(o)) is not null).ToList();
         unresponsive = [.. unresponsive.Except(rejected)];
         var peerSummary = string.Concat(
@@ -34,7 +34,7 @@ internal static class SearchStatusFormatter
         if (unresponsive.Count > 0)
             peerSummary += $" No response from {FormatHosts(unresponsive, node)}.";
         var hung = unresponsive.FindAll(o =>
-            now - facts.AcceptingSince.GetValueOrDefault(o) >= ClusterSearch.ResponseTimeout
+            now - input.AcceptingSince.GetValueOrDefault(o) >= ClusterSearch.ResponseTimeout
         );
         if (hung.Count > 0)
         {
@@ -45,7 +45,7 @@ internal static class SearchStatusFormatter
 
         if (searching.Count > 0)
             peerSummary += $" Also waiting to join: {FormatHosts(searching, node)}.";
-        if (!facts.MayForm)
+        if (!input.MayForm)
         {
             return "this host is waiting to join a cluster for the first time (since "
                 + $"{since:yyyy-MM-dd HH:mm:ss}Z).{peerSummary}"
@@ -56,13 +56,13 @@ internal static class SearchStatusFormatter
                 );
         }
 
-        if (facts.IsNew && search.VotedFor != default && search.VotedFor != facts.Own.Host)
+        if (input.IsNew && search.VotedFor != default && search.VotedFor != input.Own.Host)
         {
             return $"this host is waiting for the other hosts to re-form their cluster.{peerSummary} If most of that "
                 + "cluster's hosts are permanently gone, run 'ipvlanctl cluster form' on a remaining host.";
         }
 
-        if (facts.IsNew)
+        if (input.IsNew)
         {
             return "this host has never been in a cluster. It will create one once every other seed refuses the "
                 + $"connection or responds as a non-member, or after {ClusterSearch.FoundingDelay.TotalSeconds:0} s "

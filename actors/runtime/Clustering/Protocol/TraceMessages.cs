@@ -8,10 +8,10 @@ public sealed record TracedEndpoint(EndpointId Endpoint, Ip Address, Ip Peer);
 /// <summary>Inspects the source of a trace and sends the probe.</summary>
 /// <param name="PingsFromHost">Whether the host also pings the peer if the container gets no reply.</param>
 public sealed record TraceSourceQuery(TracedEndpoint End, ProbePlan Plan, bool PingsFromHost)
-    : IHostQuery<TraceFactsReply>;
+    : IHostQuery<TraceStateReply>;
 
 /// <summary>Inspects the target of a trace. Sent before the probe to start a capture, and again after it.</summary>
 public sealed record TraceTargetQuery(TracedEndpoint End, ushort EchoId, bool IsAfterProbe)
-    : IHostQuery<TraceFactsReply>;
+    : IHostQuery<TraceStateReply>;
 
-public sealed record TraceFactsReply(EndFacts Facts) : IClusterMessage;
+public sealed record TraceStateReply(EndState State) : IClusterMessage;

@@ -67,7 +67,7 @@ internal sealed record ClusterMessageCodec(
         Create("FK1", Wire.FeedDigestKey.Parser, FeedMapping.ToProto, FeedMapping.ToDomain),
         Create("TS1", Wire.TraceSourceQuery.Parser, TraceMapping.ToProto, TraceMapping.ToDomain),
         Create("TT1", Wire.TraceTargetQuery.Parser, TraceMapping.ToProto, TraceMapping.ToDomain),
-        Create("TF1", Wire.TraceFactsReply.Parser, TraceMapping.ToProto, TraceMapping.ToDomain),
+        Create("TF1", Wire.TraceStateReply.Parser, TraceMapping.ToProto, TraceMapping.ToDomain),
     ];
 
     public static FrozenDictionary<string, ClusterMessageCodec> ByManifest { get; } =

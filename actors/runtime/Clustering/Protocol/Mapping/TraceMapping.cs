@@ -45,11 +45,11 @@ internal static partial class TraceMapping
     public static TraceTargetQuery ToDomain(Wire.TraceTargetQuery proto) =>
         new(Read(proto.End), ToUInt16(proto.EchoId, "echo ID"), proto.IsAfterProbe);
 
-    public static Wire.TraceFactsReply ToProto(TraceFactsReply reply) => Write(reply.Facts);
+    public static Wire.TraceStateReply ToProto(TraceStateReply reply) => Write(reply.State);
 
-    public static TraceFactsReply ToDomain(Wire.TraceFactsReply proto) =>
+    public static TraceStateReply ToDomain(Wire.TraceStateReply proto) =>
         new(
-            new EndFacts
+            new EndState
             {
                 Netns = proto.Netns,
                 Mode = ValuesMapping.ToEnum<IpvlanMode>((int)proto.Mode),
@@ -74,7 +74,7 @@ internal static partial class TraceMapping
             }
         );
 
-    private static partial Wire.TraceFactsReply Write(EndFacts facts);
+    private static partial Wire.TraceStateReply Write(EndState state);
 
     private static Wire.TracedEndpoint Write(TracedEndpoint end) =>
         new()
@@ -92,10 +92,10 @@ internal static partial class TraceMapping
             : throw new SerializationException($"endpoint ID must be 16 bytes, got {end.Endpoint.Length}");
     }
 
-    private static LinkFacts? Read(Wire.TracedLink? proto) =>
+    private static LinkInfo? Read(Wire.TracedLink? proto) =>
         proto is null ? null : new(proto.Name, proto.IsUp, proto.HasCarrier, proto.Mtu) { Vlan = proto.Vlan };
 
-    private static RouteFacts? Read(Wire.TracedRoute? proto) =>
+    private static RouteInfo? Read(Wire.TracedRoute? proto) =>
         proto is null
             ? null
             : new(proto.Text, proto.Device, proto.Gateway.ToIpOrNull())
@@ -108,12 +108,12 @@ internal static partial class TraceMapping
 
     [MapProperty("RoundTrip", "RoundTripUs")]
     [MapProperty("Port", "PortState")]
-    private static partial Wire.TracedProbe Write(ProbeFacts probe);
+    private static partial Wire.TracedProbe Write(ProbeResult probe);
 
     [UserMapping]
     private static uint ToMicroseconds(TimeSpan time) => (uint)time.TotalMicroseconds;
 
-    private static ProbeFacts? Read(Wire.TracedProbe? proto) =>
+    private static ProbeResult? Read(Wire.TracedProbe? proto) =>
         proto is null
             ? null
             : new(proto.Sent, proto.HasRoundTripUs ? TimeSpan.FromMicroseconds((long)proto.RoundTripUs) : null)

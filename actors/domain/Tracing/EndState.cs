@@ -3,7 +3,7 @@ using IpvlanActors.Domain.Networks;
 namespace IpvlanActors.Domain.Tracing;
 
 /// <summary>The state of one container and its host with respect to the other end of a trace.</summary>
-public sealed record EndFacts
+public sealed record EndState
 {
     /// <summary>The path of the container's namespace, or empty if the endpoint is not joined to one.</summary>
     public string Netns { get; init; } = "";
@@ -17,7 +17,7 @@ public sealed record EndFacts
     public bool IsIsolated { get; init; }
 
     /// <summary>The container's link, or null if it or its namespace is missing.</summary>
-    public LinkFacts? Link { get; init; }
+    public LinkInfo? Link { get; init; }
 
     /// <summary>Whether <see cref="Link"/> has the endpoint's address.</summary>
     public bool HasAddress { get; init; }
@@ -25,7 +25,7 @@ public sealed record EndFacts
     public string ParentName { get; init; } = "";
 
     /// <summary>The parent link, or null if it is missing.</summary>
-    public LinkFacts? Parent { get; init; }
+    public LinkInfo? Parent { get; init; }
 
     public bool IsParentInContainer { get; init; }
 
@@ -42,10 +42,10 @@ public sealed record EndFacts
     public bool IsTranslated { get; init; }
 
     /// <summary>The container's route to the other end, or null if no route matches.</summary>
-    public RouteFacts? ContainerRoute { get; init; }
+    public RouteInfo? ContainerRoute { get; init; }
 
     /// <summary>The host's route to the other end, or null if no route matches or the mode is L2.</summary>
-    public RouteFacts? HostRoute { get; init; }
+    public RouteInfo? HostRoute { get; init; }
 
     /// <summary>The next hop whose failure made ipvland withdraw the route to the other end, or null.</summary>
     public Ip? DeadHop { get; init; }
@@ -60,7 +60,7 @@ public sealed record EndFacts
     public EchoCounters? Echoes { get; init; }
 
     /// <summary>The result of the source's probe, or null if no probe was sent.</summary>
-    public ProbeFacts? Probe { get; init; }
+    public ProbeResult? Probe { get; init; }
 
     /// <summary>Whether the container's packets to the other end pass through the host's routing table.</summary>
     public bool IsRoutedByHost => Mode != IpvlanMode.L2 && !IsParentInContainer;
@@ -76,7 +76,7 @@ public sealed record EndFacts
     public bool CanProbe => Link is { IsUp: true } && HasAddress && !UsesOtherLink;
 }
 
-public sealed record LinkFacts(string Name, bool IsUp, bool HasCarrier, int Mtu)
+public sealed record LinkInfo(string Name, bool IsUp, bool HasCarrier, int Mtu)
 {
     /// <summary>The VLAN ID, or 0 if the link is not a VLAN.</summary>
     public int Vlan { get; init; }
@@ -86,7 +86,7 @@ public sealed record LinkFacts(string Name, bool IsUp, bool HasCarrier, int Mtu)
 /// <param name="Text">The route in iproute2 syntax.</param>
 /// <param name="Device">The output link, or empty for a multipath or discarding route.</param>
 /// <param name="Gateway">The gateway, or null if the destination is on-link.</param>
-public sealed record RouteFacts(string Text, string Device, Ip? Gateway)
+public sealed record RouteInfo(string Text, string Device, Ip? Gateway)
 {
     /// <summary>Whether this is a blackhole or unreachable route.</summary>
     public bool Discards { get; init; }
@@ -121,7 +121,7 @@ public sealed record EchoCounters(long Requests, long Replies)
 /// <summary>The result of probing from the source's namespace.</summary>
 /// <param name="Sent">The number of small echo requests sent. Sending stops at the first reply.</param>
 /// <param name="RoundTrip">The round-trip time of the first reply, or null if there was none.</param>
-public sealed record ProbeFacts(int Sent, TimeSpan? RoundTrip)
+public sealed record ProbeResult(int Sent, TimeSpan? RoundTrip)
 {
     /// <summary>The error with which the container's kernel refused to send, or empty.</summary>
     public string SendError { get; init; } = "";
