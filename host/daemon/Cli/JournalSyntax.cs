@@ -28,9 +28,9 @@ internal sealed class JournalSyntax(string program)
             HelpName = "NAME",
         };
 
-    public Option<long?> From { get; } = new("--from") { Description = "First sequence number", HelpName = "N" };
+    public Option<long?> From { get; } = new("--from") { Description = "First event (default: 1)", HelpName = "N" };
 
-    public Option<long?> To { get; } = new("--to") { Description = "Last sequence number", HelpName = "N" };
+    public Option<long?> To { get; } = new("--to") { Description = "Last event (default: all)", HelpName = "N" };
 
     public Option<bool> Registry { get; } =
         new("--registry")
