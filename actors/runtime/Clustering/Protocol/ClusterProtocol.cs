@@ -227,3 +227,42 @@ internal static class ClusterPaths
     /// <summary>Resolves only on the host that runs the registry.</summary>
     public const string Registry = "/user/" + RegistryManager + "/singleton";
 }
+
+/// <summary>Replaces a network's definition with its next revision.</summary>
+public sealed record UpdateNetworkRequest(Stamp Stamp, NetworkId Network, NetworkSpec Spec, bool IsDryRun)
+    : IRegistryRequest<NetworkGranted>;
+
+/// <summary>
+/// Asks a host to agree to an update and release the blocks that it affects. The reply is
+/// <see cref="BlocksSurrendered"/>.
+/// </summary>
+public sealed record PrepareUpdateRequest(NetworkId Network, NetworkSpec Spec, bool IsDryRun) : IClusterMessage;
+
+/// <summary>Asks a host for its own state of a network.</summary>
+public sealed record NetworkStatusQuery(NetworkId Network) : IHostQuery<NetworkStatus>;
+
+/// <param name="State">For example <c>ready</c>, <c>degraded</c> or <c>attaching</c>.</param>
+/// <param name="Revision">The revision that the host has applied.</param>
+public sealed record NetworkStatus(string State, string Reason, string Parent, int Endpoints, long Revision)
+    : IClusterMessage;
+
+/// <summary>A registry request about join tokens. The reply lists the valid tokens after the request.</summary>
+public interface IEnrolmentRequest : IRegistryRequest<JoinTokenList>;
+
+/// <inheritdoc cref="CreateJoinToken"/>
+public sealed record CreateJoinTokenRequest(Stamp Stamp, string Hash, uint Seconds, string Replaces)
+    : IEnrolmentRequest;
+
+public sealed record RevokeJoinTokenRequest(Stamp Stamp, string TokenId) : IEnrolmentRequest;
+
+public sealed record ListJoinTokensRequest(Stamp Stamp) : IEnrolmentRequest;
+
+/// <inheritdoc cref="EnrolHost"/>
+public sealed record EnrolHostRequest(Stamp Stamp, string Name, string KeyHash, string TokenHash) : IEnrolmentRequest;
+
+public sealed record JoinTokenList(ImmutableArray<JoinTokenCreated> Tokens) : IClusterMessage
+{
+    public bool Equals(JoinTokenList? other) => other is not null && Tokens.SequenceEqual(other.Tokens);
+
+    public override int GetHashCode() => Tokens.Length;
+}

@@ -2,6 +2,9 @@ using IpvlanActors.Domain.Tracing;
 
 namespace IpvlanActors.Runtime.Clustering.Protocol;
 
+/// <summary>The reply to an <see cref="IHostQuery"/> that failed on the queried host.</summary>
+public sealed record HostQueryRefused(Refusal Reason) : IClusterMessage, IRefusalReply;
+
 /// <summary>An endpoint of the queried host, its traced address, and the address of the other end.</summary>
 public sealed record TracedEndpoint(EndpointId Endpoint, Ip Address, Ip Peer);
 
@@ -15,3 +18,8 @@ public sealed record TraceTargetQuery(TracedEndpoint End, ushort EchoId, bool Is
     : IHostQuery<TraceStateReply>;
 
 public sealed record TraceStateReply(EndState State) : IClusterMessage;
+
+/// <summary>Searches a host's journal for current and former endpoints.</summary>
+public sealed record WhoisQuery(EndpointSearch Search) : IHostQuery<WhoisReply>;
+
+public sealed record WhoisReply(EndpointMatches Matches) : IClusterMessage;
