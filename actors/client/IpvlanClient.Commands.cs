@@ -164,3 +164,5 @@ public sealed partial class IpvlanClient
     private static bool IsUsageLabel(string key) =>
         key == "ipvland.released-by" || key.StartsWith("ipvland.user.", StringComparison.Ordinal);
 }
+
+public sealed record NetworkRef(string Id, string Name);

@@ -48,13 +48,9 @@ public static class DirectoryListing
                     );
                 }
 
-                string[] addresses = [.. entry.AllAddresses.Select(a => a.ToString())];
-                yield return new(entry.Endpoint.Value, entry.Name, network.Name, addresses, GetState(entry), "")
+                yield return EndpointListBuilder.GetSummary(entry, network.Name) with
                 {
-                    NetworkId = entry.Network.Value,
-                    DisplayName = entry.DisplayName,
                     NetworkDisplayName = network.DisplayName,
-                    Names = RowMapper.ToRow(entry.Names),
                     Host = hostName,
                     HostId = hostId,
                     Stale = isStale,
@@ -62,15 +58,6 @@ public static class DirectoryListing
             }
         }
     }
-
-    /// <summary>
-    /// Returns <c>joined</c>, <c>degraded</c> if the endpoint's link is missing or unusable, or <c>detached</c> if it
-    /// holds its addresses without a container.
-    /// </summary>
-    private static string GetState(DirectoryEntry entry) =>
-        !entry.IsJoined ? "detached"
-        : entry.IsDegraded ? "degraded"
-        : "joined";
 
     /// <summary>Lists all registered or connected hosts, ordered by name.</summary>
     public static IEnumerable<DirectoryHost> ListHosts(ReadModels models) =>

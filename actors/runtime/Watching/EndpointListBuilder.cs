@@ -3,7 +3,7 @@ using IpvlanActors.Domain.Listings;
 
 namespace IpvlanActors.Runtime.Watching;
 
-/// <summary>Describes this host's endpoints.</summary>
+/// <summary>Builds the rows that describe endpoints.</summary>
 public sealed class EndpointListBuilder(ReadModels models)
 {
     private readonly KernelReport _kernel = models.Kernel.Current;
@@ -52,6 +52,18 @@ public sealed class EndpointListBuilder(ReadModels models)
         };
     }
 
+    /// <summary>Describes any host's endpoint from the directory, which has fewer details.</summary>
+    public static EndpointSummary GetSummary(DirectoryEntry entry, string network)
+    {
+        string[] addresses = [.. entry.AllAddresses.Select(a => a.ToString())];
+        return new(entry.Endpoint.Value, entry.Name, network, addresses, GetState(entry), "")
+        {
+            NetworkId = entry.Network.Value,
+            DisplayName = entry.DisplayName,
+            Names = RowMapper.ToRow(entry.Names),
+        };
+    }
+
     /// <summary>Returns the endpoint's DHCP lease, or null if it has none.</summary>
     public static EndpointLease? GetLease(EndpointState endpoint, ReadModels models) =>
         endpoint.Lease is not null
@@ -72,6 +84,15 @@ public sealed class EndpointListBuilder(ReadModels models)
             DnsServers = [.. lease.Options.DnsServers.Select(a => a.ToString())],
             SearchDomains = lease.Options.SearchDomains,
         };
+
+    /// <summary>
+    /// Returns <c>joined</c>, <c>degraded</c> if the endpoint's link is missing or unusable, or <c>detached</c> if it
+    /// holds its addresses without a container.
+    /// </summary>
+    private static string GetState(DirectoryEntry entry) =>
+        !entry.IsJoined ? "detached"
+        : entry.IsDegraded ? "degraded"
+        : "joined";
 
     /// <summary>Returns Docker's name for a network with a generated name, if known, or else its own name.</summary>
     private static string GetNetworkDisplayName(string network, EndpointNames names) =>

@@ -1,7 +1,5 @@
 namespace IpvlanActors.Client;
 
-public sealed record NetworkRef(string Id, string Name);
-
 /// <summary>The details of a network. Its blocks and endpoints are listed separately.</summary>
 public sealed record NetworkDetail
 {
