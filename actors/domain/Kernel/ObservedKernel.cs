@@ -87,6 +87,9 @@ public sealed record ObservedAddress(int LinkIndex, InterfaceAddress Address)
     /// <summary>IFA_F_TENTATIVE: duplicate address detection is in progress or has failed.</summary>
     public bool Tentative { get; init; }
 
+    /// <summary>IFA_F_DADFAILED: the address is a duplicate, and remains tentative.</summary>
+    public bool IsDuplicate { get; init; }
+
     /// <summary>
     /// Whether the kernel prefers another address: this one is secondary (IFA_F_SECONDARY), an IPv6 privacy address
     /// (IFA_F_TEMPORARY) or deprecated (IFA_F_DEPRECATED).

@@ -66,6 +66,7 @@ internal static class AddressMessages
         address = new((int)header.ifa_index, new(ip, header.ifa_prefixlen))
         {
             Tentative = (header.ifa_flags & IfAddr.IFA_F_TENTATIVE) != 0,
+            IsDuplicate = (header.ifa_flags & IfAddr.IFA_F_DADFAILED) != 0,
             Secondary = (header.ifa_flags & (IfAddr.IFA_F_SECONDARY | IfAddr.IFA_F_DEPRECATED)) != 0,
         };
         return true;

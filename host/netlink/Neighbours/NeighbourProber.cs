@@ -1,3 +1,5 @@
+using System.Diagnostics;
+
 namespace IpvlanActors.Netlink.Neighbours;
 
 /// <summary>
@@ -5,7 +7,13 @@ namespace IpvlanActors.Netlink.Neighbours;
 /// </summary>
 internal sealed class NeighbourProber(NetlinkConnection connection) : IDisposable
 {
+    /// <summary>Longer than the kernel's default interval between neighbour solicitations.</summary>
+    private static readonly TimeSpan SolicitationDelay = TimeSpan.FromSeconds(1.5);
+
     private readonly PingProber _pingProber = new(connection);
+
+    /// <summary>When each link, by index, was last seen waiting for its link-local address.</summary>
+    private readonly Dictionary<int, long> _tentativeAt = [];
 
     public NeighbourState Check(Hop hop)
     {
@@ -30,8 +38,26 @@ internal sealed class NeighbourProber(NetlinkConnection connection) : IDisposabl
             );
         }
 
-        return entry.State;
+        var isUnresolved = entry.State is NeighbourState.Probing or NeighbourState.Failed;
+        return isUnresolved && hop.Address.IsV6 && !HasSolicited(index) ? NeighbourState.Unconfirmed : entry.State;
     }
 
     public void Dispose() => _pingProber.Dispose();
+
+    /// <summary>
+    /// Returns whether the link has had time to send a neighbour solicitation. A new link sends none until its
+    /// link-local address has passed duplicate address detection, so the peer's silence means nothing.
+    /// </summary>
+    private bool HasSolicited(int index)
+    {
+        var linkLocal = KernelTables
+            .Addresses(connection.Host, index)
+            .Where(a => a is { Address.Address: { IsV6: true, IsLinkLocal: true }, IsDuplicate: false })
+            .ToList();
+        if (linkLocal.Count > 0 && linkLocal.TrueForAll(a => a.Tentative))
+            _tentativeAt[index] = Stopwatch.GetTimestamp();
+        else if (_tentativeAt.TryGetValue(index, out var at) && Stopwatch.GetElapsedTime(at) > SolicitationDelay)
+            _tentativeAt.Remove(index);
+        return !_tentativeAt.ContainsKey(index);
+    }
 }

@@ -21,6 +21,8 @@ internal static class IfAddr
     /// </summary>
     public const byte IFA_F_NODAD = 0x2;
 
+    public const byte IFA_F_DADFAILED = 0x8;
+
     /// <summary>Duplicate address detection is still running or has failed.</summary>
     public const byte IFA_F_TENTATIVE = 0x40;
 

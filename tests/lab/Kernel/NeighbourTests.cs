@@ -30,6 +30,24 @@ public sealed class NeighbourTests : IDisposable
     }
 
     [KernelFact]
+    public void Unresolved_neighbour_is_unconfirmed_until_the_link_can_send_solicitations()
+    {
+        _host.Ip("link set peer0 down"); // Without a carrier, duplicate address detection does not end.
+        _host.Ip("addr add fe80::1/64 dev eth0");
+        _host.Ip("neigh add fe80::2 dev eth0 nud failed");
+        Assert.Equal(NeighbourState.Unconfirmed, QueryState("fe80::2"));
+
+        _host.Ip("addr add fe80::3/64 dev eth0 nodad");
+        Assert.True(SpinWait.SpinUntil(IsFailed, TimeSpan.FromSeconds(60)));
+
+        bool IsFailed()
+        {
+            _host.Ip("neigh replace fe80::2 dev eth0 nud failed");
+            return QueryState("fe80::2") == NeighbourState.Failed;
+        }
+    }
+
+    [KernelFact]
     public void Querying_a_permanent_or_unknown_neighbour_changes_nothing()
     {
         _host.Ip($"neigh add 10.0.0.2 lladdr {Mac} dev eth0 nud permanent");
