@@ -36,10 +36,14 @@ internal sealed class AddressAllocator(
     /// <param name="createCommand">Called for each attempt, because the state may change in between.</param>
     /// <param name="isAdoption">Whether a running container already has the addresses, so they are not probed.</param>
     /// <returns>The ID of the endpoint or reservation, once its addresses are persisted.</returns>
-    public ActorTask<Result<EndpointId>> Allocate(Func<AllocateAddresses> createCommand, bool isAdoption = false) =>
-        network.PendingState.Spec is { UsesDhcp: true }
-            ? network.LeaseAllocator.Allocate(createCommand)
-            : ClaimAndPersist(createCommand, isAdoption);
+    public async ActorTask<Result<EndpointId>> Allocate(Func<AllocateAddresses> createCommand, bool isAdoption = false)
+    {
+        if (network.Setup is { IsCompleted: false } setup)
+            await setup; // Address probes and DHCP need the parent link.
+        return network.PendingState.Spec is { UsesDhcp: true }
+            ? await network.LeaseAllocator.Allocate(createCommand)
+            : await ClaimAndPersist(createCommand, isAdoption);
+    }
 
     /// <summary>Allocates the addresses that come from blocks, and journals them with any DHCP lease.</summary>
     public async ActorTask<Result<EndpointId>> ClaimAndPersist(

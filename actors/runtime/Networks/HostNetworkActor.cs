@@ -60,6 +60,9 @@ internal sealed class HostNetworkActor
 
     public AddressAllocator Addresses { get; }
 
+    /// <inheritdoc cref="NetworkLifecycle.Setup"/>
+    public ActorTask<Refusal?>? Setup => _lifecycle.Setup;
+
     public LeaseAllocator LeaseAllocator { get; }
 
     public new IActorRef Self => base.Self;

@@ -23,6 +23,9 @@ internal sealed class NetworkLifecycle(
 {
     private ActorTask<Refusal?>? _update;
 
+    /// <summary>The first attachment, which creates the parent link if necessary. Null if there was none.</summary>
+    public ActorTask<Refusal?>? Setup { get; private set; }
+
     /// <summary>Chooses the parent link, journals the choice and waits for the kernel to match.</summary>
     public async ActorTask<Refusal?> Attach(Attach attach)
     {
@@ -36,6 +39,11 @@ internal sealed class NetworkLifecycle(
 
         if (network.PendingState.Spec is { } current && attach.Spec.Supersedes(current))
             return await (_update = Update(attach.Spec));
+        return await (network.PendingState.IsAttached ? PersistAndSync(attach) : Setup = PersistAndSync(attach));
+    }
+
+    private async ActorTask<Refusal?> PersistAndSync(Attach attach)
+    {
         if (network.PendingState.IsAttached)
             await network.Execute(CreateCommand(attach, network.PendingState.Parent!)); // Waits for pending writes.
         else if (await Persist(attach.Spec, parent => CreateCommand(attach, parent)) is { } refusal)

@@ -2,6 +2,7 @@ using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Networks;
@@ -58,6 +59,25 @@ public sealed class LanAddressCheckTests : IAsyncLifetime
         var text = (await _node.AssertRefused(TestNode.BuildJoin("lan", _host.Container("b"), ip: "10.1.0.5"))).Text;
         Assert.Contains($"Endpoint {entry.DisplayName} on host ", text, StringComparison.Ordinal);
         Assert.DoesNotContain("proxy ARP", text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Join_waits_for_the_parent_link_of_a_network_that_is_being_attached()
+    {
+        using var gate = new ManualResetEventSlim();
+        _node.KernelGate.BeforeApply = ops => gate.Wait(ops.Any(op => op is CreateVlan) ? Timeout.Infinite : 0);
+        var creation = _node.Create("lan", "10.1.0.0/24", ("parent", "eth0.30"));
+        await Eventually.True(() => _node.KernelGate.Batches.Any(b => b.Any(op => op is CreateVlan)), "a VLAN");
+
+        var join = Join("a");
+        await Task.Delay(300);
+        var early = _host.Kernel.AddressProbes.Count;
+        gate.Set();
+        await creation;
+
+        Assert.Equal((0, "10.1.0.2"), (early, await join));
+        Assert.NotEmpty(_host.Kernel.AddressProbes);
+        _node.KernelGate.BeforeApply = _ => { };
     }
 
     [Fact]
