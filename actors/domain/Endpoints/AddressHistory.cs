@@ -7,12 +7,24 @@ internal static class AddressHistory
     public static EndpointRecord KeepFixedAddresses(EndpointRecord record, IEnumerable<EndpointEvent> events) =>
         WasReaddressed(events) ? record with { Addresses = record.Addresses.RemoveAll(a => a.IsV4) } : record;
 
-    /// <summary>Adds the addresses that the endpoint had at a time, or its latest ones if the time is null.</summary>
+    /// <summary>
+    /// Adds the addresses that the endpoint had at a time, or its latest ones if the time is null. If a new lease
+    /// changed its address, the record starts with that lease.
+    /// </summary>
     public static EndpointRecord AddAddresses(
         EndpointRecord record,
         IEnumerable<EndpointEvent> events,
         DateTimeOffset? at
-    ) => Add(record, Replay(events).LastOrDefault(s => at is null ? s.IsListed : s.Event.Stamp.At <= at));
+    )
+    {
+        var step = Replay(events).LastOrDefault(s => at is null ? s.IsListed : s.Event.Stamp.At <= at);
+        return step?.Addresses is [{ IsV4: true } leased, ..] && FindPeriod(record, events, leased, at) is { } period
+            ? Add(record, step) with
+            {
+                From = period.From,
+            }
+            : Add(record, step);
+    }
 
     /// <summary>Narrows a record to the period in which its endpoint had an address.</summary>
     /// <param name="at">A time that the period must include, or null for the most recent period.</param>

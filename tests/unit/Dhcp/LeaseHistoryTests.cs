@@ -30,6 +30,9 @@ public class LeaseHistoryTests
     }
 
     [Fact]
-    public void Name_is_found_with_the_latest_address() =>
-        Assert.Equal(Ip.Parse("192.168.1.200"), Assert.Single(new EndpointSearch("web").Match(Events)!.Addresses));
+    public void Name_is_found_with_the_latest_address_and_the_start_of_its_lease()
+    {
+        var record = new EndpointSearch("web").Match(Events)!;
+        Assert.Equal((Ip.Parse("192.168.1.200"), At(20).At), (Assert.Single(record.Addresses), record.From));
+    }
 }
