@@ -43,6 +43,16 @@ public sealed record TraceSelection(DirectoryEntry Source, Ip SourceAddress, Dir
             );
         }
 
+        var isSourceUnaddressed = sources.All(e => !e.AllAddresses.Any());
+        if (isSourceUnaddressed || (targets.Count > 0 && targets.All(e => !e.AllAddresses.Any())))
+        {
+            return Refuse(
+                RefusalCodes.AddressInvalid,
+                $"'{(isSourceUnaddressed ? from : to)}' has no address, for example because it is waiting for a DHCP "
+                    + "lease. Run 'ipvlanctl status' on its host."
+            );
+        }
+
         // An alias can have thousands of endpoints, so do not form all pairs.
         if ((long)sources.Count * targets.Count > MaxListed * MaxListed * MaxListed)
             return sources.Count > targets.Count ? Ambiguous(from, sources) : Ambiguous(to, targets);

@@ -18,6 +18,7 @@ public sealed class TraceSelectionTests
             IsJoined = false,
         },
         Create("cache", 2, "10.2.0.3/24"),
+        Create("unleased", 2),
         Create("worker", 1, "10.1.0.4/24"),
         Create("worker", 1, "10.1.0.5/24"),
     ];
@@ -45,6 +46,8 @@ public sealed class TraceSelectionTests
     [InlineData("db", "worker", RefusalCodes.ReferenceAmbiguous, "(worker 10.1.0.4, worker 10.1.0.5)")]
     [InlineData("web", "192.0.2.1", RefusalCodes.ReferenceAmbiguous, "(web 10.1.0.2, web 10.2.0.2)")]
     [InlineData("cache", "fd01::3", RefusalCodes.AddressInvalid, "no address family in common")]
+    [InlineData("unleased", "192.0.2.1", RefusalCodes.AddressInvalid, "'unleased' has no address")]
+    [InlineData("db", "unleased", RefusalCodes.AddressInvalid, "'unleased' has no address")]
     [InlineData("db", "127.0.0.1", RefusalCodes.AddressInvalid, "unicast")]
     [InlineData("db", "224.0.0.1", RefusalCodes.AddressInvalid, "unicast")]
     [InlineData("db", "255.255.255.255", RefusalCodes.AddressInvalid, "unicast")]
