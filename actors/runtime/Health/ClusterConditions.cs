@@ -121,7 +121,7 @@ internal static class ClusterConditions
                 HealthCodes.HostUnreachable,
                 $"host {name} at {member.Address} is unreachable. Its routes are kept while its next hops respond",
                 revoked is null
-                    ? $"Check that host. If it is permanently gone, run 'ipvlanctl cluster forget {name}'."
+                    ? $"{caution}Check that host. If it is permanently gone, run 'ipvlanctl cluster forget {name}'."
                     : $"Its access is revoked. Run 'ipvlanctl cluster forget {name}' to remove it, or 'ipvlanctl "
                         + $"access allow {revoked}' to readmit it."
             );
