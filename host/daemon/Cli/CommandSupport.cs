@@ -25,6 +25,7 @@ internal static class CommandSupport
         root.Options.Remove(root.Options.First(o => o is VersionOption));
         var parsed = root.Parse(args);
         if (parsed.Errors.Count == 0 || parsed.Action is HelpAction)
+        {
             return parsed.Invoke(
                 new()
                 {
@@ -33,6 +34,8 @@ internal static class CommandSupport
                     EnableDefaultExceptionHandler = false,
                 }
             );
+        }
+
         foreach (var problem in parsed.Errors)
             error.WriteLine($"{name}: {problem.Message}");
         error.WriteLine($"See '{name} --help'.");
