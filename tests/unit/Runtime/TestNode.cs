@@ -283,6 +283,8 @@ internal sealed class TestNode
     {
         if (entry is null)
             yield return $"network {id} is attached, but not in the catalogue";
+        if (!network.Holders.Keys.ToHashSet().SetEquals(View.Networks.GetValueOrDefault(id)?.Holders.Keys ?? []))
+            yield return $"the address holders of network {id} differ between the journal and memory";
         foreach (var (block, own) in network.Blocks)
         {
             if (entry?.Blocks.GetValueOrDefault(block) != new BlockOwner(Context.Host, own.Epoch))
