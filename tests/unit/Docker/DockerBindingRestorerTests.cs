@@ -34,6 +34,7 @@ public sealed class DockerBindingRestorerTests : DockerPluginTestBase
 
         await Eventually.True(() => Bound == web, "the binding is rebuilt");
         Assert.False(Node.View.Networks[web].Binding is { IsMaker: true });
+        await Eventually.True(() => !Models.IsFenced, "the registry confirms the restored host's blocks");
         await StartContainer(pool, 'a', 'b', "10.1.0.2/24");
     }
 
