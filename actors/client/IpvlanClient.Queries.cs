@@ -192,6 +192,7 @@ public sealed partial class IpvlanClient
             "not-ready",
             "journal-failed",
             "registry-unreachable",
+            OutcomeUnknown, // The host stopped during the poll, which changes nothing.
         ];
 
         private TimeSpan _backoff = InitialBackoff;
