@@ -99,6 +99,8 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
                 break;
             case ActorStopped stopped:
                 _stopping.Remove(stopped.Network);
+                if (_detaching.ContainsKey(stopped.Network) && !HasActor(stopped.Network))
+                    GetOrStart(stopped.Network).Tell(new Detach(stopped.Network));
                 break;
             case AttachResult result:
                 OnAttachResult(result);
@@ -213,6 +215,8 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
         else if (!_stopping.Contains(network) && (HasActor(network) || node.View.Current.Networks.ContainsKey(network)))
         {
             _detaching[network] = [replyTo];
+            if (HasActor(network)) // It loses the request if it is stopping after a journal failure.
+                WatchActorOf(network);
             GetOrStart(network).Tell(detach);
         }
         else
@@ -231,8 +235,11 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
         if (node.View.Current.Networks.ContainsKey(network))
             return;
         _stopping.Add(network);
-        Context.Stop(Context.WatchWith(Context.Child(network.Value), new ActorStopped(network)));
+        Context.Stop(WatchActorOf(network));
     }
+
+    private static IActorRef WatchActorOf(NetworkId network) =>
+        Context.WatchWith(Context.Unwatch(Context.Child(network.Value)), new ActorStopped(network));
 
     private void OnKernelReport(KernelReport report)
     {
