@@ -6,6 +6,7 @@ using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Logging;
 using IpvlanActors.Daemon.Services;
 using IpvlanActors.Daemon.Telemetry;
+using IpvlanActors.Sqlite;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
 using LogLevel = Akka.Event.LogLevel;
@@ -49,6 +50,7 @@ public sealed class ReloadTests : IAsyncLifetime
     {
         StderrLogger.MinLevel = _originalLogLevel;
         await _host.DisposeAsync();
+        await SqliteDatabase.WhenClosed(_daemon.Settings.JournalPath); // NodeGauges opens it.
         Directory.Delete(_folder, recursive: true);
     }
 
