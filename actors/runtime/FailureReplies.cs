@@ -12,6 +12,8 @@ public sealed class RequestAbortedException(Refusal reason) : AskTimeoutExceptio
 /// </summary>
 public static class FailureReplies
 {
+    internal const string NotStartedPrefix = "the node stopped";
+
     private const string AskPathRoot = "temp";
 
     /// <summary>
@@ -37,7 +39,7 @@ public static class FailureReplies
     /// but only the prefix that all releases have in common.
     /// </summary>
     public static bool IsNotStarted(Refusal reason) =>
-        reason.Code == NotStarted.Code && reason.Text.StartsWith("the node stopped", StringComparison.Ordinal);
+        reason.Code == NotStarted.Code && reason.Text.StartsWith(NotStartedPrefix, StringComparison.Ordinal);
 
     /// <summary>
     /// Wraps an error so that a local caller's Ask throws it, whatever reply type the caller expects.

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace IpvlanActors.Domain.Deciding;
 
 /// <summary>
@@ -29,6 +31,12 @@ public readonly record struct Stamp
         get => field ?? "";
         init => field = value.Length > 0 ? value : null;
     }
+
+    /// <summary>A random number that all attempts of a registry request share, or 0 if there is none.</summary>
+    [JsonIgnore]
+    public ulong RequestId { get; init; }
+
+    public bool IsAttemptOf(Stamp request) => RequestId != 0 && RequestId == request.RequestId;
 }
 
 /// <summary>A range of time that includes both ends. A null end is unbounded.</summary>

@@ -3,7 +3,7 @@ namespace IpvlanActors.Domain.Registry;
 /// <summary>
 /// The features that some released versions lack. Ask whether a host supports one instead of asking for its version.
 /// Hosts do not exchange this value: it is derived from their roles, reports and catalogues. Version 0.9 has none of
-/// these features, and 0.10 has all.
+/// these features, and 0.10 has those in <see cref="All"/>.
 /// </summary>
 [Flags]
 public enum Capability
@@ -38,6 +38,9 @@ public enum Capability
     Merging = 1 << 8,
 
     All = (1 << 9) - 1,
+
+    /// <summary>As the registry, recognises a resent request by its <see cref="Stamp.RequestId"/>.</summary>
+    Deduplication = 1 << 9,
 }
 
 /// <summary>The messages for operations that a host's version does not support.</summary>

@@ -75,7 +75,7 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
         @event switch
         {
             NetworkCreated e => state with { Spec = e.Spec, Created = e.Stamp },
-            NetworkUpdated e => state with { Spec = e.Spec },
+            NetworkUpdated e => state with { Spec = e.Spec, LastRequestId = e.Stamp.RequestId },
             BlockClaimed e => AdvanceEpoch(state, e.Epoch).WithClaimed(e.Block, new(e.Owner, e.Epoch)),
             BlockReleased e => FreeBlock(state, e.Block, e.Stamp, byForce: false),
             EpochsSkipped e => AdvanceEpoch(state, e.To),
@@ -88,7 +88,7 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
             ClaimsMerged e => AdvanceEpoch(state, e.Epoch).WithGranted(e.Host, e.Epoch),
             BlockContested e => state with { Contested = state.Contested.SetItem(e.Block, e.Contest) },
             ContestResolved e => state with { Contested = state.Contested.Remove(e.Block) },
-            NetworkRemoved => state.WithRemoved(),
+            NetworkRemoved e => state.WithRemoved() with { LastRequestId = e.Stamp.RequestId },
             _ => state,
         };
 

@@ -80,6 +80,10 @@ public sealed record NetworkState(
     [JsonIgnore]
     public PrefixMap<Contest> Contested { get; init; } = PrefixMap<Contest>.Empty;
 
+    /// <summary>The <see cref="Stamp.RequestId"/> of the latest update, or of the removal.</summary>
+    [JsonIgnore]
+    public ulong LastRequestId { get; init; }
+
     public bool Exists => Spec is not null && !Removed;
 
     /// <summary>

@@ -65,6 +65,9 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
         };
 
     public static RegistryState Evolve(RegistryState state, RegistryEvent @event) =>
+        Apply(@event.Stamp.RequestId == 0 ? state : state with { Requests = state.Requests.With(@event) }, @event);
+
+    private static RegistryState Apply(RegistryState state, RegistryEvent @event) =>
         @event switch
         {
             HostRegistered e => state with

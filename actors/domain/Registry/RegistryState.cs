@@ -61,6 +61,9 @@ public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long Reti
 
     public ImmutableArray<Conflict> Conflicts { get; init; } = [];
 
+    [JsonIgnore]
+    public RecentRequests Requests { get; init; } = RecentRequests.Empty;
+
     private ImmutableQueue<RemovedNetwork> RemovalOrder { get; init; } = [];
 
     public Catalogue ToCatalogue(long version, SortedMap<NetworkId, CatalogueEntry> networks) =>

@@ -12,20 +12,25 @@ internal sealed record JournalFault(Refusal MaybeWritten, Refusal NotWritten)
 
     public static JournalFault FromException(Exception cause)
     {
-        var notWritten = CreateRefusal(RefusalCodes.JournalFailed, "Nothing was changed");
+        var failure = $"failed to write to the journal ({cause.Message})";
+        if (IsRolledBack(cause))
+        {
+            var notWritten = CreateRefusal(RefusalCodes.JournalFailed, $"{failure}. Nothing was changed");
+            return new(notWritten, notWritten);
+        }
+
+        // A lost majority or connection says nothing about the writes that were queued, so their callers may retry.
         return new(
-            IsRolledBack(cause)
-                ? notWritten
-                : CreateRefusal(RefusalCodes.OutcomeUnknown, "The change may have been saved anyway"),
-            notWritten
+            CreateRefusal(RefusalCodes.OutcomeUnknown, $"{failure}. The change may have been saved anyway"),
+            CreateRefusal(
+                RefusalCodes.JournalFailed,
+                $"{FailureReplies.NotStartedPrefix} before it started the request, because it {failure}. Nothing was "
+                    + "changed"
+            )
         );
 
-        Refusal CreateRefusal(string code, string effect) =>
-            new(
-                code,
-                $"failed to write to the journal ({cause.Message}). {effect}. Fix the journal's disk or database, "
-                    + "check the current state, then retry."
-            );
+        static Refusal CreateRefusal(string code, string text) =>
+            new(code, $"{text}. Fix the journal's disk or database, check the current state, then retry.");
     }
 
     /// <summary>

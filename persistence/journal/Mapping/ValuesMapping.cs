@@ -16,6 +16,7 @@ internal static class ValuesMapping
             UnixMs = stamp.At.ToUnixTimeMilliseconds(),
             Host = stamp.Host.ToBytes(),
             Asker = stamp.Asker,
+            RequestId = stamp.RequestId,
         };
 
     public static Stamp ToDomain(this Schema.Stamp? proto)
@@ -24,6 +25,7 @@ internal static class ValuesMapping
         return new(DateTimeOffset.FromUnixTimeMilliseconds(stamp.UnixMs), stamp.Host.ToHostId())
         {
             Asker = stamp.Asker,
+            RequestId = stamp.RequestId,
         };
     }
 

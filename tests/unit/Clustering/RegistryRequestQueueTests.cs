@@ -9,6 +9,7 @@ using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering.Connection;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Clustering.Registry;
+using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.State;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
@@ -97,8 +98,8 @@ public sealed class RegistryRequestQueueTests : TestKit
 
         _queue.OnRegistrationEnded();
 
-        ExpectMsg(Removal('a'));
-        ExpectMsg(Removal('b'));
+        ExpectRemoval('a');
+        ExpectRemoval('b');
         LastSender.Tell(new NetworkGone(Removal('b').Network));
         _caller.ExpectMsg<NetworkGone>(WaitTimeout);
         _caller.ExpectNoMsg(Silence);
@@ -187,22 +188,20 @@ public sealed class RegistryRequestQueueTests : TestKit
         StartRegistry();
         FollowLocator();
 
-        ExpectMsg(Removal('b'), WaitTimeout);
+        ExpectRemoval('b');
         ExpectRefusal("timed out after 15 s");
         _queue.Send(Removal('c'), _caller);
-        ExpectMsg(Removal('c'), WaitTimeout);
+        ExpectRemoval('c');
     }
 
     [Fact]
-    public void Successor_of_a_registry_gets_the_waiting_and_the_unanswered_idempotent_requests()
+    public void Successor_of_a_registry_gets_the_waiting_and_the_unanswered_requests()
     {
         StartLocator();
         var registry = Watch(StartRegistry());
         FollowLocator();
         _queue.Send(Removal('a'), _caller);
-        _queue.Send(Claim('a'), _caller);
-        ExpectMsg(Removal('a'), WaitTimeout);
-        ExpectMsg(Claim('a'), WaitTimeout);
+        var first = ExpectRemoval('a');
 
         Sys.Stop(registry);
         ExpectTerminated(registry, WaitTimeout);
@@ -212,9 +211,81 @@ public sealed class RegistryRequestQueueTests : TestKit
         StartRegistry();
         FollowLocator();
 
-        ExpectMsg(Claim('a'), WaitTimeout);
-        ExpectMsg(Removal('b'), WaitTimeout);
+        ExpectMsg(first, WaitTimeout);
+        Assert.NotEqual(first.Stamp.RequestId, ExpectRemoval('b').Stamp.RequestId);
         _supervisor.ExpectNoMsg(Silence);
+    }
+
+    [Fact]
+    public void Request_is_resent_after_a_lost_majority_until_the_journal_appears_faulty()
+    {
+        var lost = JournalFault.FromException(new IOException("not the leader"));
+        var first = SendRemoval(deduplicates: true);
+        foreach (var refusal in new[] { lost.NotWritten, lost.MaybeWritten, FailureReplies.Interrupted })
+        {
+            RefuseAndRetry(refusal);
+            ExpectMsg(first, WaitTimeout);
+        }
+
+        LastSender.Tell(new RegistryRefused(lost.MaybeWritten));
+        ExpectRefusal("may have been saved");
+    }
+
+    [Fact]
+    public void Request_fails_immediately_when_the_disk_is_full()
+    {
+        SendRemoval(deduplicates: true);
+        var full = new IOException("disk full") { Data = { ["IpvlanActors.Undone"] = true } };
+        LastSender.Tell(new RegistryRefused(JournalFault.FromException(full).NotWritten));
+        ExpectRefusal("disk full");
+    }
+
+    [Fact]
+    public void Outcome_stays_unknown_when_the_resent_request_meets_a_database_outage()
+    {
+        SendRemoval(deduplicates: true);
+        RefuseAndRetry(FailureReplies.Interrupted);
+        ExpectRemoval('a');
+        LastSender.Tell(new RegistryRefused(new(RefusalCodes.JournalFailed, "the database is down")));
+        Assert.Equal(RefusalCodes.OutcomeUnknown, _caller.ExpectMsg<RegistryRefused>(WaitTimeout).Reason.Code);
+    }
+
+    [Fact]
+    public void Request_that_an_older_registry_may_have_applied_is_not_resent()
+    {
+        SendRemoval(deduplicates: false);
+        var attempt = LastSender;
+        _queue.OnRegistryLocated(TestActor, deduplicates: true);
+        attempt.Tell(new RegistryRefused(FailureReplies.Interrupted));
+        ExpectRefusal("may have taken effect");
+        ExpectNoMsg(Silence);
+    }
+
+    [Fact]
+    public void Interrupted_request_is_not_resent_to_an_older_registry()
+    {
+        SendRemoval(deduplicates: true);
+        _queue.OnRegistryLocated(TestActor, deduplicates: false);
+        _queue.Enqueue(_supervisor.ExpectMsg<RegistryRequestQueue.Entry>(WaitTimeout));
+        ExpectRefusal("may have taken effect");
+        ExpectNoMsg(Silence);
+    }
+
+    private RemoveNetworkRequest SendRemoval(bool deduplicates)
+    {
+        Register();
+        _queue.OnRegistryLocated(TestActor, deduplicates);
+        _queue.Send(Removal('a'), _caller);
+        return ExpectRemoval('a');
+    }
+
+    private RemoveNetworkRequest ExpectRemoval(char network) =>
+        ExpectMsg<RemoveNetworkRequest>(r => r.Network == Removal(network).Network, WaitTimeout);
+
+    private void RefuseAndRetry(Refusal refusal)
+    {
+        LastSender.Tell(new RegistryRefused(refusal));
+        _queue.Enqueue(_supervisor.ExpectMsg<RegistryRequestQueue.Entry>(WaitTimeout));
     }
 
     private void Open()

@@ -55,7 +55,7 @@ public sealed partial class RegistryActorTests
         await Create(Id('a'), "web");
         await Claim(Two, Id('a'));
         Gate.Of(Sys).FailBeforeWrite = typeof(BlockFenced);
-        Assert.Equal(RefusalCodes.NotReady, await GetRefusalCode(new ForgetHostRequest(At(One), Two)));
+        Assert.Equal(RefusalCodes.OutcomeUnknown, await GetRefusalCode(new ForgetHostRequest(At(One), Two)));
         await RestartAfterFailure();
         await AwaitAssertAsync(async () => Assert.Empty((await Catalogue()).Networks[Id('a')].Blocks), WaitTimeout);
     }

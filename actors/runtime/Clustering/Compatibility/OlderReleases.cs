@@ -16,8 +16,12 @@ internal static class OlderReleases
     /// <summary>The role of every registry host since version 0.10.</summary>
     public const string HandoverRole = "hands-over";
 
+    /// <summary>The role of every host since version 0.11.</summary>
+    public const string DeduplicationRole = "deduplicates";
+
     public static Capability GetCapabilities(string[] roles) =>
         (roles.Contains(RelayRole) ? Capability.All & ~Capability.RegistryHandover : Capability.None)
+        | (roles.Contains(DeduplicationRole) ? Capability.Deduplication : Capability.None)
         | (roles.Contains(HandoverRole) ? Capability.RegistryHandover : Capability.None);
 
     /// <summary>Converts a report from version 0.9 or older: a catalogue that includes the host's own blocks.</summary>

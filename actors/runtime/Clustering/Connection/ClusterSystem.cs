@@ -44,7 +44,8 @@ internal sealed record ClusterSystem(
             HasRevocationList = () => node.ReadModels.RevocationList.IsKnown,
             Clock = node.Clock,
         };
-        var roles = string.Join(", ", settings.WithRoles(OlderReleases.RelayRole).Roles.Select(r => $"\"{r}\""));
+        var advertised = settings.WithRoles(OlderReleases.RelayRole, OlderReleases.DeduplicationRole);
+        var roles = string.Join(", ", advertised.Roles.Select(r => $"\"{r}\""));
         config = ConfigurationFactory.ParseString($"akka.cluster.roles = [{roles}]").WithFallback(config);
         settings = settings with
         {

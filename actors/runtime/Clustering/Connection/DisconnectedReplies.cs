@@ -30,8 +30,9 @@ internal static class DisconnectedReplies
     public static RegistryRefused TimedOut(TimeSpan timeout) =>
         Refuse(
             $"the registry request timed out after {timeout.TotalSeconds} s. If the registry is running, the request "
-                + "may have taken effect. Find its host with 'ipvlanctl cluster status', bring that host online, then "
-                + "retry. If it is permanently gone, run 'ipvlanctl cluster promote' on another host."
+                + "may have taken effect. Check 'ipvlanctl cluster status', bring the registry's hosts online, then "
+                + "retry. With three voters, the registry fails over automatically while two are connected. Run "
+                + "'ipvlanctl cluster promote' only if most voters, or the only one, are permanently lost."
         );
 
     private static RegistryRefused Refuse(string text) => new(new Refusal(RefusalCodes.RegistryUnreachable, text));

@@ -35,7 +35,12 @@ internal sealed class RegistryRequestQueue(
         // A registration after the request to leave would add this host again.
         if (request is RegisterHostRequest && _session.IsLeaving)
             return;
-        Enqueue(new(request, replyTo, Now) { Session = request is RegisterHostRequest ? _session : null });
+        Enqueue(
+            new(ResendRules.WithRequestId(request), replyTo, Now)
+            {
+                Session = request is RegisterHostRequest ? _session : null,
+            }
+        );
     }
 
     /// <summary>Handles a new request, or one that came back to the supervisor for another attempt.</summary>
@@ -58,11 +63,15 @@ internal sealed class RegistryRequestQueue(
         Flush();
     }
 
-    /// <summary>Switches to a new registry, or to none. Unanswered idempotent requests are sent again.</summary>
-    public void OnRegistryLocated(IActorRef? registry)
+    /// <summary>Switches to a new registry, or to none. Unanswered requests are sent again if that is safe.</summary>
+    public void OnRegistryLocated(IActorRef? registry) =>
+        OnRegistryLocated(registry, registry is not null && Deduplicates(registry.Path.Address));
+
+    /// <inheritdoc cref="OnRegistryLocated(IActorRef)"/>
+    public void OnRegistryLocated(IActorRef? registry, bool deduplicates)
     {
         _session.Registry?.Stopped.Cancel();
-        _session.Registry = registry is null ? null : new(registry, new());
+        _session.Registry = registry is null ? null : new(registry, deduplicates, new());
         Flush();
     }
 
@@ -87,10 +96,19 @@ internal sealed class RegistryRequestQueue(
             Assign(entry);
         if (entry.Session?.Registry is not { } registry)
             return false;
-        var stopped = IsIdempotent(entry.Request) ? registry.Stopped.Token : CancellationToken.None;
-        Attempt(entry, registry.Actor, stopped).PipeTo(entry.ReplyTo); // Pipes only an unexpected failure.
+        var isRepeatable = ResendRules.IsRepeatable(entry.Request, registry.Deduplicates);
+        if (entry.Interruptions > 0 && !isRepeatable)
+            entry.ReplyTo.Tell(RegistryRefused.From(FailureReplies.Interrupted));
+        else
+            Attempt(entry, registry, isRepeatable).PipeTo(entry.ReplyTo); // Pipes only an unexpected failure.
         return true;
     }
+
+    private bool Deduplicates(Address registry) =>
+        registry.HasLocalScope
+        || ClusterRoster
+            .Get(connection.Cluster!.System)
+            .Current.Members.Any(m => m.Address == registry && m.Supports(Capability.Deduplication));
 
     /// <summary>Returns why a request may not wait for a usable connection, or null if it may or has one.</summary>
     private RegistryRefused? CheckCanWait(Entry entry)
@@ -118,16 +136,17 @@ internal sealed class RegistryRequestQueue(
     }
 
     /// <summary>Sends a request once. The rest runs outside the actor, so that the reply passes no mailbox.</summary>
-    private async Task Attempt(Entry entry, IActorRef registry, CancellationToken stopped)
+    private async Task Attempt(Entry entry, RunningRegistry registry, bool isRepeatable)
     {
         try
         {
             // Ask would wait indefinitely if the deadline had just passed.
             var timeout = TimeSpan.FromTicks(Math.Max(1, (entry.Deadline - Now).Ticks));
-            var reply = await registry.Ask<IClusterMessage>(entry.Request, timeout, stopped);
-            if (!IsTransient(entry.Request, reply) || entry.Deadline - Now < 4 * RetryInterval)
+            var stopped = isRepeatable ? registry.Stopped.Token : CancellationToken.None;
+            var reply = await registry.Actor.Ask<IClusterMessage>(entry.Request, timeout, stopped);
+            if (GetFinalReply(entry, reply, isRepeatable) is { } final)
             {
-                entry.ReplyTo.Tell(reply, ActorRefs.NoSender);
+                entry.ReplyTo.Tell(final, ActorRefs.NoSender);
                 return;
             }
 
@@ -140,10 +159,25 @@ internal sealed class RegistryRequestQueue(
         }
         catch (OperationCanceledException)
         {
-            // The registry has stopped, so the request waits for its successor.
+            entry.Interruptions++; // The registry has stopped, so the request waits for its successor.
         }
 
         supervisor.Tell(entry, entry.ReplyTo);
+    }
+
+    /// <summary>Returns the reply for the caller, or null if the request is to be sent again.</summary>
+    private IClusterMessage? GetFinalReply(Entry entry, IClusterMessage reply, bool isRepeatable)
+    {
+        if (reply is not RegistryRefused { Reason: var refusal })
+            return reply;
+        if (refusal.Code == RefusalCodes.OutcomeUnknown)
+            entry.Interruptions++;
+        var mayRepeat = isRepeatable && entry.Interruptions < ResendRules.MaxInterruptedAttempts;
+        if (ResendRules.IsTransient(entry.Request, refusal, mayRepeat) && entry.Deadline - Now >= 4 * RetryInterval)
+            return null;
+        return entry.Interruptions > 0
+            ? new RegistryRefused(ResendRules.AfterInterruption(entry.Request, refusal))
+            : reply;
     }
 
     /// <summary>
@@ -165,22 +199,6 @@ internal sealed class RegistryRequestQueue(
         }
     }
 
-    /// <summary>Checks whether a request may be sent again although it may already have taken effect.</summary>
-    private static bool IsIdempotent(IRegistryRequest request) =>
-        request is ClaimBlockRequest or ReleaseBlocksRequest or RegisterHostRequest or CreateNetworkRequest;
-
-    /// <summary>
-    /// Returns whether to retry. Block requests are also retried while the registry stops or recovers, because starting
-    /// containers depend on them.
-    /// </summary>
-    private static bool IsTransient(IRegistryRequest request, IClusterMessage reply) =>
-        (reply as RegistryRefused)?.Reason.Code switch
-        {
-            RefusalCodes.RegistryUnreachable => true,
-            RefusalCodes.NotReady or RefusalCodes.OutcomeUnknown => request is ClaimBlockRequest,
-            _ => reply is RegistryRefused refused && FailureReplies.IsNotStarted(refused.Reason),
-        };
-
     private static RegistryRefused TimedOut(Entry entry) =>
         DisconnectedReplies.TimedOut(entry.Deadline - entry.TimedFrom);
 
@@ -192,6 +210,9 @@ internal sealed class RegistryRequestQueue(
 
         /// <summary>The connection that the request is assigned to, or null if it has none yet.</summary>
         public Session? Session { get; set; }
+
+        /// <summary>The number of attempts that ended with an unknown outcome.</summary>
+        public int Interruptions { get; set; }
 
         /// <summary>The start of the period that ends with <see cref="Deadline"/>.</summary>
         public TimeSpan TimedFrom { get; set; } = queuedAt;
@@ -214,5 +235,5 @@ internal sealed class RegistryRequestQueue(
         public RunningRegistry? Registry { get; set; }
     }
 
-    internal sealed record RunningRegistry(IActorRef Actor, CancellationTokenSource Stopped);
+    internal sealed record RunningRegistry(IActorRef Actor, bool Deduplicates, CancellationTokenSource Stopped);
 }

@@ -14,7 +14,7 @@ internal sealed class NetworkActor(NodeContext node, NetworkId network, IHostDir
     private readonly List<WaitingClaim> _waitingClaims = [];
 
     // No blocks are granted while hosts are releasing theirs for a deletion or an update.
-    private bool _isDeleting;
+    private Stamp? _deletion;
     private bool _isUpdating;
 
     protected override object ToReply(Refusal reason) => RegistryRefused.From(reason);
@@ -109,7 +109,7 @@ internal sealed class NetworkActor(NodeContext node, NetworkId network, IHostDir
     }
 
     private Refusal? CheckCanGrant() =>
-        _isDeleting ? new(RefusalCodes.NetworkRemoving, "the network is being removed.")
+        _deletion is not null ? new(RefusalCodes.NetworkRemoving, "the network is being removed.")
         : _isUpdating ? new(RefusalCodes.NotReady, "the network is being updated. Retry shortly.")
         : null;
 
@@ -274,13 +274,18 @@ internal sealed class NetworkActor(NodeContext node, NetworkId network, IHostDir
     /// <summary>Deletes the network once every block owner has journaled the release of its blocks.</summary>
     private async ActorTask<Refusal?> Delete(RemoveNetwork command)
     {
-        if (_isDeleting)
-            return new(RefusalCodes.NetworkRemoving, "the network is already being removed.");
+        if (_deletion is { } running)
+        {
+            return command.Stamp.IsAttemptOf(running)
+                ? RegistryActor.AttemptInProgress
+                : new(RefusalCodes.NetworkRemoving, "the network is already being removed.");
+        }
+
         // The decider checks again, because an update can arrive while the hosts release their blocks.
         if (NetworkDecider.CheckRevision(command, PendingState) is { } stale)
             return stale;
 
-        _isDeleting = true;
+        _deletion = command.Stamp;
         var users = State.GetClaimants().Union(GetLanHosts(State.Spec));
         var request = new SurrenderRequest(network);
         var replies = await WaitFor(
@@ -295,7 +300,7 @@ internal sealed class NetworkActor(NodeContext node, NetworkId network, IHostDir
 
         if (objection is not null)
         {
-            _isDeleting = false;
+            _deletion = null;
             await Execute(new ReleaseBlocks(command.Stamp, [])); // Waits until the releases are persisted.
             return objection;
         }
@@ -303,7 +308,7 @@ internal sealed class NetworkActor(NodeContext node, NetworkId network, IHostDir
         var refusal = await Execute(command);
         node.CrashPoint("network-rm.removed");
         NotifyRegistry();
-        _isDeleting = refusal is null;
+        _deletion = refusal is null ? command.Stamp : null;
         return refusal;
     }
 

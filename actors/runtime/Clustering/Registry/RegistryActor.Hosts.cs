@@ -212,7 +212,7 @@ internal sealed partial class RegistryActor
 
     private async Task<IClusterMessage> ReclaimBlocks(Stamp stamp, HostId host)
     {
-        var reclaim = new ReclaimHostBlocks(stamp, host);
+        var (reclaim, code) = (new ReclaimHostBlocks(stamp, host), RefusalCodes.NotReady);
         try
         {
             var replies = await Task.WhenAll(
@@ -220,6 +220,12 @@ internal sealed partial class RegistryActor
             );
             if (replies.All(r => r.Refusal is null))
                 return new HostGone(host);
+            if (
+                replies.Any(r =>
+                    r.Refusal is { } f && (f.Code == RefusalCodes.OutcomeUnknown || FailureReplies.IsNotStarted(f))
+                )
+            )
+                code = RefusalCodes.OutcomeUnknown; // The host resends the request to the next registry.
         }
         catch (Exception e) when (e is AskTimeoutException or TaskCanceledException)
         {
@@ -227,7 +233,7 @@ internal sealed partial class RegistryActor
         }
 
         return Refuse(
-            RefusalCodes.NotReady,
+            code,
             $"host {host} was removed from the cluster, but some of its address blocks have not been released yet. "
                 + "Retry the command."
         );
@@ -254,7 +260,11 @@ internal sealed partial class RegistryActor
     private void HandleEnrolment(IEnrolmentRequest request, IActorRef replyTo)
     {
         // Only the registry's clock decides when a token expires.
-        var stamp = new Stamp(node.Clock.GetUtcNow(), request.Stamp.Host) { Asker = request.Stamp.Asker };
+        var stamp = new Stamp(node.Clock.GetUtcNow(), request.Stamp.Host)
+        {
+            Asker = request.Stamp.Asker,
+            RequestId = request.Stamp.RequestId,
+        };
         RegistryCommand? command = request switch
         {
             CreateJoinTokenRequest r => new CreateJoinToken(stamp, r.Hash, TimeSpan.FromSeconds(r.Seconds), r.Replaces),

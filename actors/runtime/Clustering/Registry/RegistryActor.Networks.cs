@@ -16,7 +16,8 @@ internal sealed partial class RegistryActor
     /// </summary>
     private readonly HashSet<NetworkId> _replaying = [default];
 
-    private readonly HashSet<NetworkId> _updating = [];
+    /// <summary>The stamp of each network's update in progress.</summary>
+    private readonly Dictionary<NetworkId, Stamp> _updating = [];
 
     /// <summary>Starts the networks' actors, which replay their journals.</summary>
     private void Replay(IEnumerable<NetworkId> networks)
@@ -49,7 +50,7 @@ internal sealed partial class RegistryActor
             ReleaseName(new(network, changed.EventCount, ActorRefs.Nobody));
         // Complete or cancel an update that a crash interrupted.
         if (isNamed && _replaying.Contains(network) && state.Exists && !State.Networks[network].Equals(state.Spec))
-            Decide(new RedefineNetwork(node.Now(), network, state.Spec!), _ => { });
+            Decide(new RedefineNetwork(GetCompletionStamp(network), network, state.Spec!), _ => { });
         MarkReplayed(network);
         Publish();
     }
@@ -104,13 +105,16 @@ internal sealed partial class RegistryActor
     private void ReleaseName(NetworkDeleted deleted)
     {
         var (network, events, replyTo) = deleted;
-        Decide(new FreeNetworkName(node.Now(), network, events), PersistCallback.OnSuccess(replyTo, () =>
+        Decide(
+            new FreeNetworkName(GetCompletionStamp(network), network, events),
+            PersistCallback.OnSuccess(replyTo, () =>
             {
                 node.CrashPoint("network-rm.freed");
                 Publish();
                 if (_replaying.Count == 0) // a merge needs all networks, and no caller waits during startup
                     MergeAgain(() => replyTo.Tell(new NetworkGone(network)));
-            }));
+            })
+        );
     }
 
     /// <summary>
@@ -170,26 +174,35 @@ internal sealed partial class RegistryActor
     /// </summary>
     private void BeginUpdate(NetworkId network, UpdateNetworkRequest request, IActorRef replyTo)
     {
-        if (!_updating.Add(network))
+        if (!_updating.TryAdd(network, request.Stamp))
         {
             replyTo.Tell(
-                Refuse(RefusalCodes.NotReady, $"network {request.Spec.Name} is already being updated. Retry shortly.")
+                request.Stamp.IsAttemptOf(_updating[network])
+                    ? new RegistryRefused(AttemptInProgress)
+                    : Refuse(
+                        RefusalCodes.NotReady,
+                        $"network {request.Spec.Name} is already being updated. Retry shortly."
+                    )
             );
             return;
         }
 
-        Decide(new ReserveUpdate(request.Stamp, network, request.Spec, request.IsDryRun), refusal =>
-        {
-            node.CrashPoint("network-update.reserved");
-            if (refusal is null)
+        // The reservation omits the request's ID, because the update can still be refused.
+        Decide(
+            new ReserveUpdate(request.Stamp with { RequestId = 0 }, network, request.Spec, request.IsDryRun),
+            refusal =>
             {
-                GetNetworkActor(network).Tell(request, replyTo);
-                return;
-            }
+                node.CrashPoint("network-update.reserved");
+                if (refusal is null)
+                {
+                    GetNetworkActor(network).Tell(request, replyTo);
+                    return;
+                }
 
-            _updating.Remove(network);
-            replyTo.Tell(new RegistryRefused(refusal));
-        });
+                _updating.Remove(network);
+                replyTo.Tell(new RegistryRefused(refusal));
+            }
+        );
     }
 
     private void EndUpdate(NetworkUpdateEnded ended)
@@ -202,7 +215,7 @@ internal sealed partial class RegistryActor
             return;
         }
 
-        Decide(new RedefineNetwork(node.Now(), network, spec), PersistCallback.OnSuccess(replyTo, () =>
+        Decide(new RedefineNetwork(GetCompletionStamp(network), network, spec), PersistCallback.OnSuccess(replyTo, () =>
             {
                 Publish();
                 replyTo.Tell(

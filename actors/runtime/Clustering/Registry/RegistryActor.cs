@@ -96,6 +96,8 @@ internal sealed partial class RegistryActor(NodeContext node, IHostDirectory hos
             case IClusterMessage when !_isReady || _merge is not null:
                 Stash.Stash();
                 break;
+            case IRegistryRequest resent when TryRepeatReply(resent, Sender):
+                break;
 
             case RegisterHostRequest register:
                 Register(register, Sender);

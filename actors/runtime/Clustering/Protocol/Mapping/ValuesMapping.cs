@@ -18,12 +18,13 @@ internal static class ValuesMapping
             UnixMs = stamp.At.ToMilliseconds(),
             Host = stamp.Host.ToBytes(),
             Asker = stamp.Asker,
+            RequestId = stamp.RequestId,
         };
 
     public static Stamp ToDomain(this Wire.Stamp? proto)
     {
         var stamp = Require(proto, "stamp");
-        return new(stamp.UnixMs.ToTime(), stamp.Host.ToHostId()) { Asker = stamp.Asker };
+        return new(stamp.UnixMs.ToTime(), stamp.Host.ToHostId()) { Asker = stamp.Asker, RequestId = stamp.RequestId };
     }
 
     public static Wire.Refusal ToProto(this Refusal refusal) => new() { Code = refusal.Code, Text = refusal.Text };
