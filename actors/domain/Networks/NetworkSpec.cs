@@ -30,6 +30,13 @@ public sealed record NetworkSpec(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long Revision { get; init; }
 
+    /// <summary>
+    /// The term of the registry that accepted this revision, or 0 if it is unknown. Equality ignores it, because hosts
+    /// of version 0.10 drop it.
+    /// </summary>
+    [JsonIgnore]
+    public long Term { get; init; }
+
     /// <summary>Whether containers on the network get a DNS server for the names of containers.</summary>
     [JsonIgnore]
     public bool HasDns => NetworkOptions.Dns.IsEnabled(Options);
@@ -82,6 +89,12 @@ public sealed record NetworkSpec(
     /// registries updated the network independently.
     /// </summary>
     public bool Supersedes(NetworkSpec local) => Revision > 0 && Revision >= local.Revision && !Equals(local);
+
+    /// <summary>Orders different definitions by term, and by revision if the terms are equal or unknown.</summary>
+    public bool IsNewerThan(NetworkSpec other) =>
+        Term > 0 && other.Term > 0 && Term != other.Term
+            ? Term > other.Term && !Equals(other)
+            : Revision > other.Revision;
 
     /// <summary>Returns a definition that creates an equal network.</summary>
     public NetworkRequest ToRequest() =>

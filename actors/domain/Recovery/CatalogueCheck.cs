@@ -121,7 +121,8 @@ public static class CatalogueCheck
 
     /// <summary>Returns whether the registry lacks a network update that it could have recorded.</summary>
     private static bool IsOutdated(CatalogueEntry entry, NetworkSpec known, Catalogue catalogue) =>
-        catalogue.RegistrySupports(Capability.NetworkUpdates) && entry.Spec.Revision < known.Revision;
+        catalogue.RegistrySupports(Capability.NetworkUpdates)
+        && (entry.Spec.Revision < known.Revision || known.IsNewerThan(entry.Spec));
 
     private static bool IsInConflict(Catalogue catalogue, NetworkId network) =>
         catalogue.Conflicts.Any(c =>

@@ -4,8 +4,9 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Domain.Recovery;
 
 /// <summary>
-/// Restores the network updates that the registry's journal has lost. The highest revision wins. If the registry and a
-/// host have made different updates, the result also keeps every subnet that containers use.
+/// Restores the network updates that the registry's journal has lost. The update from the highest registry term wins,
+/// then the highest revision. If two registries have made different updates, the result also keeps every subnet that
+/// containers use.
 /// </summary>
 internal static class RevisionMerge
 {
@@ -24,7 +25,7 @@ internal static class RevisionMerge
         var planned = updated.Aggregate(draft.State, (state, n) => state.Without(n.Key));
         var networks = updated
             .Select(n => new Candidate(n.Key, draft.Registry.Journal(n.Key).State.Spec!, [.. n]))
-            .OrderByDescending(n => n.Newest.Revision == n.Own.Revision)
+            .OrderByDescending(n => n.Newest.Equals(n.Own))
             .ToList();
         foreach (var network in networks)
             planned = AddFreeSubnets(planned, network, network.Newest.Subnets);
@@ -34,9 +35,12 @@ internal static class RevisionMerge
         foreach (var network in networks)
         {
             var spec = planned.Networks[network.Id];
-            if (!spec.Equals(network.Newest))
-                spec = spec with { Revision = spec.Revision + 1 };
-            Record(draft, network.Id, spec.Subnets.IsEmpty ? network.Own with { Revision = spec.Revision } : spec);
+            if (spec.Subnets.IsEmpty && !network.Newest.Subnets.IsEmpty)
+                spec = network.Own with { Revision = spec.Revision, Term = spec.Term };
+
+            // Hosts apply only higher revisions, so the result must outnumber every definition that it replaces.
+            var replaced = network.Specs.Where(s => !s.Equals(spec)).Select(s => s.Revision + 1);
+            Record(draft, network.Id, spec with { Revision = replaced.Append(spec.Revision).Max() });
         }
     }
 
@@ -69,10 +73,30 @@ internal static class RevisionMerge
             draft.Emit(new NetworkRedefined(draft.Now, id, spec));
     }
 
+    private static IEnumerable<NetworkSpec> GetSpecs(NetworkSpec own, List<NetworkEvidence> sources) =>
+        sources.SelectMany(e => new[] { e.Entry?.Spec, e.Holding?.Spec }).OfType<NetworkSpec>().Prepend(own);
+
+    /// <summary>
+    /// Returns the first of the newest definitions. One without a term competes by its revision, unless it is a copy of
+    /// one that has a term.
+    /// </summary>
+    private static NetworkSpec FindNewest(List<NetworkSpec> specs)
+    {
+        var withTerm = specs.FindAll(s => s.Term > 0);
+        var newest = withTerm.MaxBy(s => (s.Term, s.Revision));
+        return
+            specs.Where(s => s.Equals(newest) || !withTerm.Contains(s)).MaxBy(s => s.Revision) is var first
+            && first!.Equals(newest)
+            ? newest!
+            : first;
+    }
+
     /// <param name="Own">The definition in the registry's journal.</param>
     private sealed record Candidate(NetworkId Id, NetworkSpec Own, List<NetworkEvidence> Sources)
     {
-        public NetworkSpec Newest { get; } = Sources.Select(e => e.Spec!).Prepend(Own).MaxBy(spec => spec.Revision)!;
+        public IEnumerable<NetworkSpec> Specs => GetSpecs(Own, Sources);
+
+        public NetworkSpec Newest { get; } = FindNewest([.. GetSpecs(Own, Sources)]);
 
         /// <summary>The subnets that have containers, except on hosts that have missed an update.</summary>
         public IEnumerable<SubnetSpec> InUse =>

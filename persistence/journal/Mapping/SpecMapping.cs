@@ -27,6 +27,7 @@ internal static class SpecMapping
             Options = { ToPairs(spec.Options) },
             Labels = { ToPairs(spec.Labels) },
             Revision = spec.Revision,
+            Term = spec.Term,
         };
 
     public static NetworkSpec ToDomain(this Schema.NetworkSpec? proto)
@@ -47,6 +48,7 @@ internal static class SpecMapping
         )
         {
             Revision = spec.Revision,
+            Term = spec.Term,
         };
     }
 

@@ -1,6 +1,8 @@
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
+using IpvlanActors.Journal;
 using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Runtime;
 using IpvlanActors.Tests.Unit.Journal;
@@ -35,6 +37,21 @@ public sealed class ClusterRecoveryTests : ClusterRecoveryTestBase
         await WaitUntilAttached(H2, shop);
         await H2.Join("shop", "c2");
         await WaitUntilAllRouted(2);
+    }
+
+    [Fact]
+    public async Task Hosts_journal_the_term_of_the_registry_that_accepted_an_update()
+    {
+        var web = await StartBoth();
+        var change = new NetworkChange
+        {
+            Add = new() { Name = "", Subnets = ["10.2.0.0/24"] },
+        };
+        Assert.IsType<NetworkUpdatedReply>(await H2.Ask(new UpdateNetworkCommand("web", change)));
+        await H2.Stop();
+
+        var stored = HostJournal.LoadView(Path.Combine(H2.Folder, "journal.db")).Networks[web].Spec!;
+        Assert.Equal((1, 1), (stored.Term, stored.Revision));
     }
 
     [Fact]

@@ -1,5 +1,6 @@
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Recovery;
 using IpvlanActors.Domain.Registry;
@@ -80,6 +81,55 @@ public sealed class RevisionMergeTests
             ["a 2: 10.1.0.0/24", "b 0: 10.2.0.0/24 10.3.0.0/24"],
             Describe(Merge(Registry, ('a', Revision('a', "10.1.0.0/24 10.3.0.0/24", 1), "")))
         );
+
+    [Theory]
+    [InlineData(2, 1, 1, 2, "a 3: 10.1.0.0/24 10.5.0.0/24")] // The replaced registry made more updates.
+    [InlineData(2, 1, 1, 1, "a 2: 10.1.0.0/24 10.5.0.0/24")]
+    [InlineData(1, 2, 2, 1, "a 3: 10.1.0.0/24 10.4.0.0/24")] // The journal is the replaced registry's.
+    [InlineData(1, 1, 2, 1, "a 2: 10.1.0.0/24 10.4.0.0/24")]
+    [InlineData(2, 1, 0, 2, "a 2: 10.1.0.0/24 10.4.0.0/24")] // Without a term, only the revision is known.
+    [InlineData(0, 2, 2, 1, "a 2: 10.1.0.0/24 10.5.0.0/24")]
+    public void Update_from_the_higher_term_wins_and_outnumbers_the_other(
+        long ownTerm,
+        long ownRevision,
+        long term,
+        long revision,
+        string expected
+    )
+    {
+        var own = Revision('a', "10.1.0.0/24 10.5.0.0/24", ownRevision) with { Term = ownTerm };
+        var reported = Revision('a', "10.1.0.0/24 10.4.0.0/24", revision) with { Term = term };
+        var diverged = Registry
+            .Apply(Network('a'), new NetworkUpdated(At(), own))
+            .Apply(new NetworkRedefined(At(), Network('a'), own));
+        Assert.Equal(expected, Describe(Merge(diverged, ('a', reported, "")))[0]);
+    }
+
+    [Fact]
+    public void Lost_update_of_a_network_without_subnets_is_recovered()
+    {
+        var created = Revision('c', "10.6.0.0/24", 0) with { Subnets = [] };
+        var registry = Registry
+            .Apply(new NetworkNameReserved(At(), Network('c'), created))
+            .Apply(Network('c'), new NetworkCreated(At(), Network('c'), created));
+        var updated = created with { Revision = 1, Labels = Texts(("team", "web")) };
+        Assert.Equal(updated, Merge(registry, ('c', updated, "")).State.Networks[Network('c')]);
+    }
+
+    [Fact]
+    public void Host_holds_back_a_catalogue_with_more_updates_from_an_older_term()
+    {
+        var current = Publish(Revision('a', "10.1.0.0/24", 1) with { Term = 2 });
+        var next = Revision('a', "10.1.0.0/24 10.4.0.0/24", 2);
+        Assert.False(CatalogueCheck.CanReplace(current, Publish(next with { Term = 1 }), HostView.Empty));
+        Assert.True(CatalogueCheck.CanReplace(current, Publish(next with { Term = 2 }), HostView.Empty));
+
+        static Catalogue Publish(NetworkSpec spec) =>
+            Registry.State.ToCatalogue(
+                1,
+                Catalogue.Empty.Networks.Add(Network('a'), new(spec, Noon, PrefixMap<BlockOwner>.Empty))
+            );
+    }
 
     private static NetworkSpec Revision(char network, string subnets, long revision) =>
         Spec(subnets, name: $"{network}") with

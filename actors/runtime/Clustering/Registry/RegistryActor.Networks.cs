@@ -195,7 +195,9 @@ internal sealed partial class RegistryActor
                 node.CrashPoint("network-update.reserved");
                 if (refusal is null)
                 {
-                    GetNetworkActor(network).Tell(request, replyTo);
+                    // A network from a merged cluster can have a higher term than this registry.
+                    var term = Math.Max(State.Term, State.Networks.GetValueOrDefault(network)?.Term ?? 0);
+                    GetNetworkActor(network).Tell(request with { Spec = request.Spec with { Term = term } }, replyTo);
                     return;
                 }
 

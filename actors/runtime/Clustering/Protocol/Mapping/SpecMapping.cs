@@ -23,6 +23,7 @@ internal static class SpecMapping
             Labels = { MapPairs(spec.Labels) },
             ParentInContainer = spec.Parents.InContainer,
             Revision = spec.Revision,
+            Term = spec.Term,
         };
         WriteSettings(spec.Settings, proto);
         return proto;
@@ -45,6 +46,7 @@ internal static class SpecMapping
         )
         {
             Revision = CheckCounter(spec.Revision, "revision"),
+            Term = CheckCounter(spec.Term, "term"),
         };
     }
 
