@@ -27,6 +27,21 @@ public sealed record NodeContext(
     /// </summary>
     public Guid InstanceId { get; } = Guid.NewGuid();
 
+    /// <summary>The clock's timestamp at the node's start if the machine has rebooted since the last one.</summary>
+    public long? RebootedAt { get; } =
+        ReadModels.View.Current.Host.BootId is { Length: > 0 } previous && previous != BootId
+            ? Clock.GetTimestamp()
+            : null;
+
+    /// <summary>
+    /// Completes when this host learns that the cluster has retired its ID. The node must then be restarted with a new
+    /// one.
+    /// </summary>
+    public TaskCompletionSource Retired { get; init; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>The endpoints that this machine had when its previous ID was retired.</summary>
+    public ImmutableHashSet<EndpointId> RetiredEndpoints { get; init; } = [];
+
     /// <summary>The delay before a released address block may be assigned to another host.</summary>
     public TimeSpan BlockCooldown { get; init; } = TimeSpan.FromSeconds(60);
 

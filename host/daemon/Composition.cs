@@ -33,6 +33,11 @@ namespace IpvlanActors.Daemon;
 /// <summary>The composition root, which wires together the settings, journal, kernel and actors.</summary>
 public static class Composition
 {
+    private static readonly Refusal RetiredFence = new(
+        RefusalCodes.Fenced,
+        "address allocation is suspended: this host was removed from its cluster, and is taking a new identity."
+    );
+
     /// <summary>Replays the journal, starts the actors, and returns when the kernel is in sync.</summary>
     /// <param name="daemon">Returns the context with the current settings, or null until the node has started.</param>
     internal static async Task<Node> Start(DaemonSettings settings, Func<DaemonContext?>? daemon = null)
@@ -63,10 +68,13 @@ public static class Composition
         await journal.WhenReady();
         var view = HostJournal.LoadView(settings.JournalPath, new ReplayLog(system.Log, TimeProvider.System));
         var host = view.Host.Id ?? new HostId(Guid.NewGuid());
+        var retired = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var models = new ReadModels(new HostViewStore(view))
         {
             FenceRule = (state, cluster, registration) =>
-                parts.Fence(state, cluster, registration) ?? EnrolmentMonitor.GetFence(current()),
+                retired.Task.IsCompleted
+                    ? RetiredFence
+                    : parts.Fence(state, cluster, registration) ?? EnrolmentMonitor.GetFence(current()),
             Reported = { Log = system.Log },
         };
         var context = new NodeContext(
@@ -81,6 +89,8 @@ public static class Composition
         {
             Journal = JournalIdentity.Read(settings.JournalPath),
             Machine = MachineIdentity.Hash,
+            Retired = retired,
+            RetiredEndpoints = [.. (settings.Identity.RetiredEndpoints ?? []).Select(EndpointId.Parse)],
             BlockCooldown = settings.BlockCooldown,
             Pools = DefaultPools.Create(host, settings.Pools),
             BgpTable = settings.BgpTable,

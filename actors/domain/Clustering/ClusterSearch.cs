@@ -21,6 +21,9 @@ public sealed record SearchInput(MembershipReport Own, ImmutableArray<string> Pe
     /// <summary>Addresses that refused the last TCP probe: the machine is reachable and runs no daemon.</summary>
     public ImmutableHashSet<string> RefusingPeers { get; init; } = [];
 
+    /// <summary>This machine has just booted, so its switch port may not be forwarding yet.</summary>
+    public bool IsBooting { get; init; }
+
     /// <summary>This host has never shared a cluster with another host. Standalone use does not count.</summary>
     public bool IsNew { get; init; }
 
@@ -192,7 +195,8 @@ public sealed record ClusterSearch(TimeSpan StartedAt)
             .Append(input.Own.Host)
             .ToHashSet();
         var (votes, hosts) = (input.Own.KnownHosts.Count(voters.Contains), input.Own.KnownHosts.Length);
-        var winsTie = areDown && 2 * votes == hosts && voters.Contains(input.TieBreaker);
+        var mayBeCutOff = input.IsBooting && fresh.Count == 0 && !silent.Exists(input.RefusingPeers.Contains);
+        var winsTie = areDown && !mayBeCutOff && 2 * votes == hosts && voters.Contains(input.TieBreaker);
         return (allReplied || areDown) && (2 * votes > hosts || winsTie) ? SearchStep.Form : SearchStep.KeepSearching;
     }
 

@@ -39,7 +39,13 @@ internal static class HostMerge
                 draft.Emit(new HostForgotten(draft.Now, host));
             }
 
-            draft.Record(new RemovedHost(host, removals));
+            var retirement = new RemovedHost(host, removals) { IsRetired = true };
+            draft.Record(
+                retirement with
+                {
+                    IsRetired = draft.Catalogues.Any(c => c.Tombstones.All.Contains(retirement)),
+                }
+            );
         }
     }
 

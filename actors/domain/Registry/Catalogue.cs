@@ -51,6 +51,9 @@ public sealed record Catalogue(
         return Tombstones.Aliases.Keys.Where(alias => Tombstones.Resolve(alias) == id).Order().Prepend(id);
     }
 
+    /// <inheritdoc cref="RemovedHost.IsRetired"/>
+    public bool HasRetired(HostId host) => Tombstones.IsRetired(host) && !Hosts.ContainsKey(host);
+
     public string HostName(HostId host) => Hosts.GetValueOrDefault(host)?.Name ?? host.ToString();
 
     public bool Equals(Catalogue? other) =>

@@ -57,12 +57,35 @@ public static class EnrolmentRules
             );
         }
 
-        var enrolled = new HostEnrolled(command.Stamp, command.Name, command.KeyHash, id);
+        var enrolled = new HostEnrolled(command.Stamp, command.Name, command.KeyHash, id)
+        {
+            Replaces = FindReplaced(command, state, token),
+        };
         var isRepeated = state.Enrolment.Claims.Exists(c =>
             (c.Name, c.KeyHash, c.TokenId) == (command.Name, command.KeyHash, id)
             && command.Stamp.At - c.Stamp.At < ClaimLifetime / 2
         );
         return CheckName(command, state, token) ?? Outcome.Accept<RegistryEvent>(isRepeated ? [] : [enrolled]);
+    }
+
+    /// <summary>Returns the registered host that a registering host has enrolled to replace, or null.</summary>
+    public static HostId? GetReplaced(RegistryState state, HostId host, string name) =>
+        state.Enrolment.Claims.Find(c => c.Name == name)?.Replaces is { } replaced
+        && replaced != host
+        && state.Hosts.ContainsKey(replaced)
+            ? replaced
+            : null;
+
+    private static HostId? FindReplaced(EnrolHost command, RegistryState state, JoinTokenCreated token)
+    {
+        // When a request is repeated, the new host may already have registered under the name.
+        if (state.Enrolment.Claims.Find(c => (c.Name, c.KeyHash) == (command.Name, command.KeyHash)) is { } earlier)
+            return earlier.Replaces;
+        return state
+            .Hosts.Concat(state.IsInRecovery ? command.Published.Hosts : [])
+            .Where(h => token.Replaces.Length > 0 && HostNames.Match(command.Name, h.Value.Name))
+            .Select(h => (HostId?)h.Key)
+            .FirstOrDefault();
     }
 
     /// <summary>

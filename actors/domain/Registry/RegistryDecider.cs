@@ -93,6 +93,9 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
             ClusterFounded e => state with { Cluster = e.Id, Term = e.Term, Enrolment = EnrolmentState.Empty },
             HostForgotten e => state.With(
                 new RemovedHost(e.Id, state.Tombstones.HostRemovals.GetValueOrDefault(e.Id) + 1)
+                {
+                    IsRetired = e.Id != e.Stamp.Host,
+                }
             ) with
             {
                 Hosts = state.Hosts.Remove(e.Id),

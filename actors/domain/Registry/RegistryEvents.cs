@@ -97,4 +97,9 @@ public sealed record JoinTokenRevoked(Stamp Stamp, string TokenId) : RegistryEve
 
 /// <summary>A host presented a valid join token. Persisted before its certificate is issued.</summary>
 /// <param name="KeyHash">The SHA-256 of the host's public key, in hex.</param>
-public sealed record HostEnrolled(Stamp Stamp, string Name, string KeyHash, string TokenId) : RegistryEvent(Stamp);
+public sealed record HostEnrolled(Stamp Stamp, string Name, string KeyHash, string TokenId) : RegistryEvent(Stamp)
+{
+    /// <summary>The host that has the name now, or null. It is retired when another ID registers under it.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public HostId? Replaces { get; init; }
+}

@@ -24,8 +24,13 @@ public sealed record RemovedNetwork(NetworkId Network, string Name, DateTimeOffs
 /// <summary>Records that a network has a new ID after a merge or a restore. Its old ID becomes an alias.</summary>
 public sealed record ReplacedNetwork(NetworkId Network, NetworkId By) : Tombstone;
 
-/// <param name="Count">How many times the host has been removed. A removed host can register again.</param>
-public sealed record RemovedHost(HostId Host, long Count) : Tombstone;
+/// <param name="Count">How many times the host has been removed. A host that has left can register again.</param>
+public sealed record RemovedHost(HostId Host, long Count) : Tombstone
+{
+    /// <summary>The host did not leave, but was forgotten or replaced. Its ID is never admitted again.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsRetired { get; init; }
+}
 
 /// <param name="RevokedAt">
 /// When the certificate or token was revoked. Only that revocation is lifted, not a later one.
@@ -64,6 +69,10 @@ public sealed record Tombstones
 
     public bool IsRemoved(NetworkId network) => Networks.ContainsKey(Resolve(network));
 
+    public bool IsRetired(HostId host) =>
+        HostRemovals.TryGetValue(host, out var count)
+        && All.Contains(new RemovedHost(host, count) { IsRetired = true });
+
     /// <summary>Adds a tombstone, unless it is redundant or would create an alias cycle.</summary>
     public Tombstones With(Tombstone tombstone) =>
         tombstone switch
@@ -72,10 +81,19 @@ public sealed record Tombstones
             RemovedNetwork t => this with { All = All.Add(t), Networks = Networks.Add(t.Network, t) },
             ReplacedNetwork t when Aliases.ContainsKey(t.Network) || Resolve(t.By) == t.Network => this,
             ReplacedNetwork t => this with { All = All.Add(t), Aliases = Aliases.Add(t.Network, t.By) },
-            RemovedHost t when t.Count <= HostRemovals.GetValueOrDefault(t.Host) => this,
+            RemovedHost t when t.Count < HostRemovals.GetValueOrDefault(t.Host) => this,
+            RemovedHost t
+                when t.Count == HostRemovals.GetValueOrDefault(t.Host) && (!t.IsRetired || IsRetired(t.Host)) => this,
             RemovedHost t => this with
             {
-                All = All.Remove(t with { Count = HostRemovals.GetValueOrDefault(t.Host) }).Add(t),
+                All = All.Remove(
+                        t with
+                        {
+                            Count = HostRemovals.GetValueOrDefault(t.Host),
+                            IsRetired = IsRetired(t.Host),
+                        }
+                    )
+                    .Add(t),
                 HostRemovals = HostRemovals.SetItem(t.Host, t.Count),
             },
             _ => All.Contains(tombstone) ? this : this with { All = All.Add(tombstone) },

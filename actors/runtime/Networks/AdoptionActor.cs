@@ -5,7 +5,8 @@ namespace IpvlanActors.Runtime.Networks;
 
 /// <summary>
 /// Adopts containers that are missing from the journal once their networks are attached. Failures are retried, because
-/// the registry may be unavailable or may still attribute the addresses to another host.
+/// the registry may be unavailable or may still attribute the addresses to another host. A container of a
+/// retired identity is disconnected instead if another host has since allocated its address.
 /// </summary>
 internal sealed class AdoptionActor(NodeContext node, IActorRef networks, IActorRef reconciler)
     : UntypedActor,
@@ -17,6 +18,8 @@ internal sealed class AdoptionActor(NodeContext node, IActorRef networks, IActor
     /// <summary>Links to adopt, one at a time per network, so that each address block is requested once.</summary>
     private readonly Dictionary<NetworkId, Queue<OrphanedLink>> _waiting = [];
     private readonly HashSet<EndpointId> _adopted = [];
+    private readonly HashSet<EndpointId> _disconnected = [];
+    private readonly ILoggingAdapter _log = Context.GetLogger();
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -37,6 +40,12 @@ internal sealed class AdoptionActor(NodeContext node, IActorRef networks, IActor
                 OnResult(result);
                 AdoptNext(result.Link.Network);
                 break;
+            case SlaveHandled { Fault: null }:
+                reconciler.Tell(new Reconcile(WithSandboxes: true));
+                break;
+            case SlaveHandled failed:
+                _disconnected.Remove(failed.Endpoint);
+                break;
             default:
                 Unhandled(message);
                 break;
@@ -52,11 +61,36 @@ internal sealed class AdoptionActor(NodeContext node, IActorRef networks, IActor
         var remaining = orphans.Where(s => !_adopted.Contains(s.Endpoint)).ToList();
         if (remaining.Count > 0)
             Timers.StartSingleTimer(nameof(RetryAdoptions), new RetryAdoptions(), RetryInterval);
+        foreach (var link in remaining.Where(IsTaken).Where(l => _disconnected.Add(l.Endpoint)))
+        {
+            _log.Warning(
+                "disconnecting the container at {Sandbox}: another host has allocated {Addresses} since this host was "
+                    + "removed from the cluster",
+                link.Sandbox.Path,
+                string.Join(" or ", link.Addresses)
+            );
+            reconciler.Tell(new UnplugEndpoint(link.Network, link.Endpoint, link.Sandbox, link.IsRuntimeManaged));
+        }
+
+        remaining.RemoveAll(l => _disconnected.Contains(l.Endpoint));
         foreach (var network in remaining.GroupBy(s => s.Network).Where(n => attached.ContainsKey(n.Key)))
         {
             if (_waiting.TryAdd(network.Key, new(network)))
                 AdoptNext(network.Key);
         }
+    }
+
+    private bool IsTaken(OrphanedLink link)
+    {
+        var (models, tombstones) = (node.ReadModels, node.ReadModels.Catalogue.Current.Tombstones);
+        return node.RetiredEndpoints.Contains(link.Endpoint)
+            && link.Addresses.Where(a => !a.IsLinkLocal)
+                .SelectMany(a => models.Directory.Current.FindByAddress(a))
+                .Any(holder =>
+                    holder.Endpoint != link.Endpoint
+                    && tombstones.Resolve(holder.Network) == tombstones.Resolve(link.Network)
+                    && !models.IsHostStale(holder.Host)
+                );
     }
 
     private void AdoptNext(NetworkId network)

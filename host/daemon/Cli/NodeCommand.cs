@@ -6,6 +6,7 @@ using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Health.Probes;
 using IpvlanActors.Daemon.Http;
+using IpvlanActors.Daemon.Identity;
 using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Daemon.Logging;
 using IpvlanActors.Daemon.Machine;
@@ -75,8 +76,8 @@ public static class NodeCommand
     /// <summary>Returns the default configuration file, or null if it does not exist.</summary>
     internal static string? FindConfigFile() => File.Exists(DefaultConfigFile) ? DefaultConfigFile : null;
 
-    /// <summary>Runs a node until it is stopped or has left its cluster.</summary>
-    /// <returns>The configuration with which to start a new, standalone node, or null to exit.</returns>
+    /// <summary>Runs a node until it is stopped, has left its cluster or is retired.</summary>
+    /// <returns>The configuration with which to start a node with a new identity, or null to exit.</returns>
     private static async Task<SettingValues?> RunNode(
         SettingValues config,
         (string? ConfigFile, string? Data, string? Socket) options,
@@ -88,6 +89,10 @@ public static class NodeCommand
         var (configFile, data, socket) = options;
         var settings = DaemonSettings.Read(config, data, socket);
         EnrolmentStore.CompleteLeave(settings);
+        Directory.CreateDirectory(settings.Data);
+        var identity = new IdentityChange(settings.Data, Stderr.Warn);
+        await identity.Apply(MachineFacts.Read(settings.Data));
+        settings = DaemonSettings.Read(config, data, socket); // A new identity has no enrolment.
         await using var journal = new JournalShutdown(settings.JournalPath);
         await using var docker = await DockerIntegration.Open(settings.Docker, settings.Data);
         DaemonContext? daemon = null;
@@ -120,10 +125,13 @@ public static class NodeCommand
             services.Start(daemon.Retention.CreateService(keep));
         new EnrolmentMonitor(daemon.Enrolment).Start(services);
 
-        var isStopping = await WaitForShutdown(daemon.Enrolment.WhenLeft, cancellationToken);
+        var retired = node.Context.Retired.Task;
+        var isStopping = await WaitForShutdown(Task.WhenAny(daemon.Enrolment.WhenLeft, retired), cancellationToken);
         if (isStopping)
             Systemd.NotifyStopping();
         await services.DisposeAsync();
+        if (retired.IsCompleted && !daemon.Enrolment.WhenLeft.IsCompleted)
+            identity.Retire(node.Context.View.Current);
         return isStopping || cancellationToken.IsCancellationRequested ? null : daemon.Reload.ActiveConfig;
     }
 
@@ -152,7 +160,7 @@ public static class NodeCommand
     private static string GetErrorMessage(Exception e) =>
         e is AggregateException { InnerException: { } inner } ? GetErrorMessage(inner) : e.Message;
 
-    /// <summary>Returns true if the process must stop, or false if the host left its cluster first.</summary>
+    /// <summary>Returns true if the process must stop, or false if the host's identity ended first.</summary>
     private static async Task<bool> WaitForShutdown(Task left, CancellationToken cancellationToken)
     {
         var stopped = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

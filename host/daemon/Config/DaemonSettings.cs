@@ -1,5 +1,6 @@
 using System.Net;
 using IpvlanActors.Daemon.Cli;
+using IpvlanActors.Daemon.Identity;
 using IpvlanActors.Daemon.Logging;
 using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Daemon.Security;
@@ -30,6 +31,8 @@ public sealed record DaemonSettings(
 
     /// <summary>The result of <c>cluster init</c> or <c>cluster join</c>, or null if neither applies.</summary>
     public EnrolmentRecord? Enrolment { get; private init; }
+
+    public IdentityRecord Identity { get; private init; } = IdentityRecord.Empty;
 
     /// <summary>A setting that configures the cluster manually and so rules out enrolment, or null.</summary>
     public Setting? ManualSetting { get; private init; }
@@ -112,6 +115,7 @@ public sealed record DaemonSettings(
         {
             Mistakes = mistakes,
             Enrolment = enrolment,
+            Identity = IdentityRecord.Read(config.Get(HostKeys.Data)) ?? IdentityRecord.Empty,
             ManualSetting = manual,
             Advertise = config.Get(ClusterKeys.Advertise),
             JoinFile = config.Get(ClusterKeys.JoinFile),

@@ -26,7 +26,7 @@ internal static class JournalIdentity
         );
     }
 
-    private static string GetFileIdentity(string path)
+    public static string GetFileIdentity(string path)
     {
         var file = FileStatus.Read(path) ?? throw new IOException($"{path} no longer exists.");
         return file.BirthTime is { } birthTime

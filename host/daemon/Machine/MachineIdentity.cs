@@ -15,10 +15,13 @@ internal static class MachineIdentity
     /// <summary>
     /// A hash of both IDs, since machine-id(5) forbids exposing the raw ID. Empty if neither is available.
     /// </summary>
-    public static string Hash { get; } = ComputeHash(ReadProductUuid(), Read(MachineIdPath));
+    public static string Hash { get; } = ComputeHash(ReadProductUuid(), ReadMachineId());
 
     /// <summary>Returns the product UUID, or null if there is none or this user may not read it.</summary>
     public static string? ReadProductUuid() => Read(ProductPath);
+
+    /// <summary>Returns the machine-id, or null if there is none.</summary>
+    public static string? ReadMachineId() => Read(MachineIdPath);
 
     internal static string ComputeHash(string? product, string? machineId) =>
         product is null && machineId is null

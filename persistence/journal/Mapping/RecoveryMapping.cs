@@ -79,7 +79,12 @@ internal static class RecoveryMapping
             },
             RemovedHost t => new()
             {
-                RemovedHost = new() { Host = t.Host.ToBytes(), Count = t.Count },
+                RemovedHost = new()
+                {
+                    Host = t.Host.ToBytes(),
+                    Count = t.Count,
+                    IsRetired = t.IsRetired,
+                },
             },
             LiftedRevocation t => new()
             {
@@ -103,7 +108,7 @@ internal static class RecoveryMapping
                 Spec = t.Spec?.ToDomain(),
             },
             { ReplacedNetwork: { } t } => new ReplacedNetwork(t.Network.ToNetworkId(), t.By.ToNetworkId()),
-            { RemovedHost: { } t } => new RemovedHost(t.Host.ToHostId(), t.Count),
+            { RemovedHost: { } t } => new RemovedHost(t.Host.ToHostId(), t.Count) { IsRetired = t.IsRetired },
             { LiftedRevocation: { } t } => new LiftedRevocation(
                 t.Holder,
                 DateTimeOffset.FromUnixTimeMilliseconds(t.RevokedUnixMs)

@@ -70,10 +70,14 @@ internal static class RegistryMapping
             Name = e.Name,
             KeyHash = e.KeyHash,
             TokenId = e.TokenId,
+            Replaces = e.Replaces?.ToBytes() ?? Google.Protobuf.ByteString.Empty,
         };
 
     public static HostEnrolled ToDomain(this Schema.HostEnrolled p) =>
-        new(p.Stamp.ToDomain(), p.Name, p.KeyHash, p.TokenId);
+        new(p.Stamp.ToDomain(), p.Name, p.KeyHash, p.TokenId)
+        {
+            Replaces = p.Replaces.IsEmpty ? null : p.Replaces.ToHostId(),
+        };
 
     public static Schema.RegistryDoubted ToProto(this RegistryDoubted e) =>
         new()

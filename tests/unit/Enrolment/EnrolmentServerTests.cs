@@ -109,6 +109,20 @@ public sealed class EnrolmentServerTests : IDisposable
     }
 
     [Fact]
+    public async Task Host_with_a_retired_ID_or_with_the_ID_of_another_host_gets_no_certificate()
+    {
+        var (catalogue, retired) = (_models.Catalogue.Current, new HostId(Guid.NewGuid()));
+        _models.Catalogue.Current = catalogue with
+        {
+            Tombstones = Tombstones.Empty.With(new RemovedHost(retired, 1) { IsRetired = true }),
+        };
+        var join = _renewal with { Operation = PeerRequest.Join, Name = "h4" };
+        Assert.Equal(new(IsRetired: true), await Send(join with { Host = retired.Value }, null));
+        var copy = await Send(join with { Host = catalogue.Hosts.Keys.First().Value }, null);
+        Assert.Equal(RefusalCodes.HostExists, copy.Error?.Code);
+    }
+
+    [Fact]
     public void Rate_limit_also_applies_to_all_sources_together()
     {
         var limit = new EnrolmentRateLimit(_clock);

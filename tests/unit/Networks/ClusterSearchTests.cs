@@ -99,6 +99,19 @@ public sealed class ClusterSearchTests
     }
 
     [Fact]
+    public void Booting_registry_host_restarts_the_cluster_alone_only_if_its_peer_refuses_connections()
+    {
+        var late = ClusterSearch.ResponseTimeout + TimeSpan.FromSeconds(1);
+        var input = new SearchInput(CreateReport(One, One, Two), ["two"], MayForm: true)
+        {
+            TieBreaker = One,
+            IsBooting = true,
+        };
+        Assert.Equal(SearchStep.KeepSearching, GetStepAfter(late, input));
+        Assert.Equal(SearchStep.Form, GetStepAfter(late, input with { RefusingPeers = ["two"] }));
+    }
+
+    [Fact]
     public void New_host_creates_a_cluster_only_if_configured_to_and_no_seed_host_responds()
     {
         var newcomer = new MembershipReport(One, default, 0, 0) { KnownHosts = [One], IsPristine = true };

@@ -126,13 +126,14 @@ public sealed class AdoptionClusterTests : IAsyncLifetime
 
         await _two.Start();
 
-        Assert.Equal(old, _two.View.Host.Id);
+        await _two.ReturnAsNewHost();
         await Eventually.True(() => _two.View.Endpoints.Count == 2, "the second container is also adopted");
         await Eventually.True(
             () =>
-                _one.ReadModels.Catalogue.Current.Hosts.Keys.Contains(old!.Value)
+                _one.ReadModels.Catalogue.Current.HasRetired(old!.Value)
+                && _one.ReadModels.Catalogue.Current.Hosts.ContainsKey(_two.View.Host.Id!.Value)
                 && _one.ReadModels.Catalogue.Current.Hosts.Count == 2,
-            "the host is registered under its original ID"
+            "the host is registered only under its newest ID"
         );
         Assert.All(_two.View.Endpoints.Values, e => Assert.True(e.IsJoined, e.Reason));
         foreach (var line in before.Split('\n'))

@@ -85,6 +85,9 @@ internal sealed class ClusterHost(string name, string address, int port, params 
     /// <summary>The machine ID reported to the registry. Empty simulates an older version.</summary>
     public string Machine { get; set; } = "";
 
+    /// <inheritdoc cref="NodeContext.RetiredEndpoints"/>
+    public ImmutableHashSet<EndpointId> RetiredEndpoints { get; set; } = [];
+
     public string Folder => _folder;
 
     /// <summary>The node object that the daemon would use.</summary>
@@ -103,6 +106,7 @@ internal sealed class ClusterHost(string name, string address, int port, params 
         {
             Journal = $"{Journal} copy {SqliteJournalFile.GetBackupId(Journal)}",
             Machine = Machine,
+            RetiredEndpoints = RetiredEndpoints,
             FindNetworks = isKnown => Task.FromResult(Database is null ? JournaledNetworks.Find(Journal, isKnown) : []),
             FindJournaledEndpoints = endpoints => HostJournal.FindJournaledEndpoints(Journal, endpoints),
         };

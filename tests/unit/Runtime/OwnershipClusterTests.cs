@@ -147,7 +147,7 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Forcibly_removed_host_gives_up_its_addresses_and_disconnects_its_container_on_restart()
+    public async Task Forcibly_removed_host_loses_its_routes_and_is_not_admitted_again()
     {
         var block = await _two.Join("web", "c2");
         await Eventually.True(
@@ -173,22 +173,8 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
         );
 
         await _two.Start();
-        await Eventually.True(
-            () => _two.View.Networks[_network].Lost.ContainsKey(block),
-            "h2 records its block as lost"
-        );
-        await Eventually.True(
-            () => _two.View.Endpoints.Values.Single().Stage == EndpointStage.Left,
-            "the endpoint has lost its link"
-        );
-        Assert.StartsWith("fenced", _two.View.Endpoints.Values.Single().Reason, StringComparison.Ordinal);
-        Assert.DoesNotContain("ipvlan", _two.Kernel.ToString(), StringComparison.Ordinal);
-        var fenced = Assert.IsType<Refused>(await _two.Ask(TestNode.BuildJoin("web", "c2")));
-        Assert.Equal(RefusalCodes.Fenced, Assert.Single(fenced.Reasons).Code);
-
-        Assert.IsType<EndpointReply>(await _two.Ask(new RemoveEndpointCommand("c2")));
-        await Eventually.True(() => _two.ReadModels.Catalogue.Current.Hosts.Count == 2, "h2 is registered again");
-        Assert.NotEqual(block, await _two.Join("web", "c2"));
+        await Eventually.True(() => _two.Node.Context.Retired.Task.IsCompleted, "h2 learns of its retirement");
+        Assert.Single(_one.ReadModels.Catalogue.Current.Hosts);
     }
 
     [Fact]
@@ -208,6 +194,7 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
     public async Task Rebooted_host_does_not_allocate_from_a_block_it_lost_while_down()
     {
         var block = await _two.Join("web", "c2");
+        await _two.Ask(new RemoveEndpointCommand("c2"));
         await _two.Stop();
         await Eventually.True(
             () => _one.ReadModels.Cluster.Current.Members.All(m => m.Reachable == m.IsSelf),
@@ -218,6 +205,8 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
 
         _two.BootId = "another boot";
         await _two.Start();
+        await _two.ReturnAsNewHost();
+        await Eventually.True(() => _two.View.Networks.ContainsKey(_network), "h2 has joined again");
         Assert.NotEqual(block, await _two.Join("web", "c3"));
         await _one.Stop();
         await _two.Stop();

@@ -75,6 +75,7 @@ public sealed class PromotionTests : IAsyncLifetime
         blocks.Add(await _two.Join("web", "c2"));
 
         await _one.Start();
+        await _one.ReturnAsNewHost();
         await WaitUntilHealthy(_two, All);
         blocks.Add(await _one.Join("web", "c1"));
         Assert.Distinct(blocks);

@@ -14,7 +14,7 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 public sealed partial class RegistryActorTests
 {
     [Fact]
-    public async Task Forcibly_removed_host_loses_its_blocks_and_must_register_before_requesting_more()
+    public async Task Forcibly_removed_host_loses_its_blocks_and_can_make_no_further_request()
     {
         await Create(Id('a'), "web");
         Assert.IsType<BlockGranted>(await Claim(Two, Id('a')));
@@ -37,8 +37,8 @@ public sealed partial class RegistryActorTests
 
         var other = Assert.IsType<BlockGranted>(await Claim(One, Id('a')));
         Assert.NotEqual(Prefix.Parse("10.1.0.0/28"), other.Block); // a reclaimed block is not reused right away
-        await Ask(new RegisterHostRequest(At(Two), "h2"));
-        Assert.IsType<BlockGranted>(await Claim(Two, Id('a')));
+        Assert.Equal(RefusalCodes.Fenced, await GetRefusalCode(new RegisterHostRequest(At(Two), "h2")));
+        Assert.Equal(RefusalCodes.Fenced, await GetRefusalCode(new CreateJoinTokenRequest(At(Two), "hash", 60, "")));
     }
 
     [Fact]

@@ -33,6 +33,13 @@ internal sealed class CatalogueGate(NodeContext node, ClusterListeners host)
     /// </returns>
     public bool Offer(Catalogue catalogue)
     {
+        // Applying this catalogue would disconnect all containers, although the next identity can keep most of them.
+        if (catalogue.HasRetired(node.Host))
+        {
+            node.Retired.TrySetResult();
+            return false;
+        }
+
         lock (_lock)
         {
             var (wasPending, conflicts) = (_pending is not null, _delivered?.Conflicts ?? []);

@@ -80,6 +80,8 @@ internal sealed class MembershipActor(
     {
         switch (message)
         {
+            case Tick when node.Retired.Task.IsCompleted:
+                break;
             case Tick when _cluster.IsTerminated || (_wasMember && !IsMember):
                 supervisor.Tell(new RemovedFromCluster());
                 break;
@@ -120,9 +122,14 @@ internal sealed class MembershipActor(
                 break;
             case MembershipQuestion query:
                 OnReport(query.Report, sentAt: null);
-                Sender.Tell(new MembershipAnswer(BuildReport(Sender.Path.Address, query.Report.InstanceId), query.At));
+                var own = BuildReport(Sender.Path.Address, query.Report.InstanceId);
+                Sender.Tell(new MembershipAnswer(own, query.At) { IsRetired = IsRetired(query.Report) });
                 break;
             case MembershipAnswer reply:
+                if (
+                    reply.IsRetired && RetirementRules.Accepts(BuildReport(null), reply.Report, IsRetired(reply.Report))
+                )
+                    node.Retired.TrySetResult();
                 OnReport(reply.Report, reply.At);
                 break;
             default:
@@ -137,9 +144,14 @@ internal sealed class MembershipActor(
             IsFull = to is not null && IsMember && _seats.IsFull(_roster.Current, to),
         };
 
+    private bool IsRetired(MembershipReport peer) => node.ReadModels.Catalogue.Current.HasRetired(peer.Host);
+
     private void OnReport(MembershipReport report, TimeSpan? sentAt)
     {
         var (address, own) = (Sender.Path.Address, BuildReport(null));
+
+        if (node.Retired.Task.IsCompleted || IsRetired(report))
+            return;
 
         // The peer is up. Delay the next query by the time that its reply took.
         var roundTrip = (Now - sentAt) ?? TimeSpan.Zero;

@@ -50,6 +50,10 @@ internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster,
         return new(own, IsStandalone ? [] : GetPeerAddresses(), MayForm: own.KnownHosts.Length > 0)
         {
             IsNew = IsNew,
+            IsBooting =
+                !isRegistryShared
+                && node.RebootedAt is { } boot
+                && node.Clock.GetElapsedTime(boot) < ClusterSearch.FoundingDelay,
             IgnoresQuorum = settings.IgnoresQuorum,
             TieBreaker =
                 settings.OwnsRegistry ? node.Host

@@ -133,7 +133,11 @@ public sealed record HostKnown(HostId Host, long Version = 0, long LaterIncarnat
 public sealed record MembershipQuestion(MembershipReport Report, TimeSpan At) : IClusterMessage;
 
 /// <param name="At">The time copied from the query.</param>
-public sealed record MembershipAnswer(MembershipReport Report, TimeSpan At) : IClusterMessage;
+public sealed record MembershipAnswer(MembershipReport Report, TimeSpan At) : IClusterMessage
+{
+    /// <summary>The sender's cluster has retired the recipient's host ID.</summary>
+    public bool IsRetired { get; init; }
+}
 
 /// <param name="Spec">The requested specification, with a default subnet filled in if needed.</param>
 /// <param name="Version">The first version of the registry's state that includes the network.</param>

@@ -53,6 +53,32 @@ internal sealed partial class RegistryActor
         );
     }
 
+    private bool IsRetired(HostId host) =>
+        PendingState.Tombstones.IsRetired(host) && !PendingState.Hosts.ContainsKey(host) && host != node.Host;
+
+    /// <summary>Current hosts replace a retired ID automatically, so the advice is for older versions.</summary>
+    private RegistryRefused RefuseRetired(HostId host)
+    {
+        _rejectedHosts.Add(host);
+        return Refuse(
+            RefusalCodes.Fenced,
+            $"host {host} was removed from the cluster and cannot return under that ID. If this persists, upgrade "
+                + "ipvland on that host, or stop it, move its data directory away and add it to the cluster again."
+        );
+    }
+
+    /// <summary>Retires the host whose name a new machine has taken with a replacement token.</summary>
+    private void RetireReplaced(RegisterHostRequest request)
+    {
+        var host = request.Stamp.Host;
+        if (EnrolmentRules.GetReplaced(PendingState, host, request.Name) is not { } replaced || replaced == node.Host)
+            return;
+        if (hosts.Find(replaced) is not null)
+            RemoveHost(request.Stamp, replaced, ActorRefs.Nobody);
+        else if (!PendingState.GetEarlierIdentities(host).Contains(replaced)) // The same machine inherits the blocks.
+            ForgetLost(request.Stamp, replaced, ActorRefs.Nobody);
+    }
+
     /// <summary>
     /// Returns an error if the host is not registered. Such a host must not get address blocks, because an operator
     /// needs its registered name to free them later.
@@ -79,6 +105,7 @@ internal sealed partial class RegistryActor
     private void OnRegistered(RegisterHostRequest request, long laterIncarnation, bool needsMerge, IActorRef replyTo)
     {
         var host = request.Stamp.Host;
+        RetireReplaced(request);
         var isSuccessor = laterIncarnation == 0 && State.GetEarlierIdentities(host).Any(h => hosts.Find(h) is null);
         if (!PendingState.IsInRecovery && (needsMerge || isSuccessor || IsAwaitingReport(host)))
             MergeHostReport(host, () => ConfirmRegistration(request, laterIncarnation, replyTo));

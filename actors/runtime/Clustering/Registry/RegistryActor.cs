@@ -99,6 +99,9 @@ internal sealed partial class RegistryActor(NodeContext node, IHostDirectory hos
             case IRegistryRequest resent when TryRepeatReply(resent, Sender):
                 break;
 
+            case IRegistryRequest request when IsRetired(request.Stamp.Host):
+                Sender.Tell(RefuseRetired(request.Stamp.Host));
+                break;
             case RegisterHostRequest register:
                 Register(register, Sender);
                 break;

@@ -5,7 +5,7 @@ namespace IpvlanActors.Daemon.Services.Enrolment;
 /// <summary>Keeps this host's cluster address and stored seeds up to date.</summary>
 internal sealed class AddressFollower(EnrolmentService enrolment)
 {
-    private const int MaxSeeds = 3;
+    public const int MaxSeeds = 3;
 
     public bool IsAddressMissing =>
         Current is { IsLoopback: false, IsUnspecified: false }

@@ -163,5 +163,5 @@ internal sealed class EnrolmentClient(NodeContext node, string pin, X509Certific
             : new(RefusalCodes.HostUnreachable, $"rejected the certificate of {host}: {reason}");
     }
 
-    private static string Format(EndPoint host) => host is DnsEndPoint name ? $"{name.Host}:{name.Port}" : $"{host}";
+    public static string Format(EndPoint host) => host is DnsEndPoint name ? $"{name.Host}:{name.Port}" : $"{host}";
 }

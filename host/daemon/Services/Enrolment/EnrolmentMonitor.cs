@@ -14,13 +14,21 @@ internal sealed class EnrolmentMonitor(EnrolmentService enrolment)
 
     /// <summary>Returns why a host that is meant to join a cluster must not allocate yet, or null.</summary>
     public static Refusal? GetFence(DaemonSettings settings) =>
-        settings is { JoinFile: { } file, Enrolment: null }
-            ? new(
+        settings switch
+        {
+            { Identity.Unenrolled: { } cause, Enrolment: null, ManualSetting: null } => new(
+                RefusalCodes.Fenced,
+                $"address allocation is suspended: {cause}, and it now has a new identity. To join the cluster, run "
+                    + "'ipvlanctl cluster token create' on one of its hosts and the printed command here. To stay "
+                    + "standalone, run 'ipvlanctl cluster leave --force'."
+            ),
+            { JoinFile: { } file, Enrolment: null } => new(
                 RefusalCodes.Fenced,
                 $"address allocation is suspended until this host joins a cluster. Provide {file}, or run "
                     + "'ipvlanctl cluster init' if this is the first host."
-            )
-            : null;
+            ),
+            _ => null,
+        };
 
     public void Start(ServiceRunner services)
     {

@@ -8,15 +8,26 @@ namespace IpvlanActors.Daemon.Services.Enrolment;
 /// <summary>The server's first message, which the client verifies before it sends anything.</summary>
 /// <param name="Authority">The CA certificate in PEM format.</param>
 /// <param name="Registry">The registry host as ADDRESS:PORT, or null if none is reachable.</param>
-internal sealed record Greeting(string Authority, DateTimeOffset Time, Guid Cluster, string? Registry);
+/// <param name="Others">A few reachable hosts as ADDRESS:PORT, or null from version 0.10.</param>
+internal sealed record Greeting(
+    string Authority,
+    DateTimeOffset Time,
+    Guid Cluster,
+    string? Registry,
+    IReadOnlyList<string>? Others = null
+);
 
 /// <summary>The only request of a connection. All operations except joining require a host certificate.</summary>
+/// <param name="Host">The ID of a joining host, or default from version 0.10.</param>
+/// <param name="HasHadPeers">Whether the joining host has ever shared a cluster with another host.</param>
 internal sealed record PeerRequest(
     string Operation,
     string Name = "",
     string Secret = "",
     string SigningRequest = "",
-    string Address = ""
+    string Address = "",
+    Guid Host = default,
+    bool HasHadPeers = false
 )
 {
     public const string Join = "join";
@@ -32,7 +43,13 @@ internal sealed record PeerRequest(
 }
 
 /// <param name="Pem">The requested certificate or key, or empty.</param>
-internal sealed record PeerResponse(string Pem = "", IReadOnlyList<string>? KeyHolders = null, Refusal? Error = null)
+/// <param name="IsRetired">The cluster has retired the ID of the joining host.</param>
+internal sealed record PeerResponse(
+    string Pem = "",
+    IReadOnlyList<string>? KeyHolders = null,
+    Refusal? Error = null,
+    bool IsRetired = false
+)
 {
     public override string ToString() => Error?.Text ?? "ok";
 }

@@ -22,7 +22,13 @@ internal sealed class EnrolmentServer(EnrolmentService enrolment)
         try
         {
             var authority = await File.ReadAllTextAsync(enrolment.Store.AuthorityPath, cancel);
-            var greeting = new Greeting(authority, enrolment.Now, enrolment.ClusterId, enrolment.Registry);
+            var greeting = new Greeting(
+                authority,
+                enrolment.Now,
+                enrolment.ClusterId,
+                enrolment.Registry,
+                [.. enrolment.ReachableHosts.Take(AddressFollower.MaxSeeds)]
+            );
             await EnrolmentProtocol.Write(stream, greeting, EnrolmentJson.Default.Greeting, timeout.Token);
             var request = await EnrolmentProtocol.Read(stream, EnrolmentJson.Default.PeerRequest, timeout.Token);
             var response = await Handle(request, remote.Address, peer, cancel);
@@ -65,6 +71,22 @@ internal sealed class EnrolmentServer(EnrolmentService enrolment)
         var key = HostCertificates.CheckName(request.Name) ?? HostCertificates.ReadRequest(request.SigningRequest);
         if (key.Refused is { } invalid)
             return invalid;
+        var catalogue = enrolment.Models.Catalogue.Current;
+        if (catalogue.HasRetired(new(request.Host)))
+            return new PeerResponse(IsRetired: true);
+        if (
+            !request.HasHadPeers
+            && catalogue.Hosts.GetValueOrDefault(new HostId(request.Host)) is { } original
+            && !HostNames.Match(request.Name, original.Name)
+        )
+        {
+            return new Refusal(
+                RefusalCodes.HostExists,
+                $"{request.Name} has the same host ID as {original.Name}, so its data directory is a copy. Stop "
+                    + $"ipvland on {request.Name}, move that directory away, start ipvland and join again."
+            );
+        }
+
         var keyHash = Convert.ToHexStringLower(SHA256.HashData(key.Value.ExportSubjectPublicKeyInfo()));
         var token = new JoinToken(enrolment.GetPin(), request.Secret);
         var enrolled = await enrolment.AskRegistry(

@@ -50,6 +50,12 @@ internal sealed class EnrolmentService(DaemonContext daemon)
     /// <summary>The registry host as ADDRESS:PORT, or null if none is reachable.</summary>
     public string? Registry => Models.Cluster.Current.Registry?.Split('@')[^1];
 
+    /// <summary>The other reachable hosts as ADDRESS:PORT.</summary>
+    public IEnumerable<string> ReachableHosts =>
+        Models
+            .Cluster.Current.Members.Where(m => m is { IsSelf: false, Reachable: true, Host: not null })
+            .Select(m => m.Address.Split('@')[^1]);
+
     /// <summary>The other hosts that this host remembers, by name and last known address.</summary>
     public IEnumerable<Domain.Clustering.KnownMember> OtherHosts =>
         (Node.View.Current.Host.Cluster?.Members ?? []).Where(m => m.Host != Node.Host);
@@ -176,9 +182,9 @@ internal sealed class EnrolmentService(DaemonContext daemon)
         return update.WaitAsync(RequestTimeout);
     }
 
-    /// <summary>Returns whether the condition became true before the deadline.</summary>
+    /// <summary>Returns whether the condition became true before the deadline or this host's retirement.</summary>
     public Task<bool> WaitUntil(Func<bool> condition, CancellationToken deadline) =>
-        Models.WaitUntil(condition, Task.Delay(Timeout.Infinite, deadline));
+        Models.WaitUntil(condition, Node.Retired.Task.WaitAsync(deadline));
 
     public EnrolmentStatus GetStatus() =>
         new(

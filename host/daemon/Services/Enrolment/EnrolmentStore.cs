@@ -100,7 +100,7 @@ internal sealed class EnrolmentStore(string data)
         var staged = path + ".new";
         try
         {
-            Directory.CreateDirectory(Folder, OwnerOnly | UnixFileMode.UserExecute);
+            Directory.CreateDirectory(Path.GetDirectoryName(path) ?? Folder, OwnerOnly | UnixFileMode.UserExecute);
             var options = new FileStreamOptions
             {
                 Mode = FileMode.Create,

@@ -15,6 +15,12 @@ internal sealed record JoinClusterCommand(EnrolmentService Enrolment, JoinCluste
     private static readonly TimeSpan MergeRetryInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RollbackTimeout = TimeSpan.FromSeconds(8);
 
+    private static readonly Refusal Retired = new(
+        RefusalCodes.NotReady,
+        "this host was removed from the cluster, and is restarting with a new identity. Join again with a token in a "
+            + "few seconds."
+    );
+
     private EnrolmentStore Store => Enrolment.Store;
 
     /// <summary>Returns null, because the parsers limit each value.</summary>
@@ -63,30 +69,37 @@ internal sealed record JoinClusterCommand(EnrolmentService Enrolment, JoinCluste
         );
         if (address.Refused is { } unusable)
             return unusable;
-        if ((greeting.Registry ?? (hasCertificate ? contact.Value as IPEndPoint : null)?.ToString()) is not { } seed)
-        {
-            return new Refusal(
-                RefusalCodes.RegistryUnreachable,
-                $"{Request.Address} cannot reach its cluster's registry. Run 'ipvlanctl cluster status' there, and "
-                    + "retry when the registry is running."
+        var cluster = new ClusterContact(client, contact.Value, greeting, Enrolment.Node.Clock);
+        var issued = hasCertificate
+            ? null
+            : await cluster.SendToRegistry(
+                registry => RequestCertificate(client, registry, token!, deadline),
+                deadline
             );
-        }
-
-        var issued = hasCertificate ? null : await RequestCertificate(client, seed, token!, deadline);
         if (issued?.Refused is { } denied)
             return denied;
+        if (issued?.Value.IsRetired == true)
+        {
+            Enrolment.Node.Retired.TrySetResult();
+            return Retired;
+        }
+
+        greeting = cluster.Greeting;
+        if ((greeting.Registry ?? (contact.Value as IPEndPoint)?.ToString()) is not { } seed)
+            return cluster.NoRegistry;
+        var self = new IPEndPoint(IPAddress.Parse(address.Value.Address.ToString()), Enrolment.Settings.Port);
         var record = new EnrolmentRecord(
             Enrolment.Node.HostName,
             address.Value.Address.ToString(),
             address.Value.Interface,
             previous?.IsFounder ?? false,
-            [seed],
+            [.. cluster.Hosts.Prepend(seed).Except([$"{self}"]).Take(AddressFollower.MaxSeeds)],
             previous?.KeyHolders ?? []
         );
 
         Enrolment.Progress = $"joining the cluster as {record.Name} on {address.Value}";
         var joined = previous is null
-            ? await JoinFromStandalone(record, issued!.Value.Pem, greeting, deadline)
+            ? await JoinFromStandalone(record, issued!.Value.Pem, cluster, deadline)
             : await Rejoin(record, issued?.Value.Pem, greeting, deadline);
 
         // Copy the CA key now if needed, so that the cluster survives a loss right after the join.
@@ -108,7 +121,9 @@ internal sealed record JoinClusterCommand(EnrolmentService Enrolment, JoinCluste
             PeerRequest.Join,
             Enrolment.Node.HostName,
             token.Secret,
-            HostCertificates.CreateRequest(key)
+            HostCertificates.CreateRequest(key),
+            Host: Enrolment.Node.Host.Value,
+            HasHadPeers: Enrolment.Node.View.Current.Host.HasHadPeers
         );
         return await client.Send(registry, request, deadline);
     }
@@ -116,10 +131,11 @@ internal sealed record JoinClusterCommand(EnrolmentService Enrolment, JoinCluste
     private async Task<Result<Done>> JoinFromStandalone(
         EnrolmentRecord record,
         string certificate,
-        Greeting greeting,
+        ClusterContact cluster,
         CancellationToken deadline
     )
     {
+        var greeting = cluster.Greeting;
         Refused? refused;
         try
         {
@@ -131,7 +147,7 @@ internal sealed record JoinClusterCommand(EnrolmentService Enrolment, JoinCluste
                 Store.Write(Store.CertificatePath, certificate);
                 Store.Save(record);
             });
-            refused = await WaitForAdmission(greeting, deadline);
+            refused = await WaitForAdmission(cluster, deadline);
         }
         finally
         {
@@ -155,7 +171,7 @@ internal sealed record JoinClusterCommand(EnrolmentService Enrolment, JoinCluste
         var isUnchanged = certificate is null && record.Address == Enrolment.Record.Address;
         if (isUnchanged && Enrolment.IsRegistered && Enrolment.Registry == greeting.Registry)
             return Done.Instance;
-        await Enrolment.Reconnect($"this host is rejoining the cluster at {record.Peers[0]}.", () =>
+        await Enrolment.Reconnect($"this host is rejoining the cluster at {Request.Address}.", () =>
         {
             if (certificate is not null)
                 Store.Write(Store.CertificatePath, certificate);
@@ -165,25 +181,32 @@ internal sealed record JoinClusterCommand(EnrolmentService Enrolment, JoinCluste
     }
 
     /// <summary>Waits until the journal records the new cluster, and fails early if the cause is known.</summary>
-    private async Task<Refused?> WaitForAdmission(Greeting greeting, CancellationToken deadline)
+    private async Task<Refused?> WaitForAdmission(ClusterContact cluster, CancellationToken deadline)
     {
-        var (registry, conflicts) = (greeting.Registry!, Enrolment.Models.ClusterConflicts);
+        var (greeting, conflicts) = (cluster.Greeting, Enrolment.Models.ClusterConflicts);
         if (!await Enrolment.Models.WaitUntil(HasContact, DiagnosisDelay))
         {
             var dialBack = new PeerRequest(PeerRequest.DialBack, Address: Enrolment.Self);
-            if (await Enrolment.Send(registry, dialBack, deadline) is { Refused: { } unreachable })
+            if (
+                await cluster.Refresh(deadline) is { } host
+                && await Enrolment.Send(host, dialBack, deadline) is { Refused: { } unreachable }
+            )
+            {
                 return unreachable;
+            }
         }
 
         while (await Enrolment.WaitUntil(HasContact, deadline) && !IsAdmitted() && !deadline.IsCancellationRequested)
         {
             Enrolment.Progress = "merging this host's networks";
-            var merge = Enrolment.Ask(new MergeClusterCommand(registry));
+            var merge = Enrolment.Ask(new MergeClusterCommand(cluster.Greeting.Registry));
             var retry = Task.WhenAll(merge, Task.Delay(MergeRetryInterval, CancellationToken.None));
             await Enrolment.Models.WaitUntil(IsAdmitted, retry.WaitAsync(deadline));
             var failure = merge.IsCompletedSuccessfully ? (await merge).Refused : null;
             if (failure?.Reasons[0].Code is RefusalCodes.MergeConflict or RefusalCodes.ConfigurationInvalid)
                 return failure;
+            if (!IsAdmitted())
+                await cluster.Refresh(deadline);
         }
 
         var cause = conflicts.Current.FirstOrDefault()?.Text ?? Enrolment.ClusterProblem;
@@ -213,8 +236,8 @@ internal sealed record JoinClusterCommand(EnrolmentService Enrolment, JoinCluste
     private async Task<Result<Done>> WaitForRegistration(Guid cluster, CancellationToken deadline)
     {
         Enrolment.Progress = "waiting for the cluster's networks";
-        return await Enrolment.WaitUntil(IsReady, deadline)
-            ? Done.Instance
+        return await Enrolment.WaitUntil(IsReady, deadline) ? Done.Instance
+            : Enrolment.Node.Retired.Task.IsCompleted ? Retired
             : new Refusal(
                 RefusalCodes.OutcomeUnknown,
                 $"this host has enrolled, but is not ready yet: {Enrolment.ClusterProblem} It keeps trying. Check "

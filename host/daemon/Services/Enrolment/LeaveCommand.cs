@@ -19,6 +19,19 @@ internal sealed record LeaveCommand(EnrolmentService Enrolment, bool Force) : Ad
 
     private async Task<Result<bool>> BecomeStandalone(CancellationToken deadline)
     {
+        if (Enrolment.Settings is { Identity.Unenrolled: not null, ManualSetting: null } settings)
+        {
+            Enrolment.Daemon.Reload!.UpdateEnrolment(() =>
+                (settings.Identity with { Unenrolled = null }).Save(settings.Data)
+            );
+            if (settings.Enrolment is null)
+            {
+                await Enrolment.Reconnect("this host stays standalone.", static () => { });
+                await Enrolment.WaitUntil(() => Enrolment.IsRegistered, deadline);
+                return false;
+            }
+        }
+
         if (
             (Force && Enrolment.OtherHosts.Any() ? Enrolment.CheckNotManual() : Enrolment.CheckEnrolled()) is
             { } refusal

@@ -12,9 +12,15 @@ internal static class MembershipMapping
     public static MembershipQuestion ToDomain(Wire.MembershipQuestion p) => new(ToDomain(p.Report), new(p.At));
 
     public static Wire.MembershipAnswer ToProto(MembershipAnswer m) =>
-        new() { Report = ToProto(m.Report), At = m.At.Ticks };
+        new()
+        {
+            Report = ToProto(m.Report),
+            At = m.At.Ticks,
+            IsRetired = m.IsRetired,
+        };
 
-    public static MembershipAnswer ToDomain(Wire.MembershipAnswer p) => new(ToDomain(p.Report), new(p.At));
+    public static MembershipAnswer ToDomain(Wire.MembershipAnswer p) =>
+        new(ToDomain(p.Report), new(p.At)) { IsRetired = p.IsRetired };
 
     private static Wire.MembershipReport ToProto(MembershipReport m) =>
         new()

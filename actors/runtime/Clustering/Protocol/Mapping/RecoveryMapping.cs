@@ -57,7 +57,12 @@ internal static class RecoveryMapping
             },
             RemovedHost t => new()
             {
-                RemovedHost = new() { Host = t.Host.ToBytes(), Count = t.Count },
+                RemovedHost = new()
+                {
+                    Host = t.Host.ToBytes(),
+                    Count = t.Count,
+                    IsRetired = t.IsRetired,
+                },
             },
             LiftedRevocation t => new()
             {
@@ -79,7 +84,7 @@ internal static class RecoveryMapping
                 Spec = t.Spec?.ToDomain(),
             },
             { ReplacedNetwork: { } t } => new ReplacedNetwork(t.Network.ToNetworkId(), t.By.ToNetworkId()),
-            { RemovedHost: { } t } => new RemovedHost(t.Host.ToHostId(), t.Count),
+            { RemovedHost: { } t } => new RemovedHost(t.Host.ToHostId(), t.Count) { IsRetired = t.IsRetired },
             { LiftedRevocation: { } t } => new LiftedRevocation(t.Holder, ValuesMapping.ToTime(t.RevokedUnixMs)),
             { HasMergedCluster: true } => new MergedCluster(p.MergedCluster.ToGuid()),
             _ => null,
