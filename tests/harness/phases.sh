@@ -9,7 +9,7 @@ FULL_MINUTES=5
 FULL_PHASES=(
   {format,lint,lint-selftest,unit,web}:none
   {native,missing-modules,lab,docker-20,nat,e2e,upgrade,upgrade-oldest,upgrade-first,soak,rounds,load-soak}:faults
-  {runtimes,docker-long,package,image,kubernetes,services,arm64}:shipped
+  {runtimes,docker-long,package,power-cut,image,kubernetes,services,arm64}:shipped
 )
 
 run_managed() {
@@ -51,6 +51,7 @@ phase_runtimes() { run_suite runtimes 1 tests/runtimes/run --built "$@"; }
 phase_soak() { run_soak "${1:-$FULL_MINUTES}"; }
 phase_rounds() { ! can_create_links rounds || run_rounds "${1:-$FULL_MINUTES}"; }
 phase_package() { run_suite package 1 single_test tests/package/run --built; }
+phase_power-cut() { run_suite power-cut 1 single_test tests/package/hosts --built tests/package/power-cut; }
 phase_image() { run_suite image 1 single_test tests/package/image --built; }
 phase_arm64() { run_suite arm64 1 tests/package/arm64; }
 

@@ -67,12 +67,12 @@ public static class BindRules
         return option.GetValue(requested) == option.GetValue(existing);
     }
 
-    /// <summary>Finds the network bound to a container runtime's network ID.</summary>
+    /// <summary>Finds the network bound to a runtime's network ID, unless the runtime has removed it.</summary>
     public static NetworkId? Find(string key, HostView view)
     {
         foreach (var (id, network) in view.Networks)
         {
-            if (network.Binding?.Key == key)
+            if (network.Binding is { IsRemoved: false } binding && binding.Key == key)
                 return id;
         }
 

@@ -120,7 +120,14 @@ public sealed record ReleaseReservation(Stamp Stamp, Ip Address) : HostNetworkCo
 public sealed record BindNetwork(Stamp Stamp, string Key, bool IsCreator) : HostNetworkCommand(Stamp);
 
 /// <summary>Removes the binding after the container runtime has deleted its network.</summary>
-public sealed record UnbindNetwork(Stamp Stamp) : HostNetworkCommand(Stamp);
+public sealed record UnbindNetwork(Stamp Stamp) : HostNetworkCommand(Stamp)
+{
+    /// <summary>Whether to only mark the binding as removed, because the registry has yet to record it.</summary>
+    public bool IsDeferred { get; init; }
+}
+
+/// <summary>Records that the registry lists the bound runtime network in place of those it replaced.</summary>
+public sealed record ConfirmBinding(Stamp Stamp) : HostNetworkCommand(Stamp);
 
 /// <summary>Releases all addresses of an endpoint.</summary>
 public sealed record ReleaseAddresses(Stamp Stamp, EndpointId Endpoint) : HostNetworkCommand(Stamp)

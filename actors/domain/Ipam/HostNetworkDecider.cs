@@ -72,6 +72,9 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
             (BindNetwork, { Spec.Parents.InContainer: true }) => new Decision<HostNetworkEvent>.Refused(
                 ParentChoice.UnsupportedByRuntime(state.Spec!.Name)
             ),
+            (BindNetwork c, { Binding: { IsRemoved: true } removed }) => Accept(
+                new NetworkBound(c.Stamp, c.Key, removed.IsMaker)
+            ),
             (BindNetwork c, { Binding: { } bound }) => bound.Key == c.Key
                 ? Accept()
                 : Refuse(
@@ -82,7 +85,15 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
                 ),
             (BindNetwork c, _) => Accept(new NetworkBound(c.Stamp, c.Key, c.IsCreator)),
             (UnbindNetwork, { Binding: null }) => Accept(),
+            (UnbindNetwork { IsDeferred: true }, { Binding.IsRemoved: true }) => Accept(),
+            (UnbindNetwork { IsDeferred: true } c, { Binding: { } bound }) => Accept(
+                new NetworkBound(c.Stamp, bound.Key, bound.IsMaker) { IsRemoved = true }
+            ),
             (UnbindNetwork c, _) => Accept(new NetworkUnbound(c.Stamp)),
+            (ConfirmBinding c, { Binding: { IsRemoved: false, Replaced.IsEmpty: false } bound }) => Accept(
+                new NetworkBound(c.Stamp, bound.Key, IsMaker: false)
+            ),
+            (ConfirmBinding, _) => Accept(),
 
             (SurrenderBlocks or DetachNetwork, { Holders.IsEmpty: false }) => Refuse(
                 RefusalCodes.NetworkInUse,
@@ -142,7 +153,7 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
             LeaseRegained e => LeaseRules.Evolve(state, e.Endpoint, _ => e.Lease),
             BlockSurrendered e => AdvanceEpoch(state, e.Epoch).WithoutBlock(e.Block),
             BlockLost e => ApplyBlockLost(AdvanceEpoch(state, e.Epoch), e),
-            NetworkBound e => state with { Binding = new(e.Key, e.IsMaker) },
+            NetworkBound e => state with { Binding = RuntimeBinding.After(e, state.Binding) },
             NetworkUnbound => state with { Binding = null },
             NetworkDetached => Initial,
             NetworkBaseline e => e.State,

@@ -96,7 +96,15 @@ public sealed record AddressCameBack(Stamp Stamp, Ip Address, long Epoch) : Host
 /// <param name="IsMaker">
 /// Whether the runtime created the network. If so, removing it from the runtime removes it cluster-wide.
 /// </param>
-public sealed record NetworkBound(Stamp Stamp, string Key, bool IsMaker) : HostNetworkEvent(Stamp);
+public sealed record NetworkBound(Stamp Stamp, string Key, bool IsMaker) : HostNetworkEvent(Stamp)
+{
+    /// <summary>
+    /// Whether the runtime has removed its network, but the registry has not recorded that yet. Version 0.10 ignores
+    /// this field, and learns of the removal from dockerd.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsRemoved { get; init; }
+}
 
 public sealed record NetworkUnbound(Stamp Stamp) : HostNetworkEvent(Stamp);
 

@@ -321,4 +321,36 @@ public sealed record AddressHolder(string Name, ImmutableArray<Ip> Addresses)
 /// Whether the network was created through the container runtime, such as Docker. If so, removing it from the runtime
 /// removes it cluster-wide.
 /// </param>
-public sealed record RuntimeBinding(string Key, bool IsMaker);
+public sealed record RuntimeBinding(string Key, bool IsMaker)
+{
+    /// <inheritdoc cref="NetworkBound.IsRemoved"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsRemoved { get; init; }
+
+    /// <summary>
+    /// The keys of removed runtime networks whose place this one has taken, until the registry has recorded that.
+    /// </summary>
+    [JsonIgnore]
+    public ImmutableArray<string> Replaced { get; init; } = [];
+
+    /// <summary>Whether the registry has yet to record a removal or a replacement.</summary>
+    [JsonIgnore]
+    public bool IsPending => IsRemoved || !Replaced.IsEmpty;
+
+    public bool Equals(RuntimeBinding? other) =>
+        other is not null
+        && (Key, IsMaker, IsRemoved) == (other.Key, other.IsMaker, other.IsRemoved)
+        && Replaced.SequenceEqual(other.Replaced);
+
+    public override int GetHashCode() => HashCode.Combine(Key, IsMaker, IsRemoved);
+
+    internal static RuntimeBinding After(NetworkBound bound, RuntimeBinding? previous) =>
+        new(bound.Key, bound.IsMaker)
+        {
+            IsRemoved = bound.IsRemoved,
+            Replaced =
+                previous is not null && (previous.IsRemoved || bound.IsRemoved)
+                    ? previous.Replaced.Add(previous.Key).Remove(bound.Key)
+                    : [],
+        };
+}

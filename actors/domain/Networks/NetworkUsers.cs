@@ -35,6 +35,24 @@ public static class NetworkUsers
         : isCreator && HasOthers(spec, user) ? SetLabel(ReleasedLabel, host)
         : null;
 
+    /// <summary>Returns the change that adds a user and records the end of earlier ones.</summary>
+    /// <param name="wasCreator">Whether one of the earlier users created the network.</param>
+    public static NetworkChange Replace(
+        NetworkSpec spec,
+        IEnumerable<string> earlier,
+        string user,
+        bool wasCreator,
+        string host
+    )
+    {
+        var add = Add(user, host).Add;
+        return new()
+        {
+            Add = wasCreator ? add with { Labels = add.Labels.Add(ReleasedLabel, host) } : add,
+            RemoveLabels = [.. earlier.Where(e => Contains(spec, e)).Select(e => UserPrefix + e)],
+        };
+    }
+
     /// <summary>Returns whether a label records the network's use and is not part of its definition.</summary>
     public static bool IsUsageLabel(string key) =>
         key == ReleasedLabel || key.StartsWith(UserPrefix, StringComparison.Ordinal);

@@ -63,6 +63,9 @@ public sealed record DefaultPools(ImmutableArray<SubnetPool> All)
         return null;
     }
 
+    /// <summary>Returns whether the pools could have supplied the subnet.</summary>
+    public bool Contains(Prefix subnet) => All.Any(p => p.Size == subnet.Length && p.Base.Contains(subnet));
+
     public string FormatExhaustedError(IpFamily family) =>
         $"all predefined address pools ({string.Join(", ", All.Where(p => p.Base.Family == family))}) are in use by "
         + "networks, routes, addresses or name servers. Specify --subnet, or configure other pools in "

@@ -1,6 +1,6 @@
 using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Runtime.Endpoints;
-using IpvlanActors.Runtime.Networks;
 
 namespace IpvlanActors.Runtime.Commands;
 
@@ -21,7 +21,7 @@ public sealed record BindNetworkCommand(string Network, string Key, bool IsCreat
         var (id, notFound) = ReferenceResolver.ResolveNetwork(Network, context.Models);
         if ((notFound ?? BindRules.Check(id, Key, Requested, context.Models.View.Current)) is { } refusal)
             return refusal;
-        if (await context.AskNetwork(new Bind(id, Key, IsCreator)) is { Refused: { } refused })
+        if (await context.Bindings.Bind(new(id, Key, IsCreator)) is { } refused)
             return refused;
 
         // A runtime network that repeats the definition shares the network with its creator. Binding by name must also
@@ -30,6 +30,7 @@ public sealed record BindNetworkCommand(string Network, string Key, bool IsCreat
             !IsCreator
             && !Requested.Options.IsEmpty
             && context.Models.Cluster.Current.Registry is not null
+            && !context.Models.IsRegistryDown
             && NeedsUser(id, context.Node)
         )
         {
@@ -61,7 +62,7 @@ public sealed record UnbindNetworkCommand(string Key) : AdminCommand<NetworkRepl
 
     /// <summary>
     /// Unbinds a network and, if a runtime created it and it is otherwise unused, removes it from the cluster. If the
-    /// registry does not respond, the network stays bound so that the runtime can retry.
+    /// registry does not respond, that happens once it is back.
     /// </summary>
     public override async Task<Result<NetworkReply>> Handle(CommandContext context)
     {
@@ -70,19 +71,50 @@ public sealed record UnbindNetworkCommand(string Key) : AdminCommand<NetworkRepl
         var unbound = new NetworkReply(id, context.GetLocalName(id) ?? Key);
         foreach (var leftover in context.Models.View.Current.GetEndpoints(id).Where(e => e.IsOfRuntime).ToList())
             await context.AskNetwork(new Forget(id, leftover.Endpoint));
-
-        var isCreator = context.Models.View.Current.Networks.GetValueOrDefault(id)?.Binding is { IsMaker: true };
-        // A cluster refuses every update while a host lacks that capability, so a retry would not help.
-        if (
-            await context.SharedNetworks.Leave(id, NetworkUsers.ForDocker(Key), isCreator) is
-            { Code: not RefusalCodes.ConfigurationInvalid } refusal
-        )
-        {
-            return refusal;
-        }
-
-        if (BindRules.Find(Key, context.Models.View.Current) is not null)
-            await context.AskNetwork(new Unbind(id));
-        return unbound;
+        return await context.Bindings.Unbind(id, Key) is { } refusal ? refusal : unbound;
     }
+}
+
+/// <summary>
+/// Binds a new runtime network in place of an equivalent one whose removal is deferred. It needs no registry. The
+/// refusal is <see cref="RefusalCodes.NetworkUnknown"/> if there is no such network.
+/// </summary>
+public sealed record RebindNetworkCommand(NetworkRequest Request, string Key)
+    : AdminCommand<NetworkReply>(CommandQueue.Networks)
+{
+    public override Refusal? CheckLimits() =>
+        NetworkSpecReader.CheckLimits(Request) ?? InputLimits.CheckLength(("runtime network ID", Key));
+
+    public override async Task<Result<NetworkReply>> Handle(CommandContext context)
+    {
+        var (spec, refusals) = NetworkSpecReader.Read(Request);
+        if (spec is null)
+            return new Refused(refusals);
+        var kernel = await context.Kernel.GetLinks();
+        var match = context.Bindings.GetRemoved().FirstOrDefault(IsEquivalent);
+        if (match is null)
+            return new Refusal(RefusalCodes.NetworkUnknown, "no equivalent network is waiting for its removal.");
+        return await context.Bindings.Bind(new(match.Network, Key, IsCreator: false)) is { } refusal
+            ? refusal
+            : new NetworkReply(match.Network, match.Spec!.Name);
+
+        bool IsEquivalent(HostNetworkState network)
+        {
+            var parents = (
+                context.NetworkCreation.ResolveParent(network.Network, spec, kernel),
+                network.Parent!.Name.Value
+            );
+            return NetworkEquivalence.HasSameSubnets(spec, network.Spec!)
+                && !NetworkEquivalence.FindDifferences(Request, spec, network.Spec!, parents).Any();
+        }
+    }
+}
+
+/// <summary>Has the registry record a removal or replacement of a runtime network that happened in an outage.</summary>
+public sealed record SynchronizeBindingCommand(NetworkId Network) : AdminCommand<Done>(CommandQueue.Removals)
+{
+    public override Refusal? CheckLimits() => null;
+
+    public override async Task<Result<Done>> Handle(CommandContext context) =>
+        await context.Bindings.Synchronize(Network) is { } refusal ? refusal : Done.Instance;
 }

@@ -16,6 +16,11 @@ public sealed record CommandContext
     /// <summary>Shorter than the client timeouts, so that clients always receive a response.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(50);
 
+    /// <summary>How long a request is held. It leaves time to claim a block before the client's timeout.</summary>
+    private static readonly TimeSpan HoldTimeout = TimeSpan.FromSeconds(25);
+
+    private static readonly TimeSpan HoldInterval = TimeSpan.FromMilliseconds(250);
+
     private readonly IActorRef _networks;
     private readonly Func<ImmutableArray<Prefix>> _getHostPrefixes;
 
@@ -34,6 +39,7 @@ public sealed record CommandContext
         NetworkCreation = new(this);
         NetworkUpdates = new(this);
         SharedNetworks = new(this);
+        Bindings = new(this);
         ExpectedNetworks = new(node, NetworkCreation);
         Cni = new(this, new CniNetworks(this));
         Joins = new(this);
@@ -57,6 +63,7 @@ public sealed record CommandContext
     internal CreateNetworkHandler NetworkCreation { get; }
     internal UpdateNetworkHandler NetworkUpdates { get; }
     internal SharedNetworks SharedNetworks { get; }
+    internal RuntimeBindings Bindings { get; }
     internal ExpectedNetworks ExpectedNetworks { get; }
     internal CniRequests Cni { get; }
     internal JoinEndpointHandler Joins { get; }
@@ -94,9 +101,24 @@ public sealed record CommandContext
         return link is null ? reply : reply with { Mac = link.Mac, Mtu = reply.Endpoint.GetMtu(spec) ?? link.Mtu };
     }
 
-    /// <summary>Sends a request to one local network on behalf of the current caller.</summary>
-    internal Task<Result<T>> AskNetwork<T>(AuditedNetworkRequest<T> request)
-        where T : notnull => Ask(_networks, request with { Caller = Principal.Current.Name });
+    /// <summary>
+    /// Sends a request to one local network on behalf of the current caller. Repeats it after a
+    /// <see cref="TemporaryRefusal"/>, until <see cref="HoldTimeout"/> has passed or the caller has disconnected.
+    /// </summary>
+    internal async Task<Result<T>> AskNetwork<T>(AuditedNetworkRequest<T> request)
+        where T : notnull
+    {
+        var started = Node.Clock.GetTimestamp();
+        while (true)
+        {
+            var result = await Ask(_networks, request with { Caller = Principal.Current.Name });
+            if (result.Refusal is not TemporaryRefusal || Node.Clock.GetElapsedTime(started) >= HoldTimeout)
+                return result;
+            await Task.Delay(HoldInterval, CancellationToken.None);
+            if (Cancellation.IsCancellationRequested)
+                return result;
+        }
+    }
 
     internal async Task<Result<EndpointReply>> AskEndpoint(AuditedNetworkRequest<EndpointState> request) =>
         (await AskNetwork(request)).Map(endpoint => new EndpointReply(endpoint));

@@ -126,9 +126,7 @@ internal sealed class CreateNetworkHandler(CommandContext context)
         }
 
         var avoid = spec.WantsDefaultSubnet ? context.GetLocalPrefixes(kernel) : [];
-        var granted = await context.AskRegistry(
-            new CreateNetworkRequest(context.Now(), id, spec, avoid) { Pools = context.Node.Pools }
-        );
+        var granted = await AskRegistry(new(context.Now(), id, spec, avoid) { Pools = context.Node.Pools });
         if (command.SharedAs is { } user && granted.Refusal is { Code: RefusalCodes.SubnetTaken } overlap)
             return await context.SharedNetworks.Join(request, spec, ResolveParent(id, spec, kernel), user, overlap);
         if (granted.Refused is { } refused)
@@ -191,7 +189,8 @@ internal sealed class CreateNetworkHandler(CommandContext context)
         return refusal is null ? (spec, []) : (null, [refusal]);
     }
 
-    private string ResolveParent(NetworkId id, NetworkSpec spec, ObservedKernel kernel) =>
+    /// <summary>Returns the name of the link that a definition selects on this host.</summary>
+    public string ResolveParent(NetworkId id, NetworkSpec spec, ObservedKernel kernel) =>
         ParentRules
             .Resolve(
                 id,
@@ -202,6 +201,44 @@ internal sealed class CreateNetworkHandler(CommandContext context)
             )
             .Link?.Name.Value
         ?? spec.Parents.ForHost(context.Node.HostName);
+
+    /// <summary>
+    /// Sends the request. In an outage, reports a conflict with one of this host's networks as the registry would, so
+    /// that Podman can use that network again after <c>podman network rm</c>.
+    /// </summary>
+    private async Task<Result<NetworkGranted>> AskRegistry(CreateNetworkRequest request)
+    {
+        if (context.Models.Registration.Current.IsUnanswered && FindLocalConflict(request) is { } known)
+            return known;
+        var granted = await context.AskRegistry(request);
+        return
+            granted.Refusal is { Code: RefusalCodes.RegistryUnreachable } && FindLocalConflict(request) is { } conflict
+            ? conflict
+            : granted;
+    }
+
+    private Refusal? FindLocalConflict(CreateNetworkRequest request)
+    {
+        var others = context.Models.View.Current.Networks.Values.Where(n => n.Network != request.Network).ToList();
+        if (others.Find(n => n.Spec!.Name == request.Spec.Name) is { } named)
+        {
+            return new(
+                RefusalCodes.NetworkExists,
+                $"network with name {request.Spec.Name} already exists (id {named.Network.Short}). Use a different "
+                    + "name, or remove that network first."
+            );
+        }
+
+        return
+            request.Spec.Subnets is [var first, ..]
+            && others.Find(n => NetworkEquivalence.HasSameSubnets(request.Spec, n.Spec!)) is { } other
+            ? new(
+                RefusalCodes.SubnetTaken,
+                $"subnet {first.Prefix} belongs to network {other.Spec!.Name}, and the registry is unreachable. Use "
+                    + $"that network with '-o network={other.Spec.Name}', or retry when the registry is back."
+            )
+            : null;
+    }
 
     /// <summary>Validates the parent of an invalid request, so that all errors are reported together.</summary>
     private static ImmutableArray<Refusal> CheckParent(NetworkRequest request, ObservedKernel kernel)

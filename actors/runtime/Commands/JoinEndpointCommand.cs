@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using IpvlanActors.Runtime.Clients;
 using IpvlanActors.Runtime.Networks.Lan;
@@ -75,8 +74,8 @@ public sealed record JoinEndpointCommand(
 
     public override Task<Result<EndpointReply>> Handle(CommandContext context) =>
         Key is null
-            ? context.Joins.Handle(this, EndpointId.From(Guid.NewGuid()), context.Trace)
-            : context.Joins.HandleOnce(this, context.Trace);
+            ? context.Joins.Handle(this, EndpointId.From(Guid.NewGuid()), context)
+            : context.Joins.HandleOnce(this, context);
 
     [ModuleInitializer]
     internal static void ServeClients() =>
@@ -133,23 +132,24 @@ internal sealed class JoinEndpointHandler(CommandContext context)
     private readonly AddedAddresses _added = new(context.Node, context.Kernel);
 
     /// <summary>Joins the container unless an earlier request with the same key did.</summary>
-    public Task<Result<EndpointReply>> HandleOnce(JoinEndpointCommand command, ActivityContext trace) =>
+    public Task<Result<EndpointReply>> HandleOnce(JoinEndpointCommand command, CommandContext call) =>
         context.Keys.Run<EndpointReply>(command.Key!, IdempotencyKey.Serialize(command), async key =>
         {
             var first = context.Models.View.Current.Endpoints.FindCeiling(EndpointId.From(key.FirstId));
             if (first is not { Value: var endpoint } || !key.MatchesId(endpoint.Endpoint.Value))
-                return await Handle(command, EndpointId.From(key.NewId()), trace);
+                return await Handle(command, EndpointId.From(key.NewId()), call);
             if (!key.IsSameRequest(endpoint.Endpoint.Value))
                 return IdempotencyKey.RefuseReuse(command.Key!, $"endpoint {endpoint.Endpoint.Short}");
             if (endpoint.IsJoined)
                 return await context.AddLinkDetails(new(endpoint));
             // The earlier attempt was interrupted, so complete it.
             var retry = command with { Name = endpoint.Name, MustBeNew = false };
-            return await Handle(retry, endpoint.Endpoint, trace);
+            return await Handle(retry, endpoint.Endpoint, call);
         });
 
     /// <param name="id">The ID for a new endpoint. An existing endpoint with the same name keeps its ID.</param>
-    public async Task<Result<EndpointReply>> Handle(JoinEndpointCommand command, EndpointId id, ActivityContext trace)
+    /// <param name="call">The command's own context, which has its trace and cancellation.</param>
+    public async Task<Result<EndpointReply>> Handle(JoinEndpointCommand command, EndpointId id, CommandContext call)
     {
         ImmutableArray<Prefix> linkPrefixes = [];
         if (CniDefinition.IsDescribedBy(command.Expected))
@@ -182,10 +182,10 @@ internal sealed class JoinEndpointHandler(CommandContext context)
         if (sandbox is null)
             return refusal!;
 
-        join = join with { Sandbox = sandbox, LinkPrefixes = linkPrefixes, Trace = trace };
+        join = join with { Sandbox = sandbox, LinkPrefixes = linkPrefixes, Trace = call.Trace };
         var result = await context.Ports.Run(join, () =>
             _joins.Run(sandbox.Inode, () =>
-                _added.Join(join, context.AskEndpoint, () => IdempotencyKey.Of(id.Value).NewId())
+                _added.Join(join, call.AskEndpoint, () => IdempotencyKey.Of(id.Value).NewId())
             )
         );
         return result.Refused is null ? await context.AddLinkDetails(result.Value) : result;

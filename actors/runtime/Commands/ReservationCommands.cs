@@ -15,6 +15,10 @@ public sealed record ChooseSubnetCommand(IpFamily Family, ImmutableArray<Prefix>
     public override async Task<Result<SubnetReply>> Handle(CommandContext context)
     {
         var node = context.Node;
+
+        // No network can be created in an outage, but one that the runtime has just removed can be used again.
+        if (node.ReadModels.IsRegistryDown && FindReusable(context) is { } reusable)
+            return new SubnetReply(reusable);
         var networks = node
             .ReadModels.Catalogue.Current.Networks.Values.Select(n => n.Spec)
             .Concat(node.View.Current.Networks.Values.Select(n => n.Spec!));
@@ -28,6 +32,14 @@ public sealed record ChooseSubnetCommand(IpFamily Family, ImmutableArray<Prefix>
             ? new SubnetReply(subnet)
             : new Refusal(RefusalCodes.PoolsExhausted, node.Pools.FormatExhaustedError(Family));
     }
+
+    private Prefix? FindReusable(CommandContext context) =>
+        context
+            .Bindings.GetRemoved()
+            .SelectMany(n => n.Spec!.GetSubnets(Family))
+            .Select(s => s.Prefix)
+            .Where(s => context.Node.Pools.Contains(s) && !Avoid.Contains(s))
+            .Min(s => (Prefix?)s);
 }
 
 public sealed record SubnetReply(Prefix Subnet);

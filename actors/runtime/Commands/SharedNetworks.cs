@@ -53,7 +53,10 @@ internal sealed class SharedNetworks(CommandContext context)
         if (attached is null)
         {
             return Models.AttachFailures.Current.GetValueOrDefault(id)
-                ?? new(RefusalCodes.NotReady, $"this host is still attaching network {existing.Name}. Retry shortly.");
+                ?? new TemporaryRefusal(
+                    RefusalCodes.NotReady,
+                    $"this host is still attaching network {existing.Name}. Retry shortly."
+                );
         }
 
         return await Share(id, existing, user);
@@ -110,6 +113,14 @@ internal sealed class SharedNetworks(CommandContext context)
     public Task<Refusal?> AddUser(NetworkId id, string user) =>
         RetryOnConflict(id, spec => Update(id, spec, NetworkUsers.Add(user, context.Node.HostName)));
 
+    /// <summary>Records that a runtime network has taken the place of earlier ones on this host.</summary>
+    /// <param name="wasCreator">Whether one of the earlier ones created the network.</param>
+    /// <returns>The refusal, or null on success.</returns>
+    public Task<Refusal?> ReplaceUsers(NetworkId id, IEnumerable<string> earlier, string user, bool wasCreator) =>
+        RetryOnConflict(id, spec =>
+            Update(id, spec, NetworkUsers.Replace(spec, earlier, user, wasCreator, context.Node.HostName))
+        );
+
     /// <summary>
     /// Records that a runtime has removed its network. Removes the network from the cluster if a runtime created it and
     /// it has no other users or endpoints.
@@ -158,9 +169,9 @@ internal sealed class SharedNetworks(CommandContext context)
 
     private NetworkId? FindOverlapping(NetworkSpec requested)
     {
-        foreach (var (id, entry) in Models.Catalogue.Current.Networks)
+        foreach (var id in Models.Catalogue.Current.Networks.Keys.Concat(Models.View.Current.Networks.Keys))
         {
-            if (entry.Spec.Subnets.Any(s => requested.Subnets.Any(r => r.Prefix.Overlaps(s.Prefix))))
+            if (GetSpec(id)?.Subnets.Any(s => requested.Subnets.Any(r => r.Prefix.Overlaps(s.Prefix))) == true)
                 return id;
         }
 

@@ -122,8 +122,8 @@ internal sealed class HostActor(NodeContext node)
     }
 
     /// <summary>
-    /// Unblocks address requests once the wait for the registry times out. They are then refused whenever a registry
-    /// reply is still expected, even if the cluster is only discovered later.
+    /// Unblocks address requests once the wait for the registry times out. They then get a temporary refusal whenever a
+    /// registry reply is still expected, even if the cluster is only discovered later.
     /// </summary>
     private void OnPollConfirmation()
     {
@@ -198,15 +198,20 @@ internal sealed class HostActor(NodeContext node)
     {
         if (_known is not { } known || !node.ReadModels.Compared.Current.Includes(known.Cluster, known.Version))
             return;
-        SetAwaitingRegistry(isReplyExpected: false);
         Timers.Cancel(new PollConfirmation());
-        _confirmation.TrySetResult(Done.Instance);
         if (!State.MustConfirm && known.LaterIncarnation == 0)
+        {
+            SetAwaitingRegistry(isReplyExpected: false);
+            _confirmation.TrySetResult(Done.Instance);
             return;
+        }
+
+        // Waiting requests would be refused if they resumed before the confirmation is journaled.
         _known = null;
         Decide(new ConfirmHost(node.Now(), known.LaterIncarnation + 1), refusal =>
         {
             node.ReadModels.Registration.Current = new(refusal, refusal is null ? 0 : known.LaterIncarnation);
+            _confirmation.TrySetResult(Done.Instance);
             UpdateFence();
         });
     }

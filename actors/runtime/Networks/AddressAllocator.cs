@@ -33,6 +33,9 @@ internal sealed class AddressAllocator(
             "the network is not attached on this host. Run 'ipvlanctl network inspect' to see why."
         );
 
+    /// <summary>Whether the registry has fenced this host, so that waiting for its confirmation is pointless.</summary>
+    private bool IsRejected => node.ReadModels.Registration.Current.Refusal is { Code: RefusalCodes.Fenced };
+
     /// <param name="createCommand">Called for each attempt, because the state may change in between.</param>
     /// <param name="isAdoption">Whether a running container already has the addresses, so they are not probed.</param>
     /// <returns>The ID of the endpoint or reservation, once its addresses are persisted.</returns>
@@ -60,9 +63,11 @@ internal sealed class AddressAllocator(
             if (!isAdoption)
                 command = ExcludeLeased(command);
             var isNew = !network.PendingState.Holders.ContainsKey(command.Endpoint);
-            if (isNew && CheckCanAllocate() is { } suspended)
+            var confirmation = node.ReadModels.Confirmation.Current;
+            var isConfirming = !confirmation.IsCompleted;
+            if (isNew && (!isConfirming || IsRejected) && CheckCanAllocate() is { } suspended)
                 return suspended;
-            if (isNew && node.ReadModels.Confirmation.Current is { IsCompleted: false } confirmation)
+            if (isNew && isConfirming)
             {
                 await network.WaitFor(confirmation);
                 continue;
@@ -176,16 +181,22 @@ internal sealed class AddressAllocator(
         node.ReadModels.Fence ?? node.ReadModels.Kernel.Current.ScanRefusal ?? CheckNotRemoved() ?? CheckUpToDate();
 
     /// <summary>An endpoint under the old definition could prevent the update or take a reserved address.</summary>
-    private Refusal? CheckUpToDate() =>
-        network is { Entry.Spec: { } next, PendingState.Spec: { } current }
-        && next.Supersedes(current)
-        && !UpdateImpact.Of(current, next, node.HostName).IsEmpty
-            ? new(
-                RefusalCodes.NotReady,
-                $"this host has not applied the last update of network {current.Name}. "
-                    + (node.ReadModels.AttachFailures.Current.GetValueOrDefault(network.Id)?.Text ?? "Retry shortly.")
-            )
-            : null;
+    private Refusal? CheckUpToDate()
+    {
+        if (
+            network is not { Entry.Spec: { } next, PendingState.Spec: { } current }
+            || !next.Supersedes(current)
+            || UpdateImpact.Of(current, next, node.HostName).IsEmpty
+        )
+        {
+            return null;
+        }
+
+        var text = $"this host has not applied the last update of network {current.Name}.";
+        return node.ReadModels.AttachFailures.Current.GetValueOrDefault(network.Id) is { } failure
+            ? new Refusal(RefusalCodes.NotReady, $"{text} {failure.Text}")
+            : new TemporaryRefusal(RefusalCodes.NotReady, $"{text} Retry shortly.");
+    }
 
     private Refusal? CheckNotRemoved() =>
         node.ReadModels.Catalogue.Current.Tombstones.IsRemoved(network.Id)

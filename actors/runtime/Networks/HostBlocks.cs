@@ -372,11 +372,16 @@ internal sealed class HostBlocks(
 
     /// <summary>
     /// Releases blocks that have been idle for several minutes. Blocks that other hosts may be waiting for are released
-    /// without that delay, and so are borrowed addresses that <see cref="LoanRetention"/> does not keep.
+    /// without that delay, and so are borrowed addresses that <see cref="LoanRetention"/> does not keep. Nothing is
+    /// released during a registry outage, when this host could not claim it again and no other host could use it.
     /// </summary>
     public void ReleaseIdle()
     {
-        if (!network.PendingState.IsAttached || HasPending || node.ReadModels.Fence is not null)
+        if (
+            !network.PendingState.IsAttached
+            || HasPending
+            || node.ReadModels is { IsFenced: true } or { IsRegistryDown: true }
+        )
             return;
         var now = node.Now();
         var exhausted = GetExhaustedSubnets();

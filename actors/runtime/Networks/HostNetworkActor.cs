@@ -148,7 +148,13 @@ internal sealed class HostNetworkActor
                 Run(Bind(bind), Requests.Reply);
                 break;
             case Unbind unbind:
-                Run(Execute(new UnbindNetwork(_node.Now(unbind.Caller))), Requests.Reply);
+                Run(
+                    Execute(new UnbindNetwork(_node.Now(unbind.Caller)) { IsDeferred = unbind.IsDeferred }),
+                    Requests.Reply
+                );
+                break;
+            case BindingRecorded recorded:
+                Run(Execute(new ConfirmBinding(_node.Now(recorded.Caller))), Requests.Reply);
                 break;
             case HostAccess.HoldersChanged:
                 _ = _hostAccess.Sync();

@@ -78,7 +78,14 @@ public sealed record Adopt(OrphanedLink Link) : INetworkMessage, IRequest<Endpoi
 public sealed record Bind(NetworkId Network, string Key, bool IsCreator) : AuditedNetworkRequest<Done>(Network);
 
 /// <summary>Removes the container runtime's binding.</summary>
-public sealed record Unbind(NetworkId Network) : AuditedNetworkRequest<Done>(Network);
+public sealed record Unbind(NetworkId Network) : AuditedNetworkRequest<Done>(Network)
+{
+    /// <inheritdoc cref="Domain.Ipam.UnbindNetwork.IsDeferred"/>
+    public bool IsDeferred { get; init; }
+}
+
+/// <inheritdoc cref="Domain.Ipam.ConfirmBinding"/>
+public sealed record BindingRecorded(NetworkId Network) : AuditedNetworkRequest<Done>(Network);
 
 /// <summary>Reserves an address for a future endpoint.</summary>
 public sealed record Reserve(NetworkId Network, IpFamily Family, Ip? RequestedAddress)

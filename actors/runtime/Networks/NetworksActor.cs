@@ -303,8 +303,8 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
         if (node.ReadModels.AttachFailures.Current.TryGetValue(network, out var reason))
             return new(RefusalCodes.NetworkDegraded, $"the network is not attached on this host: {reason.Text}");
         return _attaching.ContainsKey(network)
-            ? new(RefusalCodes.NotReady, "this host is still attaching the network. Retry shortly.")
-            : new(RefusalCodes.NetworkUnknown, $"network {network} not found on this host.");
+            ? new TemporaryRefusal(RefusalCodes.NotReady, "this host is still attaching the network. Retry shortly.")
+            : new Refusal(RefusalCodes.NetworkUnknown, $"network {network} not found on this host.");
     }
 
     /// <summary>

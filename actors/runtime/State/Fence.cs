@@ -27,7 +27,8 @@ public static class Fence
             return CreateRefusal(
                 $"this host's journal was restored from a copy (its start count is {host.Incarnation}, but the "
                     + $"registry has already recorded start {registration.NewerIncarnation}). "
-                    + $"{DescribeRecovery(registration)}"
+                    + $"{DescribeRecovery(registration)}",
+                isTemporary: registration.IsAwaitingConfirmation
             );
         }
 
@@ -35,7 +36,8 @@ public static class Fence
         {
             return CreateRefusal(
                 "this host has rebooted, and its address blocks may have been reassigned while it was down. "
-                    + $"{DescribeRecovery(registration)}"
+                    + $"{DescribeRecovery(registration)}",
+                isTemporary: true
             );
         }
 
@@ -47,8 +49,11 @@ public static class Fence
             : null;
     }
 
-    private static Refusal CreateRefusal(string reason) =>
-        new(RefusalCodes.Fenced, "address allocation is suspended: " + reason);
+    private static Refusal CreateRefusal(string reason, bool isTemporary = false)
+    {
+        var text = "address allocation is suspended: " + reason;
+        return isTemporary ? new TemporaryRefusal(RefusalCodes.Fenced, text) : new Refusal(RefusalCodes.Fenced, text);
+    }
 
     private static string DescribeRecovery(RegistrationReadModel registration) =>
         registration.Refusal is { } refusal

@@ -128,6 +128,10 @@ public sealed record ReadModels(HostViewStore View)
     /// <summary>The registry's latest response to this host's registration.</summary>
     public Latest<RegistrationReadModel> Registration { get; } = new(RegistrationReadModel.Initial);
 
+    /// <summary>Whether this host's last registration got no reply, or it has no cluster to register with.</summary>
+    public bool IsRegistryDown =>
+        Registration.Current.IsUnanswered || Cluster.Current is { Problem: not null, Registry: null };
+
     /// <summary>The status of the registry database, as seen by the registry host.</summary>
     public Latest<DatabaseReadModel> Database { get; } = new(DatabaseReadModel.Healthy);
 
@@ -308,6 +312,9 @@ public sealed record RegistrationReadModel(Refusal? Refusal, long NewerIncarnati
 
     /// <summary>The first registration since the node started has neither completed nor timed out.</summary>
     public bool IsPending => ReferenceEquals(this, Initial);
+
+    /// <summary>Whether the last registration reached no registry. An election is normally shorter.</summary>
+    public bool IsUnanswered => Refusal is { Code: RefusalCodes.RegistryUnreachable };
 
     /// <summary>
     /// Whether the registry was working when this host last registered with it. Hosts register every few seconds.

@@ -118,7 +118,11 @@ internal sealed class NetavarkPlugin
         try
         {
             if (name is null)
-                _node.CheckNetwork(createRequest.Name, new CheckRequest("") { Wish = new(createRequest, Make: false) });
+            {
+                var check = new CheckRequest("") { Wish = new(createRequest, Make: false) };
+                _node.CheckNetwork(createRequest.Name, check, holds: true);
+            }
+
             var network = _node.GetNetwork(name ?? createRequest.Name, ClusterNetwork.Read);
             foreach (var warning in PodmanNetwork.GetWarnings(createRequest, options, network))
                 Warn(warning);

@@ -12,13 +12,19 @@ internal sealed class NodeApi(NodeSocket socket)
     private const int MaxRetryMilliseconds = 20_000;
 
     /// <summary>
+    /// The retry budget of requests that a container's start depends on. The node holds the last attempt for up to
+    /// 25 s more, which stays below systemd's 90 s for a quadlet and the kubelet's 2 minutes.
+    /// </summary>
+    private const int MaxHoldMilliseconds = 60_000;
+
+    /// <summary>
     /// Joins a container. Version 0.9, which may still be running during an upgrade, rejects the names as an unknown
     /// field. An invalid request changes nothing, so it is repeated without them.
     /// </summary>
     public EndpointDetail Join(JoinEndpointRequest request)
     {
         const int BadRequest = 400;
-        var (status, body) = SendWithRetry("POST", "/v1/endpoints", NodeJson.Write(request));
+        var (status, body) = SendWithRetry("POST", "/v1/endpoints", NodeJson.Write(request), holds: true);
         return status == BadRequest && request.Names is not null
             ? Join(request with { Names = null })
             : Read(Body(status, body), NodeJson.ReadEndpoint);
@@ -27,12 +33,13 @@ internal sealed class NodeApi(NodeSocket socket)
     public EndpointDetail CheckEndpoint(string name, CheckRequest request) =>
         Read(Send("POST", $"/v1/endpoints/{name}/check", NodeJson.Write(request)), NodeJson.ReadEndpoint);
 
-    public void CheckNetwork(string name, CheckRequest request) =>
-        Send("POST", $"/v1/networks/{Escape(name)}/check", NodeJson.Write(request));
+    /// <param name="holds">Whether to wait for a node that is not ready yet, instead of reporting it.</param>
+    public void CheckNetwork(string name, CheckRequest request, bool holds = false) =>
+        Send("POST", $"/v1/networks/{Escape(name)}/check", NodeJson.Write(request), holds);
 
     /// <returns>The network's name, which differs from the request's if an existing network is shared.</returns>
     public string Create(CreateNetworkRequest request) =>
-        Read(Send("POST", "/v1/networks", NodeJson.Write(request)), NodeJson.ReadName);
+        Read(Send("POST", "/v1/networks", NodeJson.Write(request), holds: true), NodeJson.ReadName);
 
     public T GetNetwork<T>(string network, Func<byte[], T> read) =>
         Read(Send("GET", $"/v1/networks/{Escape(network)}", []), read);
@@ -64,24 +71,26 @@ internal sealed class NodeApi(NodeSocket socket)
         return status == NotFound ? null : Body(status, body);
     }
 
-    private byte[] Send(string method, string target, byte[] body)
+    private byte[] Send(string method, string target, byte[] body, bool holds = false)
     {
-        var (status, response) = SendWithRetry(method, target, body);
+        var (status, response) = SendWithRetry(method, target, body, holds);
         return Body(status, response);
     }
 
     /// <summary>
-    /// Sends a request and retries as directed by Retry-After. This is safe, as a busy node rejects before doing any
-    /// work.
+    /// Sends a request and retries as directed by Retry-After. The node sends it only if the request had no effect.
     /// </summary>
-    private (int Status, byte[] Body) SendWithRetry(string method, string target, byte[] body)
+    /// <param name="holds">Whether to retry for longer, and also while the node waits for the registry.</param>
+    private (int Status, byte[] Body) SendWithRetry(string method, string target, byte[] body, bool holds = false)
     {
-        var deadline = Environment.TickCount64 + MaxRetryMilliseconds;
+        var deadline = Environment.TickCount64 + (holds ? MaxHoldMilliseconds : MaxRetryMilliseconds);
         while (true)
         {
             var (status, response, retryAfter) = socket.Send(method, target, body);
             var delay = TimeSpan.FromSeconds(retryAfter ?? 0);
             if (retryAfter is null || Environment.TickCount64 + delay.TotalMilliseconds > deadline)
+                return (status, response);
+            if (!holds && ReadReasons(status, response)[0].Code == "fenced")
                 return (status, response);
             using var waitHandle = new ManualResetEvent(false);
             waitHandle.WaitOne(delay);

@@ -18,7 +18,9 @@ internal static class Problems
     {
         var code = status ?? GetStatusCode(refused.Reasons[0].Code);
         var problem = Results.Json(Create(refused.Reasons, code), ContractJson.Default.Problem, ContentType, code);
-        return refused.Reasons[0].Code == RefusalCodes.Busy ? new RetryAfterResult(problem) : problem;
+        return refused.Reasons[0] is TemporaryRefusal or { Code: RefusalCodes.Busy }
+            ? new RetryAfterResult(problem)
+            : problem;
     }
 
     public static Problem Create(IReadOnlyList<Refusal> reasons, int status) =>

@@ -144,6 +144,7 @@ public static class JournalText
                 $"{e.Address} is still in use, presumably on host {Short(e.To)}, the block's previous owner",
             AddressLentOut e => $"{e.Address} lent to host {Short(e.To)}, epoch {e.Epoch}",
             AddressCameBack e => $"lent address {e.Address} returned to this host, epoch {e.Epoch}",
+            NetworkBound { IsRemoved: true } e => $"container runtime removed {e.Key}; waiting for the registry",
             NetworkBound e => $"bound as {e.Key} to a container runtime{(e.IsMaker ? ", which created it" : "")}",
             NetworkUnbound => "network no longer used by a container runtime on this host",
             NetworkBaseline e => $"earlier events were compacted to {e.State.Blocks.Count} block(s) and "

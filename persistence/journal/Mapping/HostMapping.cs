@@ -200,9 +200,11 @@ internal static class HostMapping
             Stamp = e.Stamp.ToProto(),
             Key = e.Key,
             IsMaker = e.IsMaker,
+            IsRemoved = e.IsRemoved,
         };
 
-    public static NetworkBound ToDomain(this Schema.NetworkBound p) => new(p.Stamp.ToDomain(), p.Key, p.IsMaker);
+    public static NetworkBound ToDomain(this Schema.NetworkBound p) =>
+        new(p.Stamp.ToDomain(), p.Key, p.IsMaker) { IsRemoved = p.IsRemoved };
 
     public static Schema.NetworkUnbound ToProto(this NetworkUnbound e) => new() { Stamp = e.Stamp.ToProto() };
 

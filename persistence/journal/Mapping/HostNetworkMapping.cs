@@ -25,7 +25,7 @@ internal static class HostNetworkMapping
                 Lost = { state.Lost.Select(l => new Schema.LostBlock { Block = l.Key.ToProto(), Epoch = l.Value }) },
                 LastEpoch = state.LastEpoch,
                 Remembered = { state.Remembered.NewestFirst.Select(ToProto) },
-                Binding = state.Binding is { } binding ? new() { Key = binding.Key, IsMaker = binding.IsMaker } : null,
+                Binding = state.Binding is { } binding ? ToProto(binding) : null,
             };
 
     public static HostNetworkState ToDomain(this Schema.HostNetwork proto) =>
@@ -44,12 +44,24 @@ internal static class HostNetworkMapping
                     Remembered = proto.Remembered.Aggregate(RememberedAddresses.Empty, (all, r) =>
                         all.With(ToDomain(r))
                     ),
-                    Binding = proto.Binding is { } binding ? new(binding.Key, binding.IsMaker) : null,
+                    Binding = proto.Binding is { } binding ? ToDomain(binding) : null,
                 }
             ).With(
                 proto.Blocks.Select(b => KeyValuePair.Create(b.Block.ToDomain("block"), ToDomain(b))),
                 proto.Holders.Select(h => KeyValuePair.Create(h.Endpoint.ToEndpointId(), ToDomain(h)))
             );
+
+    private static Schema.RuntimeBinding ToProto(RuntimeBinding binding) =>
+        new()
+        {
+            Key = binding.Key,
+            IsMaker = binding.IsMaker,
+            IsRemoved = binding.IsRemoved,
+            Replaced = { binding.Replaced },
+        };
+
+    private static RuntimeBinding ToDomain(Schema.RuntimeBinding proto) =>
+        new(proto.Key, proto.IsMaker) { IsRemoved = proto.IsRemoved, Replaced = [.. proto.Replaced] };
 
     private static Schema.HeldBlock ToProto(Prefix prefix, OwnBlock block) =>
         new()

@@ -239,6 +239,8 @@ internal static class Any
         Gen.Select(Stamp, Address, HostNetworkCommand (s, a) => new ReleaseReservation(s, a)),
         Gen.Select(Stamp, OneOf("a", "b"), HostNetworkCommand (s, k) => new BindNetwork(s, k, true)),
         Stamp.Select(HostNetworkCommand (s) => new UnbindNetwork(s)),
+        Stamp.Select(HostNetworkCommand (s) => new UnbindNetwork(s) { IsDeferred = true }),
+        Stamp.Select(HostNetworkCommand (s) => new ConfirmBinding(s)),
         Gen.Select(Stamp, Endpoint, HostNetworkCommand (s, e) =>
             new ReleaseAddresses(s, e) { Identity = $"endpoint/{e.Short}" }
         ),

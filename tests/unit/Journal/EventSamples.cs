@@ -138,6 +138,7 @@ internal static partial class EventSamples
         new AddressAllocated(At, Ip.Parse("10.1.0.7"), Endpoint, "reserved-e0e1e2e3e4e5", AddressKind.Reserved),
         new NetworkBound(At, "27d5dd17595dc7f290e279d2a284e46b79e67659407639e5228de57506d505ff", IsMaker: true),
         new NetworkBound(At, "27d5dd17", IsMaker: false),
+        new NetworkBound(At, "27d5dd17", IsMaker: false) { IsRemoved = true },
         new NetworkUnbound(At),
         new EndpointCreated(At, Endpoint, Network, "e0e1e2e3e4e5", [InterfaceAddress.Parse("10.1.0.2/16")])
         {

@@ -7,13 +7,32 @@ internal sealed class DockerCommands(Node node)
 {
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(55);
 
+    /// <summary>
+    /// How long a command is repeated after refusals that end without an operator. dockerd never retries, and has no
+    /// timeout for a plugin that it finds by its socket.
+    /// </summary>
+    private static readonly TimeSpan RetryTimeout = TimeSpan.FromMinutes(2);
+
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
+
     /// <summary>Runs when an endpoint's link has been handed to Docker. It must not block.</summary>
     public Action<EndpointState>? OnHandedOver { get; init; }
 
     public async Task<Result<T>> Send<T>(NodeCommand<T> command)
         where T : notnull
     {
-        var result = await node.Ask(GetPrincipal(command), command, CommandTimeout);
+        var (clock, principal) = (node.Context.Clock, GetPrincipal(command));
+        var started = clock.GetTimestamp();
+        var result = await node.Ask(principal, command, CommandTimeout);
+        while (
+            result.Refusal is TemporaryRefusal or { Code: RefusalCodes.Busy }
+            && clock.GetElapsedTime(started) < RetryTimeout
+        )
+        {
+            await Task.Delay(RetryInterval);
+            result = await node.Ask(principal, command, CommandTimeout);
+        }
+
         if (result is { Refused: null, Value: HandOverReply reply })
             OnHandedOver?.Invoke(reply.Endpoint);
         return result;

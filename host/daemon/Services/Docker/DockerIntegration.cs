@@ -68,6 +68,7 @@ internal sealed class DockerIntegration(DockerSettings settings, string data) : 
         var commands = new DockerCommands(node) { OnHandedOver = announcer.OnJoined };
         var starting = new StartingContainers(node.Context.Clock);
         var version = new DockerVersion(Path.Combine(data, "docker-version"));
+        services.Start(new DockerBindingSynchronizer(commands, models, log).Service);
         DockerReconciler? reconciler = null;
         DockerNameWatcher? names = null;
         if (settings.Api.Length > 0)

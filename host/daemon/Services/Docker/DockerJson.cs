@@ -120,6 +120,14 @@ internal sealed partial class DockerJson : JsonSerializerContext
     /// <summary>Sets both error fields: Err for the network driver API and Error for the IPAM API.</summary>
     public static JsonObject Failure(string text) => new() { ["Err"] = text, ["Error"] = text };
 
+    /// <summary>Appends the codes by which <see cref="DockerStartRetrier"/> recognizes a failed start.</summary>
     public static JsonObject Failure(IEnumerable<Refusal> reasons) =>
-        Failure(string.Join(" ", reasons.Select(r => r.Text)));
+        Failure(
+            string.Join(
+                " ",
+                reasons.Select(r =>
+                    r.Code is RefusalCodes.Fenced or RefusalCodes.RegistryUnreachable ? r.ToString() : r.Text
+                )
+            )
+        );
 }

@@ -110,7 +110,7 @@ internal sealed class DockerReconciler(
         var (endpoints, bindings) = (new List<EndpointId>(), new List<string>());
         foreach (var (id, network) in view.Networks)
         {
-            if (network.Binding is not { } binding)
+            if (network.Binding is not { IsRemoved: false } binding)
                 continue;
             var known = await api.InspectNetwork(binding.Key);
             if (known is null)

@@ -5,8 +5,9 @@ using IpvlanActors.Runtime.Health;
 namespace IpvlanActors.Daemon.Services.Docker;
 
 /// <summary>
-/// Starts the containers that have a restart policy but failed to start for lack of a DHCP lease. dockerd applies the
-/// policy when a container exits and once at boot, and never retries a start that failed.
+/// Starts the containers that have a restart policy but got no address: for lack of a DHCP lease, because the
+/// host was fenced, or because the registry was needed and down. dockerd applies the policy when a container exits and
+/// once at boot, and never retries a start that failed.
 /// </summary>
 /// <remarks>
 /// dockerd stores the error of a failed start with the container until the next start. That record identifies the
@@ -17,50 +18,65 @@ internal sealed class DockerStartRetrier(ReadModels models, DockerApi api, ILogg
     private const string Source = "docker starts";
 
     private HashSet<NetworkId> _failing = [];
+    private (bool IsFenced, bool IsRegistryDown) _host;
 
-    /// <summary>Returns whether leases have begun or ceased to fail in a network since the last call.</summary>
+    /// <summary>Returns whether a cause of failed starts has begun or ended since the last call.</summary>
     public bool DetectChange()
     {
-        var previous = _failing;
+        var (previous, previousHost) = (_failing, _host);
+        _host = (models.IsFenced, models.IsRegistryDown);
         _failing = [.. GetNetworks().Select(n => n.Network).Where(n => LeaseConditions.IsFailing(n, models))];
-        return !_failing.SetEquals(previous);
+        return !_failing.SetEquals(previous) || (_host != previousHost && GetNetworks().Any());
     }
 
     /// <summary>
-    /// Reports the waiting containers until they run, and starts them unless their network's leases are still failing.
+    /// Starts the waiting containers whose cause has ended. Reports those that wait for a lease until they run.
     /// </summary>
     /// <exception cref="HttpRequestException">dockerd is unreachable or rejected a query.</exception>
     public async Task Retry(CancellationToken stop)
     {
         var waiting = new Dictionary<string, Task<bool>>();
+        var resumed = new Dictionary<string, Task<bool>>();
         foreach (var network in GetNetworks())
         {
             var isFailing = LeaseConditions.IsFailing(network.Network, models);
             var exited = $$"""{"status":["exited"],"network":["{{network.Binding!.Key}}"]}""";
             foreach (var (id, _) in await api.ListContainers(exited))
             {
-                if (await api.InspectContainer(id) is not { } container || !IsWaiting(container, network))
+                if (await api.InspectContainer(id) is not { } container)
                     continue;
                 var name = container.Name.TrimStart('/');
-                if (!waiting.ContainsKey(name))
+                if (IsWaiting(container, network) && !waiting.ContainsKey(name))
                     waiting[name] = isFailing ? Task.FromResult(false) : Start(id, name);
+                else if (CanResume(container) && !resumed.ContainsKey(name))
+                    resumed[name] = Start(id, name);
             }
         }
 
         models.Reported.Set(Source, [.. waiting.Keys.Select(CreateCondition)]);
-        Task starts = Task.WhenAll(waiting.Values);
+        Task starts = Task.WhenAll(waiting.Values.Concat(resumed.Values));
         await starts.WaitAsync(stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var stopped = waiting.Where(w => w.Value is not { IsCompletedSuccessfully: true, Result: true });
         models.Reported.Set(Source, [.. stopped.Select(w => CreateCondition(w.Key))]);
     }
 
     internal static bool IsWaiting(DockerContainer container, HostNetworkState network) =>
+        HasFailedWith(container, LeaseConditions.GetFailurePrefix(network));
+
+    private bool CanResume(DockerContainer container) =>
+        !models.IsFenced
+        && (
+            HasFailedWith(container, $"[{RefusalCodes.Fenced}]")
+            || (!models.IsRegistryDown && HasFailedWith(container, $"[{RefusalCodes.RegistryUnreachable}]"))
+        );
+
+    private static bool HasFailedWith(DockerContainer container, string cause) =>
         container.HostConfig.RestartPolicy?.Name is not (null or "" or "no")
         && container.State is { Status: "exited", Error: { } error }
-        && error.Contains(LeaseConditions.GetFailurePrefix(network), StringComparison.Ordinal);
+        && error.Contains(cause, StringComparison.Ordinal);
 
     private IEnumerable<HostNetworkState> GetNetworks() =>
-        models.View.Current.Networks.Values.Where(n => n is { Spec.UsesDhcp: true, Binding: not null });
+        models.View.Current.Networks.Values.Where(n => n.Binding is { IsRemoved: false });
 
     /// <summary>Returns whether the container was started.</summary>
     private async Task<bool> Start(string id, string name)
@@ -68,7 +84,7 @@ internal sealed class DockerStartRetrier(ReadModels models, DockerApi api, ILogg
         try
         {
             await api.StartContainer(id);
-            log.Info("started container {Container}, which was waiting for a DHCP lease", name);
+            log.Info("started container {Container}, which was waiting for an address", name);
             return true;
         }
         catch (Exception e) when (e is HttpRequestException or TaskCanceledException)

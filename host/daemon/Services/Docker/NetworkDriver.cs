@@ -126,24 +126,41 @@ internal sealed class NetworkDriver(
             throw Refuse(refusal.Code, refusal.Text);
         var id = ToNetworkId(call.NetworkID);
         var bind = new BindNetworkCommand(name, call.NetworkID, IsCreator: !exists || existing == id, requested);
-        if (!exists)
-        {
-            var mayShare = !options.ContainsKey(NetworkKey) && !IsBoundHere(requested.Pools);
-            var created = await commands.SendOrThrow(
-                new CreateNetworkCommand(BuildRequest(name, requested, data))
-                {
-                    Id = id,
-                    SharedAs = mayShare ? NetworkUsers.ForDocker(call.NetworkID) : null,
-                }
-            );
-            if (created.Name != name) // An equivalent network, whose options have been compared already.
-                bind = new(created.Network.Value, call.NetworkID, false, requested with { Options = options.Clear() });
-        }
-
-        await commands.SendOrThrow(bind);
+        if (exists)
+            await commands.SendOrThrow(bind);
+        else
+            await CreateAndBind(BuildRequest(name, requested, data), bind, isNamed: options.ContainsKey(NetworkKey));
         foreach (var pool in requested.Pools)
             pools.Remove(pool);
         return [];
+    }
+
+    /// <param name="isNamed">Whether the user chose the name, which rules out an equivalent network.</param>
+    private async Task CreateAndBind(NetworkRequest request, BindNetworkCommand bind, bool isNamed)
+    {
+        if (
+            !isNamed
+            && models.View.Current.Networks.Values.Any(n => n.Binding is { IsRemoved: true })
+            && await commands.Send(new RebindNetworkCommand(request, bind.Key)) is { Refused: null }
+        )
+        {
+            return;
+        }
+
+        var created = await commands.SendOrThrow(
+            new CreateNetworkCommand(request)
+            {
+                Id = ToNetworkId(bind.Key),
+                SharedAs = isNamed || IsBoundHere(bind.Requested.Pools) ? null : NetworkUsers.ForDocker(bind.Key),
+            }
+        );
+        if (created.Name != request.Name) // An equivalent network, whose options have been compared already.
+        {
+            var withoutOptions = bind.Requested with { Options = request.Options.Clear() };
+            bind = new(created.Network.Value, bind.Key, IsCreator: false, withoutOptions);
+        }
+
+        await commands.SendOrThrow(bind);
     }
 
     /// <summary>Returns whether a Docker network on this host has one of the subnets. Only one can be bound.</summary>

@@ -1,0 +1,187 @@
+using System.Text.Json.Nodes;
+using IpvlanActors.Daemon.Services.Docker;
+using IpvlanActors.Daemon.Services.Docker.Engine;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Domain.Networks;
+using IpvlanActors.Journal.Mapping;
+using IpvlanActors.Runtime.State;
+using IpvlanActors.Tests.Unit.Ctl;
+using IpvlanActors.Tests.Unit.Runtime;
+using Microsoft.AspNetCore.Http;
+using Xunit;
+
+namespace IpvlanActors.Tests.Unit.Docker;
+
+/// <summary>Docker's calls while the registry is down.</summary>
+public sealed class OutageTests : DockerPluginTestBase
+{
+    private const string Subnet = "10.1.0.0/24";
+    private static readonly (string, string)[] Routed = [("parent", "eth0"), ("ipvlan_mode", "l3")];
+
+    private ReadModels Models => Node.Context.ReadModels;
+
+    private HostNetworkState State => Assert.Single(Node.View.Networks).Value;
+
+    [Fact]
+    public async Task Address_request_after_a_power_cut_is_held_until_the_wait_for_the_registry_ends()
+    {
+        var pool = await CreateNetwork('a', Subnet, Routed);
+        await RunContainer(pool, 'a');
+        var boot = new RebootedHost(Machine);
+        await Restart();
+        await boot.Fence(Node);
+
+        var response = await boot.AssertHeld(Docker.Call("IpamDriver.RequestAddress", Address(pool, "")));
+
+        Assert.True(response.ContainsKey("Address"), response.ToJsonString());
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("shop")]
+    public async Task Network_is_removed_and_created_again_without_the_registry(string name)
+    {
+        (string, string)[] options = name.Length == 0 ? Routed : [.. Routed, ("network", name)];
+        await RunContainer(await CreateNetwork('a', Subnet, options), 'a');
+        await SetRegistry(isUp: false);
+
+        await Delete('a');
+        await RunContainer(await CreateNetwork('b', Subnet, options), 'b');
+        await Delete('b');
+        await Restart();
+        await RunContainer(await CreateNetwork('c', Subnet, options), 'c');
+        Assert.Equal<string>([Id('a'), Id('b')], State.Binding!.Replaced);
+        Assert.Equal(State.Binding, HostNetworkMapping.ToProto(State).ToDomain().Binding);
+
+        await SetRegistry(isUp: true);
+        Assert.Equal(new(Id('c'), IsMaker: false), State.Binding);
+        Assert.True(NetworkUsers.Contains(State.Spec!, NetworkUsers.ForDocker(Id('c'))));
+        await Delete('c');
+        Assert.Empty(Node.View.Networks);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Deferred_removal_completes_when_the_registry_is_back(bool wasCreatedAgain)
+    {
+        await CreateNetwork('a', Subnet, Routed);
+        await SetRegistry(isUp: false);
+        await Delete('a');
+        if (wasCreatedAgain)
+        {
+            await CreateNetwork('b', Subnet, Routed);
+            await Delete('b');
+        }
+
+        Assert.True(State.Binding!.IsRemoved);
+        await SetRegistry(isUp: true);
+
+        Assert.Empty(Node.View.Networks);
+        Assert.Empty((await Node.Catalogue()).Networks);
+    }
+
+    [Fact]
+    public async Task Shared_network_is_joined_again_without_the_registry_and_keeps_only_the_new_user()
+    {
+        await Node.Create("web", Subnet, Routed);
+        await RunContainer(await CreateNetwork('a', Subnet, Routed), 'a');
+        await SetRegistry(isUp: false);
+        await Delete('a');
+        await RunContainer(await CreateNetwork('b', Subnet, Routed), 'b');
+
+        await SetRegistry(isUp: true);
+
+        Assert.Equal(["ipvland.user.docker-bbbbbbbbbbbb"], State.Spec!.Labels.Keys);
+        await Delete('b');
+        Assert.Empty(State.Spec!.Labels);
+    }
+
+    [Fact]
+    public async Task Network_is_not_reused_while_Docker_has_it_or_for_another_definition()
+    {
+        await CreateNetwork('a', Subnet, Routed);
+        await SetRegistry(isUp: false);
+        await CallForCreateError(Routed);
+        await Delete('a');
+        await CallForCreateError([.. Routed, ("mtu", "1400")]);
+        Assert.Null(BindRules.Find(Id('b'), Node.View));
+
+        async Task CallForCreateError((string, string)[] options) =>
+            Assert.Contains(
+                "the registry is unreachable",
+                await CallForError("NetworkDriver.CreateNetwork", Network('b', Subnet, options)),
+                StringComparison.Ordinal
+            );
+    }
+
+    [Fact]
+    public async Task Network_without_a_subnet_gets_the_default_subnet_of_the_removed_one()
+    {
+        var subnet = Text(await CallOk("IpamDriver.RequestPool", Pool("")), "Pool");
+        await CreateNetwork('a', subnet, Routed);
+        await CreateNetwork('b', Subnet, Routed);
+        await SetRegistry(isUp: false);
+        Models.Registration.Current = new(new(RefusalCodes.RegistryUnreachable, "timed out"), 0);
+        await Delete('a');
+        await Delete('b');
+
+        Assert.Equal(subnet, Text(await CallOk("IpamDriver.RequestPool", Pool("")), "Pool"));
+    }
+
+    [Fact]
+    public async Task Container_whose_restart_needed_the_registry_is_started_when_it_is_back()
+    {
+        var pool = await CreateNetwork('a', Subnet, Routed);
+        await SetRegistry(isUp: false);
+        Models.Registration.Current = new(new(RefusalCodes.RegistryUnreachable, "timed out"), 0);
+        var container = new JsonObject
+        {
+            ["Name"] = "/web",
+            ["HostConfig"] = new JsonObject { ["RestartPolicy"] = new JsonObject { ["Name"] = "always" } },
+            ["State"] = new JsonObject
+            {
+                ["Status"] = "exited",
+                ["Error"] = await CallForError("IpamDriver.RequestAddress", Address(pool, "")),
+            },
+        };
+        await using var engine = await FakeNode.Start();
+        engine.On("GET /containers/c1/json", container.ToJsonString()).OnNoContent("POST /containers/c1/start");
+        engine.Fallback = (http, _) =>
+            http.Response.WriteAsync(http.Request.Path == "/containers/json" ? """[{"Id":"c1"}]""" : "{}");
+        using var api = new DockerApi(engine.Socket);
+        var retrier = new DockerStartRetrier(Models, api, Node.System.Log);
+
+        retrier.DetectChange();
+        await retrier.Retry(CancellationToken.None);
+        Assert.DoesNotContain(engine.Requests, r => r.Request == "POST /containers/c1/start");
+
+        Models.Registration.Current = new(null, 0);
+        Assert.True(retrier.DetectChange());
+        await retrier.Retry(CancellationToken.None);
+        Assert.Single(engine.Requests, r => r.Request == "POST /containers/c1/start");
+    }
+
+    private async Task SetRegistry(bool isUp)
+    {
+        Machine.IsRegistryUnreachable = !isUp;
+        await Restart();
+        if (!isUp)
+            return;
+        await Eventually.True(() => !Models.Registration.Current.IsPending, "the host has registered");
+        await new DockerBindingSynchronizer(new(Node.DaemonNode), Models, Node.System.Log).Run();
+    }
+
+    private Task<JsonObject> Delete(char network) => CallOk("NetworkDriver.DeleteNetwork", IdRequest(network));
+
+    /// <summary>Starts and stops a container, whose endpoint has the same ID as its network.</summary>
+    private async Task RunContainer(JsonObject pool, char network)
+    {
+        var address = Text(await CallOk("IpamDriver.RequestAddress", Address(pool, "")), "Address");
+        await CallOk("NetworkDriver.CreateEndpoint", Endpoint(network, network, address));
+        await CallOk("NetworkDriver.Join", Join(network, network));
+        await StopContainer(pool, network, network, address.Split('/')[0]);
+    }
+}
