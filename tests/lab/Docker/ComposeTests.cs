@@ -29,6 +29,39 @@ public sealed partial class ComposeTests() : TwoDockerHostsTestBase(autoCreate: 
         await Eventually.Holds(() => Compose(1, "exec -T worker ping -c 1 -W 5 db"), 20, [.. Hosts]);
         await Compose(0, "down --timeout 0");
         await Compose(1, "down --timeout 0");
+        await AssertProjectRestartsWithoutTheRegistry();
+    }
+
+    /// <summary>The project owns two networks, which Compose removes and creates again. One has no subnet.</summary>
+    private async Task AssertProjectRestartsWithoutTheRegistry()
+    {
+        await File.WriteAllTextAsync(
+            Path.Combine(Path.GetTempPath(), "compose-h2.yaml"),
+            """
+            services:
+              app: { image: alpine, command: sleep 1d, networks: [front, back] }
+            networks:
+              front:
+                driver: ipvland2
+                driver_opts: { parent: eth0, ipvlan_mode: l3 }
+                ipam: { driver: ipvland2, config: [subnet: 10.8.0.0/24] }
+              back:
+                driver: ipvland2
+                ipam: { driver: ipvland2 }
+            """
+        );
+        await Compose(1, "up -d");
+        await Hosts[0].Daemon.Stop();
+        await Compose(1, "down --timeout 0");
+        await Compose(1, "up -d");
+
+        await Hosts[0].Daemon.Start();
+        await Compose(1, "down --timeout 0");
+        await Eventually.Holds(
+            async () => Assert.Equal(["shop"], (await Hosts[1].Ctl.Networks()).Select(n => n.Name)),
+            30,
+            [.. Hosts]
+        );
     }
 
     private async Task Compose(int host, string arguments) =>
