@@ -12,7 +12,10 @@ internal static class NetworkMerge
     public static void Run(MergeDraft draft)
     {
         var evidence = NetworkEvidence.Collect(draft).ToList();
+        var missed = MissedRemovals.Find(draft, evidence);
         ApplyTombstones(draft);
+        foreach (var id in missed.Where(id => Exists(draft, id))) // Last, so that 'network recover' can undo it.
+            Retire(draft, id, draft.Now.At);
         CreateRecovered(draft);
         RevisionMerge.Run(draft, evidence); // An update may have freed the subnet of a network that is imported next.
 
@@ -26,13 +29,15 @@ internal static class NetworkMerge
             .ThenBy(n => n.Key)
             .ToList();
         foreach (var network in unlisted)
-            Import(draft, network.Key, [.. network.OrderByDescending(e => e.Spec!.Revision)], evidence);
+            Import(draft, network.Key, [.. network.OrderByDescending(e => (e.Spec!.Term, e.Spec.Revision))], evidence);
         RevisionMerge.Run(draft, evidence);
 
         foreach (var network in evidence.GroupBy(e => draft.Resolve(e.Network)).OrderBy(n => n.Key))
         {
-            if (Exists(draft, network.Key))
-                new OwnershipMerge(draft, network.Key, [.. network]).Run();
+            if (!Exists(draft, network.Key))
+                continue;
+            new OwnershipMerge(draft, network.Key, [.. network]).Run();
+            CooldownMerge.Run(draft, network.Key, [.. network]);
         }
 
         ReportOrphans(draft, evidence);
@@ -186,7 +191,7 @@ internal sealed record NetworkEvidence(NetworkId Network, HostReport? Report, Ca
 {
     /// <summary>The source's newest definition. A host's cached catalogue can lag behind its journal.</summary>
     public NetworkSpec? Spec =>
-        Entry is null || Holding?.Spec?.Revision > Entry.Spec.Revision ? Holding?.Spec : Entry.Spec;
+        Entry is null || Holding?.Spec?.IsNewerThan(Entry.Spec) == true ? Holding?.Spec : Entry.Spec;
 
     public DateTimeOffset Created => Entry?.Created ?? Holding!.Created;
 

@@ -19,6 +19,9 @@ public sealed record Catalogue(
     /// <summary>The ID of the cluster whose registry published this state, or default if it is unknown.</summary>
     public Guid Cluster { get; init; }
 
+    /// <summary>The term of the registry that published this state, or 0 if it is unknown.</summary>
+    public long Term { get; init; }
+
     /// <summary>Whether the registry keeps a record of each removed network.</summary>
     public bool RecordsRemovals { get; init; }
 
@@ -58,7 +61,8 @@ public sealed record Catalogue(
 
     public bool Equals(Catalogue? other) =>
         other is not null
-        && (Cluster, Version, RecordsRemovals) == (other.Cluster, other.Version, other.RecordsRemovals)
+        && (Cluster, Term, Version, RecordsRemovals)
+            == (other.Cluster, other.Term, other.Version, other.RecordsRemovals)
         && Tombstones.Equals(other.Tombstones)
         && Conflicts.SequenceEqual(other.Conflicts)
         && Revoked.Count == other.Revoked.Count
@@ -96,6 +100,9 @@ public sealed record CatalogueEntry(
 
     public PrefixMap<Contest> Contested { get; init; } = PrefixMap<Contest>.Empty;
 
+    /// <summary>The cooldowns of free blocks and revoked loans. Hosts keep them for the registry's recovery.</summary>
+    public PrefixMap<BlockCooldown> Cooldowns { get; init; } = PrefixMap<BlockCooldown>.Empty;
+
     /// <summary>
     /// Returns whether this entry is recent enough to know of a block assignment, given its sequence number (epoch). A
     /// known assignment whose block is not listed has ended.
@@ -120,7 +127,8 @@ public sealed record CatalogueEntry(
                 : Granted.ChangedSince(other.Granted).IsEmpty
         )
         && Contested.SequenceEqual(other.Contested)
-        && !Blocks.ChangedSince(other.Blocks).Any();
+        && !Blocks.ChangedSince(other.Blocks).Any()
+        && !Cooldowns.ChangedSince(other.Cooldowns).Any();
 
     public override int GetHashCode() => Spec.GetHashCode();
 }

@@ -70,6 +70,10 @@ public sealed record NetworkState(
     /// </summary>
     private PrefixMap<BlockCooldown> RevokedLoans { get; init; } = PrefixMap<BlockCooldown>.Empty;
 
+    /// <summary>The cooldowns of free blocks and of revoked loans, as published to hosts.</summary>
+    [JsonIgnore]
+    public PrefixMap<BlockCooldown> Cooldowns { get; private init; } = CoolingDown.ToPrefixMap();
+
     /// <summary>
     /// The highest block assignment number (epoch) ever granted to each host: a version vector. If a host reports an
     /// unknown assignment, a higher number means that this journal lost events. Otherwise the assignment has ended.
@@ -149,7 +153,12 @@ public sealed record NetworkState(
         Owners.Values.Select(o => o.Host).Union(Contested.Values.SelectMany(c => c.Claims).Select(c => c.Host));
 
     public CatalogueEntry ToEntry() =>
-        new(Spec!, Created.At, Owners, LastEpoch) { Granted = Granted, Contested = Contested };
+        new(Spec!, Created.At, Owners, LastEpoch)
+        {
+            Granted = Granted,
+            Contested = Contested,
+            Cooldowns = Cooldowns,
+        };
 
     public bool HasLoansIn(Prefix block) => !Loans.IsEmpty && Loans.Keys.Any(block.Contains);
 
@@ -175,6 +184,7 @@ public sealed record NetworkState(
             Blocks = Blocks.SetItem(block, owner),
             Owners = Owners.SetItem(block, owner),
             CoolingDown = CoolingDown.Remove(block),
+            Cooldowns = Cooldowns.Remove(block),
             PreviousOwners =
                 CoolingDown.TryGetValue(block, out var cooldown) && cooldown.Last != owner.Host
                     ? PreviousOwners.SetItem(block, cooldown.Last)
@@ -190,6 +200,7 @@ public sealed record NetworkState(
             Blocks = Blocks.Remove(block),
             Owners = Owners.Remove(block),
             CoolingDown = CoolingDown.SetItem(block, cooldown),
+            Cooldowns = Cooldowns.SetItem(block, cooldown),
         };
 
     internal NetworkState WithLent(Loan loan) =>
@@ -211,6 +222,7 @@ public sealed record NetworkState(
             ? WithReturned(address) with
             {
                 RevokedLoans = RevokedLoans.SetItem(loan.Prefix, new(loan.To, at, ByForce: true)),
+                Cooldowns = Cooldowns.SetItem(loan.Prefix, new(loan.To, at, ByForce: true)),
             }
             : this;
 
@@ -223,6 +235,7 @@ public sealed record NetworkState(
             Loans = Loans.Clear(),
             Owners = PrefixMap<BlockOwner>.Empty,
             CoolingDown = CoolingDown.Clear(),
+            Cooldowns = PrefixMap<BlockCooldown>.Empty,
             RevokedLoans = PrefixMap<BlockCooldown>.Empty,
         };
 

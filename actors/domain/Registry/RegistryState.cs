@@ -70,6 +70,7 @@ public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long Reti
         new(version, Hosts, networks)
         {
             Cluster = Cluster,
+            Term = Term,
             RecordsRemovals = true,
             Revoked = Revoked,
             Tombstones = Tombstones,

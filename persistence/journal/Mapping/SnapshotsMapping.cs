@@ -9,6 +9,7 @@ internal static class SnapshotsMapping
         {
             Version = catalogue.Version,
             Cluster = catalogue.Cluster.ToBytes(),
+            Term = catalogue.Term,
             RecordsRemovals = catalogue.RecordsRemovals,
             Tombstones = { catalogue.Tombstones.ToProto() },
             Conflicts = { catalogue.Conflicts.Select(c => c.ToProto()) },
@@ -38,6 +39,16 @@ internal static class SnapshotsMapping
                     LastEpoch = n.Value.LastEpoch,
                     Granted = n.Value.Granted?.ToProto(),
                     Contested = { n.Value.Contested.Select(c => c.Value.ToProto(c.Key)) },
+                    Cooldowns =
+                    {
+                        n.Value.Cooldowns.Select(c => new Schema.Cooldown
+                        {
+                            Block = c.Key.ToProto(),
+                            Last = c.Value.Last.ToBytes(),
+                            SinceUnixMs = c.Value.Since.ToUnixTimeMilliseconds(),
+                            ByForce = c.Value.ByForce,
+                        }),
+                    },
                     Blocks =
                     {
                         n.Value.Blocks.Select(b => new Schema.OwnedBlock
@@ -73,11 +84,20 @@ internal static class SnapshotsMapping
                 {
                     Granted = n.Granted?.ToDomain(),
                     Contested = n.Contested.Select(c => c.ToDomain()).ToPrefixMap(),
+                    Cooldowns = n.Cooldowns.ToPrefixMap(
+                        c => c.Block.ToDomain("block"),
+                        c => new BlockCooldown(
+                            c.Last.ToHostId(),
+                            DateTimeOffset.FromUnixTimeMilliseconds(c.SinceUnixMs),
+                            c.ByForce
+                        )
+                    ),
                 }
             )
         )
         {
             Cluster = proto.Cluster.ToClusterId(),
+            Term = proto.Term,
             RecordsRemovals = proto.RecordsRemovals,
             Tombstones = proto.Tombstones.ToDomain(),
             Conflicts = [.. proto.Conflicts.Select(c => c.ToDomain())],

@@ -7,6 +7,7 @@ using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Runtime;
 using IpvlanActors.Tests.Unit.Journal;
 using IpvlanActors.Tests.Unit.Runtime;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Recovery;
@@ -52,6 +53,28 @@ public sealed class ClusterRecoveryTests : ClusterRecoveryTestBase
 
         var stored = HostJournal.LoadView(Path.Combine(H2.Folder, "journal.db")).Networks[web].Spec!;
         Assert.Equal((1, 1), (stored.Term, stored.Revision));
+    }
+
+    [Fact]
+    public async Task Promoted_registry_keeps_the_cooldown_of_a_forgotten_host()
+    {
+        var web = await StartBoth();
+        var block = await H2.Join("web", "c2");
+        await H2.Stop();
+        await Eventually.True(async () => await H1.Ask(new ForgetHostCommand("h2")) is HostReply, "h2 is forgotten");
+        await using var h3 = new ClusterHost("h3", "10.0.0.3", FreePort.Take(1)[0], H1.Port);
+        await h3.Start();
+        await WaitUntilAttached(h3, web);
+        await WaitForStoredCatalogue(h3);
+        var cooldown = StoredJournal.ReadCatalogue(Path.Combine(h3.Folder, "journal.db")).Networks[web].Cooldowns[
+            block
+        ];
+        Assert.True(cooldown.ByForce);
+
+        await Eventually.True(async () => await h3.Ask(new PromoteHostCommand()) is PromotedReply, "h3 is promoted");
+
+        await Eventually.True(() => h3.ReadModels.Catalogue.Current.Term > 1, "h3 has recovered", seconds: 45);
+        Assert.Equal(cooldown, h3.ReadModels.Catalogue.Current.Networks[web].Cooldowns[block]);
     }
 
     [Fact]

@@ -28,6 +28,7 @@ public class RecoverySimulationTests(ITestOutputHelper output)
         [
             "Join",
             "Loan",
+            "Cooldown",
             "RefusedMerge",
             "ReplacedNetwork",
             "RegistryTrusted",

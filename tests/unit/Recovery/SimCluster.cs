@@ -121,6 +121,8 @@ internal sealed class SimCluster(SimContext sim, SimHost founder)
         }
 
         Registry = result.After;
+        if (!State.IsInRecovery)
+            CheckCooldowns();
         foreach (var @event in result.RegistryEvents.Concat<object>(result.NetworkEvents.SelectMany(n => n)))
             sim.Count(((@event as TombstoneRecorded)?.Tombstone ?? @event).GetType().Name);
         if (State.IsInRecovery)
@@ -223,6 +225,24 @@ internal sealed class SimCluster(SimContext sim, SimHost founder)
         foreach (var @event in accepted.Events)
             Registry = Registry.Apply(State.Tombstones.Resolve(network), @event);
         return true;
+    }
+
+    /// <summary>A revocation that a host reported still applies, unless the prefix has been claimed since.</summary>
+    private void CheckCooldowns()
+    {
+        foreach (var (id, entry) in _reports.Values.SelectMany(r => r.Catalogue.Networks))
+        {
+            var state = StateOf(id);
+            foreach (var (prefix, revoked) in entry.Cooldowns.Where(c => c.Value.ByForce && state.Exists))
+            {
+                sim.Count("Cooldown");
+                Assert.True(
+                    state.Owners.ContainsKey(prefix)
+                        || state.Cooldowns.GetValueOrDefault(prefix)?.Since >= revoked.Since,
+                    $"the cooldown of {prefix} was lost"
+                );
+            }
+        }
     }
 
     private SimHost? Find(HostId host) => Hosts.Find(h => h.Id == host && Reaches(h));

@@ -17,6 +17,7 @@ internal static class CatalogueItems
     private const byte BlockTag = (byte)'b';
     private const byte RevokedTag = (byte)'r';
     private const byte GrantedTag = (byte)'g';
+    private const byte CooldownTag = (byte)'d';
     private const byte TombstoneTag = (byte)'t';
     private const byte HeaderTag = (byte)'c';
     private const int IdBytes = 16;
@@ -42,6 +43,7 @@ internal static class CatalogueItems
             var (old, entry) = (from.Networks.GetValueOrDefault(id), to.Networks.GetValueOrDefault(id));
             DiffBlocks(id, old?.Blocks ?? NoBlocks, entry?.Blocks ?? NoBlocks, changes);
             DiffGrants(id, old?.Granted ?? NoGrants, entry?.Granted ?? NoGrants, changes);
+            DiffCooldowns(id, old?.Cooldowns ?? NoCooldowns, entry?.Cooldowns ?? NoCooldowns, changes);
             var (before, current) = (WithoutBlocks(old), WithoutBlocks(entry));
             if (before != current)
                 changes.Add(new(BuildKey(NetworkTag, id.ToBytes()), Write(current, n => StateMapping.ToProto(id, n))));
@@ -82,6 +84,7 @@ internal static class CatalogueItems
                         entry with
                         {
                             Blocks = networks.GetValueOrDefault(id.ToNetworkId())?.Blocks ?? NoBlocks,
+                            Cooldowns = networks.GetValueOrDefault(id.ToNetworkId())?.Cooldowns ?? NoCooldowns,
                             Granted = entry.Granted is null
                                 ? null
                                 : networks.GetValueOrDefault(id.ToNetworkId())?.Granted ?? NoGrants,
@@ -95,6 +98,12 @@ internal static class CatalogueItems
                     networks = networks.SetItem(
                         id.ToNetworkId(),
                         WithGranted(granting, suffix.ToHostId(), change.Value)
+                    );
+                    break;
+                case CooldownTag when networks.TryGetValue(id.ToNetworkId(), out var cooling):
+                    networks = networks.SetItem(
+                        id.ToNetworkId(),
+                        WithCooldown(cooling, suffix.ToPrefix(), change.Value)
                     );
                     break;
                 case TombstoneTag:
@@ -144,7 +153,16 @@ internal static class CatalogueItems
     private static PrefixMap<BlockOwner> NoBlocks => PrefixMap<BlockOwner>.Empty;
 
     private static CatalogueEntry? WithoutBlocks(CatalogueEntry? entry) =>
-        entry is null ? null : entry with { Blocks = NoBlocks, Granted = entry.Granted is null ? null : NoGrants };
+        entry is null
+            ? null
+            : entry with
+            {
+                Blocks = NoBlocks,
+                Cooldowns = NoCooldowns,
+                Granted = entry.Granted is null ? null : NoGrants,
+            };
+
+    private static PrefixMap<BlockCooldown> NoCooldowns => PrefixMap<BlockCooldown>.Empty;
 
     private static SortedMap<HostId, long> NoGrants => SortedMap<HostId, long>.Empty;
 
@@ -152,6 +170,7 @@ internal static class CatalogueItems
         new()
         {
             Cluster = catalogue.Cluster.ToBytes(),
+            Term = catalogue.Term,
             RecordsRemovals = catalogue.RecordsRemovals,
             Conflicts = { catalogue.Conflicts.Select(c => c.ToProto()) },
         };
@@ -159,7 +178,7 @@ internal static class CatalogueItems
     private static void DiffRecoveryState(Catalogue from, Catalogue to, ImmutableArray<FeedChange>.Builder changes)
     {
         if (
-            (from.Cluster, from.RecordsRemovals) != (to.Cluster, to.RecordsRemovals)
+            (from.Cluster, from.Term, from.RecordsRemovals) != (to.Cluster, to.Term, to.RecordsRemovals)
             || !from.Conflicts.SequenceEqual(to.Conflicts)
         )
         {
@@ -190,12 +209,35 @@ internal static class CatalogueItems
         }
     }
 
+    private static void DiffCooldowns(
+        NetworkId network,
+        PrefixMap<BlockCooldown> from,
+        PrefixMap<BlockCooldown> to,
+        ImmutableArray<FeedChange>.Builder changes
+    )
+    {
+        foreach (var block in to.ChangedSince(from))
+        {
+            var value = Write(to.GetValueOrDefault(block), c => c.ToProto(block));
+            changes.Add(new(BuildKey(CooldownTag, network.ToBytes(), block.ToBytes()), value));
+        }
+    }
+
+    private static CatalogueEntry WithCooldown(CatalogueEntry entry, Prefix block, Octets? value) =>
+        entry with
+        {
+            Cooldowns = value is { } bytes
+                ? entry.Cooldowns.SetItem(block, Parse(Wire.Cooldown.Parser, bytes).ToDomain())
+                : entry.Cooldowns.Remove(block),
+        };
+
     private static Catalogue WithHeader(Catalogue catalogue, Octets? value)
     {
         var header = value is { } bytes ? Parse(Wire.CatalogueUpdate.Parser, bytes) : new();
         return catalogue with
         {
             Cluster = header.Cluster.ToGuid(),
+            Term = CheckCounter(header.Term, "term"),
             RecordsRemovals = header.RecordsRemovals,
             Conflicts = [.. header.Conflicts.Select(c => c.ToDomain())],
         };

@@ -15,6 +15,7 @@ internal static class StateMapping
         {
             Version = CheckCounter(m.Catalogue.Version, "version"),
             Cluster = m.Catalogue.Cluster.ToBytes(),
+            Term = CheckCounter(m.Catalogue.Term, "term"),
             RecordsRemovals = m.Catalogue.RecordsRemovals,
             Tombstones = { m.Catalogue.Tombstones.ToProto() },
             Conflicts = { m.Catalogue.Conflicts.Select(c => c.ToProto()) },
@@ -41,6 +42,7 @@ internal static class StateMapping
             )
             {
                 Cluster = p.Cluster.ToGuid(),
+                Term = CheckCounter(p.Term, "term"),
                 RecordsRemovals = p.RecordsRemovals,
                 Tombstones = p.Tombstones.ToDomain(),
                 Conflicts = [.. p.Conflicts.Select(c => c.ToDomain())],
@@ -88,6 +90,7 @@ internal static class StateMapping
             LastEpoch = CheckCounter(entry.LastEpoch, "epoch"),
             Granted = entry.Granted?.ToProto(),
             Contested = { entry.Contested.Select(c => c.Value.ToProto(c.Key)) },
+            Cooldowns = { entry.Cooldowns.Select(c => c.Value.ToProto(c.Key)) },
         };
 
     public static CatalogueEntry ToDomain(Wire.Network network) =>
@@ -100,7 +103,20 @@ internal static class StateMapping
         {
             Granted = network.Granted?.ToDomain(),
             Contested = network.Contested.Select(c => c.ToDomain()).ToPrefixMap(),
+            Cooldowns = network.Cooldowns.ToPrefixMap(c => c.Block.ToPrefix(), c => c.ToDomain()),
         };
+
+    public static Wire.Cooldown ToProto(this BlockCooldown cooldown, Prefix block) =>
+        new()
+        {
+            Block = block.ToBytes(),
+            Last = cooldown.Last.ToBytes(),
+            SinceUnixMs = cooldown.Since.ToMilliseconds(),
+            ByForce = cooldown.ByForce,
+        };
+
+    public static BlockCooldown ToDomain(this Wire.Cooldown p) =>
+        new(p.Last.ToHostId(), p.SinceUnixMs.ToTime(), p.ByForce);
 
     private static Wire.Owner ToProto(IGrouping<HostId, KeyValuePair<Prefix, BlockOwner>> owner) =>
         new()
