@@ -38,17 +38,14 @@ public class MutationTests
     }
 
     /// <summary>
-    /// Disables the check that a host still owns its address blocks (fencing). A host removed by <c>cluster forget</c>
-    /// then keeps using its blocks, and a host with a cloned disk uses those of the original.
+    /// Disables the check that a host still owns its address blocks (fencing). A host with a cloned disk then uses
+    /// those of the original.
     /// </summary>
     [LabFact]
     public async Task Checker_detects_hosts_that_allocate_from_blocks_they_do_not_own()
     {
-        var injectedBugs = new Dictionary<string, string> { ["h2"] = "skip-fence", ["h3"] = "skip-fence" };
-        var schedule = Schedule.Parse(
-            3,
-            "Create h1; Join h1; Join h2; PowerOff h2; Forget h1 h2; Boot h2; Join h2; Clone h1 h3; Join h1; Join h3"
-        );
+        var injectedBugs = new Dictionary<string, string> { ["h3"] = "skip-fence" };
+        var schedule = Schedule.Parse(3, "Create h1; Join h1; Join h2; Clone h1 h3; Join h1; Join h3");
 
         var (violations, report, _) = await ScheduleRunner.Run(
             schedule,
@@ -57,13 +54,7 @@ public class MutationTests
             timeoutSeconds: 4
         );
 
-        AssertViolations(
-            violations,
-            report,
-            ("I1", "h3", "h1"),
-            ("I2", "h2", "the registry assigned it to no host"),
-            ("I2", "h2", "holds")
-        );
+        AssertViolations(violations, report, ("I1", "h3", "h1"));
     }
 
     private static void AssertViolations(

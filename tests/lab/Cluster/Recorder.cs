@@ -194,24 +194,38 @@ internal sealed class ClusterMachine(string name, LabHost host)
     public void SaveJournal() => _savedEvents = GetAllEvents();
 
     /// <summary>Records that the journal's current events were copied from another machine's disk.</summary>
-    public void MarkInherited() => _inherited.UnionWith(Read().Select(e => (e.PersistenceId, e.SequenceNr, e.Event)));
+    public void MarkInherited() =>
+        _inherited.UnionWith(ReadAll().Select(e => (e.PersistenceId, e.SequenceNr, e.Event)));
 
     public RecordedHost GetHistory() =>
-        new(name, [.. _addresses], GetAllEvents()) { Current = Read(), PowerFailures = [.. _powerFailures] };
+        new(name, [.. _addresses], GetAllEvents())
+        {
+            Current = Read(host.Daemon.Journal),
+            PowerFailures = [.. _powerFailures],
+        };
 
     private ImmutableArray<ObservedEvent> GetAllEvents()
     {
         var known = _savedEvents.ToHashSet();
-        return [.. _savedEvents, .. Read().Where(e => !known.Contains(e))];
+        return [.. _savedEvents, .. ReadAll().Where(e => !known.Contains(e))];
     }
 
-    private ImmutableArray<ObservedEvent> Read() =>
-        !File.Exists(host.Daemon.Journal)
+    /// <summary>Also reads the journals of the machine's retired identities.</summary>
+    private IEnumerable<ObservedEvent> ReadAll() =>
+        Directory
+            .GetFiles(host.Daemon.Data, "journal.db.before-restore-*")
+            .Where(file => char.IsAsciiDigit(file[^1]))
+            .Order(StringComparer.Ordinal)
+            .Append(host.Daemon.Journal)
+            .SelectMany(file => Read(file));
+
+    private ImmutableArray<ObservedEvent> Read(string journal) =>
+        !File.Exists(journal)
             ? []
             :
             [
                 .. JournalReader
-                    .Read(host.Daemon.Journal)
+                    .Read(journal)
                     .Where(e => e.Event is not null)
                     .Select(e => new ObservedEvent(
                         e.Row.PersistenceId,

@@ -40,9 +40,6 @@ internal static class CrashPoints
     /// <summary>Crash points on the registry host while <c>cluster forget</c> removes another host.</summary>
     public static readonly TheoryData<string> Forget = ["host-forget.journaled", "host-forget.taken"];
 
-    /// <summary>Crash points on a host that returns after <c>cluster forget</c> removed it.</summary>
-    public static readonly TheoryData<string> Fence = ["block-lost.journaled", "endpoint-fence.journaled"];
-
     /// <summary>
     /// Crash points while one host lends an IP address to another. "loan.lent-out" crashes the lender; the others crash
     /// the host that runs the registry.

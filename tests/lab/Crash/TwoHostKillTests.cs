@@ -22,8 +22,6 @@ public sealed class TwoHostKillTests(TwoHostKillTests.ShortCooldownFixture pair)
 
     public static TheoryData<string> Forget => CrashPoints.Forget;
 
-    public static TheoryData<string> Fence => CrashPoints.Fence;
-
     public static TheoryData<string> Lend => CrashPoints.Lend;
 
     public static TheoryData<string> Release => CrashPoints.Release;
@@ -137,32 +135,6 @@ public sealed class TwoHostKillTests(TwoHostKillTests.ShortCooldownFixture pair)
         );
         await RejoinH2();
         await JoinContainer(H2, "net");
-        await AssertConsistent();
-    }
-
-    [LabTheory]
-    [MemberData(nameof(Fence))]
-    [Trait("run", "full")]
-    public async Task Host_removed_from_the_cluster_disconnects_its_containers_despite_a_crash(string point)
-    {
-        await KillAndWaitForUnreachable(H2);
-        await RunWithRetry(H1, "cluster forget h2");
-        H2.Daemon.SetCrashPoint(point);
-        await H2.Daemon.Start(crashAt: point);
-
-        await RestartAfterCrash(H2);
-
-        await Eventually.Holds(
-            async () =>
-            {
-                Assert.DoesNotContain(await H2.Ctl.Endpoints(), e => e.State == "joined");
-                foreach (var container in H2.Containers)
-                    Assert.Equal(["lo"], (await container.Snapshot()).Links.Select(l => l.Name));
-            },
-            seconds: 20,
-            H1,
-            H2
-        );
         await AssertConsistent();
     }
 

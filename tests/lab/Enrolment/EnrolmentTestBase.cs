@@ -38,7 +38,7 @@ public abstract class EnrolmentTestBase : IAsyncLifetime
         foreach (var host in Hosts)
         {
             host.Daemon.InjectedBugs = Machine.SkipReason is null ? null : "macvlan";
-            host.Daemon.BootId = Guid.NewGuid();
+            (host.Daemon.BootId, host.Daemon.MachineId) = (Guid.NewGuid(), Guid.NewGuid());
             await host.Daemon.Start();
         }
     }

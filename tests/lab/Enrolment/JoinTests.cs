@@ -33,6 +33,52 @@ public sealed class JoinTests : EnrolmentTestBase
     }
 
     [KernelFact]
+    public async Task Clone_joins_as_a_new_host_and_must_enrol_again_after_it_is_forgotten()
+    {
+        await Start(2);
+        await H2.Daemon.Kill();
+        Directory.Delete(H2.Daemon.Data, recursive: true);
+        await H1.Daemon.WhileSuspended(() => Shell.Run("cp", ["-a", H1.Daemon.Data, H2.Daemon.Data]));
+        await H2.Daemon.Start();
+        var join = await GetJoinCommand(H1, "init");
+        await CreateNetwork(H1, "web");
+        await H2.Ctl.RunChecked(join);
+        var container = await H2.RunContainer("web --ip 10.9.0.2");
+
+        await H2.Daemon.Stop();
+        await Eventually.Holds(() => H1.Ctl.RunChecked("cluster forget h2"), 30, H1);
+        await H2.Daemon.Start();
+        await Eventually.Holds(
+            async () =>
+                Assert.Contains((await H2.Ctl.Status()).Problems, p =>
+                    p.Contains("'ipvlanctl cluster token create'", StringComparison.Ordinal)
+                ),
+            40,
+            H1,
+            H2
+        );
+        await AssertRefused(H2, "cluster token create", "not-enrolled");
+
+        await H2.Ctl.RunChecked(join);
+        await WaitForCluster(H1, H2);
+        Assert.Single(await H2.Ctl.Endpoints());
+        await container.AssertAddresses("10.9.0.2/16");
+    }
+
+    [KernelFact]
+    [Trait("run", "full")]
+    public async Task Clone_of_a_member_is_fenced_until_it_is_told_to_stay_standalone()
+    {
+        await StartCluster(2);
+        await H2.Daemon.Stop();
+        H2.Daemon.MachineId = Guid.NewGuid();
+        await H2.Daemon.Start();
+        await WaitForCondition(H2, "fenced");
+        await H2.Ctl.RunChecked("cluster leave --force");
+        await AssertStandalone(H2);
+    }
+
+    [KernelFact]
     [Trait("run", "full")]
     public async Task Failed_join_names_its_cause_and_leaves_the_host_standalone()
     {

@@ -33,7 +33,7 @@ public enum Act
     /// <summary>Follows the documented procedure to retire a host and move its registry to another.</summary>
     Retire,
 
-    /// <summary>A machine that was retired is switched on again, with its old disk and configuration.</summary>
+    /// <summary>A machine that was retired is switched on with its old disk, and must return as a new host.</summary>
     Return,
 
     /// <summary>Fails the database over to a replica that lacks the last seconds of commits.</summary>
@@ -104,7 +104,7 @@ public sealed record Round(ImmutableArray<RoundAction> Actions)
         Actions.Any(d => acts.Contains(d.Act) && d.Hosts.Contains(host));
 
     /// <summary>Returns whether the networks in the host's journal survive this round of faults.</summary>
-    public bool KeepsNetworks(int host) => !Affects(host, Act.Lose, Act.Replace, Act.Revert, Act.Merge);
+    public bool KeepsNetworks(int host) => !Affects(host, Act.Lose, Act.Replace, Act.Revert, Act.Merge, Act.Return);
 
     /// <param name="text">Rounds with a slash between them: <c>Kill h1 3; Cut h2 5 / Restart h1 h2</c>.</param>
     public static ImmutableArray<Round> Parse(string text, int hostCount) =>

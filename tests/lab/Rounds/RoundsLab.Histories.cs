@@ -110,7 +110,7 @@ internal sealed partial class RoundsLab
     /// <summary>Performs the steps that the manual requires of an operator after this round's data loss.</summary>
     private async Task Repair(Round round)
     {
-        if (Running.Where(m => !round.Affects(m.Number, Act.Lose, Act.Replace)).ToList() is [var survivor])
+        if (Running.Where(m => !round.Affects(m.Number, Act.Lose, Act.Replace, Act.Return)).ToList() is [var survivor])
             await Eventually.Holds(() => FormClusterIfAdvised(survivor), CommandSeconds);
         if (_database is not null || Running.Any(m => round.KeepsNetworks(m.Number)))
             return;
@@ -119,7 +119,10 @@ internal sealed partial class RoundsLab
         // cannot be promoted until it has registered.
         if (_promoted)
         {
-            if (Running.FirstOrDefault(m => !round.Affects(m.Number, Act.Lose, Act.Replace, Act.Merge)) is { } restored)
+            if (
+                Running.FirstOrDefault(m => !round.Affects(m.Number, Act.Lose, Act.Replace, Act.Merge, Act.Return)) is
+                { } restored
+            )
             {
                 var registry = _registry;
                 await Promote(restored);

@@ -87,6 +87,9 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
     /// </summary>
     public Guid? BootId { get; set; }
 
+    /// <summary>A simulated /etc/machine-id, or null to use the real one. Requires <see cref="BootId"/>.</summary>
+    public Guid? MachineId { get; set; }
+
     /// <summary>Supplies the nsenter options when the daemon needs more than a network namespace.</summary>
     public Func<IEnumerable<string>>? NsenterArguments { get; set; }
 
@@ -304,6 +307,11 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
             return [];
         var file = Path.Combine(_folder, "boot_id");
         File.WriteAllText(file, $"{boot}\n");
+        var machine = Path.Combine(_folder, "machine-id");
+        File.WriteAllText(machine, $"{MachineId:N}\n");
+        var mountMachine = MachineId is null
+            ? ""
+            : $"{{ [ -e /etc/machine-id ] || touch /etc/machine-id; }} && mount --bind {machine} /etc/machine-id && ";
         return
         [
             "unshare",
@@ -312,7 +320,7 @@ public sealed class DaemonProcess(Netns host, DaemonConfig config) : IAsyncDispo
             "slave",
             "sh",
             "-c",
-            $"mount --bind {file} /proc/sys/kernel/random/boot_id && exec \"$@\"",
+            $"{mountMachine}mount --bind {file} /proc/sys/kernel/random/boot_id && exec \"$@\"",
             "sh",
         ];
     }

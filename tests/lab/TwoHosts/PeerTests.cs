@@ -70,8 +70,9 @@ public class PeerTests(TwoHostFixture pair) : IClassFixture<TwoHostFixture>, IAs
 
     [LabFact]
     [Trait("run", "full")]
-    public async Task Host_removed_while_unreachable_rejoins_automatically_and_disconnects_its_containers()
+    public async Task Host_removed_while_unreachable_rejoins_as_a_new_host_and_keeps_its_containers()
     {
+        var retired = (await pair.H2.Ctl.Status()).HostId;
         await JoinContainers();
         await pair.SetConnected(2, connected: false);
         await Eventually.Holds(
@@ -85,11 +86,10 @@ public class PeerTests(TwoHostFixture pair) : IClassFixture<TwoHostFixture>, IAs
         await pair.WaitForCluster(seconds: 60);
         await Eventually.Holds(
             async () =>
-                Assert.StartsWith(
-                    "fenced",
-                    Assert.Single(await pair.H2.Ctl.Endpoints()).Reason,
-                    StringComparison.Ordinal
-                ),
+            {
+                Assert.NotEqual(retired, (await pair.H2.Ctl.Status()).HostId);
+                Assert.Equal("joined", Assert.Single(await pair.H2.Ctl.Endpoints()).State);
+            },
             seconds: 20,
             pair.H1,
             pair.H2
