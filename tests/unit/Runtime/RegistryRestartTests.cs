@@ -13,7 +13,7 @@ public sealed class RegistryRestartTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Join_that_needs_a_block_succeeds_across_a_registry_restart(bool isKilled)
+    public async Task Join_that_needs_a_block_and_a_revocation_succeed_across_a_registry_restart(bool isKilled)
     {
         await using var one = new ClusterHost("h1", "10.0.0.1", _ports[0], _ports);
         await using var two = new ClusterHost("h2", "10.0.0.2", _ports[1], _ports);
@@ -26,7 +26,9 @@ public sealed class RegistryRestartTests
 
         await (isKilled ? one.Kill() : one.Stop());
         Assert.Empty(two.View.Networks.Values.Single().Blocks);
+        var revocation = two.Ask(new ChangeAccessCommand("ops", IsRevoked: true));
         await Task.WhenAll(two.Join("web", "c1"), one.Start());
+        Assert.Equal(new AccessReply("ops"), await revocation);
     }
 
     [Fact]
