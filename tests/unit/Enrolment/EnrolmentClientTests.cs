@@ -63,6 +63,41 @@ public class EnrolmentClientTests
         Assert.Equal(code is null ? "secret" : null, await received);
     }
 
+    [Fact]
+    public async Task Join_finds_the_next_registry_through_another_host_when_the_contacted_registry_fails()
+    {
+        var role = PeerCertificate.RoleUri(CertificateRole.Host, []);
+        using var certificate = CertificateFactory.Issue(Pinned, "h3", role, Start.AddMinutes(-9), Start.AddDays(1));
+        using var survivor = new TcpListener(IPAddress.Loopback, 0);
+        survivor.Start();
+        using var failed = new Socket(SocketType.Stream, ProtocolType.Tcp); // Bound, but refuses connections.
+        failed.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        var contact = new IPEndPoint(IPAddress.Loopback, ((IPEndPoint)failed.LocalEndPoint!).Port);
+        var next = $"{survivor.LocalEndpoint}";
+        var first = new Greeting(Pinned.ExportCertificatePem(), DateTimeOffset.UtcNow, default, $"{contact}", [next]);
+        var models = new ReadModels(new HostViewStore(HostView.Empty));
+        var client = new EnrolmentClient(
+            new(default, "h2", "", TimeProvider.System, models, default, _ => { }),
+            JoinToken.GetPin(Pinned)
+        );
+
+        var sent = new ClusterContact(client, contact, first, TimeProvider.System).SendToRegistry(
+            registry => client.Send(registry, new(PeerRequest.Join, "h2", "secret"), default),
+            default
+        );
+        var received = ServeElection();
+
+        Assert.Null((await sent).Refusal);
+        Assert.Equal("secret", await received);
+
+        async Task<string?> ServeElection()
+        {
+            await Serve(survivor, certificate, first with { Registry = null });
+            await Serve(survivor, certificate, first with { Registry = next });
+            return await Serve(survivor, certificate, first with { Registry = next });
+        }
+    }
+
     /// <summary>Returns the secret that the client sent, or null if it disconnected first.</summary>
     private static async Task<string?> Serve(TcpListener listener, X509Certificate2 certificate, Greeting greeting)
     {
