@@ -18,7 +18,7 @@ namespace IpvlanActors.Sqlite;
     "CA1001:Types that own disposable fields should be disposable",
     Justification = "PostStop disposes of them"
 )]
-public sealed class SqliteJournal : AsyncWriteJournal
+public class SqliteJournal : AsyncWriteJournal
 {
     private readonly PayloadSerialization _serialization = new((ExtendedActorSystem)Context.System);
     private readonly CancellationTokenSource _stopped = new();
@@ -67,21 +67,21 @@ public sealed class SqliteJournal : AsyncWriteJournal
         foreach (var write in messages)
             batch.Add(write);
 
-        if (batch.Rows is [var first, ..] rows)
-        {
-            await _database.File.Write(
-                new(
-                    first.PersistenceId,
-                    rows.Count,
-                    rows.Sum(r => (long)r.Payload.Bytes.Length),
-                    c => c.Insert(rows),
-                    cancellationToken
-                )
-            );
-        }
-
+        if (batch.Rows.Count > 0)
+            await Write(batch.Rows, cancellationToken);
         return batch.Rejections;
     }
+
+    internal virtual Task Write(List<EventRow> rows, CancellationToken cancellationToken) =>
+        _database.File.Write(
+            new(
+                rows[0].PersistenceId,
+                rows.Count,
+                rows.Sum(r => (long)r.Payload.Bytes.Length),
+                c => c.Insert(rows),
+                cancellationToken
+            )
+        );
 
     protected override Task DeleteMessagesToAsync(
         string persistenceId,

@@ -63,6 +63,9 @@ internal sealed class WriteConnection : IDisposable
         _deleteSnapshots = new(() => Prepare(Schema.DeleteSnapshots, ReadConnection.SnapshotParameters), false);
     }
 
+    /// <summary>The connection itself, for the tables of a plugin that extends this one.</summary>
+    public SqliteConnection Sqlite => _connection;
+
     /// <summary>Whether a transaction is open. SQLite may roll back automatically, such as on a full disk.</summary>
     private bool InTransaction => raw.sqlite3_get_autocommit(_connection.Handle) == 0;
 
@@ -116,7 +119,7 @@ internal sealed class WriteConnection : IDisposable
     /// <summary>
     /// Runs statements in a savepoint, so that a failure rolls back only these and not the whole transaction.
     /// </summary>
-    private void RunInSavepoint(Action<WriteConnection> statements)
+    public void RunInSavepoint(Action<WriteConnection> statements)
     {
         _connection.Execute("SAVEPOINT together");
         try

@@ -1,0 +1,62 @@
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Event;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Rows;
+using IpvlanActors.Sqlite;
+
+namespace IpvlanActors.Raft;
+
+/// <summary>
+/// The journal plugin of a SQLite registry. It reads this host's file, and writes through the actor system's
+/// <see cref="Replica"/>.
+/// </summary>
+public sealed class ReplicatedJournal(Config config) : SqliteJournal(config)
+{
+    private readonly Replica _replica = Context.System.WithExtension<Holder, HolderProvider>().Replica!;
+
+    /// <summary>Replaces the SQLite plugin with this one. Takes precedence over that plugin's configuration.</summary>
+    public static Config Config { get; } =
+        ConfigurationFactory.ParseString(
+            $"{SqlitePersistence.JournalPlugin}.class = \"{typeof(ReplicatedJournal).FullName}, IpvlanActors.Raft\""
+        );
+
+    /// <summary>Creates an actor system's replica. Call this before starting a persistent actor.</summary>
+    public static IReplica OpenReplica(ActorSystem system, ReplicaHost host)
+    {
+        var config = system.Settings.Config.GetConfig(SqlitePersistence.JournalPlugin);
+        var database = SqliteDatabase.Open(PluginPath.Resolve(config, system), SqliteSettings.From(config));
+        return system.WithExtension<Holder, HolderProvider>().Replica = new(database, host, text =>
+            system.Log.Warning("{Change}", text)
+        );
+    }
+
+    public override async Task<long> ReadHighestSequenceNrAsync(
+        string persistenceId,
+        long fromSequenceNr,
+        CancellationToken cancellationToken
+    )
+    {
+        await _replica.PrepareReplay(isFirst: persistenceId == PersistenceIds.Registry);
+        return await base.ReadHighestSequenceNrAsync(persistenceId, fromSequenceNr, cancellationToken);
+    }
+
+    internal override Task Write(List<EventRow> rows, CancellationToken cancellationToken) =>
+        _replica.Write(rows, () => base.Write(rows, cancellationToken));
+
+    protected override Task DeleteMessagesToAsync(
+        string persistenceId,
+        long toSequenceNr,
+        CancellationToken cancellationToken
+    ) => throw new NotSupportedException("The registry does not delete events.");
+
+    private sealed class Holder : IExtension
+    {
+        public Replica? Replica { get; set; }
+    }
+
+    private sealed class HolderProvider : ExtensionIdProvider<Holder>
+    {
+        public override Holder CreateExtension(ExtendedActorSystem system) => new();
+    }
+}
