@@ -20,6 +20,7 @@ using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal;
 using IpvlanActors.Netlink;
 using IpvlanActors.Netlink.Tracing;
+using IpvlanActors.Raft;
 using IpvlanActors.Runtime.Clustering.Connection;
 using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Protocol;
@@ -154,6 +155,7 @@ public static class Composition
         {
             IsSingle = settings.Seeds.Count == 0,
             AutoMerge = settings.AutoMerge,
+            KeepsOneVoter = settings.KeepsOneVoter,
         };
         var config = ConfigurationFactory
             .ParseString(
@@ -163,7 +165,7 @@ public static class Composition
                 """
             )
             .WithFallback(settings.Tls is null ? Akka.Configuration.Config.Empty : HoconFiles.ClusterTls)
-            .WithFallback(settings.Journal.IsShared ? HoconFiles.ClusterSql : Akka.Configuration.Config.Empty)
+            .WithFallback(settings.Journal.IsShared ? HoconFiles.ClusterSql : ReplicatedJournal.Config)
             .WithFallback(LogConfig(settings))
             .WithFallback(settings.Journal.GetPersistenceConfig(settings.JournalPath, settings.HostName))
             .WithFallback(HoconFiles.Cluster)
@@ -172,7 +174,7 @@ public static class Composition
             .WithFallback(IpvlanClient.Config)
             .WithFallback(DistributedData.DefaultConfig())
             .WithFallback(ClusterSingleton.DefaultConfig());
-        return new(config, membership, settings.ServesClients);
+        return new(config, membership, settings.ServesClients) { OpenReplica = ReplicatedJournal.OpenReplica };
     }
 
     /// <summary>

@@ -15,23 +15,15 @@ public sealed record ClusterMemory(Guid Id, long Term, ImmutableArray<KnownMembe
 {
     public static ClusterMemory Empty { get; } = new(default, 0, []);
 
-    /// <summary>
-    /// The name and machine ID of the host running the registry in this leadership term. Empty if unknown.
-    /// </summary>
-    public string RegistryMachine { get; init; } = "";
+    /// <summary>The hosts that replicate the registry in this term, sorted. Empty if it is not replicated.</summary>
+    public ImmutableArray<HostId> Voters { get; init; } = [];
 
     /// <summary>
-    /// Records the registry's leadership term and the machine that runs it. An older term is ignored. A newer term
-    /// always overwrites the machine, even with an empty value.
+    /// Records the registry's term and its voters. An older term is ignored. A newer term always replaces the voters,
+    /// even with none.
     /// </summary>
-    public ClusterMemory AdvanceToTerm(long term, string registryMachine = "") =>
-        term > Term || (term == Term && registryMachine.Length > 0)
-            ? this with
-            {
-                Term = term,
-                RegistryMachine = registryMachine,
-            }
-            : this;
+    public ClusterMemory AdvanceToTerm(long term, ImmutableArray<HostId> voters) =>
+        term > Term || (term == Term && !voters.IsEmpty) ? this with { Term = term, Voters = voters } : this;
 
     /// <param name="hosts">The registered hosts.</param>
     /// <param name="currentAddresses">Current member addresses. Other hosts keep their previous address.</param>
@@ -51,7 +43,8 @@ public sealed record ClusterMemory(Guid Id, long Term, ImmutableArray<KnownMembe
 
     public bool Equals(ClusterMemory? other) =>
         other is not null
-        && (Id, Term, RegistryMachine) == (other.Id, other.Term, other.RegistryMachine)
+        && (Id, Term) == (other.Id, other.Term)
+        && Voters.SequenceEqual(other.Voters)
         && Members.SequenceEqual(other.Members);
 
     public override int GetHashCode() => HashCode.Combine(Id, Term, Members.Length);

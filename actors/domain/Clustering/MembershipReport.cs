@@ -18,8 +18,8 @@ public sealed record MembershipReport(HostId Host, Guid Cluster, long Term, long
     /// <summary>The host that runs the registry. Default if the sender is not a member or cannot reach it.</summary>
     public HostId Registry { get; init; }
 
-    /// <inheritdoc cref="ClusterMemory.RegistryMachine"/>
-    public string RegistryMachine { get; init; } = "";
+    /// <inheritdoc cref="ClusterMemory.Voters"/>
+    public ImmutableArray<HostId> Voters { get; init; } = [];
 
     /// <summary>The ID of the sender's actor system, which changes at each restart.</summary>
     public int InstanceId { get; init; }
@@ -83,7 +83,8 @@ public sealed record MembershipReport(HostId Host, Guid Cluster, long Term, long
         other is not null
         && KnownHosts.SequenceEqual(other.KnownHosts)
         && Referrals.SequenceEqual(other.Referrals)
-        && (RegistryMachine, IsAgent, IsFull) == (other.RegistryMachine, other.IsAgent, other.IsFull)
+        && Voters.SequenceEqual(other.Voters)
+        && (IsAgent, IsFull) == (other.IsAgent, other.IsFull)
         && EqualityKey == other.EqualityKey;
 
     public override int GetHashCode() => EqualityKey.GetHashCode();

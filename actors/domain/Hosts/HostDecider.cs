@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text.Json.Serialization;
 using IpvlanActors.Domain.Clustering;
 
 namespace IpvlanActors.Domain.Hosts;
@@ -31,6 +32,14 @@ public sealed record HostState(
 
     /// <summary>The operator's decision that moved the registry to or from this host, or null if none.</summary>
     public Promotion? Promotion { get; init; }
+
+    /// <summary>Whether voters have ever placed the registry. The configuration then no longer does.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool HasHadVoters { get; init; }
+
+    /// <summary>The hosts that replicate the registry. Empty if there are none, or a promotion replaces them.</summary>
+    [JsonIgnore]
+    public ImmutableArray<HostId> Voters => Promotion is null && Cluster is { } known ? known.Voters : [];
 }
 
 /// <summary>A command for the local host.</summary>
@@ -57,8 +66,8 @@ public sealed record ConfirmHost(Stamp Stamp, long Incarnation) : HostCommand(St
 public sealed record RememberCluster(Stamp Stamp, Guid Id, long Term, ImmutableArray<KnownMember> Members)
     : HostCommand(Stamp)
 {
-    /// <inheritdoc cref="ClusterMemory.RegistryMachine"/>
-    public string RegistryMachine { get; init; } = "";
+    /// <inheritdoc cref="ClusterMemory.Voters"/>
+    public ImmutableArray<HostId> Voters { get; init; } = [];
 }
 
 /// <summary>Disables the local registry after a takeover by another host, or enables it again.</summary>
@@ -114,7 +123,7 @@ public sealed class HostDecider : IDecider<HostCommand, HostEvent, HostState>
                 Incarnation = Math.Max(state.Incarnation, e.Incarnation),
                 MustConfirm = false,
             },
-            ClusterRemembered e => state with
+            ClusterRemembered e => ApplyVoters(state, e.Cluster) with
             {
                 Cluster = e.Cluster,
                 HasHadPeers = state.HasHadPeers || e.Cluster.Members.Length > 1,
@@ -123,11 +132,23 @@ public sealed class HostDecider : IDecider<HostCommand, HostEvent, HostState>
             {
                 IsReplaced = !e.IsAllowed,
                 Promotion = null,
+                HasHadVoters = false,
                 MustConfirm = state.MustConfirm || !e.IsAllowed,
             },
             RegistryPromoted e => ApplyPromotion(state, e.Promotion),
             _ => state,
         };
+
+    /// <summary>Ends every earlier decision about the registry's place once voters have taken over.</summary>
+    private static HostState ApplyVoters(HostState state, ClusterMemory cluster) =>
+        cluster.Voters.IsEmpty || (cluster.Id == state.Cluster?.Id && state.Promotion?.Term > cluster.Term)
+            ? state
+            : state with
+            {
+                HasHadVoters = true,
+                IsReplaced = false,
+                Promotion = null,
+            };
 
     /// <summary>
     /// Records that the registry moved. Raising the leadership term marks any older registry journal on this host as
@@ -141,7 +162,7 @@ public sealed class HostDecider : IDecider<HostCommand, HostEvent, HostState>
         {
             Promotion = promotion,
             IsReplaced = !isLocal,
-            Cluster = state.Cluster?.AdvanceToTerm(term),
+            Cluster = state.Cluster?.AdvanceToTerm(term, []),
         };
     }
 
@@ -149,7 +170,7 @@ public sealed class HostDecider : IDecider<HostCommand, HostEvent, HostState>
     {
         var isSame = command.Id == default || command.Id == known.Id;
         var cluster = isSame ? known : new(command.Id, command.Term, []);
-        var updated = cluster.AdvanceToTerm(command.Term, command.RegistryMachine) with { Members = command.Members };
+        var updated = cluster.AdvanceToTerm(command.Term, command.Voters) with { Members = command.Members };
         return updated.Equals(known)
             ? Outcome.Accept<HostEvent>()
             : Outcome.Accept<HostEvent>(new ClusterRemembered(command.Stamp, updated));

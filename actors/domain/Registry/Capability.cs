@@ -41,6 +41,9 @@ public enum Capability
 
     /// <summary>As the registry, recognises a resent request by its <see cref="Stamp.RequestId"/>.</summary>
     Deduplication = 1 << 9,
+
+    /// <summary>Can replicate the registry's journal, and finds a registry that voters have placed.</summary>
+    Voting = 1 << 10,
 }
 
 /// <summary>The messages for operations that a host's version does not support.</summary>
@@ -49,6 +52,10 @@ public static class UpgradeAdvice
     public const string Dhcp =
         "addresses=dhcp requires version 0.10 on every host, because older hosts would connect containers without an "
         + "IPv4 address. Upgrade them first.";
+
+    public const string Voting =
+        "this cluster replicates its registry, which requires ipvland 0.11 or later. Upgrade this host, or set "
+        + "ipvland.registry.voters = 1 on the others.";
 
     public const string RegistryUpdates =
         "cannot update a network: the registry's host runs ipvland 0.9 or older. Upgrade every host.";

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Akka.Cluster;
+using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
@@ -55,15 +56,22 @@ public sealed record ForgetHostCommand(string Host) : AdminCommand<HostReply>(Co
 /// </summary>
 public sealed record LeaveClusterCommand() : AdminCommand<HostReply>(CommandQueue.None)
 {
+    /// <summary>Enough for a leader to add its successor, hand over and be removed.</summary>
+    private static readonly TimeSpan SeatTimeout = TimeSpan.FromSeconds(20);
+
     public override Refusal? CheckLimits() => null;
 
     /// <summary>Detaches all networks first, so that this host owns nothing when the registry removes it.</summary>
     public override async Task<Result<HostReply>> Handle(CommandContext context)
     {
+        if (await GiveUpSeat(context.Node) is { } needed)
+            return needed;
         var members = context.Models.Cluster.Current.Members;
         if (
-            members.Any(m => m is { IsSelf: true, CanRunRegistry: true })
-            && !members.Any(m => m is { IsSelf: false, CanRunRegistry: true })
+            context.Node.View.Current.Host.Voters is var voters && !voters.IsEmpty
+                ? voters is [var only] && only == context.Node.Host && context.Node.View.Current.Endpoints.IsEmpty
+                : members.Any(m => m is { IsSelf: true, CanRunRegistry: true })
+                    && !members.Any(m => m is { IsSelf: false, CanRunRegistry: true })
         )
         {
             var missing = KnownMembers.GetMissingNames(context.Models);
@@ -81,7 +89,11 @@ public sealed record LeaveClusterCommand() : AdminCommand<HostReply>(CommandQueu
         }
 
         if (await context.DetachAll() is { Refused: { } refused })
+        {
+            context.Models.VoterWish = VoterWish.None;
             return refused;
+        }
+
         var refusal = (await context.AskRegistry(new LeaveClusterRequest(context.Now()))).Refusal;
         context.Node.CrashPoint("cluster-leave.forgotten");
         if (refusal is not null)
@@ -96,6 +108,25 @@ public sealed record LeaveClusterCommand() : AdminCommand<HostReply>(CommandQueu
 
         context.Services.Registry.Tell(new EndMembership());
         return new HostReply(context.Node.Host, context.Node.HostName);
+    }
+
+    /// <summary>Waits until the other voters no longer count on this host. It then stays ineligible.</summary>
+    private static async Task<Refusal?> GiveUpSeat(NodeContext node)
+    {
+        var models = node.ReadModels;
+        var hasPeers = models.Catalogue.Current.Hosts.Keys.Any(h => h != node.Host && !models.IsHostStale(h));
+        if (!hasPeers || !node.View.Current.Endpoints.IsEmpty || node.View.Current.Host.Voters.IsEmpty)
+            return null; // The later checks refuse what they must.
+        models.VoterWish = VoterWish.Leave;
+        if (await models.WaitUntil(() => !node.View.Current.Host.Voters.Contains(node.Host), SeatTimeout))
+            return null;
+        models.VoterWish = VoterWish.None;
+        return new(
+            RefusalCodes.RegistryHere,
+            "this host cannot leave the cluster yet: it is a voter, and the registry cannot do without it while "
+                + "another voter is unavailable. Check 'ipvlanctl cluster status'. Start that host, or run "
+                + "'ipvlanctl cluster forget HOST' if it is gone for good, then retry."
+        );
     }
 }
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Runtime.Clustering.Connection;
 
 namespace IpvlanActors.Runtime.Commands;
@@ -25,6 +26,9 @@ internal sealed class PromoteHandler(NodeContext node, IActorRef cluster)
 
     /// <summary>How long a host may take to join the cluster before it counts as absent.</summary>
     private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>How long reachable voters may take to elect a leader. Some of them may have lost their seats.</summary>
+    private static readonly TimeSpan ElectionTimeout = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     private static readonly Refusal Superseded = new(
@@ -32,6 +36,8 @@ internal sealed class PromoteHandler(NodeContext node, IActorRef cluster)
         "another host took the registry over at the same time. Check 'ipvlanctl cluster status', and retry if the "
             + "registry should run here."
     );
+
+    private readonly Stopwatch _clock = Stopwatch.StartNew();
 
     private bool IsSuperseded => Cluster.Members.Any(m => m is { IsSelf: true, CanRunRegistry: false });
 
@@ -45,13 +51,16 @@ internal sealed class PromoteHandler(NodeContext node, IActorRef cluster)
     private ImmutableArray<string> Missing =>
         KnownMembers.GetMissingNames(node.ReadModels).RemoveAll(n => n == node.HostName);
 
+    private ImmutableArray<HostId> Voters => node.View.Current.Host.Voters;
+
     public async Task<Result<PromotedReply>> Handle()
     {
-        var clock = Stopwatch.StartNew();
         await WaitUntil(
             () => Cluster.Members.Any(m => m.IsSelf && (!m.CanRunRegistry || m.Status == "Up")),
             JoinTimeout
         );
+        if (!Voters.IsEmpty && await AskVoters() is { } result)
+            return result;
         var isPlanned = Cluster.Registry is not null && !Cluster.IsRegistryHere;
         RegistrationReadModel? stale = null;
         if (!Cluster.IsRegistryHere)
@@ -68,7 +77,7 @@ internal sealed class PromoteHandler(NodeContext node, IActorRef cluster)
         }
 
         // In a planned move, the registry's previous host briefly leaves the cluster. Give it time to rejoin.
-        var rejoinedBy = clock.Elapsed + (isPlanned ? JoinTimeout : TimeSpan.Zero);
+        var rejoinedBy = _clock.Elapsed + (isPlanned ? JoinTimeout : TimeSpan.Zero);
         var isSettled = await WaitUntil(() => IsSettled() || IsSuperseded, Timeout);
         if (IsSuperseded)
             return Superseded;
@@ -81,22 +90,49 @@ internal sealed class PromoteHandler(NodeContext node, IActorRef cluster)
                 Registration is { Refusal: null, IsPending: false }
                 || (
                     Registration.Refusal is { Code: RefusalCodes.NotReady }
-                    && clock.Elapsed >= rejoinedBy
+                    && _clock.Elapsed >= rejoinedBy
                     && !Missing.IsEmpty
                 )
             );
+    }
 
-        async Task<bool> WaitUntil(Func<bool> condition, TimeSpan deadline)
+    /// <summary>Has the leader hand over, which needs no recovery.</summary>
+    /// <returns>Null if the voters have no leader, so that the promotion must be forced.</returns>
+    private async Task<Result<PromotedReply>?> AskVoters()
+    {
+        node.ReadModels.VoterWish = VoterWish.Lead;
+        try
         {
-            while (!condition())
-            {
-                if (clock.Elapsed >= deadline)
-                    return false;
-                await Task.Delay(PollInterval);
-            }
+            var lastLeaderAt = _clock.Elapsed;
+            await WaitUntil(() => Cluster.IsRegistryHere || IsLeaderless(), Timeout);
+            return Cluster.IsRegistryHere ? new PromotedReply(node.HostName, [])
+                : IsLeaderless() ? default(Result<PromotedReply>?)
+                : TimedOut();
 
-            return true;
+            bool IsLeaderless()
+            {
+                lastLeaderAt = Cluster.Registry is null ? lastLeaderAt : _clock.Elapsed;
+                var reachable = Voters.Count(v => !node.ReadModels.IsHostStale(v));
+                return Cluster.Registry is null
+                    && (2 * reachable <= Voters.Length || _clock.Elapsed - lastLeaderAt >= ElectionTimeout);
+            }
         }
+        finally
+        {
+            node.ReadModels.VoterWish = VoterWish.None;
+        }
+    }
+
+    private async Task<bool> WaitUntil(Func<bool> condition, TimeSpan deadline)
+    {
+        while (!condition())
+        {
+            if (_clock.Elapsed >= deadline)
+                return false;
+            await Task.Delay(PollInterval);
+        }
+
+        return true;
     }
 
     private Refusal TimedOut()

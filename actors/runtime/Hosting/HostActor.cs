@@ -67,11 +67,14 @@ internal sealed class HostActor(NodeContext node)
                 break;
             case HostKnown known:
                 OnAccepted(known);
-                PersistMembers(known.Cluster, known.Term, known.RegistryMachine);
+                PersistMembers(known.Cluster, known.Term, []);
                 break;
             case ClusterDiscovered met:
                 _wait?.OnPeerResponded();
-                PersistMembers(met.Id, met.Term, met.RegistryMachine);
+                PersistMembers(met.Id, met.Term, met.Voters);
+                break;
+            case VotersAnnounced { Leadership: var leadership }:
+                PersistMembers(leadership.Cluster, leadership.Term, leadership.Voters);
                 break;
             case MemberGone gone:
                 var remaining = KnownMembers.GetAll(node.ReadModels).Where(m => m.Host != gone.Host);
@@ -99,7 +102,7 @@ internal sealed class HostActor(NodeContext node)
                 break;
             case MembersUpdated:
                 UpdateFence();
-                PersistMembers(default, 0);
+                PersistMembers(default, 0, []);
                 break;
             case PollConfirmation:
                 OnPollConfirmation();
@@ -165,7 +168,7 @@ internal sealed class HostActor(NodeContext node)
     }
 
     /// <summary>Persists the cluster's members, keeping the old list until the registry sends a current one.</summary>
-    private void PersistMembers(Guid cluster, long term, string machine = "")
+    private void PersistMembers(Guid cluster, long term, ImmutableArray<HostId> voters)
     {
         // While two clusters merge, the cached registry state still lists the hosts of the previous cluster.
         var listed = node.ReadModels.Catalogue.Current.Cluster;
@@ -178,8 +181,7 @@ internal sealed class HostActor(NodeContext node)
             members = [new(node.Host, node.HostName, KnownMembers.HostPort(self.Address))];
         if (hasCurrentMembers || cluster != default)
         {
-            Decide(new RememberCluster(node.Now(), cluster, term, members) { RegistryMachine = machine }, static _ =>
-            { });
+            Decide(new RememberCluster(node.Now(), cluster, term, members) { Voters = voters }, static _ => { });
         }
     }
 

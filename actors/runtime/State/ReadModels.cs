@@ -113,6 +113,9 @@ public sealed record ReadModels(HostViewStore View)
     /// <inheritdoc cref="NodeContext.Fabric"/>
     public Latest<Fabric> Fabric { get; } = new(Domain.Kernel.Fabric.None);
 
+    /// <summary>What a running command needs from the leader of the registry's voters.</summary>
+    public Domain.Clustering.VoterWish VoterWish { get; internal set; }
+
     /// <summary>The configuration names seeds, so this host is not standalone.</summary>
     public bool HasSeeds { get; internal set; }
 

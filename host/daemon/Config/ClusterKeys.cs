@@ -75,7 +75,8 @@ internal static class ClusterKeys
             Whether this host can run the registry, the service that stores network definitions and assigns address
             blocks to hosts. With SQLite, set `true` on exactly one host. With PostgreSQL, set `true` on three or
             more; one is active at a time. `auto` selects the first seed (SQLite) or all seeds (PostgreSQL), so all
-            hosts can share one file. With SQLite, `ipvlanctl cluster promote` overrides this setting.
+            hosts can share one file. With SQLite, `ipvlanctl cluster promote` overrides this setting, and so do the
+            voters that a cluster chooses once it has three hosts.
             """
         );
 
@@ -130,8 +131,20 @@ internal static class ClusterKeys
             SettingTypes.Choice(MemberRoles.SqliteRegistry, MemberRoles.PostgresRegistry),
             defaultText: "sqlite",
             """
-            Storage for the registry: sqlite (this host's journal) or postgresql (allows automatic failover). Must
+            Storage for the registry: sqlite (the journals of one or three hosts) or postgresql (a database). Must
             be the same on every host. Migrate with `ipvland journal export` and `ipvland journal import`.
+            """
+        );
+
+    public static Setting<string> Voters { get; } =
+        Group.Add(
+            "registry.voters",
+            SettingTypes.Choice("1", "3"),
+            defaultText: "3",
+            """
+            Number of hosts that store a SQLite registry once the cluster has three hosts. With 3, the registry fails
+            over automatically and needs two of them. With 1, it depends on a single host, and hosts of version 0.10
+            can join. Use the same value on every host.
             """
         );
 

@@ -63,6 +63,8 @@ public sealed record DaemonSettings(
     /// </summary>
     public bool AutoMerge { get; private init; } = true;
 
+    public bool KeepsOneVoter { get; private init; }
+
     public Fabric Fabric { get; private init; } = Fabric.None;
 
     public string LogFormat { get; init; } = LogLine.Text;
@@ -121,6 +123,7 @@ public sealed record DaemonSettings(
             JoinFile = config.Get(ClusterKeys.JoinFile),
             Probe = ProbeConfig.Read(config),
             AutoMerge = config.Get(ClusterKeys.AutoMerge),
+            KeepsOneVoter = config.Get(ClusterKeys.Voters) == "1",
             Web = new(config.Get(HostKeys.WebBind), config.Get(HostKeys.WebPort)),
             Pools = config.Get(NetworkKeys.Pools),
             LogFormat = config.Get(HostKeys.LogFormat),

@@ -32,7 +32,7 @@ internal static class HostMapping
             Stamp = e.Stamp.ToProto(),
             Id = e.Cluster.Id.ToBytes(),
             Term = e.Cluster.Term,
-            RegistryMachine = e.Cluster.RegistryMachine,
+            Voters = { e.Cluster.Voters.Select(v => v.ToBytes()) },
             Members =
             {
                 e.Cluster.Members.Select(m => new Schema.KnownMember
@@ -53,7 +53,7 @@ internal static class HostMapping
                 [.. p.Members.Select(m => new KnownMember(m.Host.ToHostId(), m.Name, m.Address))]
             )
             {
-                RegistryMachine = p.RegistryMachine,
+                Voters = [.. p.Voters.Select(v => v.ToHostId())],
             }
         );
 

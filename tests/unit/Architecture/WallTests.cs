@@ -92,6 +92,7 @@ public class WallTests
             ["Clustering.Replication"],
             ["Clustering.Membership"],
             ["Clustering.Registry"],
+            ["Clustering.Voting"],
             ["Clustering.Connection", "Clustering.Merge"],
             ["Commands", "Clients"],
             ["Hosting"],

@@ -12,11 +12,13 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Journal;
+using IpvlanActors.Raft;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering.Connection;
 using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.State;
+using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
 
@@ -33,6 +35,7 @@ internal sealed class BareCluster : IAsyncDisposable
         """
     );
 
+    private readonly string _folder = Directory.CreateTempSubdirectory("ipvland-bare-").FullName;
     private readonly NodeContext _node;
     private readonly ActorSystem _system;
     private readonly IActorRef _supervisor;
@@ -73,7 +76,11 @@ internal sealed class BareCluster : IAsyncDisposable
             [$"{scheme}://ipvland@127.0.0.1:{seed}"],
             [MemberRoles.Host(_node.Host), .. roles]
         );
-        Func<ClusterOptions> options = () => new(ClusterConfig(overrides), membership, ServesClients: false);
+        Func<ClusterOptions> options = () =>
+            new(ClusterConfig(overrides), membership, ServesClients: false)
+            {
+                OpenReplica = ReplicatedJournal.OpenReplica,
+            };
         _supervisor = _system.ActorOf(
             Props.Create(() => new ClusterSupervisor(_node, options, counted, store)),
             "cluster"
@@ -128,13 +135,21 @@ internal sealed class BareCluster : IAsyncDisposable
         await system.WhenTerminated.WaitAsync(WaitTimeout);
     }
 
-    public async ValueTask DisposeAsync() => await _system.Terminate().WaitAsync(WaitTimeout);
+    public async ValueTask DisposeAsync()
+    {
+        await _system.Terminate().WaitAsync(WaitTimeout);
+        await _node.ReadModels.RegistryShutdown.Current.WaitAsync(WaitTimeout);
+        await SqliteDatabase.WhenClosed(Journal).WaitAsync(WaitTimeout);
+        Directory.Delete(_folder, recursive: true);
+    }
 
     private ActorSystemSetup Setup()
     {
         Interlocked.Increment(ref _starts);
         return _dead ? throw new InvalidOperationException("this host is dead") : _setup();
     }
+
+    private string Journal => Path.Combine(_folder, "journal.db");
 
     private Config ClusterConfig(Config overrides) =>
         ConfigurationFactory
@@ -156,6 +171,7 @@ internal sealed class BareCluster : IAsyncDisposable
             )
             .WithFallback(QuietConfig)
             .WithFallback(overrides)
+            .WithFallback(SqlitePersistence.ConfigFor(Journal))
             .WithFallback(HoconFiles.Cluster)
             .WithFallback(JournalSerializer.Config)
             .WithFallback(ClusterSerializer.Config)

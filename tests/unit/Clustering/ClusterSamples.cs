@@ -101,6 +101,8 @@ internal static partial class ClusterSamples
         RecipientIsMember = true,
     };
 
+    public static readonly Leadership Leader = new(OtherHost.Value, 2, 3, -5, 300, [Host]);
+
     public static readonly object[] All =
     [
         new RegisterHostRequest(At, "h1"),
@@ -283,6 +285,29 @@ internal static partial class ClusterSamples
             }
         ),
         .. Tracing.TraceSamples.Messages,
+        new MembershipAnswer(new(Host, default, 0, 0) { Voters = [Host, OtherHost] }, TimeSpan.Zero),
+        new ReplicaPacket(new byte[] { 8, 1 }),
+        new VoterQuestion(Leader, OtherHost.Value),
+        new VoterAnswer(
+            new(
+                Host,
+                new()
+                {
+                    Group = new(OtherHost.Value, 2, Host.Value),
+                    Seat = OtherHost.Value,
+                    Voters = [new(Host, OtherHost.Value)],
+                    End = (3, 300),
+                    Failure = "x",
+                }
+            )
+            {
+                Wish = VoterWish.Leave,
+                IsEligible = true,
+                KeepsOneVoter = true,
+                CatalogueVersion = 7,
+                Leadership = Leader,
+            }
+        ),
     ];
 
     private static ImmutableSortedDictionary<string, string> Texts(params (string Key, string Value)[] pairs) =>

@@ -35,7 +35,7 @@ public sealed class AwaitedConfirmationTests()
     {
         var (node, host) = await Reboot();
         Advance(TimeSpan.FromSeconds(6));
-        host.Tell(new ClusterDiscovered(Guid.NewGuid(), 1));
+        host.Tell(new ClusterDiscovered(Guid.NewGuid(), 1, []));
         await Eventually.True(() => node.View.Current.Host.Cluster is not null, "the cluster is journaled");
 
         Advance(TimeSpan.FromSeconds(4));
@@ -63,7 +63,7 @@ public sealed class AwaitedConfirmationTests()
         await AdvanceAndAssertFence(fenced: true, node, host, after: 12); // the connection is still being opened
         node.ReadModels.Cluster.Current = ClusterReadModel.Empty with { Problem = "waiting to rejoin the cluster" };
         await AdvanceAndAssertFence(fenced: true, node, host, after: 4);
-        host.Tell(new ClusterDiscovered(Guid.NewGuid(), 1));
+        host.Tell(new ClusterDiscovered(Guid.NewGuid(), 1, []));
         await Eventually.True(() => node.View.Current.Host.Cluster is not null, "the cluster is journaled");
         await AdvanceAndAssertFence(fenced: true, node, host, after: 20);
         node.ReadModels.Cluster.Current = new([new(Self, "h1", "Up", true, false, IsSelf: true)], null);
@@ -76,7 +76,7 @@ public sealed class AwaitedConfirmationTests()
     {
         var (node, host) = await Reboot();
         await AdvanceAndAssertFence(fenced: false, node, host, after: 20);
-        host.Tell(new ClusterDiscovered(Guid.NewGuid(), 1));
+        host.Tell(new ClusterDiscovered(Guid.NewGuid(), 1, []));
         await Eventually.True(() => node.View.Current.Host.Cluster is not null, "the cluster is journaled");
         await AdvanceAndAssertFence(fenced: true, node, host, after: 1);
     }

@@ -12,6 +12,7 @@ using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Journal;
+using IpvlanActors.Raft;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering.Connection;
 using IpvlanActors.Runtime.Clustering.Membership;
@@ -67,6 +68,10 @@ internal sealed class ClusterHost(string name, string address, int port, params 
 
     /// <summary>The number of members beyond which hosts become agents.</summary>
     public int MaxMembers { get; init; } = 7;
+
+    public bool KeepsOneVoter { get; set; }
+
+    public TimeSpan VoterTimeout { get; init; } = TimeSpan.FromSeconds(60);
 
     public TimeProvider Clock { get; init; } = TimeProvider.System;
 
@@ -228,6 +233,8 @@ internal sealed class ClusterHost(string name, string address, int port, params 
             IsSingle = Seeds.Length == 0,
             AutoMerge = AutoMerge,
             MaxMembers = MaxMembers,
+            KeepsOneVoter = KeepsOneVoter,
+            VoterTimeout = VoterTimeout,
             VacancyDelay = TimeSpan.FromSeconds(1),
         };
         var config = ConfigurationFactory
@@ -250,7 +257,11 @@ internal sealed class ClusterHost(string name, string address, int port, params 
             )
             .WithFallback(Credentials is null ? Config.Empty : HoconFiles.ClusterTls)
             .WithFallback(QuietConfig)
-            .WithFallback(Database is null ? persistence : registry.GetPersistenceConfig("", name))
+            .WithFallback(
+                Database is null
+                    ? ReplicatedJournal.Config.WithFallback(persistence)
+                    : registry.GetPersistenceConfig("", name)
+            )
             .WithFallback(IsCandidate ? HoconFiles.ClusterSql : Config.Empty)
             .WithFallback(HoconFiles.Cluster)
             .WithFallback(JournalSerializer.Config)
@@ -258,6 +269,6 @@ internal sealed class ClusterHost(string name, string address, int port, params 
             .WithFallback(IpvlanClient.Config)
             .WithFallback(DistributedData.DefaultConfig())
             .WithFallback(ClusterSingleton.DefaultConfig());
-        return new(config, membership, ServesClients: true);
+        return new(config, membership, ServesClients: true) { OpenReplica = ReplicatedJournal.OpenReplica };
     }
 }

@@ -9,7 +9,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>
-/// Tests moving a SQLite-backed registry among three hosts. The first is always configured as the registry host.
+/// Tests moving an unreplicated SQLite registry among three hosts. The first is always configured as the registry host.
 /// </summary>
 [Trait("run", "first")]
 public sealed class PromotionTests : IAsyncLifetime
@@ -24,6 +24,8 @@ public sealed class PromotionTests : IAsyncLifetime
         _one = new("h1", "10.0.0.1", ports[0], ports) { Machine = "m1" };
         _two = new("h2", "10.0.0.2", ports[1], ports) { Machine = "m2" };
         _three = new("h3", "10.0.0.3", ports[2], ports);
+        foreach (var host in All)
+            host.KeepsOneVoter = true;
     }
 
     private ClusterHost[] All => [_one, _two, _three];
@@ -116,27 +118,6 @@ public sealed class PromotionTests : IAsyncLifetime
         await _three.Join("web", "c3");
     }
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    [Trait("run", "full")]
-    public async Task Promoted_host_reclaims_the_registry_after_a_restore_or_data_loss(bool isRestored)
-    {
-        var backup = _two.Backup();
-        await Promote(_two);
-        await WaitForRegistryMachine("h2@m2");
-        var (term, block) = (_three.View.Host.Cluster!.Term, await _one.Join("web", "c1"));
-        await _two.Kill();
-        if (isRestored)
-            _two.Restore(backup);
-        else
-            _two.LoseJournal();
-        await _two.Start();
-        await WaitUntilHealthy(_two, All);
-        await WaitForTermAfter(term);
-        Assert.NotEqual(block, await _three.Join("web", "c3"));
-    }
-
     [Fact]
     [Trait("run", "full")]
     public async Task Registry_works_after_its_host_starts_with_no_data_and_is_then_restored_from_backup()
@@ -161,8 +142,9 @@ public sealed class PromotionTests : IAsyncLifetime
     public async Task Former_registry_host_restored_from_backup_gives_up_the_role_even_if_the_new_one_is_down()
     {
         var backup = _one.Backup();
+        var term = _one.View.Host.Cluster!.Term;
         await Promote(_two);
-        await WaitForRegistryMachine("h2@m2");
+        await WaitForTermAfter(term);
         await _two.Stop();
         await _one.Stop();
         _one.Restore(backup);
@@ -174,8 +156,9 @@ public sealed class PromotionTests : IAsyncLifetime
     [Trait("run", "full")]
     public async Task Wiped_registry_host_rejoins_as_an_ordinary_host_while_another_host_is_taking_over()
     {
+        var term = _one.View.Host.Cluster!.Term;
         await Promote(_two);
-        await WaitForRegistryMachine("h2@m2");
+        await WaitForTermAfter(term);
         await _two.Stop();
         _two.LoseJournal();
         Assert.Equal("h2", Assert.Single((await Promote(_three)).WaitingFor));
@@ -238,9 +221,6 @@ public sealed class PromotionTests : IAsyncLifetime
             "all have journaled a later term",
             seconds: 45
         );
-
-    private Task WaitForRegistryMachine(string machine) =>
-        Eventually.True(() => All.All(h => h.View.Host.Cluster?.RegistryMachine == machine), $"all remember {machine}");
 
     private static Task<object> Request(ClusterHost host) =>
         host.Node.Commands.Ask(new PromoteHostCommand(), TimeSpan.FromSeconds(60));

@@ -12,7 +12,7 @@ internal sealed record MemberProfile(string Address, ImmutableHashSet<string> Ro
     public Promotion? Promotion { get; init; }
 
     /// <summary>The protocol advertised in the member's roles, or null.</summary>
-    public string? ProtocolRole => GetRoleValue(MemberRoles.ProtocolPrefix);
+    public string? ProtocolRole => OlderReleases.NormalizeProtocol(GetRoleValue(MemberRoles.ProtocolPrefix));
 
     /// <summary>The member's registry database, or null if it is unknown or the registry never runs there.</summary>
     public string? DatabaseId => GetRoleValue(MemberRoles.StorePrefix);
@@ -27,8 +27,13 @@ internal sealed record MemberProfile(string Address, ImmutableHashSet<string> Ro
 /// </summary>
 internal static class MemberCompatibility
 {
-    public static string? FindMismatch(Peer self, IEnumerable<Peer> members) =>
-        FindMismatch(MemberProfile.From(self), members.Where(m => m.IsOlderThan(self)).Select(MemberProfile.From));
+    public static string? FindMismatch(Peer self, Roster roster)
+    {
+        var own = MemberProfile.From(self);
+        if (roster.Leadership is not null) // Voters place the registry, so the role has no effect.
+            own = own with { Roles = own.Roles.Remove(MemberRoles.Registry) };
+        return FindMismatch(own, roster.Members.Where(m => m.IsOlderThan(self)).Select(MemberProfile.From));
+    }
 
     /// <param name="olderMembers">
     /// Members that joined earlier, including unreachable ones. Client applications among them are skipped.

@@ -1,6 +1,7 @@
 using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Recovery;
+using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering.Compatibility;
 
@@ -19,9 +20,35 @@ internal static class OlderReleases
     /// <summary>The role of every host since version 0.11.</summary>
     public const string DeduplicationRole = "deduplicates";
 
+    /// <summary>The role of every host since version 0.11.</summary>
+    public const string VotingRole = "votes";
+
+    /// <summary>
+    /// The protocol of a cluster with voters. Version 0.10 and older leave a cluster that advertises it.
+    /// </summary>
+    private const string VotingProtocol = "6-" + MemberRoles.SqliteRegistry;
+
+    /// <summary>Returns the roles to advertise, which include this version's capabilities.</summary>
+    public static ImmutableArray<string> GetRoles(ImmutableArray<string> roles, bool hasVoters)
+    {
+        var sqlite = MemberRoles.ProtocolRole(MemberRoles.SqliteRegistry);
+        return
+        [
+            .. roles.Select(r => hasVoters && r == sqlite ? MemberRoles.ProtocolPrefix + VotingProtocol : r),
+            RelayRole,
+            DeduplicationRole,
+            VotingRole,
+        ];
+    }
+
+    /// <summary>This version speaks both protocols of a SQLite cluster.</summary>
+    public static string? NormalizeProtocol(string? protocol) =>
+        protocol == VotingProtocol ? MemberRoles.FormatProtocol(MemberRoles.SqliteRegistry) : protocol;
+
     public static Capability GetCapabilities(string[] roles) =>
         (roles.Contains(RelayRole) ? Capability.All & ~Capability.RegistryHandover : Capability.None)
         | (roles.Contains(DeduplicationRole) ? Capability.Deduplication : Capability.None)
+        | (roles.Contains(VotingRole) ? Capability.Voting : Capability.None)
         | (roles.Contains(HandoverRole) ? Capability.RegistryHandover : Capability.None);
 
     /// <summary>Converts a report from version 0.9 or older: a catalogue that includes the host's own blocks.</summary>

@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Akka.Cluster;
+using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Runtime.Clustering.Membership;
 
 namespace IpvlanActors.Runtime.Clustering.Connection;
@@ -195,7 +196,7 @@ internal sealed class ClusterConnection(
         }
 
         _ = cluster?.System.Terminate();
-        if (cluster is { Settings.HasRegistry: true })
+        if (cluster is { Settings: { HasRegistry: true } or { IsShared: false } })
             await cluster.System.WhenTerminated;
     }
 
@@ -237,8 +238,8 @@ public sealed record ReconfigureCluster(string Reason, Func<Task> WhileClosed);
 /// <summary>The settings that can change between two cluster connections.</summary>
 /// <param name="Config">Configures the cluster actor system, except for its seeds and roles.</param>
 /// <param name="ServesClients">Whether the cluster port accepts client commands.</param>
-public sealed record ClusterOptions(
-    Akka.Configuration.Config Config,
-    MembershipSettings Membership,
-    bool ServesClients
-);
+public sealed record ClusterOptions(Akka.Configuration.Config Config, MembershipSettings Membership, bool ServesClients)
+{
+    /// <summary>Opens the host's copy of a SQLite registry's journal. Not called for PostgreSQL.</summary>
+    public required Func<ActorSystem, ReplicaHost, IReplica> OpenReplica { get; init; }
+}

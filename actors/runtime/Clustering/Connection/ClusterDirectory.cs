@@ -12,6 +12,8 @@ internal sealed class ClusterDirectory(ActorSystem system) : IHostDirectory
 {
     public IEnumerable<HostId> Members => Roster.Primaries.Keys;
 
+    public bool HasVoters => Roster.Leadership is not null;
+
     private Roster Roster => ClusterRoster.Get(system).Current;
 
     public ICanTell? Find(HostId host)

@@ -72,7 +72,7 @@ internal sealed class ClusterStatus(NodeContext node, ILoggingAdapter log)
                 m.Address.HostPort(),
                 m.Status.ToString(),
                 m.IsReachable,
-                m.HasRole(MemberRoles.Registry),
+                roster.Leadership?.Voters.Any(v => v == m.Host) ?? m.HasRole(MemberRoles.Registry),
                 m.Id == cluster.SelfUniqueAddress,
                 roster.FindOlderDuplicate(m)?.Address.HostPort()
             )

@@ -5,6 +5,7 @@ using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Merge;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Clustering.Registry;
+using IpvlanActors.Runtime.Clustering.Voting;
 using IpvlanActors.Runtime.Routes;
 
 namespace IpvlanActors.Runtime.Clustering.Connection;
@@ -38,7 +39,7 @@ public sealed class ClusterSupervisor(
     private ClusterConnection _connection = null!;
     private ClusterListeners _listeners = null!;
     private RegistryRequestQueue _requests = null!;
-    private RegistryPlacement _placement = null!;
+    private RegistryRole _role = null!;
     private ClusterMergeCoordinator? _otherClusters;
     private OwnRoutes? _localRoutes;
 
@@ -108,7 +109,6 @@ public sealed class ClusterSupervisor(
             case SearchStatusChanged
             or JoinInstead
             or RegistryReplaced
-            or RegistryReclaimed
             or OtherCluster
             or RemovedFromCluster:
                 if (_connection.IsOpen && Sender.Equals(_connection.Cluster!.Membership)) // ignore old connections
@@ -124,6 +124,8 @@ public sealed class ClusterSupervisor(
                 break;
             case ClusterEvent.IClusterDomainEvent or RosterChanged or Tick:
                 _requests.Flush();
+                if (message is Tick)
+                    _connection.Cluster?.Voter.Tell(new RefreshReplica());
                 if (_connection.IsOpen)
                     RefreshMembers(_connection.Cluster!);
                 _otherClusters?.Update();
@@ -137,10 +139,10 @@ public sealed class ClusterSupervisor(
                 Sender.Tell(false);
                 break;
             case StartPromotion promotion:
-                _placement.Promote(promotion, Sender);
+                _role.Promote(promotion, Sender);
                 break;
             case PromotionPersisted persisted:
-                _placement.OnPromotionPersisted(persisted, Sender);
+                _role.OnPromotionPersisted(persisted, Sender);
                 break;
             case IMergeMessage merge:
                 _otherClusters!.Handle(merge, Sender);
@@ -185,7 +187,7 @@ public sealed class ClusterSupervisor(
     {
         Context.System.EventStream.Subscribe(Self, typeof(ReconfigureCluster));
         _listeners = listeners;
-        _placement = new(node, _connection, listeners.Host, Self, _configured.IsShared);
+        _role = new(node, _connection, listeners.Host, Self, _configured.IsShared);
         _otherClusters = new(node, _connection, listeners, _configured.AutoMerge, Self, _log);
         Connect();
     }
@@ -254,8 +256,8 @@ public sealed class ClusterSupervisor(
     /// <param name="databaseId">The ID of the registry's database, or empty if there is none or it is unknown.</param>
     private void Open(string databaseId)
     {
-        var (config, settings, servesClients) = options();
-        settings = _placement.Apply(settings);
+        var current = options();
+        var settings = _role.Apply(current.Membership);
         if (databaseId.Length > 0)
             settings = settings.WithRoles(MemberRoles.StorePrefix + databaseId);
         if (_joinTarget is not null)
@@ -263,8 +265,10 @@ public sealed class ClusterSupervisor(
         _joinTarget = null;
         node.ReadModels.HasSeeds = !settings.IsSingle;
 
-        var (self, listeners) = (Self, servesClients ? _listeners : _listeners with { ClientApi = null });
-        _connection.Open(() => ClusterSystem.Start(config, settings, setup(), node, self, listeners));
+        var (self, listeners) = (Self, current.ServesClients ? _listeners : _listeners with { ClientApi = null });
+        _connection.Open(() =>
+            ClusterSystem.Start(current with { Membership = settings }, setup(), node, self, listeners)
+        );
     }
 
     private void OnOpened(ClusterOpened opened)
@@ -296,10 +300,7 @@ public sealed class ClusterSupervisor(
                 );
                 break;
             case RegistryReplaced replaced:
-                _placement.OnRegistryReplaced(replaced);
-                break;
-            case RegistryReclaimed:
-                _placement.Reclaim();
+                _role.OnRegistryReplaced(replaced);
                 break;
             case RemovedFromCluster:
                 _connection.Abort(
@@ -317,10 +318,10 @@ public sealed class ClusterSupervisor(
             return;
         var self = roster.Self;
         if (self is not null)
-            _placement.Update(cluster, roster, self);
+            _role.Update(cluster, roster, self);
         if (!_connection.IsOpen)
             return;
-        if (self is not null && MemberCompatibility.FindMismatch(self, roster.Members) is { } reason)
+        if (self is not null && MemberCompatibility.FindMismatch(self, roster) is { } reason)
         {
             _connection.Close(reason);
             return;

@@ -5,11 +5,13 @@ using Akka.Configuration;
 using IpvlanActors.Client.Messages;
 using IpvlanActors.Client.Remoting;
 using IpvlanActors.Domain.Feeds;
+using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Clustering.Registry;
 using IpvlanActors.Runtime.Clustering.Replication;
+using IpvlanActors.Runtime.Clustering.Voting;
 
 namespace IpvlanActors.Runtime.Clustering.Connection;
 
@@ -21,7 +23,8 @@ internal sealed record ClusterSystem(
     IActorRef Locator,
     IActorRef Feeds,
     IActorRef Relay,
-    IActorRef Membership
+    IActorRef Membership,
+    IActorRef Voter
 )
 {
     /// <summary>The same on every host: nodes of clusters with other names refuse each other.</summary>
@@ -30,22 +33,22 @@ internal sealed record ClusterSystem(
     /// <param name="supervisor">The local actor that receives membership changes.</param>
     /// <param name="host">The local actors that receive all other messages from the cluster.</param>
     public static ClusterSystem Start(
-        Config config,
-        MembershipSettings settings,
+        ClusterOptions options,
         ActorSystemSetup setup,
         NodeContext node,
         IActorRef supervisor,
         ClusterListeners host
     )
     {
+        var (config, settings, _) = options;
         var access = new AccessSetup
         {
             IsRevoked = node.ReadModels.IsRevoked,
             HasRevocationList = () => node.ReadModels.RevocationList.IsKnown,
             Clock = node.Clock,
         };
-        var advertised = settings.WithRoles(OlderReleases.RelayRole, OlderReleases.DeduplicationRole);
-        var roles = string.Join(", ", advertised.Roles.Select(r => $"\"{r}\""));
+        var hasVoters = !node.View.Current.Host.Voters.IsEmpty && !settings.KeepsOneVoter;
+        var roles = string.Join(", ", OlderReleases.GetRoles(settings.Roles, hasVoters).Select(r => $"\"{r}\""));
         config = ConfigurationFactory.ParseString($"akka.cluster.roles = [{roles}]").WithFallback(config);
         settings = settings with
         {
@@ -70,8 +73,12 @@ internal sealed record ClusterSystem(
         var relay = system.ActorOf(Props.Create<RelayActor>(node, store, feeds, uplink), RelayActor.Name);
         system.ActorOf(Props.Create<HostQueryActor>(node), HostQueryActor.Name);
         system.EventStream.Subscribe(supervisor, typeof(RosterChanged));
-        if (settings.HasRegistry)
-            StartRegistry(system, node, feeds);
+        system.ActorOf(Props.Create<DeadLetterReplyActor>(true), "undelivered");
+        var voter = settings.IsShared
+            ? ActorRefs.Nobody
+            : StartVoter(system, options, node, feeds, supervisor, host.Host);
+        if (settings is { IsShared: true, HasRegistry: true })
+            StartSingleton(system, node, feeds);
         if (host.ClientApi is { } clientApi)
             ClusterClientReceptionist.Get(system).RegisterService(system.ActorOf(clientApi, ClientProtocol.ActorName));
 
@@ -79,7 +86,7 @@ internal sealed record ClusterSystem(
             Props.Create<MembershipActor>(node, settings, supervisor, host.Host, uplink),
             MembershipActor.Name
         );
-        return new(system, settings, clusterNode, locator, feeds, relay, membership);
+        return new(system, settings, clusterNode, locator, feeds, relay, membership, voter);
     }
 
     /// <summary>
@@ -90,11 +97,45 @@ internal sealed record ClusterSystem(
         Node.Tell(new Admitted());
         Feeds.Tell(new Admitted());
         Relay.Tell(new Admitted());
+        Voter.Tell(new Admitted());
     }
 
-    private static void StartRegistry(ActorSystem system, NodeContext node, IActorRef feeds)
+    /// <summary>Starts the actors that place a SQLite registry. They run on every host.</summary>
+    private static IActorRef StartVoter(
+        ActorSystem system,
+        ClusterOptions options,
+        NodeContext node,
+        IActorRef feeds,
+        IActorRef supervisor,
+        IActorRef host
+    )
     {
-        system.ActorOf(Props.Create<DeadLetterReplyActor>(true), "undelivered");
+        var replica = options.OpenReplica(
+            system,
+            new(
+                node.Host,
+                node.Journal,
+                group => RegistryPlacement.IsCurrent(node.View.Current.Host, group.Cluster, group.Term),
+                (to, packet, timeout) => VoterSurvey.Send(system, node.ReadModels, to, packet, timeout),
+                () => system.EventStream.Publish(new ReviewVoters())
+            )
+        );
+        system.RegisterOnTermination(replica.Dispose);
+        var supervised = RegistryActor.Supervised(node, new ClusterDirectory(system), feeds);
+        var registry = system.ActorOf(
+            Props.Create<RegistryManagerActor>(Props.Create<SqliteRegistryActor>(supervised, replica, feeds)),
+            ClusterPaths.RegistryManager
+        );
+        Action promote = () => supervisor.Tell(new StartPromotion(node.Now(), EndsVoters: true), ActorRefs.Nobody);
+        return system.ActorOf(
+            Props.Create<VoterActor>(node, options.Membership, replica, registry, host, promote),
+            VoterActor.Name
+        );
+    }
+
+    /// <summary>Lets Akka place a PostgreSQL registry on the oldest member that has the role.</summary>
+    private static void StartSingleton(ActorSystem system, NodeContext node, IActorRef feeds)
+    {
         var registry = RegistryActor.Supervised(node, new ClusterDirectory(system), feeds);
         var settings = ClusterSingletonManagerSettings.Create(system).WithRole(MemberRoles.Registry);
         system.ActorOf(

@@ -1,6 +1,7 @@
 using Akka.Cluster;
 using IpvlanActors.Client.Remoting;
 using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Clustering.Replication;
@@ -46,11 +47,13 @@ internal sealed class MembershipActor(
     private readonly LegacyMemberProbe _probe = new(Context, PartitionResolver.SettleTime);
     private MembershipReportBuilder _reports = null!;
     private PartitionResolver _partitions = null!;
-    private RegistryRolePolicy _registry = null!;
     private ClusterFinder _finder = null!;
     private (string Address, TimeSpan At)? _joinAttempt;
     private TimeSpan? _downSince;
     private bool _wasMember;
+
+    /// <summary>Since when this host has waited for the reported registry host to answer, or null.</summary>
+    private TimeSpan? _unconfirmedSince;
 
     /// <summary>The cluster that this host has attached to as an agent, or default if none.</summary>
     private Guid _attachedCluster;
@@ -61,16 +64,19 @@ internal sealed class MembershipActor(
 
     private bool IsMember => _cluster.State.Members.Any(m => m.UniqueAddress == _cluster.SelfUniqueAddress);
 
+    private bool MayLead =>
+        node.View.Current.Host.Voters.Contains(node.Host) || node.ReadModels.VoterWish == VoterWish.Lead;
+
     /// <summary>The registry runs only on members, and all hosts connect to the seeds anyway.</summary>
     private bool MustBeMember =>
         _cluster.SelfRoles.Contains(MemberRoles.Registry)
+        || MayLead
         || settings.Seeds.Take(SearchContacts.MaxSeeds).Contains(_cluster.SelfAddress.ToString());
 
     protected override void PreStart()
     {
         _reports = new(node, _cluster, settings);
         _partitions = new(_cluster, supervisor);
-        _registry = new(node, settings, supervisor, host);
         _finder = new(settings, _reports, _ports, _cluster.SelfAddress.ToString());
         Self.Tell(new Tick());
         Timers.StartPeriodicTimer(nameof(Tick), new Tick(), TickInterval);
@@ -90,7 +96,7 @@ internal sealed class MembershipActor(
                 break;
             case Tick when _roster.Current is { Self: not null } roster:
                 _finder.Reset(Now);
-                if (_seats.ShouldTakeSeat(roster, Now) && _roster.Uplinks is [var member, ..])
+                if ((_seats.ShouldTakeSeat(roster, Now) || MayLead) && _roster.Uplinks is [var member, ..])
                     TryJoin(member.ToString());
                 break;
             case Tick when settings.JoinTarget is { SkipsSearch: true } target && Now < LegacyMemberProbe.JoinTimeout:
@@ -198,27 +204,39 @@ internal sealed class MembershipActor(
         QueryHosts(input.Peers);
         if (step.ShouldForm)
             Form(input.Peers.IsEmpty ? "this is the only host" : "elected by the reachable hosts");
-        else if (step.Join is { } address)
-            Join(address, _finder.Search.Reports[address].Report);
-
-        var unconfirmed = step.Join is null ? null : _registry.UnconfirmedHost;
-        var text = unconfirmed is { } registry
-            ? SearchStatusFormatter.FormatRegistryWait(registry, node)
-            : SearchStatusFormatter.Format(input, _finder.Search, now, node, GetRejectionReason);
+        var member = step.Join is { } address ? _finder.Search.Reports[address].Report : null;
+        var text =
+            member is not null && Join(step.Join!, member) == JoinDecision.AwaitConfirmation
+                ? SearchStatusFormatter.FormatRegistryWait(member.Registry, node)
+                : SearchStatusFormatter.Format(input, _finder.Search, now, node, GetRejectionReason);
         supervisor.Tell(new SearchStatusChanged(text));
     }
 
     private static string? GetRejectionReason(string host) => PeerTable.Of(Context.System).GetRejectionReason(host);
 
-    private void Join(string address, MembershipReport member)
+    private JoinDecision Join(string address, MembershipReport member)
     {
-        var mayJoin = _registry.MayJoin(member, _finder.Search, Now);
-        if (mayJoin == false)
-            supervisor.Tell(new RegistryReplaced(address, _registry.GetSuccessor(member)));
+        var state = node.View.Current.Host;
+        var isConfirmed =
+            Now - _unconfirmedSince >= RegistryPlacement.ConfirmationTimeout
+            || _finder.Search.HasReportedMembership(member.Registry, Now);
+        var decision = settings.OwnsRegistry
+            ? RegistryPlacement.DecideJoin(state, member, isConfirmed)
+            : JoinDecision.Join;
+        _unconfirmedSince = decision == JoinDecision.AwaitConfirmation ? _unconfirmedSince ?? Now : null;
+        if (decision == JoinDecision.StepDown)
+            supervisor.Tell(new RegistryReplaced(address, RegistryPlacement.GetSuccessor(state, member)));
         else if (_attachedCluster != default && member.Cluster != default && member.Cluster != _attachedCluster)
             supervisor.Tell(new JoinInstead(Address.Parse(address))); // discards the previous cluster's feeds
-        else if (mayJoin == true && Enter(address, member) && member.Cluster != default)
-            host.Tell(new ClusterDiscovered(member.Cluster, member.Term, member.RegistryMachine));
+        else if (decision == JoinDecision.RecordVoters || (decision == JoinDecision.Join && Enter(address, member)))
+            Record(member);
+        return decision;
+    }
+
+    private void Record(MembershipReport member)
+    {
+        if (member.Cluster != default)
+            host.Tell(new ClusterDiscovered(member.Cluster, member.Term, member.Voters));
     }
 
     private void Form(string reason)

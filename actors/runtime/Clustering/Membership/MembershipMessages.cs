@@ -32,13 +32,11 @@ internal sealed record JoinInstead(Address Address, bool SkipsSearch = false);
 /// </param>
 internal sealed record RegistryReplaced(string ReportedBy, Promotion? Successor);
 
-/// <summary>
-/// Tells the cluster supervisor to reconnect, because the registry has moved back to this host and must start here.
-/// </summary>
-internal sealed record RegistryReclaimed;
-
 /// <summary>Tells the host actor which cluster it is about to join.</summary>
-internal sealed record ClusterDiscovered(Guid Id, long Term, string RegistryMachine = "");
+internal sealed record ClusterDiscovered(Guid Id, long Term, ImmutableArray<HostId> Voters);
+
+/// <summary>Tells the host actor to journal the voters that their leader has announced.</summary>
+internal sealed record VotersAnnounced(Leadership Leadership);
 
 /// <summary>
 /// Tells the host actor that 'ipvlanctl cluster forget' removed a host while no registry was running.

@@ -16,7 +16,12 @@ internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster,
     private bool IsMember => _roster.Current.Self is not null;
 
     /// <summary>No seeds are configured, and the registry has never moved to or from this host.</summary>
-    private bool IsStandalone => settings.IsSingle && node.View.Current.Host is { IsReplaced: false, Promotion: null };
+    private bool IsStandalone =>
+        settings.IsSingle
+        && node.View.Current.Host is { IsReplaced: false, Promotion: null } state
+        && (!state.HasHadVoters || IsOnlyVoter);
+
+    private bool IsOnlyVoter => node.View.Current.Host.Voters is [var only] && only == node.Host;
 
     private bool IsNew =>
         !node.View.Current.Host.HasHadPeers && KnownMembers.GetAll(node.ReadModels).All(m => m.Host == node.Host);
@@ -56,7 +61,7 @@ internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster,
                 && node.Clock.GetElapsedTime(boot) < ClusterSearch.FoundingDelay,
             IgnoresQuorum = settings.IgnoresQuorum,
             TieBreaker =
-                settings.OwnsRegistry ? node.Host
+                settings.OwnsRegistry || IsOnlyVoter ? node.Host
                 : isRegistryShared ? own.KnownHosts.Order().FirstOrDefault()
                 : default,
         };
@@ -92,7 +97,7 @@ internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster,
             Referrals = isAgent ? [.. _roster.Uplinks.Select(a => a.ToString())] : [],
             Registry = registry,
             OldestMember = members.FirstOrDefault()?.Address.ToString() ?? "",
-            RegistryMachine = memory?.Term == term ? memory.RegistryMachine : "",
+            Voters = memory?.Term == term ? memory.Voters : [],
             Vote = vote,
             IsAlone = known.Length == 1 && members.Length <= 1 && !roster.HasAgents,
             Roles = string.Join(' ', cluster.SelfRoles.Where(MemberRoles.MustMatch).Order(StringComparer.Ordinal)),

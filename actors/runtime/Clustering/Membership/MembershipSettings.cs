@@ -22,6 +22,12 @@ public sealed record MembershipSettings(ImmutableArray<string> Seeds, ImmutableA
     /// <summary>How long a missing member has to restart before an agent takes its seat.</summary>
     public TimeSpan VacancyDelay { get; init; } = TimeSpan.FromSeconds(15);
 
+    /// <summary>Whether the SQLite registry stays on one host, however many hosts there are.</summary>
+    public bool KeepsOneVoter { get; init; }
+
+    /// <summary>How long a voter has to restart before another member replaces it.</summary>
+    public TimeSpan VoterTimeout { get; init; } = TimeSpan.FromSeconds(60);
+
     /// <summary>The member whose cluster this host has left its own for, or null.</summary>
     internal JoinInstead? JoinTarget { get; private init; }
 

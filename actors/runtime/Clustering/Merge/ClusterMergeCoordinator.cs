@@ -225,14 +225,17 @@ internal sealed class ClusterMergeCoordinator(
             .. check.Target[0].Members,
         ];
         Promotion? registry =
-            !check.OwnsRegistry ? null
+            !check.OwnsRegistry || !other.Voters.IsEmpty ? null
             : other.Registry != default ? new(other.Registry, other.Term)
             : node.View.Current.Host.Promotion is not null ? new(node.Host, other.Term + 1)
             : null;
         return await Write(
             listeners.Host,
             new PersistMerge(
-                new(merge.Stamp, other.Cluster, other.Term, [.. members.DistinctBy(m => m.Host).OrderBy(m => m.Host)]),
+                new(merge.Stamp, other.Cluster, other.Term, [.. members.DistinctBy(m => m.Host).OrderBy(m => m.Host)])
+                {
+                    Voters = other.Voters,
+                },
                 registry
             )
         );

@@ -49,7 +49,7 @@ internal sealed class MergeSurvey(NodeContext node, ClusterSystem connection)
         {
             Self = Self,
             Seeds = _settings.IsSingle ? [] : [.. _settings.Seeds.Select(KnownMembers.HostPort)],
-            OwnsRegistry = _settings.OwnsRegistry,
+            OwnsRegistry = _settings.OwnsRegistry || !own.Voters.IsEmpty,
             Incompatibility =
                 other.Roles.Length == 0
                     ? null

@@ -120,9 +120,6 @@ public sealed record HostKnown(HostId Host, long Version = 0, long LaterIncarnat
 
     /// <summary>The registry's generation number, incremented each time a new registry takes over.</summary>
     public long Term { get; init; }
-
-    /// <inheritdoc cref="ClusterMemory.RegistryMachine"/>
-    public string RegistryMachine { get; init; } = "";
 }
 
 /// <summary>

@@ -1,4 +1,5 @@
 using Akka.Cluster;
+using IpvlanActors.Domain.Clustering;
 
 namespace IpvlanActors.Runtime.Clustering.Protocol;
 
@@ -17,6 +18,7 @@ internal sealed class ClusterRoster(ActorSystem system) : IExtension
     private ImmutableArray<Peer> _relayed = [];
     private ClusterEvent.CurrentClusterState? _state;
     private Roster? _roster;
+    private Leadership? _leadership;
 
     /// <summary>The members that this host is attached to while it is an agent.</summary>
     public ImmutableArray<Address> Uplinks { get; set; } = [];
@@ -31,13 +33,25 @@ internal sealed class ClusterRoster(ActorSystem system) : IExtension
                 if (_cluster.State is var state && ReferenceEquals(state, _state))
                     return _roster!;
                 _state = state;
-                var next = new Roster(GetPeers(state), _cluster.SelfUniqueAddress);
+                var next = new Roster(GetPeers(state), _cluster.SelfUniqueAddress, _leadership);
                 return _roster = _roster?.Peers.SequenceEqual(next.Peers) == true ? _roster : next;
             }
         }
     }
 
     public static ClusterRoster Get(ActorSystem system) => new Provider().Apply(system);
+
+    public void SetLeadership(Leadership? leadership)
+    {
+        lock (_lock)
+        {
+            if (leadership == _leadership)
+                return;
+            (_leadership, _state, _roster) = (leadership, null, null);
+        }
+
+        system.EventStream.Publish(new RosterChanged());
+    }
 
     public void SetAgents(ImmutableArray<Peer> agents) => Set(agents, []);
 

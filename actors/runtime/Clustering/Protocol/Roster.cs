@@ -1,4 +1,5 @@
 using Akka.Cluster;
+using IpvlanActors.Domain.Clustering;
 
 namespace IpvlanActors.Runtime.Clustering.Protocol;
 
@@ -7,8 +8,9 @@ internal sealed class Roster
 {
     private readonly Dictionary<HostId, Peer> _primaries = [];
 
-    public Roster(IEnumerable<Peer> peers, UniqueAddress self)
+    public Roster(IEnumerable<Peer> peers, UniqueAddress self, Leadership? leadership = null)
     {
+        Leadership = leadership;
         Peers = [.. peers.OrderBy(p => p.Order).ThenBy(p => p.Id.Uid)];
         Members = Peers.RemoveAll(p => p.IsAgent);
         Self = Peers.FirstOrDefault(p => p.Id == self);
@@ -37,17 +39,25 @@ internal sealed class Roster
     /// </summary>
     public IReadOnlyDictionary<HostId, Peer> Primaries => _primaries;
 
+    /// <summary>The voters and their last known leader, or null if the cluster has no voters.</summary>
+    public Leadership? Leadership { get; }
+
+    /// <summary>The member that runs the registry, or null if it is absent or unreachable.</summary>
+    public Peer? Registry => (Leadership is null ? Oldest : Leader) is { IsReachable: true } registry ? registry : null;
+
     /// <summary>
-    /// The member that runs the registry, or null if it is absent or unreachable. That is the oldest eligible member
-    /// still in the cluster. Akka's "role leader" differs: it is the one with the lowest address.
+    /// The oldest member with the registry role. Akka's "role leader" has the lowest address instead.
     /// </summary>
-    public Peer? Registry =>
+    public Peer? Oldest =>
         Members.FirstOrDefault(m =>
             m.HasRole(MemberRoles.Registry) && m.Status is MemberStatus.Up or MemberStatus.Leaving
-        )
-            is { IsReachable: true } registry
-            ? registry
-            : null;
+        );
+
+    /// <summary>The member that leads the voters, or null.</summary>
+    public Peer? Leader =>
+        Members.FirstOrDefault(m =>
+            m.Id.Uid == Leadership?.Instance && (m.IsStaying || m.Status == MemberStatus.Leaving)
+        );
 
     /// <summary>
     /// Makes an agent younger than the peer that already represents its host at another address. An agent reports its

@@ -11,6 +11,9 @@ public interface IHostDirectory
     /// <summary>The hosts that are reachable members, whether or not they have registered.</summary>
     IEnumerable<HostId> Members => [];
 
+    /// <summary>Whether voters replicate the registry's journal.</summary>
+    bool HasVoters => false;
+
     /// <summary>Returns whether the host is reachable and has not announced that it is stopping.</summary>
     bool IsRunning(HostId host) => Find(host) is not null;
 

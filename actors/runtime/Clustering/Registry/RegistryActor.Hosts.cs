@@ -132,7 +132,6 @@ internal sealed partial class RegistryActor
                 {
                     Cluster = State.Cluster,
                     Term = State.Term,
-                    RegistryMachine = RegistryRolePolicy.GetMachineId(node),
                 }
             );
         }

@@ -33,7 +33,7 @@ internal sealed partial class RegistryActor
     {
         var models = node.ReadModels;
         var reason =
-            models.View.Current.Host.MustConfirm ? "its journal was copied, moved or restored"
+            models.View.Current.Host.MustConfirm && !hosts.HasVoters ? "its journal was copied, moved or restored"
             : models.LostCommits.Current is { Length: > 0 } lost ? $"its database has lost commits ({lost})"
             : isTakeover ? "it replaces an earlier registry"
             : GetStaleReason(node.HostName, models.Catalogue.Current.Cluster, models.Catalogue.Current.Version);

@@ -162,7 +162,8 @@ internal sealed partial class RegistryActor(NodeContext node, IHostDirectory hos
         );
 
         // If the registry's journal is new or outdated, reuse this host's cluster ID with a higher generation number.
-        var known = node.View.Current.Host.Cluster ?? ClusterMemory.Empty;
+        // A leader's journal is complete, although the voters' term is not recorded in it.
+        var known = (hosts.HasVoters ? null : node.View.Current.Host.Cluster) ?? ClusterMemory.Empty;
         PersistAsBatch(() =>
         {
             CheckJournal(isTakeover: known.Id != default && !State.IsCurrentFor(known.Id, known.Term));

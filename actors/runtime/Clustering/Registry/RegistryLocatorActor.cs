@@ -39,8 +39,11 @@ internal sealed class RegistryLocatorActor(TimeProvider clock, IActorRef subscri
 
     protected override void OnReceive(object message)
     {
-        if (_unwatched is not null && _unwatched != _roster.Current.Registry?.Id)
+        if (_registry is not null && HasMoved(_roster.Current))
+        {
+            Context.Unwatch(_registry);
             StartDiscovery();
+        }
 
         switch (message)
         {
@@ -73,6 +76,15 @@ internal sealed class RegistryLocatorActor(TimeProvider clock, IActorRef subscri
         }
     }
 
+    /// <summary>A dead leader does not terminate, and a deposed one keeps its actor, so the roster decides.</summary>
+    private bool HasMoved(Roster roster) =>
+        _unwatched is not null
+            ? _unwatched != roster.Registry?.Id
+            : roster.Registry is { } member && !IsAt(_registry!, member);
+
+    private bool IsAt(IActorRef registry, Peer member) =>
+        member.Address == (registry.Path.Address.HasLocalScope ? _cluster.SelfAddress : registry.Path.Address);
+
     /// <summary>Starts looking for the registry after it has moved or its host has gone.</summary>
     private void StartDiscovery()
     {
@@ -99,12 +111,12 @@ internal sealed class RegistryLocatorActor(TimeProvider clock, IActorRef subscri
     private void OnRegistryFound(IActorRef registry)
     {
         var roster = _roster.Current;
+        if (roster.Registry is not { } member || !IsAt(registry, member))
+            return;
         if (roster.IsSelfMember)
             Context.Watch(registry);
-        else if (roster.Registry?.Address == registry.Path.Address)
-            _unwatched = roster.Registry.Id;
         else
-            return;
+            _unwatched = member.Id;
 
         Timers.Cancel(new Tick());
         _registry = registry;

@@ -69,7 +69,8 @@ internal sealed class FeedMembers(Cluster cluster)
     {
         var roster = Roster;
         return feed.Host is { } host
-            ? roster.Primaries.GetValueOrDefault(host) ?? roster.Peers.FirstOrDefault(p => p.Host == host)
+                ? roster.Primaries.GetValueOrDefault(host) ?? roster.Peers.FirstOrDefault(p => p.Host == host)
+            : roster.Leadership is not null ? roster.Leader
             : roster
                 .Members.Where(m =>
                     m.HasRole(MemberRoles.Registry)

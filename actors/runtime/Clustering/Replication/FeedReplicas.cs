@@ -77,6 +77,9 @@ internal sealed class FeedReplicas(
     public void Replace(FeedId feed, Feed current) =>
         _readers[feed] = FeedReader.Create(_readers[feed].MaxItems) with { Replica = current };
 
+    /// <summary>Follows a feed that this host has stopped publishing, from its last own version.</summary>
+    public void Resume(FeedId feed, Feed last) => _readers[feed] = _readers[feed] with { Replica = last };
+
     /// <summary>Records a feed's version and hash received by gossip, and requests any missing changes.</summary>
     public void OnDigest(FeedId feed, FeedDigest digest)
     {

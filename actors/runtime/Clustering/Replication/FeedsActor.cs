@@ -85,6 +85,10 @@ internal sealed class FeedsActor(
                 if (_publisher.Publish(_catalogue, publish.Catalogue))
                     DeliverCatalogue(publish.Catalogue);
                 break;
+            case StopPublishingCatalogue when _publisher.Find(FeedId.Catalogue) is { } last:
+                _replicas.Resume(FeedId.Catalogue, last with { Recent = [] });
+                _publisher.Remove(FeedId.Catalogue);
+                break;
             case FeedUpdate update:
                 OnFeedPart(update.Part, Sender.Path.Address);
                 break;
@@ -121,7 +125,11 @@ internal sealed class FeedsActor(
             case ClusterEvent.ReachableMember reachable:
                 OnMemberSeen(reachable.Member);
                 break;
-            case Signal.Poll or IUpdateResponse or ClusterEvent.IClusterDomainEvent or Changed:
+            case Signal.Poll
+            or StopPublishingCatalogue
+            or IUpdateResponse
+            or ClusterEvent.IClusterDomainEvent
+            or Changed:
                 break;
             default:
                 Unhandled(message);
@@ -263,6 +271,9 @@ internal sealed class FeedsActor(
 
 /// <summary>Sent by the local registry to publish a catalogue to all hosts.</summary>
 internal sealed record PublishCatalogue(Catalogue Catalogue);
+
+/// <summary>The local registry has stopped, so this host follows its successor's catalogue.</summary>
+internal sealed record StopPublishingCatalogue;
 
 /// <summary>All feeds received from a member's relay so far. Empty once the link to that member has closed.</summary>
 internal sealed record FeedsRelayed(Address Member, SortedMap<FeedId, Feed> Feeds);

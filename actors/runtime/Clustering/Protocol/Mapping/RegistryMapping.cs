@@ -110,7 +110,6 @@ internal static class RegistryMapping
             AtUnixMs = m.At?.ToMilliseconds() ?? 0,
             Cluster = m.Cluster.ToBytes(),
             Term = CheckCounter(m.Term, "term"),
-            RegistryMachine = m.RegistryMachine,
         };
 
     public static HostKnown ToDomain(Wire.HostKnown p) =>
@@ -123,7 +122,6 @@ internal static class RegistryMapping
         {
             Cluster = p.Cluster.ToGuid(),
             Term = CheckCounter(p.Term, "term"),
-            RegistryMachine = p.RegistryMachine,
         };
 
     public static Wire.NetworkGranted ToProto(NetworkGranted m) =>

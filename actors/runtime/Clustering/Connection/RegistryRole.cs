@@ -1,5 +1,6 @@
 using Akka.Cluster;
 using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Protocol;
@@ -7,18 +8,19 @@ using IpvlanActors.Runtime.Clustering.Protocol;
 namespace IpvlanActors.Runtime.Clustering.Connection;
 
 /// <summary>Starts moving the registry to this host. The reply is <see cref="Done"/> or a refusal.</summary>
-internal sealed record StartPromotion(Stamp Stamp) : IRequest<Done>;
+/// <param name="EndsVoters">Whether to proceed even if the registry runs here, as the voters' leader.</param>
+internal sealed record StartPromotion(Stamp Stamp, bool EndsVoters = false) : IRequest<Done>;
 
 /// <param name="Refusal">The failure, or null if the promotion is journaled.</param>
 internal sealed record PromotionPersisted(Promotion Promotion, Refusal? Refusal);
 
 /// <summary>
-/// Decides whether this host has the registry role. Akka fixes a member's roles when it joins, so each change reopens
-/// the cluster connection. To move the registry (a promotion), the new host rejoins with a role that announces the
-/// move. The old host then rejoins too, and Akka hands the registry over. Runs inside <see cref="ClusterSupervisor"/>.
+/// Takes and gives up the registry role, which places the registry in a cluster without voters. Akka fixes a member's
+/// roles when it joins, so each change reopens the cluster connection. A promoted host rejoins with a role that
+/// announces the move, and the old host then rejoins too. Runs inside <see cref="ClusterSupervisor"/>.
 /// </summary>
 /// <param name="isShared">The registry is in PostgreSQL, where a promotion only reorders the candidates.</param>
-internal sealed class RegistryPlacement(
+internal sealed class RegistryRole(
     NodeContext node,
     ClusterConnection connection,
     IActorRef host,
@@ -41,12 +43,16 @@ internal sealed class RegistryPlacement(
         var isConfigured = settings.HasRegistry;
         var isReplaced = _hasSteppedDown || state.IsReplaced;
         // A recorded registry move overrides the configured role. Clear it once obsolete, so the setting applies again.
-        if (isShared ? isReplaced || state.Promotion is not null : isReplaced && !isConfigured)
+        if (isShared ? isReplaced || state.HasHadVoters || state.Promotion is not null : isReplaced && !isConfigured)
             host.Tell(new SetRegistryAllowed(IsAllowed: true));
 
         var promotion = isShared ? _pending : state.Promotion;
         settings = settings with { Roles = settings.Roles.Remove(MemberRoles.Registry) };
-        if ((isReplaced && !isShared) || (promotion is null && !isConfigured))
+        if (
+            isShared
+                ? promotion is null && !isConfigured
+                : isReplaced || !RegistryPlacement.HasRole(state, isConfigured)
+        )
             return settings;
         settings = settings.WithRoles(MemberRoles.Registry, OlderReleases.HandoverRole) with
         {
@@ -69,7 +75,7 @@ internal sealed class RegistryPlacement(
 
         var cluster = Cluster.Get(connection.Cluster!.System);
         var roster = ClusterRoster.Get(cluster.System).Current;
-        if (roster.Registry?.Id == cluster.SelfUniqueAddress)
+        if (roster.Registry?.Id == cluster.SelfUniqueAddress && !request.EndsVoters)
         {
             replyTo.Tell(Done.Instance); // the registry arrived after the caller checked
             return;
@@ -130,15 +136,6 @@ internal sealed class RegistryPlacement(
             Missing = KnownMembers.GetMissingNames(node.ReadModels),
         };
 
-    public void Reclaim()
-    {
-        _hasSteppedDown = false;
-        connection.Close(
-            "the registry last ran on this machine, so this host is rejoining to run it.",
-            resetBackoff: true
-        );
-    }
-
     public void OnRegistryReplaced(RegistryReplaced replaced)
     {
         (_hasSteppedDown, _pending) = (true, null);
@@ -166,7 +163,9 @@ internal sealed class RegistryPlacement(
         var (successor, newest) = (default(Peer), own);
         foreach (var member in candidates.Where(m => m.Host != node.Host))
         {
-            if (MemberRoles.GetPromotion(member) is { } promotion && promotion.Supersedes(newest))
+            if (MemberRoles.GetPromotion(member) is not { } promotion || !promotion.Supersedes(newest))
+                continue;
+            if (isShared || !RegistryPlacement.HasEnded(node.View.Current.Host, promotion))
                 (successor, newest) = (member, promotion);
         }
 
@@ -192,7 +191,7 @@ internal sealed class RegistryPlacement(
     private void StepDown(Peer self, Promotion promotion)
     {
         var hasRegistry = self.HasRole(MemberRoles.Registry);
-        if (hasRegistry || node.View.Current.Host is { IsReplaced: true, Promotion: null })
+        if (hasRegistry || node.View.Current.Host is { IsReplaced: true, Promotion: null } or { Voters.IsEmpty: false })
             host.Tell(new PersistPromotion(new(node.Now(), promotion)), ActorRefs.NoSender);
         if (!hasRegistry)
             return;

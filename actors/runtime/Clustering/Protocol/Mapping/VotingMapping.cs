@@ -1,0 +1,88 @@
+using Google.Protobuf;
+using IpvlanActors.Domain.Clustering;
+using static IpvlanActors.Runtime.Clustering.Protocol.Mapping.ValuesMapping;
+
+namespace IpvlanActors.Runtime.Clustering.Protocol.Mapping;
+
+/// <summary>Maps the messages about the registry's voters to and from protobuf.</summary>
+internal static class VotingMapping
+{
+    public static Wire.ReplicaPacket ToProto(ReplicaPacket m) =>
+        new() { Data = UnsafeByteOperations.UnsafeWrap(m.Data) };
+
+    public static ReplicaPacket ToDomain(Wire.ReplicaPacket p) => new(p.Data.ToByteArray());
+
+    public static Wire.VoterQuestion ToProto(VoterQuestion m) =>
+        new() { Leadership = ToProto(m.Leadership), DismissedSeat = m.DismissedSeat.ToBytes() };
+
+    public static VoterQuestion ToDomain(Wire.VoterQuestion p) => new(ToDomain(p.Leadership), p.DismissedSeat.ToGuid());
+
+    public static Wire.VoterAnswer ToProto(VoterAnswer m)
+    {
+        var (status, replica) = (m.Status, m.Status.Replica);
+        return new()
+        {
+            Host = status.Host.ToBytes(),
+            GroupCluster = replica.Group.Cluster.ToBytes(),
+            GroupTerm = CheckCounter(replica.Group.Term, "term"),
+            GroupId = replica.Group.Id.ToBytes(),
+            Seat = replica.Seat.ToBytes(),
+            Voters = { replica.Voters.Select(v => new Wire.Seat { Host = v.Host.ToBytes(), Id = v.Id.ToBytes() }) },
+            LastElection = replica.End.Election,
+            LastIndex = replica.End.Index,
+            Failure = replica.Failure,
+            Wish = (int)status.Wish,
+            IsEligible = status.IsEligible,
+            KeepsOneVoter = status.KeepsOneVoter,
+            CatalogueVersion = status.CatalogueVersion,
+            Leadership = ToProto(status.Leadership),
+        };
+    }
+
+    public static VoterAnswer ToDomain(Wire.VoterAnswer p)
+    {
+        var replica = new ReplicaState
+        {
+            Group = new(p.GroupCluster.ToGuid(), CheckCounter(p.GroupTerm, "term"), p.GroupId.ToGuid()),
+            Seat = p.Seat.ToGuid(),
+            Voters = [.. p.Voters.Select(v => new Seat(v.Host.ToHostId(), v.Id.ToGuid()))],
+            End = (p.LastElection, p.LastIndex),
+            Failure = p.Failure,
+        };
+        return new(
+            new VoterStatus(p.Host.ToHostId(), replica)
+            {
+                Wish = ToEnum<VoterWish>(p.Wish),
+                IsEligible = p.IsEligible,
+                KeepsOneVoter = p.KeepsOneVoter,
+                CatalogueVersion = p.CatalogueVersion,
+                Leadership = ToDomain(p.Leadership),
+            }
+        );
+    }
+
+    private static Wire.Leadership? ToProto(Leadership? m) =>
+        m is null
+            ? null
+            : new()
+            {
+                Cluster = m.Cluster.ToBytes(),
+                Term = CheckCounter(m.Term, "term"),
+                Election = m.Election,
+                Instance = m.Instance,
+                Revision = m.Revision,
+                Voters = { m.Voters.Select(v => v.ToBytes()) },
+            };
+
+    private static Leadership? ToDomain(Wire.Leadership? p) =>
+        p is null
+            ? null
+            : new(
+                p.Cluster.ToGuid(),
+                CheckCounter(p.Term, "term"),
+                p.Election,
+                p.Instance,
+                p.Revision,
+                [.. RequireNonEmpty(p.Voters, "voters").Select(v => v.ToHostId())]
+            );
+}

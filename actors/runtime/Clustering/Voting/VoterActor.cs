@@ -1,0 +1,296 @@
+using Akka.Cluster;
+using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Runtime.Clustering.Membership;
+using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Clustering.Registry;
+
+namespace IpvlanActors.Runtime.Clustering.Voting;
+
+/// <summary>Makes <see cref="VoterActor"/> act on the current state of the replica and the cluster.</summary>
+internal sealed record ReviewVoters;
+
+/// <summary>Sent once a second, which paces the retries after a disk failure.</summary>
+internal sealed record RefreshReplica;
+
+/// <summary>
+/// This host's part in placing a SQLite registry. It answers other hosts, tracks the leader, starts and stops the
+/// registry, and carries out the steps that <see cref="VoterPolicy"/> chooses.
+/// </summary>
+/// <param name="registry">Receives <see cref="RunRegistry"/>.</param>
+/// <param name="host">Journals the voters.</param>
+/// <param name="promote">Starts a forced recovery on this host.</param>
+internal sealed class VoterActor(
+    NodeContext node,
+    MembershipSettings settings,
+    IReplica replica,
+    IActorRef registry,
+    IActorRef host,
+    Action promote
+) : UntypedActor, IWithTimers
+{
+    public const string Name = "voter";
+
+    /// <summary>Akka's cluster state can lag slightly behind its membership events.</summary>
+    private static readonly TimeSpan EventLag = TimeSpan.FromMilliseconds(20);
+
+    private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly Cluster _cluster = Cluster.Get(Context.System);
+    private readonly ClusterRoster _roster = ClusterRoster.Get(Context.System);
+    private readonly VoterSurvey _survey = new(node, Context.System, settings.VoterTimeout);
+
+    /// <summary>The latest announcement that this host has made or received.</summary>
+    private Leadership? _leadership;
+
+    /// <summary>This host's last announcement, which it repeats to each host until that host has it.</summary>
+    private Leadership? _own;
+
+    /// <summary>The registration that was current when the registry started here.</summary>
+    private RegistrationReadModel? _staleRegistration;
+    private long? _running;
+    private Task _refresh = Task.CompletedTask;
+    private bool _isAdmitted;
+    private bool _isBusy;
+    private bool _hasProposedRecovery;
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    private HostState Host => node.View.Current.Host;
+
+    protected override void PreStart()
+    {
+        Context.System.EventStream.Subscribe(Self, typeof(ReviewVoters));
+        Context.System.EventStream.Subscribe(Self, typeof(RosterChanged));
+        _cluster.Subscribe(Self, ClusterEvent.InitialStateAsEvents, typeof(ClusterEvent.IMemberEvent));
+        Self.Tell(new RefreshReplica());
+    }
+
+    protected override void PostStop() => _cluster.Unsubscribe(Self);
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case ReplicaPacket packet:
+                replica.Receive(packet.Data).PipeTo(Sender, success: reply => new ReplicaPacket(reply));
+                break;
+            case VoterQuestion question:
+                if (question.DismissedSeat != default)
+                    _ = replica.GiveUp(question.DismissedSeat);
+                Follow(question.Leadership);
+                Sender.Tell(new VoterAnswer(GetStatus()));
+                break;
+            case VoterAnswer answer:
+                _survey.OnAnnounced(Sender.Path.Address, answer.Status);
+                break;
+            case Admitted when _isAdmitted:
+                break;
+            case Admitted:
+                _isAdmitted = true;
+                Review();
+                break;
+            case RefreshReplica:
+                _refresh = _refresh.IsCompleted ? replica.Refresh() : _refresh;
+                Review();
+                break;
+            case ReviewVoters or RosterChanged:
+                Review();
+                break;
+            case ClusterEvent.IClusterDomainEvent:
+                Timers.StartSingleTimer(nameof(EventLag), new ReviewVoters(), EventLag);
+                break;
+            case Surveyed surveyed:
+                Decide(surveyed);
+                break;
+            case StepEnded ended:
+                OnStepEnded(ended);
+                break;
+            default:
+                Unhandled(message);
+                break;
+        }
+    }
+
+    private void Review()
+    {
+        var (tenure, roster) = (replica.Tenure, _roster.Current);
+        Announce(tenure);
+        var runs =
+            _isAdmitted
+            && roster.IsSelfMember
+            && tenure is not null
+            && RegistryPlacement.Runs(Host, tenure, isOldest: roster.Oldest == roster.Self);
+        if ((runs ? tenure!.Number : default(long?)) is var wanted && wanted != _running)
+        {
+            (_running, _staleRegistration) = (wanted, node.ReadModels.Registration.Current);
+            registry.Tell(new RunRegistry(wanted));
+        }
+
+        if (!_isBusy && _isAdmitted && roster.IsSelfMember && _survey.IsDue && HasWork(tenure))
+        {
+            _isBusy = true;
+            _survey.Run().PipeTo(Self, success: answers => new Surveyed(tenure, answers));
+        }
+    }
+
+    private void Announce(Tenure? tenure)
+    {
+        var group = replica.State.Group;
+        _own =
+            tenure is { Election: > 0 }
+                ? new(
+                    group.Cluster,
+                    group.Term,
+                    tenure.Election,
+                    _cluster.SelfUniqueAddress.Uid,
+                    tenure.Revision,
+                    tenure.Voters
+                )
+            : _own is null ? null
+            : _own with { Instance = 0 };
+        Follow(_own);
+        if (_own is not null && _own == _leadership)
+            _survey.Announce(_own, Self);
+    }
+
+    /// <summary>
+    /// Accepts an announcement if it is the latest, and brings the roster and the journal up to date.
+    /// </summary>
+    private void Follow(Leadership? announced)
+    {
+        var state = Host;
+        if (_leadership is not null && !RegistryPlacement.IsCurrent(state, _leadership.Cluster, _leadership.Term))
+            _leadership = null;
+        if (
+            announced is not null
+            && RegistryPlacement.IsCurrent(state, announced.Cluster, announced.Term)
+            && announced.Supersedes(_leadership)
+        )
+        {
+            _leadership = announced;
+            LogAnnouncement(announced);
+        }
+
+        if (
+            _leadership is { } known
+            && (known.Term != state.Cluster!.Term || !known.Voters.SequenceEqual(state.Voters))
+        )
+            host.Tell(new VotersAnnounced(known));
+        _roster.SetLeadership(
+            _leadership
+                ?? (state.Voters.IsEmpty ? null : new(state.Cluster!.Id, state.Cluster.Term, 0, 0, 0, state.Voters))
+        );
+    }
+
+    private void LogAnnouncement(Leadership leadership)
+    {
+        if (leadership.Instance != _cluster.SelfUniqueAddress.Uid)
+            return;
+        var voters = string.Join(", ", leadership.Voters.Select(GetName).Order(StringComparer.Ordinal));
+        _log.Info(
+            "this host leads the registry's voters ({Voters}) in election {Election}",
+            voters,
+            leadership.Election
+        );
+    }
+
+    private VoterStatus GetStatus()
+    {
+        var (models, state) = (node.ReadModels, replica.State);
+        var catalogue = models.Catalogue.Current;
+        var isCurrent = catalogue.Cluster == Host.Cluster?.Id;
+        return new(node.Host, state)
+        {
+            Wish = models.VoterWish,
+            IsEligible =
+                isCurrent && catalogue.Hosts.ContainsKey(node.Host) && !models.IsFenced && state.Failure.Length == 0,
+            KeepsOneVoter = settings.KeepsOneVoter,
+            CatalogueVersion = isCurrent ? catalogue.Version : 0,
+            Leadership = _leadership,
+        };
+    }
+
+    private bool HasWork(Tenure? tenure) =>
+        tenure is { Election: > 0 } ? _running is not null
+        : _running is not null ? MayFound()
+        : !Host.Voters.IsEmpty && _roster.Current.Registry is null;
+
+    /// <summary>
+    /// A registry that has accepted its own host has checked its journal, and has finished any recovery.
+    /// </summary>
+    private bool MayFound() =>
+        !settings.KeepsOneVoter
+        && node.ReadModels.Catalogue.Current.Hosts is { Count: >= VoterPolicy.GroupSize } hosts
+        && _survey.AllSupportVoting(hosts.Keys)
+        && node.ReadModels.Registration.Current is { Refusal: null } registration
+        && !ReferenceEquals(registration, _staleRegistration)
+        && Host is { Cluster: { } known } state
+        && known.Term >= (state.Promotion?.Term ?? 0);
+
+    private void Decide(Surveyed surveyed)
+    {
+        var tenure = replica.Tenure;
+        var policy = _survey.CreatePolicy(GetStatus(), surveyed.Answers);
+        var step =
+            tenure != surveyed.Tenure || !HasWork(tenure) ? null
+            : tenure is { Election: > 0 } ? policy.DecideAsLeader()
+            : _running is not null ? policy.DecideAlone()
+            : _survey.HasPromotedMember ? null
+            : policy.DecideWithoutLeader(Host.Cluster!.Term);
+
+        // Hosts answer at different moments, so a recovery needs two rounds that agree.
+        var isConfirmed = step is not VoterStep.Promote || _hasProposedRecovery;
+        _hasProposedRecovery = step is VoterStep.Promote;
+        if (step is null || !isConfirmed)
+            _isBusy = false;
+        else
+            Start(step).PipeTo(Self, success: () => new StepEnded(step, null), failure: e => new StepEnded(step, e));
+    }
+
+    private Task Start(VoterStep step)
+    {
+        switch (step)
+        {
+            case VoterStep.Found:
+                return replica.Found(new(Host.Cluster!.Id, Host.Cluster.Term + 1, Guid.NewGuid()));
+            case VoterStep.Add { Host: var candidate }:
+                _log.Info("making host {Host} a voter", GetName(candidate.Host));
+                return replica.Add(candidate.Host, candidate.Replica.Seat);
+            case VoterStep.Remove remove:
+                _log.Info("removing voter {Host}, because {Reason}", GetName(remove.Seat.Host), remove.Reason);
+                return replica.Remove(remove.Seat);
+            case VoterStep.HandOver { Successor: var successor }:
+                _log.Info("handing the registry to host {Host}", GetName(successor.Host));
+                return replica.HandOver(successor);
+            case VoterStep.Dismiss dismiss:
+                return _survey.Dismiss(dismiss.Seat);
+            default:
+                _log.Warning("promoting this host, because {Reason}", ((VoterStep.Promote)step).Reason);
+                promote();
+                return Task.CompletedTask;
+        }
+    }
+
+    private void OnStepEnded(StepEnded ended)
+    {
+        _isBusy = false;
+        if (ended.Failure is { } failure)
+        {
+            _log.Warning("failed to change the registry's voters: {Reason}", failure.GetBaseException().Message);
+            if (ended.Step is VoterStep.Add add)
+                _survey.PassOver(add.Host.Host);
+        }
+        else if (ended.Step is VoterStep.Found or VoterStep.Add or VoterStep.Remove)
+        {
+            _survey.MakeDue();
+        }
+
+        Review();
+    }
+
+    private string GetName(HostId id) => KnownMembers.GetName(id, node.ReadModels);
+
+    private sealed record Surveyed(Tenure? Tenure, ImmutableArray<VoterStatus?> Answers);
+
+    private sealed record StepEnded(VoterStep Step, Exception? Failure);
+}

@@ -1,0 +1,160 @@
+using Akka.Cluster;
+using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Runtime.Clustering.Membership;
+using IpvlanActors.Runtime.Clustering.Protocol;
+
+namespace IpvlanActors.Runtime.Clustering.Voting;
+
+/// <summary>
+/// Queries the members for <see cref="VoterPolicy"/>, and announces the leader to all hosts. Runs inside
+/// <see cref="VoterActor"/>.
+/// </summary>
+/// <param name="voterTimeout">How long a voter may be silent before another host replaces it.</param>
+internal sealed class VoterSurvey(NodeContext node, ActorSystem system, TimeSpan voterTimeout)
+{
+    /// <summary>Slightly less than the interval at which <see cref="VoterActor"/> is prompted.</summary>
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(900);
+    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>How long other candidates are preferred after a host has failed to take a seat.</summary>
+    private static readonly TimeSpan PassOverTime = TimeSpan.FromSeconds(5);
+
+    private readonly ClusterRoster _roster = ClusterRoster.Get(system);
+    private readonly long _start = node.Clock.GetTimestamp();
+    private readonly Dictionary<HostId, TimeSpan> _silentSince = [];
+    private readonly Dictionary<HostId, TimeSpan> _passedOverUntil = [];
+
+    /// <summary>The hosts whose last known version supports voting.</summary>
+    private readonly HashSet<HostId> _capable = [];
+
+    /// <summary>When each peer is next sent <see cref="_announced"/>. Never, once it has confirmed it.</summary>
+    private readonly Dictionary<UniqueAddress, TimeSpan> _announceAt = [];
+    private Leadership? _announced;
+    private TimeSpan _dueAt;
+
+    public bool IsDue => Now >= _dueAt;
+
+    /// <summary>Whether a member has already begun a forced recovery.</summary>
+    public bool HasPromotedMember =>
+        _roster.Current.Members.Any(m =>
+            MemberRoles.GetPromotion(m) is { } promotion
+            && !RegistryPlacement.HasEnded(node.View.Current.Host, promotion)
+        );
+
+    private TimeSpan Now => node.Clock.GetElapsedTime(_start);
+
+    private IEnumerable<Peer> Others =>
+        _roster.Current.Primaries.Values.Where(p => p.Host != node.Host && p.Supports(Capability.Voting));
+
+    /// <summary>
+    /// Delivers a packet to a host's replica. Needs no membership, so voters can elect during a search.
+    /// </summary>
+    public static async Task<byte[]> Send(
+        ActorSystem system,
+        ReadModels models,
+        HostId host,
+        byte[] packet,
+        TimeSpan timeout
+    )
+    {
+        var address = ClusterRoster.Get(system).Current.Primaries.GetValueOrDefault(host)?.Address
+            ?? Address.Parse(
+                MembershipSettings.ToAkkaAddress(
+                    KnownMembers.GetAll(models).First(m => m.Host == host && m.Address.Length > 0).Address,
+                    Cluster.Get(system).SelfAddress
+                )
+            );
+        return (await Select(system, address).Ask<ReplicaPacket>(new ReplicaPacket(packet), timeout)).Data;
+    }
+
+    public void MakeDue() => _dueAt = Now;
+
+    public void PassOver(HostId host) => _passedOverUntil[host] = Now + PassOverTime;
+
+    /// <summary>A host that has not been seen since this connection opened may run an older version.</summary>
+    public bool AllSupportVoting(IEnumerable<HostId> hosts)
+    {
+        foreach (var (host, peer) in _roster.Current.Primaries)
+            _ = peer.Supports(Capability.Voting) ? _capable.Add(host) : _capable.Remove(host);
+        return _capable.IsSupersetOf(hosts);
+    }
+
+    /// <returns>Each member's answer, or null for one that did not answer.</returns>
+    public async Task<ImmutableArray<VoterStatus?>> Run()
+    {
+        _dueAt = Now + Interval;
+        var voters = node.View.Current.Host.Voters;
+        var asked = Others.Where(p => p.IsStaying && (!p.IsAgent || voters.Contains(p.Host!.Value)));
+        return [.. await Task.WhenAll(asked.Select(peer => Ask(peer, new(null))))];
+    }
+
+    public Task Dismiss(Seat seat) =>
+        Task.WhenAll(Others.Where(p => p.Host == seat.Host).Select(peer => Ask(peer, new(null, seat.Id))));
+
+    public VoterPolicy CreatePolicy(VoterStatus own, ImmutableArray<VoterStatus?> answers)
+    {
+        var (now, others) = (Now, answers.OfType<VoterStatus>().ToList());
+        var silent = own
+            .Replica.Voters.Select(v => v.Host)
+            .Except(others.Where(s => s.Replica.Failure.Length == 0).Select(s => s.Host))
+            .ToHashSet();
+        foreach (var host in _silentSince.Keys.Except(silent).ToList())
+            _silentSince.Remove(host);
+        foreach (var host in silent)
+            _silentSince.TryAdd(host, now);
+        return new(
+            own,
+            [
+                .. others.Select(s =>
+                    now < _passedOverUntil.GetValueOrDefault(s.Host) ? s with { IsEligible = false } : s
+                ),
+            ],
+            [.. node.ReadModels.Catalogue.Current.Hosts.Keys]
+        )
+        {
+            Overdue = [.. _silentSince.Where(s => now - s.Value >= voterTimeout).Select(s => s.Key)],
+            IsComplete = others.Count == answers.Length && AreAllHostsPresent(),
+        };
+    }
+
+    /// <summary>Sends an announcement to each peer that has not confirmed it, at most once per interval.</summary>
+    public void Announce(Leadership leadership, IActorRef replyTo)
+    {
+        if (leadership != _announced || _announceAt.Count > 2 * _roster.Current.Peers.Length)
+            _announceAt.Clear();
+        _announced = leadership;
+        foreach (var peer in Others.Where(p => Now >= _announceAt.GetValueOrDefault(p.Id)))
+        {
+            _announceAt[peer.Id] = Now + Interval;
+            Select(system, peer.Address).Tell(new VoterQuestion(leadership), replyTo);
+        }
+    }
+
+    public void OnAnnounced(Address from, VoterStatus status)
+    {
+        var peer = _roster.Current.Primaries.GetValueOrDefault(status.Host);
+        if (peer?.Address == from && _announced?.Supersedes(status.Leadership) == false)
+            _announceAt[peer.Id] = TimeSpan.MaxValue;
+    }
+
+    private static ActorSelection Select(ActorSystem system, Address address) =>
+        system.ActorSelection(new RootActorPath(address) / "user" / VoterActor.Name);
+
+    /// <summary>A host that lost its data has a new ID. Its old one is gone if another host has its address.</summary>
+    private bool AreAllHostsPresent()
+    {
+        var (known, present) = (KnownMembers.GetAll(node.ReadModels), _roster.Current.Primaries);
+        var addresses = present.Values.Select(p => KnownMembers.HostPort(p.Address.ToString())).ToHashSet();
+        return !known.IsEmpty && known.All(m => present.ContainsKey(m.Host) || addresses.Contains(m.Address));
+    }
+
+    private async Task<VoterStatus?> Ask(Peer peer, VoterQuestion question)
+    {
+        var answer = Select(system, peer.Address).Ask<VoterAnswer>(question, AnswerTimeout);
+        await ((Task)answer).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return answer.IsCompletedSuccessfully && (await answer).Status is var status && status.Host == peer.Host
+            ? status
+            : null;
+    }
+}

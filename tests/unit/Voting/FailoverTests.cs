@@ -1,0 +1,187 @@
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Runtime;
+using IpvlanActors.Tests.Unit.Runtime;
+using Xunit;
+using static IpvlanActors.Tests.Unit.Voting.VotingCluster;
+
+namespace IpvlanActors.Tests.Unit.Voting;
+
+/// <summary>Tests a cluster with voters while hosts fail, with no command from an operator.</summary>
+[Trait("run", "first")]
+public sealed class FailoverTests
+{
+    [Fact]
+    public async Task Registry_fails_over_without_a_recovery_and_its_old_host_keeps_its_block()
+    {
+        await using var cluster = new VotingCluster(3);
+        var old = await cluster.Start();
+        var (term, block, others) = (old.View.Host.Cluster!.Term, await cluster.Claim(old), cluster.Without(old));
+
+        await old.Kill();
+        await Task.WhenAll(others.Select(cluster.Claim));
+
+        await Eventually.True(
+            () => others.All(h => h.ReadModels.Catalogue.Current.Networks.Values.Single().Blocks.Count == 3),
+            "the new leader has published the blocks"
+        );
+        var blocks = others[0].ReadModels.Catalogue.Current.Networks.Values.Single().Blocks;
+        Assert.Equal(old.View.Host.Id, blocks[block].Host);
+        await old.Start();
+        await Settle(cluster.All, voters: 3);
+        await cluster.Claim(old);
+        Assert.All(cluster.All, h => Assert.Equal(term, h.View.Host.Cluster!.Term));
+    }
+
+    [Fact]
+    [Trait("run", "full")]
+    public async Task Minority_grants_nothing_and_serves_its_own_blocks_until_a_second_voter_returns()
+    {
+        await using var cluster = new VotingCluster(3);
+        var leader = await cluster.Start();
+        var (block, others) = (await cluster.Claim(leader), cluster.Without(leader));
+
+        await Task.WhenAll(others.Select(h => h.Kill()));
+
+        Assert.IsType<Refused>(await leader.TryJoin("web", "refused", ip: "10.1.200.10"));
+        Assert.Equal(block, await leader.Join("web", "served"));
+        await others[0].Start();
+        await Eventually.True(() => others[0].ReadModels.Cluster.Current.Registry is not null, "it has a leader");
+        await cluster.Claim(others[0]);
+    }
+
+    [Fact]
+    public async Task Voter_that_stays_off_is_replaced_and_agents_follow_the_new_leader()
+    {
+        await using var cluster = new VotingCluster(5, maxMembers: 3, voterTimeout: 1);
+        var old = await cluster.Start();
+        var others = cluster.Without(old);
+
+        await old.Kill();
+        await Task.WhenAll(others.Select(cluster.Claim));
+
+        await Eventually.True(
+            () => others.All(h => h.View.Host.Voters is { Length: 3 } v && !v.Contains(old.View.Host.Id!.Value)),
+            "another host has become a voter"
+        );
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public async Task Cluster_recovers_by_itself_after_hosts_are_restored_from_backups(int count)
+    {
+        await using var cluster = new VotingCluster(3);
+        var leader = await cluster.Start();
+        var restored = cluster.Without(leader).Prepend(leader).Take(count).ToDictionary(h => h, h => h.Backup());
+        var term = leader.View.Host.Cluster!.Term;
+        var blocks = await Task.WhenAll(cluster.Without([.. restored.Keys]).Select(cluster.Claim));
+
+        await Task.WhenAll(restored.Keys.Select(h => h.Kill()));
+        foreach (var (host, backup) in restored)
+            host.Restore(backup);
+        await Task.WhenAll(restored.Keys.Select(h => h.Start()));
+
+        leader = await Settle(cluster.All, voters: 3);
+        await cluster.Claim(leader);
+        Assert.Subset(
+            leader.ReadModels.Catalogue.Current.Networks.Values.Single().Blocks.Keys.ToHashSet(),
+            blocks.ToHashSet()
+        );
+        Assert.Equal(count > 1, leader.View.Host.Cluster!.Term > term);
+    }
+
+    [Fact]
+    public async Task Configured_registry_host_that_lost_its_data_runs_no_second_registry()
+    {
+        await using var cluster = new VotingCluster(3);
+        await cluster.Start();
+        var (first, term) = (cluster.All[0], cluster.All[0].View.Host.Cluster!.Term);
+        await cluster.Claim(cluster.All[1]);
+
+        await first.Kill();
+        first.LoseJournal();
+        await first.Start();
+
+        await Settle(cluster.All, voters: 3);
+        await cluster.Claim(first);
+        Assert.All(cluster.All, h => Assert.Equal(term, h.View.Host.Cluster!.Term));
+    }
+}
+
+/// <summary>Tests the commands and the setting that change the voters.</summary>
+[Trait("run", "first")]
+public sealed class VoterChangeTests
+{
+    [Fact]
+    public async Task Promote_hands_the_registry_to_a_voter_or_an_agent_without_a_recovery()
+    {
+        await using var cluster = new VotingCluster(4, maxMembers: 3);
+        var leader = await cluster.Start();
+        var (term, voters) = (leader.View.Host.Cluster!.Term, leader.View.Host.Voters);
+
+        foreach (var isVoter in (bool[])[true, false])
+        {
+            var next = cluster.Without(leader).First(h => voters.Contains(h.View.Host.Id!.Value) == isVoter);
+            Assert.Empty((await PromotionTests.Promote(next)).WaitingFor);
+            Assert.Same(next, await Settle(cluster.All, voters: 3));
+            await cluster.Claim(leader);
+        }
+
+        Assert.All(cluster.All, h => Assert.Equal(term, h.View.Host.Cluster!.Term));
+    }
+
+    [Fact]
+    public async Task Promote_recovers_the_registry_after_most_voters_are_lost()
+    {
+        await using var cluster = new VotingCluster(3);
+        var leader = await cluster.Start();
+        var survivor = cluster.Without(leader)[0];
+        var (block, lost) = (await cluster.Claim(survivor), cluster.Without(survivor));
+        await Task.WhenAll(lost.Select(h => h.Kill()));
+
+        Assert.Equal(lost.Select(NameOf), (await PromotionTests.Promote(survivor)).WaitingFor);
+        await Task.WhenAll(lost.Select(h => h.Start()));
+
+        await Settle(cluster.All, voters: 3);
+        await cluster.Claim(leader);
+        Assert.Equal(block, await survivor.Join("web", "later"));
+    }
+
+    [Fact]
+    public async Task Leaders_leave_one_after_another_until_the_last_host_keeps_the_registry()
+    {
+        await using var cluster = new VotingCluster(3);
+        var (leader, remaining) = (await cluster.Start(), cluster.All);
+        while (remaining.Length > 1)
+        {
+            Assert.IsType<HostReply>(await Run(leader, new LeaveClusterCommand()));
+            remaining = [.. remaining.Except([leader])];
+            leader = await Settle(remaining, voters: 1);
+        }
+
+        var refused = Assert.IsType<Refused>(await Run(leader, new LeaveClusterCommand()));
+        Assert.Equal(RefusalCodes.RegistryHere, refused.Reasons[0].Code);
+        await leader.Kill();
+        await leader.Start();
+        await cluster.Claim(leader);
+    }
+
+    [Fact]
+    [Trait("run", "full")]
+    public async Task Setting_returns_the_cluster_to_an_unreplicated_registry()
+    {
+        await using var cluster = new VotingCluster(3);
+        var leader = await cluster.Start();
+        await cluster.Claim(leader);
+        var follower = cluster.Without(leader)[0];
+
+        await follower.Stop();
+        follower.KeepsOneVoter = true;
+        await follower.Start();
+
+        await Eventually.True(() => cluster.All.All(h => h.View.Host.Voters.IsEmpty), "no voters remain");
+        await Settle(cluster.All, voters: 0);
+        await cluster.Claim(follower);
+    }
+}
