@@ -108,7 +108,7 @@ public sealed record MergeCheck(
             ? null
             : Refuse(
                 RefusalCodes.RegistryUnreachable,
-                "its registry is not running. Start the registry's host, or run 'ipvlanctl cluster promote' there."
+                "its registry is not running. Run 'ipvlanctl status' there to see which hosts it needs."
             );
     }
 

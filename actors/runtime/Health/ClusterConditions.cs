@@ -78,6 +78,7 @@ internal static class ClusterConditions
                 ? "This host reaches no other host, so it may be disconnected or revoked. First run "
                     + "'ipvlanctl status' on another host. "
                 : "";
+        var voters = VoterSummary.OfGroup(models);
         if (cluster.Problem is { } problem)
         {
             yield return Error(HealthCodes.Cluster, problem);
@@ -90,6 +91,11 @@ internal static class ClusterConditions
                 "If this persists, run 'ipvlanctl doctor'."
             );
         }
+        else if (voters is not null)
+        {
+            if (CheckLeader(voters, hasLeader: cluster.Registry is not null, caution) is { } leaderless)
+                yield return leaderless;
+        }
         else if (cluster.Registry is null)
         {
             yield return Error(
@@ -101,6 +107,9 @@ internal static class ClusterConditions
                     + "'ipvlanctl cluster promote' on one other host."
             );
         }
+
+        if (voters is { Missing.IsEmpty: false } && (cluster.Problem is not null || !cluster.Members.IsEmpty))
+            yield return DescribeMissing(voters);
 
         foreach (var member in cluster.Members.Where(m => m is { OlderDuplicate: not null, IsSelf: false }))
         {
@@ -127,4 +136,37 @@ internal static class ClusterConditions
             );
         }
     }
+
+    private static HealthCondition? CheckLeader(VoterSummary voters, bool hasLeader, string caution)
+    {
+        if (voters.FailureTolerance < 0)
+        {
+            return Error(
+                HealthCodes.RegistryMissing,
+                $"the registry needs a majority of its voters ({string.Join(", ", voters.Names)}), so networks cannot "
+                    + "be changed and blocks cannot be allocated",
+                $"{caution}Start or reconnect {string.Join(" or ", voters.Missing)}. Run 'ipvlanctl cluster promote' "
+                    + "on one host only if most voters are permanently lost."
+            );
+        }
+
+        return hasLeader
+            ? null
+            : Error(
+                HealthCodes.RegistryMissing,
+                $"the registry's voters ({string.Join(", ", voters.Names)}) have not elected a leader yet",
+                "An election takes a few seconds. If this persists, run 'ipvlanctl doctor' on the voters."
+            );
+    }
+
+    private static HealthCondition DescribeMissing(VoterSummary voters) =>
+        Warning(
+            HealthCodes.VoterMissing,
+            $"{voters.Missing.Length} of the registry's {voters.Names.Length} voters cannot be reached "
+                + $"({string.Join(", ", voters.Missing)})"
+                + (voters.FailureTolerance == 0 ? ", so the registry tolerates no further failure" : ""),
+            voters.FailureTolerance < 0
+                ? "Start or reconnect them."
+                : "Start or reconnect that host. Otherwise another host replaces it, if the cluster has one to spare."
+        );
 }

@@ -59,7 +59,7 @@ public sealed class HostListBuilder
                 "",
                 "gone",
                 Reachable: false,
-                Registry: false,
+                Registry: _models.View.Current.Host.Voters.Contains(host),
                 _blocks.GetValueOrDefault(host),
                 GetRoutes(host).Count()
             ),

@@ -142,10 +142,26 @@ internal static class ClusterCommands
     {
         if (!string.IsNullOrEmpty(cluster.Problem))
             page.Out.WriteLine($"{Table.Sanitize(cluster.Problem)}\n");
-        new Fields().Add("Self", cluster.Self).Add("Registry", cluster.Registry).Write(page);
+        var fields = new Fields().Add("Self", cluster.Self).Add("Registry", cluster.Registry);
+        if (cluster.FailureTolerance is { } tolerance)
+        {
+            var voters = cluster.Voters.Select(v => cluster.MissingVoters.Contains(v) ? $"{v} (unreachable)" : v);
+            fields.Add("Voters", string.Join(", ", voters)).Add("Tolerates", FormatTolerance(tolerance));
+        }
+
+        fields.Write(page);
         page.Out.WriteLine();
         CreateHostList().Render(cluster.Members, page);
     }
+
+    private static string FormatTolerance(int failures) =>
+        failures switch
+        {
+            < 0 => "no failure: most voters are unreachable",
+            0 => "no failure of a voter",
+            1 => "1 failure of a voter",
+            _ => $"{failures} failures of voters",
+        };
 
     private static ListCommandBuilder<MemberDetail> CreateHostList() =>
         new(c => c.MemberDetail, "names", MemberDetail.Columns)

@@ -26,7 +26,7 @@ internal static class NodeApi
                 new("host", "query", "Filter by the name of the advertising host."),
                 new("network", "query", "Filter by network name or ID.")
             );
-        app.MapGet("/v1/cluster", () => Results.Json(GetClusterStatus(node), ContractJson.Default.ClusterStatus))
+        app.MapGet("/v1/cluster", () => Results.Json(GetClusterStatus(daemon), ContractJson.Default.ClusterStatus))
             .WithOperation("List the cluster members as seen by this host", typeof(ClusterStatus));
         app.MapPost("/v1/cluster/leave", (bool? force, CancellationToken aborted) =>
                 node.Send(new LeaveCommand(daemon.Enrolment, force == true), aborted)
@@ -117,17 +117,20 @@ internal static class NodeApi
             ContractJson.Default.RouteDetail
         );
 
-    private static ClusterStatus GetClusterStatus(Node node)
+    private static ClusterStatus GetClusterStatus(DaemonContext daemon)
     {
-        var models = node.Context.ReadModels;
-        var cluster = models.Cluster.Current;
+        var models = daemon.Node.Context.ReadModels;
+        var (cluster, voters) = (models.Cluster.Current, VoterSummary.Of(models, daemon.Settings.Journal.IsShared));
         return new(
-            node.Context.HostName,
+            daemon.Node.Context.HostName,
             cluster.Registry ?? "",
             [.. HostListBuilder.Build(models).OrderBy(m => m.Host, StringComparer.Ordinal)]
         )
         {
             Problem = NodeProblems.GetClusterProblem(models),
+            Voters = voters?.Names ?? [],
+            MissingVoters = voters?.Missing ?? [],
+            FailureTolerance = voters?.FailureTolerance,
         };
     }
 

@@ -34,6 +34,7 @@ internal sealed class NodeGauges : IDisposable
         AddNetworkMetrics();
         AddRouteMetrics();
         AddHealthMetrics();
+        AddVoterMetrics();
         AddJournalMetrics();
     }
 
@@ -172,6 +173,25 @@ internal sealed class NodeGauges : IDisposable
             "Time until this host's certificate expires. Negative if it has expired."
         );
     }
+
+    private void AddVoterMetrics()
+    {
+        _meter.CreateObservableGauge(
+            "ipvland.registry.voters",
+            () => ObserveVoters(v => v.Names.Length),
+            "{host}",
+            "Hosts that store the registry's journal. Absent with PostgreSQL."
+        );
+        _meter.CreateObservableGauge(
+            "ipvland.registry.failure_tolerance",
+            () => ObserveVoters(v => v.FailureTolerance),
+            "{host}",
+            "How many more voters may fail. Negative without a majority, and absent with PostgreSQL."
+        );
+    }
+
+    private IEnumerable<Measurement<int>> ObserveVoters(Func<VoterSummary, int> select) =>
+        VoterSummary.Of(ReadModels, _daemon.Settings.Journal.IsShared) is { } voters ? [new(select(voters))] : [];
 
     private void AddJournalMetrics()
     {

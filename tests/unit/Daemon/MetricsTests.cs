@@ -100,6 +100,25 @@ public sealed partial class MetricsTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Single_host_reports_one_voter_that_tolerates_no_failure()
+    {
+        await Eventually.True(() => _host.ReadModels.Cluster.Current.IsRegistryHere, "the registry is located");
+
+        var scraped = await _http.GetStringAsync("/metrics");
+        var cluster = await _http.GetStringAsync("/v1/cluster");
+
+        Assert.Equal(1, Value(scraped, "ipvland_registry_voters"));
+        Assert.Equal(0, Value(scraped, "ipvland_registry_failure_tolerance"));
+        Assert.Contains(
+            """
+            "voters":["h1"],"missingVoters":[],"failureTolerance":0
+            """,
+            cluster,
+            StringComparison.Ordinal
+        );
+    }
+
+    [Fact]
     public async Task Every_scraped_metric_has_an_instrument_with_a_description_and_unit()
     {
         await _host.TryJoin("nowhere", "c2");

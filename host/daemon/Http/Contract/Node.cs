@@ -9,6 +9,19 @@ public sealed record ClusterStatus(string Self, string Registry, IReadOnlyList<M
     /// An explanation and suggested fix if this host is not a member or has detected a second cluster, otherwise empty.
     /// </summary>
     public string Problem { get; init; } = "";
+
+    /// <summary>
+    /// The names of the hosts that store the registry's journal. Empty with PostgreSQL, or if they are unknown.
+    /// </summary>
+    public IReadOnlyList<string> Voters { get; init; } = [];
+
+    /// <summary>The voters that this host does not reach.</summary>
+    public IReadOnlyList<string> MissingVoters { get; init; } = [];
+
+    /// <summary>
+    /// How many more voters may fail. Negative if that many must return before the registry works. Null without voters.
+    /// </summary>
+    public int? FailureTolerance { get; init; }
 }
 
 /// <summary>This host's state, health conditions and resource counts.</summary>

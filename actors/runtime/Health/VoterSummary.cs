@@ -1,0 +1,39 @@
+namespace IpvlanActors.Runtime.Health;
+
+/// <summary>The hosts that store the registry's journal, as seen by this host.</summary>
+/// <param name="Names">The names of all voters, sorted.</param>
+/// <param name="Missing">The names of those that this host does not reach.</param>
+public sealed record VoterSummary(ImmutableArray<string> Names, ImmutableArray<string> Missing)
+{
+    /// <summary>How many more voters may fail. Negative if that many must return before the registry works.</summary>
+    public int FailureTolerance => Names.Length - Missing.Length - ((Names.Length / 2) + 1);
+
+    /// <summary>Returns the voters of a replicated journal, or null if it is not replicated.</summary>
+    public static VoterSummary? OfGroup(ReadModels models) =>
+        models.View.Current.Host.Voters is { IsEmpty: false } voters ? Create(voters, models) : null;
+
+    /// <summary>Returns the voters. The host of a journal that is not replicated is the only one.</summary>
+    /// <param name="usesDatabase">Whether the journal is in PostgreSQL, whose availability ipvland cannot tell.</param>
+    /// <returns>Null for a database, or if the registry's host is unknown.</returns>
+    public static VoterSummary? Of(ReadModels models, bool usesDatabase)
+    {
+        if (usesDatabase)
+            return null;
+        var cluster = models.Cluster.Current;
+        var registry = cluster.Members.FirstOrDefault(m => m.Address == cluster.Registry)?.Host;
+        return OfGroup(models) ?? (registry is { } host ? Create([host], models) : null);
+    }
+
+    private static VoterSummary Create(ImmutableArray<HostId> voters, ReadModels models)
+    {
+        var reachable = models
+            .Cluster.Current.Members.Where(m => m is { Reachable: true, Status: not ("Exiting" or "Down") })
+            .Select(m => m.Host)
+            .Append(models.View.Current.Host.Id)
+            .ToHashSet();
+        return new(GetNames(voters), GetNames(voters.Where(v => !reachable.Contains(v))));
+
+        ImmutableArray<string> GetNames(IEnumerable<HostId> hosts) =>
+            [.. hosts.Select(h => KnownMembers.GetName(h, models)).Order(StringComparer.Ordinal)];
+    }
+}

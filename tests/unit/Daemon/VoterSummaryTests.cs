@@ -1,0 +1,111 @@
+using IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Health;
+using IpvlanActors.Runtime.State;
+using IpvlanActors.Tests.Unit.Ctl;
+using Xunit;
+
+namespace IpvlanActors.Tests.Unit.Daemon;
+
+/// <summary>What h1 reports in a cluster of four hosts whose voters are h1, h2 and h3.</summary>
+public sealed class VoterSummaryTests
+{
+    [Fact]
+    public void Complete_group_tolerates_one_failure_and_raises_no_condition()
+    {
+        var models = CreateModels(leader: 2, reachable: [2, 3]);
+
+        Assert.Equal(1, VoterSummary.Of(models, usesDatabase: false)!.FailureTolerance);
+        Assert.Empty(NodeHealth.Evaluate(models));
+    }
+
+    [Fact]
+    public void Stopped_voter_is_named_in_a_warning_although_another_host_is_up()
+    {
+        var models = CreateModels(leader: 2, reachable: [2, 4]);
+
+        var condition = Assert.Single(NodeHealth.Evaluate(models));
+
+        Assert.Equal((HealthCodes.VoterMissing, HealthSeverity.Warning), (condition.Code, condition.Severity));
+        Assert.EndsWith("(h3), so the registry tolerates no further failure", condition.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Election_is_reported_without_advice_to_promote()
+    {
+        var conditions = NodeHealth.Evaluate(CreateModels(leader: null, reachable: [3])).ToList();
+
+        Assert.Equal([HealthCodes.RegistryMissing, HealthCodes.VoterMissing], conditions.Select(c => c.Code));
+        Assert.All(conditions, c => Assert.DoesNotContain("promote", c.Message, StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData(1)]
+    public void Minority_names_the_missing_voters_and_limits_promotion_to_their_permanent_loss(int? lastLeader)
+    {
+        var models = CreateModels(lastLeader, reachable: [4]);
+
+        var error = Assert.Single(NodeHealth.Evaluate(models), c => c.IsError);
+
+        Assert.Equal(-1, VoterSummary.Of(models, usesDatabase: false)!.FailureTolerance);
+        Assert.StartsWith("Start or reconnect h2 or h3.", error.Advice, StringComparison.Ordinal);
+        Assert.EndsWith("only if most voters are permanently lost.", error.Advice, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Registry_host_is_the_only_voter_unless_the_journal_is_in_a_database()
+    {
+        var models = CreateModels(leader: 2, reachable: [2], isReplicated: false);
+
+        Assert.Equal<string>(["h2"], VoterSummary.Of(models, usesDatabase: false)!.Names);
+        Assert.Null(VoterSummary.Of(models, usesDatabase: true));
+    }
+
+    [Fact]
+    public async Task Cluster_status_shows_the_voters_and_the_tolerated_failures()
+    {
+        await using var node = await FakeNode.Start();
+        var status = new ClusterStatus("h1", "h2:4053", [])
+        {
+            Voters = ["h1", "h2", "h3"],
+            MissingVoters = ["h3"],
+            FailureTolerance = 0,
+        };
+        node.On("GET /v1/cluster", status, c => c.ClusterStatus);
+
+        Assert.StartsWith(
+            """
+            Self:        h1
+            Registry:    h2:4053
+            Voters:      h1, h2, h3 (unreachable)
+            Tolerates:   no failure of a voter
+
+            """,
+            (await Tool.Run(node, "cluster status")).Out,
+            StringComparison.Ordinal
+        );
+    }
+
+    private static HostId Id(int number) => HostId.Parse(new string((char)('0' + number), 32));
+
+    private static ReadModels CreateModels(int? leader, int[] reachable, bool isReplicated = true)
+    {
+        var hosts = Enumerable.Range(1, 4).Select(n => new KnownMember(Id(n), $"h{n}", $"h{n}:4053"));
+        var memory = new ClusterMemory(Guid.NewGuid(), 2, [.. hosts])
+        {
+            Voters = isReplicated ? [Id(1), Id(2), Id(3)] : [],
+        };
+        var view = HostView.Empty with { Host = new(Id(1), 1, "boot") { Cluster = memory } };
+        var models = new ReadModels(new HostViewStore(view));
+        models.Registration.Current = new(null, 0);
+        models.Cluster.Current = new(
+            [.. reachable.Prepend(1).Select(n => new ClusterMember(Id(n), $"h{n}:4053", "Up", true, n < 4, n == 1))],
+            leader is null ? null : $"h{leader}:4053"
+        );
+        return models;
+    }
+}
