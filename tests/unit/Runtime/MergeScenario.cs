@@ -54,7 +54,7 @@ public abstract class MergeScenario : IAsyncLifetime
         await host.Start();
     }
 
-    /// <summary>Waits until the hosts form one healthy cluster, with the registry on the first.</summary>
+    /// <summary>Waits until the hosts form one healthy cluster, with voters or the registry on the first.</summary>
     internal static async Task WaitForCluster(params ClusterHost[] hosts)
     {
         await PromotionTests.WaitUntilHealthy(hosts[0], hosts);

@@ -34,8 +34,8 @@ public sealed class OneClusterTests : IAsyncLifetime
             await host.Start();
         await WaitForCluster(_hosts);
         await Eventually.True(
-            () => _hosts.All(h => h.View.Host.Cluster?.Members.Length == 3),
-            "every host has journaled all three members"
+            () => _hosts.All(h => h.View.Host is { Cluster.Members.Length: 3, Voters.Length: 3 }),
+            "every host has journaled all three members and voters"
         );
         _alone.Clear(); // the first host was alone until the others started
     }
@@ -73,11 +73,11 @@ public sealed class OneClusterTests : IAsyncLifetime
     [Fact]
     public async Task Cluster_keeps_its_identity_when_all_hosts_restart_together()
     {
-        var cluster = _hosts[0].View.Host.Cluster!.Id;
+        var (cluster, term, _) = _hosts[0].View.Host.Cluster!;
         await Task.WhenAll(_hosts.Select(h => h.Kill()));
         await Task.WhenAll(_hosts.Select(h => h.Start()));
         await WaitForCluster(_hosts);
-        Assert.All(_hosts, h => Assert.Equal((cluster, 1), (h.View.Host.Cluster!.Id, h.View.Host.Cluster.Term)));
+        Assert.All(_hosts, h => Assert.Equal((cluster, term), (h.View.Host.Cluster!.Id, h.View.Host.Cluster.Term)));
         Assert.NotEqual(default, cluster);
     }
 
@@ -157,10 +157,10 @@ public sealed class OneClusterTests : IAsyncLifetime
 
         var refused = Assert.IsType<Refused>(await _hosts[0].Ask(new ForgetHostCommand("h2")));
         Assert.Equal(RefusalCodes.RegistryUnreachable, Assert.Single(refused.Reasons).Code);
-        await Eventually.True(
-            () => _hosts[0].ReadModels.Cluster.Current.Registry is not null,
-            "the registry host re-forms the cluster as one of two remaining hosts"
-        );
+        await Eventually.True(() => _hosts[0].View.Host.Cluster!.Members.Length == 2, "h1 no longer waits for h2");
+
+        // One voter of three cannot run the registry, so it does not win the tie either.
+        await SearchRounds.AssertKeepsSearching(_hosts[0].ReadModels);
     }
 
     private static string Problems(ClusterHost host) => string.Join('\n', NodeProblems.List(host.ReadModels));

@@ -3,6 +3,7 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
+using IpvlanActors.Tests.Unit.Recovery;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
@@ -123,15 +124,20 @@ public sealed class PromotionTests : IAsyncLifetime
     public async Task Registry_works_after_its_host_starts_with_no_data_and_is_then_restored_from_backup()
     {
         var block = await _two.Join("web", "c2");
-        var (backup, term) = (_one.Backup(), _one.View.Host.Cluster!.Term);
+        var (backup, term, old) = (_one.Backup(), _one.View.Host.Cluster!.Term, _one.View.Host.Id!.Value);
         await _one.Stop();
         _one.LoseJournal();
         await _one.Start();
         await WaitForTermAfter(term);
+        await Eventually.True(
+            () => All.All(h => StoredJournal.ReadCatalogue(Path.Combine(h.Folder, "journal.db")).HasRetired(old)),
+            "all have stored the old ID's retirement"
+        );
 
         await Task.WhenAll(All.Select(h => h.Kill()));
         _one.Restore(backup);
         await Task.WhenAll(All.Select(h => h.Start()));
+        await _one.ReturnAsNewHost();
         await WaitUntilHealthy(_one, All);
         await WaitForTermAfter(term + 1);
         Assert.Distinct([block, await _one.Join("web", "c1"), await _three.Join("web", "c3")]);
@@ -197,15 +203,19 @@ public sealed class PromotionTests : IAsyncLifetime
         return (PromotedReply)reply;
     }
 
+    /// <param name="registry">The host that must run the registry, unless voters elect one.</param>
     internal static Task WaitUntilHealthy(ClusterHost registry, ClusterHost[] hosts) =>
         Eventually.NoProblems(
             () =>
                 from host in hosts
                 let cluster = host.ReadModels.Cluster.Current
                 let problems = string.Join(' ', NodeProblems.List(host.ReadModels))
+                let expected = host.View.Host.Voters.IsEmpty
+                    ? registry
+                    : hosts.FirstOrDefault(h => h.ReadModels.Cluster.Current.IsRegistryHere)
                 where
                     problems.Length > 0
-                    || cluster.Registry != $"ipvland@127.0.0.1:{registry.Port}"
+                    || cluster.Registry != $"ipvland@127.0.0.1:{expected?.Port}"
                     || cluster.Members.Count(m => m.Status == "Up") != hosts.Length
                 select $"{host.Port}: {problems} {string.Join(", ", cluster.Members)}",
             seconds: 45

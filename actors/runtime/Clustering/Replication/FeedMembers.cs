@@ -16,7 +16,7 @@ internal sealed class FeedMembers(Cluster cluster)
             subscriber,
             ClusterEvent.InitialStateAsEvents,
             typeof(ClusterEvent.IMemberEvent),
-            typeof(ClusterEvent.ReachableMember)
+            typeof(ClusterEvent.IReachabilityEvent)
         );
 
     public void Unsubscribe(IActorRef subscriber) => cluster.Unsubscribe(subscriber);

@@ -155,7 +155,7 @@ internal sealed class FeedPublisher(
         store.Current = store.Current.SetItem(id, _feeds[id]);
     }
 
-    private void Gossip(FeedId id, Feed feed)
+    public void Gossip(FeedId id, Feed feed)
     {
         var digest = new GossipedDigest(feed.Digest);
         replicator.Tell(

@@ -114,7 +114,11 @@ internal sealed class FeedsActor(
             case Signal.SendMore:
                 _outbox.SendNextBurst();
                 break;
+            case ClusterEvent.UnreachableMember lost:
+                VouchFor(lost.Member);
+                break;
             case ClusterEvent.MemberRemoved removed:
+                VouchFor(removed.Member);
                 _replicas.OnMemberRemoved(removed.Member.Address);
                 _publisher.OnMemberRemoved(removed.Member.Address);
                 _subscribedHosts = null;
@@ -146,6 +150,19 @@ internal sealed class FeedsActor(
     {
         if (!Timers.IsTimerActive(message))
             Timers.StartSingleTimer(message, message, delay);
+    }
+
+    /// <summary>
+    /// Gossips the last digests that a departed member sent here. It may not have gossiped them, and other hosts accept
+    /// a relayed copy only if they know its digest.
+    /// </summary>
+    private void VouchFor(Member departed)
+    {
+        FeedId[] feeds = MemberRoles.GetHostId(departed.Roles) is { } peer
+            ? [FeedId.Catalogue, FeedId.Routes(peer)]
+            : [];
+        foreach (var feed in feeds.Where(f => _replicas.GetReplica(f) != Feed.Empty))
+            _publisher.Gossip(feed, _replicas.GetReplica(feed));
     }
 
     private void OnMemberSeen(Member member)
