@@ -25,7 +25,7 @@ public abstract record VoterStep
 
 /// <summary>Chooses the voters, from the answers of all reachable members to one round of queries.</summary>
 /// <param name="Others">The other members that have answered.</param>
-/// <param name="Hosts">The registered hosts.</param>
+/// <param name="Hosts">The hosts that are registered and not revoked.</param>
 public sealed record VoterPolicy(VoterStatus Own, ImmutableArray<VoterStatus> Others, ImmutableHashSet<HostId> Hosts)
 {
     /// <summary>The number of voters, and of hosts from which the journal is replicated.</summary>
@@ -97,7 +97,7 @@ public sealed record VoterPolicy(VoterStatus Own, ImmutableArray<VoterStatus> Ot
     private string? GetRemovalReason(Seat seat) =>
         Find(seat) switch
         {
-            _ when !Hosts.Contains(seat.Host) => "it was removed from the cluster",
+            _ when !Hosts.Contains(seat.Host) => "it was removed or revoked",
             { Wish: VoterWish.Leave } => "it is leaving the cluster",
             { Replica: { Failure: "" } replica } when replica.Seat != seat.Id => "it has lost its copy of the journal",
             _ when Overdue.Contains(seat.Host) && !Candidates.IsEmpty => "it is unavailable",

@@ -168,6 +168,22 @@ public sealed class VoterChangeTests
     }
 
     [Fact]
+    public async Task Voter_can_be_revoked_only_if_the_others_keep_a_majority()
+    {
+        await using var cluster = new VotingCluster(3);
+        var leader = await cluster.Start();
+        var (stopped, running) = (cluster.Without(leader)[0], cluster.Without(leader)[1]);
+        await stopped.Stop();
+        await Eventually.True(() => leader.ReadModels.IsHostStale(stopped.View.Host.Id!.Value), "the voter is missed");
+
+        var refused = Assert.IsType<Refused>(await Run(leader, new ChangeAccessCommand(NameOf(running), true)));
+        Assert.Contains("would lose its majority", refused.Reasons[0].Text, StringComparison.Ordinal);
+
+        Assert.IsType<AccessReply>(await Run(leader, new ChangeAccessCommand(NameOf(stopped), true)));
+        await Eventually.True(() => running.View.Host.Voters.Length == 1, "the revoked host no longer counts");
+    }
+
+    [Fact]
     [Trait("run", "full")]
     public async Task Setting_returns_the_cluster_to_an_unreplicated_registry()
     {

@@ -321,6 +321,17 @@ internal sealed partial class RegistryActor
             return Revocations.RefuseRegistryHost(holder, node.HostName);
         }
 
+        var voters = node.View.Current.Host.Voters;
+        var remaining = voters.Count(v => hosts.Find(v) is not null && !IsHolder(v));
+        if (voters.Any(IsHolder) && 2 * remaining <= voters.Length)
+        {
+            return new(
+                RefusalCodes.NotReady,
+                $"cannot revoke {holder} yet: it is a voter, and the registry would lose its majority. Check the "
+                    + "voters with 'ipvlanctl cluster status'. Start or forget the missing one, then retry."
+            );
+        }
+
         foreach (var (id, host) in State.Hosts.Where(h => HostNames.Match(holder, h.Value.Name)))
         {
             if (hosts.GetCertificate(id) is { Role: CertificateRole.None } used && !Revocations.Covers(holder, used))
@@ -334,6 +345,10 @@ internal sealed partial class RegistryActor
         }
 
         return null;
+
+        bool IsHolder(HostId host) =>
+            (State.Hosts.TryGetValue(host, out var known) && HostNames.Match(holder, known.Name))
+            || (hosts.GetCertificate(host) is { } certificate && Revocations.Covers(holder, certificate));
     }
 
     private void PublishAndReply(RegistryCommand command, IActorRef replyTo, Func<IClusterMessage> createReply) =>

@@ -110,7 +110,7 @@ internal sealed class VoterSurvey(NodeContext node, ActorSystem system, TimeSpan
                     now < _passedOverUntil.GetValueOrDefault(s.Host) ? s with { IsEligible = false } : s
                 ),
             ],
-            [.. node.ReadModels.Catalogue.Current.Hosts.Keys]
+            [.. GetAdmittedHosts(node.ReadModels.Catalogue.Current)]
         )
         {
             Overdue = [.. _silentSince.Where(s => now - s.Value >= voterTimeout).Select(s => s.Key)],
@@ -137,6 +137,11 @@ internal sealed class VoterSurvey(NodeContext node, ActorSystem system, TimeSpan
         if (peer?.Address == from && _announced?.Supersedes(status.Leadership) == false)
             _announceAt[peer.Id] = TimeSpan.MaxValue;
     }
+
+    private static IEnumerable<HostId> GetAdmittedHosts(Catalogue catalogue) =>
+        catalogue
+            .Hosts.Where(host => !catalogue.Revoked.Keys.Any(holder => HostNames.Match(holder, host.Value.Name)))
+            .Select(host => host.Key);
 
     private static ActorSelection Select(ActorSystem system, Address address) =>
         system.ActorSelection(new RootActorPath(address) / "user" / VoterActor.Name);
