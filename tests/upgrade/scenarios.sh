@@ -52,8 +52,14 @@ upgrade_in_order() {
   start_previous_release
   for host; do
     replace "$host" NEW
+    [[ $host != "${!#}" ]] || wait_for_voters
     use_cluster
   done
+}
+
+wait_for_voters() {
+  local host count=${VOTERS:-$((${#HOSTS[@]} < 3 ? 1 : 3))}
+  for host in "${HOSTS[@]}"; do eventually query "$host" ".voters | length == $count" cluster status; done
 }
 
 registry_first() { upgrade_in_order "${HOSTS[@]}"; }
@@ -89,7 +95,8 @@ rejoin() {
 
 # Checks the sections "Roll back" in host/manual/releases.md.
 rollback() {
-  local host
+  local host VOTERS=""
+  [[ $OLD_VERSION != 0.9.* ]] || VOTERS=1
   start_previous_release
   for host in "${HOSTS[@]}"; do ctl "$host" journal backup "$DATA/$host.db"; done
   roll_back_after_ordinary_use
@@ -101,7 +108,9 @@ rollback() {
 roll_back_after_ordinary_use() {
   local host
   for host in "${HOSTS[@]}"; do replace "$host" NEW; done
+  wait_for_voters
   use_cluster
+  [ -n "$VOTERS" ] || return_to_one_voter
   for host in "${HOSTS[@]:1}" h1; do
     stop "$host"
     "$OLD/ipvland" journal verify --data "$DATA/$host"
@@ -109,6 +118,20 @@ roll_back_after_ordinary_use() {
     wait_for_cluster
   done
   use_cluster
+}
+
+return_to_one_voter() {
+  local host
+  step "The previous release is refused until the cluster has returned to one voter"
+  replace h2 NEW
+  stop h3
+  start h3 OLD
+  eventually query h3 'any(.problems[]; test("protocol version|requires ipvland 0.11"))' status
+  VOTERS=1
+  replace h3 NEW
+  for host in h1 h2; do replace "$host" NEW; done
+  wait_for_voters
+  wait_for_cluster
 }
 
 fail_to_roll_back_after_promotion() {
