@@ -4,14 +4,14 @@ namespace IpvlanActors.Daemon.Identity;
 
 /// <summary>The facts that tell a machine from its clones.</summary>
 /// <param name="Product">A hash of the firmware's product UUID, or empty if it is unavailable.</param>
-/// <param name="MachineId">A hash of /etc/machine-id, or empty if it is unavailable.</param>
+/// <param name="MachineId">A hash of /etc/machine-id, or empty if it is unavailable or transient.</param>
 /// <param name="Directory">The inode and birth time of the data directory.</param>
 public sealed record MachineFacts(string Product, string MachineId, string Directory)
 {
     public static MachineFacts Read(string data) =>
         new(
             MachineIdentity.ComputeHash(MachineIdentity.ReadProductUuid(), null),
-            MachineIdentity.ComputeHash(null, MachineIdentity.ReadMachineId()),
+            MachineIdentity.ComputeHash(null, MachineIdentity.ReadPermanentMachineId()),
             JournalIdentity.GetFileIdentity(data)
         );
 

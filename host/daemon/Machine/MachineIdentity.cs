@@ -15,13 +15,27 @@ internal static class MachineIdentity
     /// <summary>
     /// A hash of both IDs, since machine-id(5) forbids exposing the raw ID. Empty if neither is available.
     /// </summary>
-    public static string Hash { get; } = ComputeHash(ReadProductUuid(), ReadMachineId());
+    public static string Hash { get; } = ComputeHash(ReadProductUuid(), Read(MachineIdPath));
 
     /// <summary>Returns the product UUID, or null if there is none or this user may not read it.</summary>
     public static string? ReadProductUuid() => Read(ProductPath);
 
-    /// <summary>Returns the machine-id, or null if there is none.</summary>
-    public static string? ReadMachineId() => Read(MachineIdPath);
+    /// <summary>
+    /// Returns the machine-id, or null if there is none or it lasts only until the next boot. With a read-only /etc,
+    /// systemd mounts such an ID from /run.
+    /// </summary>
+    public static string? ReadPermanentMachineId(
+        string path = MachineIdPath,
+        string transientPath = "/run/machine-id"
+    ) =>
+        Read(path) is { } id
+        && !(
+            Read(transientPath) == id
+            && (FileStatus.Read(path), FileStatus.Read(transientPath)) is ({ } file, { } transient)
+            && (file.Device, file.Inode) == (transient.Device, transient.Inode)
+        )
+            ? id
+            : null;
 
     internal static string ComputeHash(string? product, string? machineId) =>
         product is null && machineId is null

@@ -1,5 +1,6 @@
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Identity;
+using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Daemon.Services.Enrolment;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Clustering;
@@ -50,6 +51,16 @@ public sealed class IdentityChangeTests : IAsyncLifetime
         Assert.Equal(isOther, Parse(before).IsOtherMachineThan(Parse(now)));
 
         static MachineFacts Parse(string text) => new(text.Split(' ')[0], text.Split(' ')[1], text.Split(' ')[2]);
+    }
+
+    [Fact]
+    public void Transient_machine_id_is_ignored_until_it_is_committed()
+    {
+        var (transient, committed) = (Path.Combine(_data, "run"), Path.Combine(_data, "etc"));
+        File.WriteAllText(transient, "id");
+        File.Copy(transient, committed);
+        Assert.Null(MachineIdentity.ReadPermanentMachineId(transient, transient));
+        Assert.Equal("id", MachineIdentity.ReadPermanentMachineId(committed, transient));
     }
 
     [Fact]
