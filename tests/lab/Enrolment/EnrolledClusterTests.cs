@@ -8,6 +8,26 @@ namespace IpvlanActors.Tests.Lab.Enrolment;
 
 public sealed class EnrolledClusterTests : EnrolmentTestBase
 {
+    private const string OneVoter = "registry.voters = 1";
+
+    [KernelFact]
+    [Trait("run", "full")]
+    public async Task Host_joins_with_an_earlier_token_while_the_registry_fails_over()
+    {
+        await Start(4);
+        var join = await GetJoinCommand(H1, "init");
+        await H2.Ctl.RunChecked(join);
+        await H3.Ctl.RunChecked(join);
+        await Eventually.IsTrue(() => File.Exists(GetPath(H3, "ca.key")), "the third voter has no CA key", 60, H1, H3);
+        await WaitForCluster(H1, H2, H3);
+        await CreateNetwork(H1, "web");
+
+        await H1.Daemon.Kill();
+        await Hosts[3].Ctl.RunChecked(join.Replace("10.0.0.1 ", "10.0.0.3 ", StringComparison.Ordinal));
+
+        await Eventually.Holds(() => Hosts[3].Ctl.ReadyNetwork("web"), 20, Hosts[3]);
+    }
+
     [KernelFact]
     public async Task Hosts_follow_their_address_changes()
     {
@@ -59,7 +79,7 @@ public sealed class EnrolledClusterTests : EnrolmentTestBase
     [Trait("run", "full")]
     public async Task Promoted_host_gets_the_CA_key_from_the_standby_and_readmits_the_wiped_first_host()
     {
-        await StartCluster(3);
+        await StartCluster(3, OneVoter);
         await CreateNetwork(H1, "web");
         var container = await H1.RunContainer("web --ip 10.9.0.2");
         Assert.Equal([true, true, false], Hosts.Select(h => File.Exists(GetPath(h, "ca.key"))));
@@ -77,7 +97,7 @@ public sealed class EnrolledClusterTests : EnrolmentTestBase
     [Trait("run", "full")]
     public async Task Backup_restores_the_CA_after_both_holders_are_lost()
     {
-        await StartCluster(3);
+        await StartCluster(3, OneVoter);
         var backup = Path.Combine(H3.Daemon.Data, "backup");
         await AssertRefused(H3, $"cluster ca backup {backup}", "ca-key-missing");
         await H1.Ctl.RunChecked($"cluster ca backup {backup}");
@@ -101,7 +121,7 @@ public sealed class EnrolledClusterTests : EnrolmentTestBase
     [Trait("run", "full")]
     public async Task Certificates_renew_automatically_unless_they_expired_on_a_host_without_the_CA_key()
     {
-        await StartCluster(3);
+        await StartCluster(3, OneVoter);
         foreach (var (host, minutesLeft) in new[] { (H3, 30), (H1, 30), (H2, -1) })
         {
             await Restart(host, () => Shorten(host, minutesLeft));
@@ -124,7 +144,7 @@ public sealed class EnrolledClusterTests : EnrolmentTestBase
     [Trait("run", "full")]
     public async Task Remaining_host_becomes_the_standby_when_the_standby_leaves()
     {
-        await StartCluster(3);
+        await StartCluster(3, OneVoter);
         await H2.Ctl.RunChecked("cluster leave");
         await Eventually.IsTrue(() => File.Exists(GetPath(H3, "ca.key")), "h3 has no CA key", 30, H1, H3);
     }

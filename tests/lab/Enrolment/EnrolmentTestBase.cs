@@ -43,9 +43,9 @@ public abstract class EnrolmentTestBase : IAsyncLifetime
         }
     }
 
-    protected async Task StartCluster(int count)
+    protected async Task StartCluster(int count, string settings = "")
     {
-        await Start(count);
+        await Start(count, settings);
         var join = await GetJoinCommand(H1, "init");
         foreach (var host in Hosts.Skip(1))
             await host.Ctl.RunChecked(join);

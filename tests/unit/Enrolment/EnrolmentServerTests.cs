@@ -96,6 +96,17 @@ public sealed class EnrolmentServerTests : IDisposable
     }
 
     [Fact]
+    public async Task CA_key_goes_to_every_voter_and_to_no_standby()
+    {
+        var voters = _models.Catalogue.Current.Hosts.Where(h => h.Value.Name != "h2").Select(h => h.Key);
+        var cluster = Domain.Clustering.ClusterMemory.Empty with { Voters = [.. voters] };
+        _models.View.Update(view => view with { Host = view.Host with { Cluster = cluster } });
+        Assert.Empty((await Send(new(PeerRequest.CopyKey), Host("h2"))).Pem);
+        _models.Cluster.Current = _models.Cluster.Current with { Registry = null };
+        Assert.NotEmpty((await Send(new(PeerRequest.CopyKey), Host("h3"))).Pem);
+    }
+
+    [Fact]
     public async Task Invalid_joins_are_refused_and_rate_limited_without_blocking_renewals()
     {
         var invalid = new PeerRequest(PeerRequest.Join, "h4", SigningRequest: "not a request");

@@ -3,17 +3,25 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace IpvlanActors.Daemon.Services.Enrolment;
 
-/// <summary>Keeps the CA's private key on the registry host and on one standby host.</summary>
+/// <summary>
+/// Keeps the CA's private key on the registry host and on every voter. A cluster with fewer than two voters also keeps
+/// it on one standby host.
+/// </summary>
 internal sealed class AuthorityKey(EnrolmentService enrolment)
 {
     private const int Copies = 2;
 
     private EnrolmentStore Store => enrolment.Store;
 
+    private ImmutableArray<HostId> Voters => enrolment.Node.View.Current.Host.Voters;
+
+    /// <summary>Whether this host runs the registry or may be elected to.</summary>
+    public bool IsNeededHere => enrolment.Models.Cluster.Current.IsRegistryHere || Voters.Contains(enrolment.Node.Host);
+
     /// <summary>Returns the CA with its key. A newly promoted host first copies the key from another host.</summary>
     public async Task<Result<X509Certificate2>> Load(CancellationToken cancel)
     {
-        if (enrolment.Models.Cluster.Current.IsRegistryHere && await Fetch(cancel) is { } refusal)
+        if (IsNeededHere && await Fetch(cancel) is { } refusal)
             return refusal;
         return Store.HasAuthorityKey
             ? X509Certificate2.CreateFromPemFile(Store.AuthorityPath, Store.AuthorityKeyPath)
@@ -35,23 +43,24 @@ internal sealed class AuthorityKey(EnrolmentService enrolment)
         return new AuthorityBackup(authority.ExportCertificatePem(), key.ExportPkcs8PrivateKeyPem());
     }
 
-    /// <summary>Copies the key if this host runs the registry, or if the registry host needs a standby.</summary>
+    /// <summary>Copies the key if this host needs it, or if the registry host needs a standby.</summary>
     /// <returns>Null on success.</returns>
     public async Task<Refusal?> Fetch(CancellationToken cancel)
     {
         if (Store.HasAuthorityKey)
             return null;
-        var cluster = enrolment.Models.Cluster.Current;
-        if (!cluster.IsRegistryHere)
+        if (!IsNeededHere)
         {
+            if (Voters.Length > 1)
+                return null;
             return enrolment.Registry is { } registry
                 ? await Copy(registry, cancel)
                 : EnrolmentService.RegistryUnreachable;
         }
 
-        foreach (var member in cluster.Members.Where(m => m is { IsSelf: false, Reachable: true, Host: not null }))
+        foreach (var host in enrolment.ReachableHosts.OrderByDescending(h => h == enrolment.Registry))
         {
-            var failure = await Copy(member.Address.Split('@')[^1], cancel);
+            var failure = await Copy(host, cancel);
             if (Store.HasAuthorityKey || failure?.Code == RefusalCodes.JournalFailed)
                 return failure;
             if (failure is not null)
@@ -60,9 +69,9 @@ internal sealed class AuthorityKey(EnrolmentService enrolment)
 
         return new Refusal(
             RefusalCodes.CaKeyMissing,
-            $"the registry host {enrolment.Node.HostName} found no host with the CA key, so hosts cannot join or renew "
-                + "their certificates. Start the previous registry host or its standby, or run "
-                + $"'ipvlanctl cluster ca restore DIR' on {enrolment.Node.HostName}."
+            $"{enrolment.Node.HostName} found no host with the CA key, which the registry needs to admit hosts and "
+                + "renew certificates. Start a host that has the key, or run 'ipvlanctl cluster ca restore DIR' on "
+                + $"{enrolment.Node.HostName}."
         );
     }
 
@@ -75,12 +84,12 @@ internal sealed class AuthorityKey(EnrolmentService enrolment)
         var refusal = enrolment.Update(() =>
         {
             var (cluster, holders) = (enrolment.Models.Cluster.Current, GetHolders());
-            var runsRegistry = cluster.Members.Any(m =>
-                m.Address == cluster.Registry
-                && m.Host is { } id
-                && HostNames.Match(enrolment.Models.Catalogue.Current.HostName(id), name)
-            );
-            if (!runsRegistry && !(cluster.IsRegistryHere && holders.Count(h => !HostNames.Match(h, name)) < Copies))
+            var needsKey = Voters
+                .Concat(cluster.Members.Where(m => m.Address == cluster.Registry).Select(m => m.Host ?? default))
+                .Any(id => HostNames.Match(enrolment.Models.Catalogue.Current.HostName(id), name));
+            var needsStandby =
+                cluster.IsRegistryHere && Voters.Length <= 1 && holders.Count(h => !HostNames.Match(h, name)) < Copies;
+            if (!needsKey && !needsStandby)
                 return;
             holders = holders.Any(h => HostNames.Match(h, name)) ? holders : [.. holders, name];
             Store.Save(enrolment.Record with { KeyHolders = holders });

@@ -9,8 +9,8 @@ internal sealed class EnrolmentMonitor(EnrolmentService enrolment)
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(64);
 
-    /// <summary>The cluster state at the last offer to hold the CA key. A change may have removed a holder.</summary>
-    private (string? Registry, long Removals, int Revocations) _offered;
+    /// <summary>The cluster state at the last offer to be the standby. A change may have removed a holder.</summary>
+    private (string? Registry, long Removals, int Revocations, int Voters) _offered;
 
     /// <summary>Returns why a host that is meant to join a cluster must not allocate yet, or null.</summary>
     public static Refusal? GetFence(DaemonSettings settings) =>
@@ -73,15 +73,18 @@ internal sealed class EnrolmentMonitor(EnrolmentService enrolment)
 
     private async Task<Result<TaskReport>> CopyKey(CancellationToken cancel)
     {
-        if (enrolment.Settings.Enrolment is null || enrolment.Registry is null)
+        if (enrolment.Settings.Enrolment is null)
             return TaskReport.Healthy;
+        if (enrolment.AuthorityKey.IsNeededHere)
+            return await enrolment.AuthorityKey.Fetch(cancel) is { } missing ? missing : TaskReport.Healthy;
         var catalogue = enrolment.Models.Catalogue.Current;
         var state = (
             enrolment.Registry,
             catalogue.Tombstones.HostRemovals.Sum(r => (long)r.Value),
-            catalogue.Revoked.Count
+            catalogue.Revoked.Count,
+            enrolment.Node.View.Current.Host.Voters.Length
         );
-        if (state != _offered && (enrolment.IsRegistered || enrolment.Models.Cluster.Current.IsRegistryHere))
+        if (state != _offered && enrolment.IsRegistered)
         {
             if (await enrolment.AuthorityKey.Fetch(cancel) is { } failure)
                 return failure;

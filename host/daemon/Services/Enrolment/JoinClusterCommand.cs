@@ -104,7 +104,7 @@ internal sealed record JoinClusterCommand(EnrolmentService Enrolment, JoinCluste
 
         // Copy the CA key now if needed, so that the cluster survives a loss right after the join.
         if (joined.Refused is null && await Enrolment.AuthorityKey.Fetch(deadline) is { } failure)
-            Enrolment.Log.Info("will retry the check for a standby copy of the CA key: {Cause}", failure.Text);
+            Enrolment.Log.Info("will retry copying the CA key: {Cause}", failure.Text);
         return joined;
     }
 
