@@ -1,0 +1,57 @@
+using IpvlanActors.Tests.Lab.Support;
+using Xunit;
+
+namespace IpvlanActors.Tests.Lab.Enrolment;
+
+public sealed class ReplacementTests : EnrolmentTestBase
+{
+    /// <summary>The first token is used throughout, so a recovery, which would end it, fails the test.</summary>
+    [KernelFact]
+    [Trait("run", "full")]
+    public async Task Each_of_three_hosts_in_turn_is_destroyed_and_replaced_with_only_forget_and_join()
+    {
+        await Start(3);
+        var join = await GetJoinCommand(H1, "init");
+        await H2.Ctl.RunChecked(join);
+        await H3.Ctl.RunChecked(join);
+        await CreateNetwork(H1, "web");
+        foreach (var (index, lost) in Hosts.Index())
+        {
+            await WaitForVoters();
+            var next = (index + 1) % Hosts.Count;
+            await lost.Daemon.Kill();
+            Directory.Delete(lost.Daemon.Data, recursive: true);
+            (lost.Daemon.BootId, lost.Daemon.MachineId) = (Guid.NewGuid(), Guid.NewGuid());
+            await CreateNetwork(Hosts[next], $"without-{index}", index);
+
+            await Eventually.Holds(() => Hosts[next].Ctl.RunChecked($"cluster forget h{index + 1}"), 40, Hosts[next]);
+            await lost.Daemon.Start();
+            await lost.Ctl.RunChecked(join.Replace("10.0.0.1 ", $"10.0.0.{next + 1} ", StringComparison.Ordinal));
+        }
+
+        await WaitForVoters();
+        foreach (var host in Hosts)
+        {
+            foreach (var network in (string[])["web", "without-0", "without-1", "without-2"])
+                await Eventually.Holds(() => host.Ctl.ReadyNetwork(network), 20, host);
+            await host.RunContainer("web");
+        }
+    }
+
+    private async Task WaitForVoters()
+    {
+        await WaitForCluster([.. Hosts]);
+        foreach (var host in Hosts)
+        {
+            await Eventually.Holds(
+                async () =>
+                {
+                    Assert.Equal("1", await host.Ctl.RunChecked("cluster status --format {{.failureTolerance}}"));
+                    Assert.True(File.Exists(GetPath(host, "ca.key")));
+                },
+                40,
+                [.. Hosts]
+            );
+        }
+    }
+}
