@@ -271,6 +271,20 @@ public sealed class RegistryRequestQueueTests : TestKit
         ExpectNoMsg(Silence);
     }
 
+    /// <summary>After a partition, the announcement can arrive before its sender is reachable again.</summary>
+    [Fact]
+    public void Locator_leaves_a_deposed_leader_even_if_its_successor_is_not_reachable_yet()
+    {
+        StartLocator();
+        StartRegistry();
+        Assert.NotNull(_supervisor.ExpectMsg<RegistryLocated>(WaitTimeout).Registry);
+        var successor = Akka.Cluster.Cluster.Get(Sys).SelfUniqueAddress.Uid ^ 1;
+
+        ClusterRoster.Get(Sys).SetLeadership(new(Guid.NewGuid(), 2, 2, successor, 0, []));
+
+        Assert.Null(_supervisor.ExpectMsg<RegistryLocated>(WaitTimeout).Registry);
+    }
+
     private RemoveNetworkRequest SendRemoval(bool deduplicates)
     {
         Register();

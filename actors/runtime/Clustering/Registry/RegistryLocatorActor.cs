@@ -20,6 +20,9 @@ internal sealed class RegistryLocatorActor(TimeProvider clock, IActorRef subscri
     private IActorRef? _registry;
     private Discovery? _discovery;
 
+    /// <summary>The UID of the member on which the registry was found.</summary>
+    private int _instance;
+
     /// <summary>
     /// The registry's member if an agent found it, or null. Agents follow the roster instead of watching the registry,
     /// because Akka quarantines a watched non-member's peer when its heartbeats are late.
@@ -76,11 +79,14 @@ internal sealed class RegistryLocatorActor(TimeProvider clock, IActorRef subscri
         }
     }
 
-    /// <summary>A dead leader does not terminate, and a deposed one keeps its actor, so the roster decides.</summary>
+    /// <summary>
+    /// A dead leader does not terminate, and a deposed one keeps its actor, so the roster decides. An announcement
+    /// counts even if its leader is not reachable yet, because this actor is not notified when that changes.
+    /// </summary>
     private bool HasMoved(Roster roster) =>
-        _unwatched is not null
-            ? _unwatched != roster.Registry?.Id
-            : roster.Registry is { } member && !IsAt(_registry!, member);
+        _unwatched is not null ? _unwatched != roster.Registry?.Id
+        : roster.Leadership is { Instance: not 0 and var leader } ? leader != _instance
+        : roster.Registry is { } member && !IsAt(_registry!, member);
 
     private bool IsAt(IActorRef registry, Peer member) =>
         member.Address == (registry.Path.Address.HasLocalScope ? _cluster.SelfAddress : registry.Path.Address);
@@ -119,7 +125,7 @@ internal sealed class RegistryLocatorActor(TimeProvider clock, IActorRef subscri
             _unwatched = member.Id;
 
         Timers.Cancel(new Tick());
-        _registry = registry;
+        (_registry, _instance) = (registry, member.Id.Uid);
         subscriber.Tell(new RegistryLocated(registry));
     }
 
