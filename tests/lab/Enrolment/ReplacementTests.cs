@@ -1,3 +1,4 @@
+using IpvlanActors.Tests.Lab.Kernel;
 using IpvlanActors.Tests.Lab.Support;
 using Xunit;
 
