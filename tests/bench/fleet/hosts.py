@@ -29,13 +29,16 @@ class Host:
         self._data = directory / self.name
         self._config = self._data.with_suffix(".conf")
         self._socket = self._data.with_suffix(".sock")
+        self.docker_socket = self._data.with_suffix(".docker.sock")
         self._log = logs / f"{self.name}.log"
         self._process: subprocess.Popen[bytes] | None = None
 
-    def configure(self, seeds: list["Host"], certificates: Path) -> None:
+    def configure(self, seeds: list["Host"], certificates: Path, has_docker_plugin: bool) -> None:
         settings = {
             "host.name": self.name,
-            "docker.enabled": "off",
+            "docker.enabled": "on" if has_docker_plugin else "off",
+            "docker.socket": str(self.docker_socket),
+            "docker.api": "",
             "cluster.bind": self.address,
             "cluster.seeds": [f"{seed.address}:4053" for seed in seeds],
             "cluster.registry": self is seeds[0],

@@ -4,13 +4,18 @@ import statistics
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from pathlib import Path
 from typing import Any
 
+import claims
+from etcd import run_etcd
 from hosts import Host, RequestFailed
 from route_monitor import RouteMonitor
 
 Results = Iterator[tuple[str, Any]]
 POLL_INTERVAL_S = 0.25
+VOTERS = 3
 CONCURRENT_JOINS = 8
 
 # Routes are watched for this long after a recovery, which exceeds the duration of a next-hop check.
@@ -25,7 +30,8 @@ def kill_all(hosts: list[Host]) -> None:
 
 
 class Fleet:
-    def __init__(self, hosts: list[Host], routes: RouteMonitor, timeout: float, seed: int) -> None:
+    def __init__(self, hosts: list[Host], routes: RouteMonitor, timeout: float, seed: int, directory: Path) -> None:
+        self._directory = directory
         self._hosts = hosts
         self._routes = routes
         self._timeout = timeout
@@ -116,6 +122,48 @@ class Fleet:
         self._wait_for_recovery([failed])
         yield "received_kb", failed.read_received_bytes() / 1000
 
+    def failover(self, count: int) -> Results:
+        """Cuts the leader's power while another host requests a block. That host is no voter, if there is one."""
+        durations = []
+        for _ in range(count):
+            leader, *followers = self._prepare_claims()
+            client = self._random.choice([h for h in self._hosts if h not in (leader, *followers)] or followers)
+            with closing(claims.Allocator(client)) as allocator:
+                self._wait_for(lambda _: allocator.allocate_in_new_block(), [client])
+                time.sleep(self._random.random())  # fail at any point between two heartbeats
+                leader.set_link("down")
+                started = time.monotonic()
+                leader.kill()
+                self._wait_for(lambda _: allocator.allocate_in_new_block(), [client])
+                durations.append(round(time.monotonic() - started, 2))
+            leader.wait_for_exit()
+            leader.set_link("up")
+            leader.start()
+            self._wait_for_recovery([leader])
+            time.sleep(OBSERVATION_S)
+        median = round(statistics.median(durations), 2)
+        yield "next_claim_s", {"median": median, "max": max(durations), "all": durations}
+
+    def claim(self, count: int) -> Results:
+        """Compares block claims with puts on etcd members that run on the voters' hosts."""
+        voters = self._prepare_claims()
+        with run_etcd(voters, self._directory, self._timeout) as members:
+            members.sort(key=lambda member: not member.is_leader())
+            for role, host, member in zip(("on_leader", "on_follower"), voters, members):
+                with closing(claims.Allocator(host)) as allocator:
+                    yield role, claims.compare(allocator, member, count)
+            if self._prepare_claims()[0] is not voters[0] or not members[0].is_leader():
+                raise RuntimeError("a leader changed during the measurement. Repeat it on an idle machine.")
+
+    def _prepare_claims(self) -> list[Host]:
+        """Waits until all hosts know three voters and the network for claims. Returns the voters, leader first."""
+        self._wait_for(_check_voters, self._hosts)
+        self._wait_for(_create_claim_network, self._hosts[:1])
+        self._wait_for(_check_claim_network, self._hosts)
+        cluster = self._hosts[0].request("/v1/cluster")
+        voters = [host for host in self._hosts if host.name in cluster["voters"]]
+        return sorted(voters, key=lambda host: f"@{host.address}:" not in cluster["registry"])
+
     def _wait_for_recovery(self, restarted: list[Host]) -> None:
         # The restarted hosts come first, because the others may not have noticed the restart yet.
         self._wait_for(self._check_members, restarted + [host for host in self._hosts if host not in restarted])
@@ -149,6 +197,21 @@ class Fleet:
 def _create_network(host: Host) -> None:
     options = {"ipvlan_mode": "l3", "parent": "eth0"}
     host.request("/v1/networks", {"name": "bench", "subnets": ["10.64.0.0/14"], "options": options})
+
+
+def _check_voters(host: Host) -> str:
+    cluster = host.request("/v1/cluster")
+    is_complete = len(cluster["voters"]) == VOTERS and not cluster["missingVoters"] and cluster["registry"]
+    return "" if is_complete else f"has the voters {cluster['voters']} and the registry '{cluster['registry']}'"
+
+
+def _create_claim_network(host: Host) -> None:
+    host.request("/v1/networks", claims.NETWORK)
+
+
+def _check_claim_network(host: Host) -> str:
+    state = host.request("/v1/networks/claims")["state"]
+    return "" if state == "ready" else f"has the network for claims in the state {state}"
 
 
 def _join_container(host: Host) -> None:
