@@ -10,7 +10,7 @@ build_managed() {
   case $MODE in
     all | full) project=IpvlanActors.sln ;;
     unit | web) project=tests/$MODE ;;
-    lab | soak | rounds) project=tests/lab ;;
+    lab | soak | rounds | robustness | guards) project=tests/lab ;;
     *) return 0 ;;
   esac
   DOTNET_gcConcurrent=0 quietly "Failed to build $project" dotnet build "$project" -c Release -v quiet

@@ -77,6 +77,7 @@ run_soak() {
 # rounds_for_both_registries MINUTES
 rounds_for_both_registries() (
   local pids=() registry
+  # shellcheck disable=SC2030 # only for this phase
   export IPVLAND_ROUNDS_MINUTES=$1 IPVLAND_SEED=${IPVLAND_SEED:-$RANDOM} IPVLAND_LAB_RESULTS=$PWD/out/rounds
   kernel_has_ipvlan || export IPVLAND_BREAK=macvlan
   rm -rf out/rounds
@@ -89,3 +90,26 @@ rounds_for_both_registries() (
 )
 
 run_rounds() { run_suite rounds 2 rounds_for_both_registries "$1"; }
+
+# run_on_this_kernel PHASE [ARGUMENT...]: runs lab tests that need no ipvlan, and saves the daemons' logs in out/PHASE.
+run_on_this_kernel() {
+  rm -rf "out/$1"
+  mkdir -p "out/$1"
+  run_suite "$1" 1 env IPVLAND_LAB_RESULTS="$PWD/out/$1" PATH="$SYSTEM_PATH" dotnet $LAB_PROGRAM "${@:2}"
+}
+
+# run_robustness MINUTES: an empty duration selects the short run, which has a fixed seed.
+run_robustness() {
+  local tests=(RobustnessTests.{Registry_is_linearizable,Power_loss})
+  # shellcheck disable=SC2031 # the caller's environment is meant
+  IPVLAND_ROBUSTNESS_MINUTES=$1 IPVLAND_SEED=${IPVLAND_SEED:-${1:+$RANDOM}} run_on_this_kernel robustness "${tests[@]}"
+}
+
+# run_guards [GUARD...]
+run_guards() {
+  local guard tests=()
+  for guard; do tests+=("without_the_guard(guard: \"$guard\""); done
+  [ $# != 0 ] || tests=(RobustnessTests.{Checker_finds,Guard_schedules})
+  timed guards-build tests/faults/unguarded || { record_failure "guards: the patched daemon was not built"; return; }
+  IPVLAND_BIN=$PWD/out/unguarded/bin run_on_this_kernel guards "${tests[@]}"
+}

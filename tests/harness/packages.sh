@@ -24,6 +24,7 @@ install_debian_packages() {
     nftables:/usr/sbin/nft iptables:/usr/sbin/iptables)
   ! selected e2e runtimes || required+=(dpkg-dev:dpkg-deb help2man:help2man binutils:readelf)
   ! selected rounds || required+=("$postgres")
+  ! selected robustness guards || required+=(e2fsprogs:/sbin/mkfs.ext4 nftables:/usr/sbin/nft patch:patch)
 
   ! selected unit lab || optional+=("$postgres")
   ! selected unit || optional+=(prometheus:/usr/bin/promtool zsh:zsh)

@@ -9,6 +9,7 @@ FULL_MINUTES=5
 FULL_PHASES=(
   {format,lint,lint-selftest,unit,web}:none
   {native,missing-modules,lab,docker-20,nat,e2e,upgrade,upgrade-oldest,upgrade-first,soak,rounds,load-soak}:faults
+  {robustness,guards}:faults
   {runtimes,docker-long,package,power-cut,image,kubernetes,services,arm64}:shipped
 )
 
@@ -32,6 +33,12 @@ can_create_links() {
     { skip_suite "$1" "the running kernel supports neither ipvlan nor macvlan"; false; }
 }
 
+can_fail_hosts() {
+  can_create_links "$1" || return
+  { [ -e /dev/loop-control ] && unshare --net /usr/sbin/nft add table bridge probe 2> /dev/null; } ||
+    { skip_suite "$1" "the running kernel lacks loop devices or nftables for bridges"; false; }
+}
+
 can_run_kubernetes() {
   [ -x "${KUBERNETES:-${XDG_CACHE_HOME:-$HOME/.cache}/ipvland/kubernetes/bin}/kubelet" ] ||
     command -v micromamba > /dev/null ||
@@ -50,6 +57,8 @@ phase_upgrade() { run_suite upgrade 1 tests/upgrade/run --built "${FULL[@]}" "$@
 phase_runtimes() { run_suite runtimes 1 tests/runtimes/run --built "$@"; }
 phase_soak() { run_soak "${1:-$FULL_MINUTES}"; }
 phase_rounds() { ! can_create_links rounds || run_rounds "${1:-$FULL_MINUTES}"; }
+phase_robustness() { ! can_fail_hosts robustness || run_robustness "${1:-${FULL[*]:+$FULL_MINUTES}}"; }
+phase_guards() { ! can_fail_hosts guards || run_guards "$@"; }
 phase_package() { run_suite package 1 single_test tests/package/run --built; }
 phase_power-cut() { run_suite power-cut 1 single_test tests/package/hosts --built tests/package/power-cut; }
 phase_image() { run_suite image 1 single_test tests/package/image --built; }

@@ -59,11 +59,26 @@ internal sealed class Rack : IAsyncDisposable
 
     public Task HealPartition() => Partition(_ports.Keys);
 
+    /// <summary>Drops the IPv4 packets from one machine to another, also after a reboot. ARP still passes.</summary>
+    public Task Drop(IEnumerable<(int From, int To)> paths) =>
+        RunNft(
+            paths
+                .Select(p =>
+                    $"add rule bridge rack drops ip saddr {GetAddress(p.From)} ip daddr {GetAddress(p.To)} drop"
+                )
+                .Prepend("add table bridge rack; add chain bridge rack drops { type filter hook forward priority 0; }")
+        );
+
+    public Task StopDropping() => RunNft(["flush ruleset"]);
+
     public async ValueTask DisposeAsync()
     {
         await Switch.DisposeAsync();
         await _database.DisposeAsync();
     }
+
+    private async Task RunNft(IEnumerable<string> commands) =>
+        (await Switch.Run("nft", string.Join("; ", commands))).EnsureSuccess();
 
     /// <summary>
     /// Runs an ip command on the switch. Ignores missing ports, since powered-off machines have none. The kernel
