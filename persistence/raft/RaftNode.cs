@@ -107,7 +107,9 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
             while (
                 Members.Any(m => m.Seat == successor && m.Matched < Log.LastIndex) && Environment.TickCount64 < deadline
             )
+            {
                 await ForceReplicationAsync(leader.Token);
+            }
         }
         finally
         {

@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-
 namespace IpvlanActors.Domain.Clustering;
 
 /// <summary>The next change to the voters. Each step leaves the group in a state that survives a crash.</summary>
@@ -62,7 +60,7 @@ public sealed record VoterPolicy(VoterStatus Own, ImmutableArray<VoterStatus> Ot
         // A new leader may not have received its own list of hosts yet.
         if (Others.Any(s => s.CatalogueVersion > Own.CatalogueVersion))
             return null;
-        return RemoveUnusable() ?? MoveLeadership() ?? Resize() ?? Dismiss() ?? Dissolve();
+        return RemoveUnusable() ?? MoveLeadership() ?? Resize() ?? (VoterStep?)Dismiss() ?? Dissolve();
     }
 
     /// <summary>
@@ -89,7 +87,7 @@ public sealed record VoterPolicy(VoterStatus Own, ImmutableArray<VoterStatus> Ot
 
     private bool IsHealthy(Seat seat) => Find(seat)?.Replica is { Failure: "" } replica && replica.Seat == seat.Id;
 
-    private VoterStep? RemoveUnusable() =>
+    private VoterStep.Remove? RemoveUnusable() =>
         Followers
             .Select(s => GetRemovalReason(s) is { } reason ? Remove(s, reason) : null)
             .FirstOrDefault(s => s != null);
@@ -112,15 +110,19 @@ public sealed record VoterPolicy(VoterStatus Own, ImmutableArray<VoterStatus> Ot
     {
         if (Own.Wish == VoterWish.Leave || !Hosts.Contains(Own.Host))
         {
-            return Followers.Where(IsHealthy).Select(s => new VoterStep.HandOver(s)).FirstOrDefault()
-                ?? (Followers.IsEmpty ? AddCandidate() : null);
+            if (Followers.IsEmpty)
+                return AddCandidate();
+            return Followers.Where(IsHealthy).Select(s => new VoterStep.HandOver(s)).FirstOrDefault();
         }
 
         if (
             Own.Wish == VoterWish.Lead
             || Others.Where(s => s.Wish == VoterWish.Lead).MinBy(s => s.Host) is not { } next
         )
+        {
             return null;
+        }
+
         if (Followers.FirstOrDefault(s => s.Host == next.Host) is var seat && IsHealthy(seat))
             return new VoterStep.HandOver(seat);
         return !Candidates.Contains(next) ? null
@@ -137,7 +139,7 @@ public sealed record VoterPolicy(VoterStatus Own, ImmutableArray<VoterStatus> Ot
             _ => null,
         };
 
-    private VoterStep? AddCandidate() => Candidates is [var first, ..] ? new VoterStep.Add(first) : null;
+    private VoterStep.Add? AddCandidate() => Candidates is [var first, ..] ? new(first) : null;
 
     private VoterStep.Remove? RemoveAny(string reason) =>
         Followers.Select(s => Remove(s, reason)).FirstOrDefault(s => s is not null);
@@ -151,6 +153,6 @@ public sealed record VoterPolicy(VoterStatus Own, ImmutableArray<VoterStatus> Ot
             .FirstOrDefault();
 
     /// <summary>Returns to an unreplicated registry, which earlier releases can join.</summary>
-    private VoterStep? Dissolve() =>
-        KeepsOneVoter && Followers.IsEmpty && IsComplete ? new VoterStep.Promote("ipvland.registry.voters is 1") : null;
+    private VoterStep.Promote? Dissolve() =>
+        KeepsOneVoter && Followers.IsEmpty && IsComplete ? new("ipvland.registry.voters is 1") : null;
 }

@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-
 namespace IpvlanActors.Domain.Clustering;
 
 /// <summary>The hosts that replicate the registry's journal during one registry term.</summary>

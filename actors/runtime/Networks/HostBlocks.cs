@@ -382,7 +382,10 @@ internal sealed class HostBlocks(
             || HasPending
             || node.ReadModels is { IsFenced: true } or { IsRegistryDown: true }
         )
+        {
             return;
+        }
+
         var now = node.Now();
         var exhausted = GetExhaustedSubnets();
         var idle = IdleBlocks

@@ -33,9 +33,12 @@ internal sealed class IdentityChange(string data, Action<string> warn)
     {
         var stored = IdentityRecord.Read(data);
         if (stored is null)
+        {
             warn(
                 $"{Path.Combine(data, IdentityRecord.FileName)} cannot be read. Assuming that the machine is unchanged."
             );
+        }
+
         var record = (stored ?? IdentityRecord.Empty) with { Machine = machine };
         if (stored?.Machine?.IsOtherMachineThan(machine) == true)
             record = await RecordCopy(record);

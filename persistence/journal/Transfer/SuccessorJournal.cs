@@ -24,10 +24,12 @@ public static class SuccessorJournal
         await using (var journal = new JournalSession(SqlitePersistence.ConfigFor(staged)))
         {
             foreach (var stream in events.GroupBy(e => e.Id, e => e.Event))
+            {
                 await journal.Append(
                     stream.Key,
                     [.. stream.Select((e, n) => ExportedEvent.Create(stream.Key, n + 1, e))]
                 );
+            }
         }
 
         await SqliteDatabase.WhenClosed(staged);

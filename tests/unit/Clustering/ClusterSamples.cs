@@ -286,7 +286,7 @@ internal static partial class ClusterSamples
         ),
         .. Tracing.TraceSamples.Messages,
         new MembershipAnswer(new(Host, default, 0, 0) { Voters = [Host, OtherHost] }, TimeSpan.Zero),
-        new ReplicaPacket(new byte[] { 8, 1 }),
+        new ReplicaPacket([8, 1]),
         new VoterQuestion(Leader, OtherHost.Value),
         new VoterAnswer(
             new(

@@ -1,6 +1,5 @@
 using IpvlanActors.Daemon.Identity;
 using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Tests.Unit.Support;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 

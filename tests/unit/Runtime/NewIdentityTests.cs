@@ -1,8 +1,6 @@
 using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Runtime.Clustering.Protocol;
-using IpvlanActors.Runtime.Commands;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 

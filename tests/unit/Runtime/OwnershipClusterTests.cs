@@ -1,6 +1,5 @@
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Runtime;
 using IpvlanActors.Tests.Unit.Support;

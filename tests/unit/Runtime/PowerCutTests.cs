@@ -1,4 +1,3 @@
-using Akka.Actor;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering.Protocol;

@@ -92,12 +92,15 @@ public sealed class VoterPolicyTests
         {
             var replica = ReplicaState.None with { Failure = text.Contains('F') ? "disk full" : "" };
             if (text.Contains('v'))
+            {
                 replica = replica with
                 {
                     Group = Group,
                     Seat = SeatOf(text[0]).Id,
                     Voters = [.. voters.Select(SeatOf)],
                 };
+            }
+
             return new(Host(text[0]), replica)
             {
                 Wish =

@@ -1,6 +1,5 @@
 using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Tests.Unit.Runtime;
 using IpvlanActors.Tests.Unit.Support;

@@ -53,7 +53,10 @@ internal sealed class RegistryRole(
                 ? promotion is null && !isConfigured
                 : isReplaced || !RegistryPlacement.HasRole(state, isConfigured)
         )
+        {
             return settings;
+        }
+
         settings = settings.WithRoles(MemberRoles.Registry, OlderReleases.HandoverRole) with
         {
             IgnoresQuorum = _pending is not null && !isShared,

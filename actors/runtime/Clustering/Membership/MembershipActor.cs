@@ -135,7 +135,10 @@ internal sealed class MembershipActor(
                 if (
                     reply.IsRetired && RetirementRules.Accepts(BuildReport(null), reply.Report, IsRetired(reply.Report))
                 )
+                {
                     node.Retired.TrySetResult();
+                }
+
                 OnReport(reply.Report, reply.At);
                 break;
             default:

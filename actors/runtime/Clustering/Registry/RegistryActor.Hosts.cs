@@ -1,5 +1,4 @@
 using IpvlanActors.Client.Security;
-using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering.Registry;
@@ -251,7 +250,9 @@ internal sealed partial class RegistryActor
                     r.Refusal is { } f && (f.Code == RefusalCodes.OutcomeUnknown || FailureReplies.IsNotStarted(f))
                 )
             )
+            {
                 code = RefusalCodes.OutcomeUnknown; // The host resends the request to the next registry.
+            }
         }
         catch (Exception e) when (e is AskTimeoutException or TaskCanceledException)
         {

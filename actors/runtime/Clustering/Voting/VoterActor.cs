@@ -175,7 +175,10 @@ internal sealed class VoterActor(
             _leadership is { } known
             && (known.Term != state.Cluster!.Term || !known.Voters.SequenceEqual(state.Voters))
         )
+        {
             host.Tell(new VotersAnnounced(known));
+        }
+
         _roster.SetLeadership(
             _leadership
                 ?? (state.Voters.IsEmpty ? null : new(state.Cluster!.Id, state.Cluster.Term, 0, 0, 0, state.Voters))
