@@ -11,7 +11,8 @@ namespace IpvlanActors.Tests.Lab.Robustness;
 [Trait("run", "by name")]
 public class RobustnessTests
 {
-    private const int DefaultSeed = 1;
+    /// <summary>Chosen so that the short run begins with a deposed leader, a power loss and a revert.</summary>
+    private const int DefaultSeed = 31_265;
 
     /// <summary>Limits the size of a history, and the number of containers.</summary>
     private const int RoundsPerCluster = 12;
