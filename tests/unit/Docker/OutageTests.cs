@@ -22,7 +22,7 @@ public sealed class OutageTests : DockerPluginTestBase
 
     private ReadModels Models => Node.Context.ReadModels;
 
-    private HostNetworkState State => Assert.Single(Node.View.Networks).Value;
+    private HostNetworkState Attached => Assert.Single(Node.View.Networks).Value;
 
     [Fact]
     public async Task Address_request_after_a_power_cut_is_held_until_the_wait_for_the_registry_ends()
@@ -52,12 +52,12 @@ public sealed class OutageTests : DockerPluginTestBase
         await Delete('b');
         await Restart();
         await RunContainer(await CreateNetwork('c', Subnet, options), 'c');
-        Assert.Equal<string>([Id('a'), Id('b')], State.Binding!.Replaced);
-        Assert.Equal(State.Binding, HostNetworkMapping.ToProto(State).ToDomain().Binding);
+        Assert.Equal<string>([Id('a'), Id('b')], Attached.Binding!.Replaced);
+        Assert.Equal(Attached.Binding, HostNetworkMapping.ToProto(Attached).ToDomain().Binding);
 
         await SetRegistry(isUp: true);
-        Assert.Equal(new(Id('c'), IsMaker: false), State.Binding);
-        Assert.True(NetworkUsers.Contains(State.Spec!, NetworkUsers.ForDocker(Id('c'))));
+        Assert.Equal(new(Id('c'), IsMaker: false), Attached.Binding);
+        Assert.True(NetworkUsers.Contains(Attached.Spec!, NetworkUsers.ForDocker(Id('c'))));
         await Delete('c');
         Assert.Empty(Node.View.Networks);
     }
@@ -76,7 +76,7 @@ public sealed class OutageTests : DockerPluginTestBase
             await Delete('b');
         }
 
-        Assert.True(State.Binding!.IsRemoved);
+        Assert.True(Attached.Binding!.IsRemoved);
         await SetRegistry(isUp: true);
 
         Assert.Empty(Node.View.Networks);
@@ -94,9 +94,9 @@ public sealed class OutageTests : DockerPluginTestBase
 
         await SetRegistry(isUp: true);
 
-        Assert.Equal(["ipvland.user.docker-bbbbbbbbbbbb"], State.Spec!.Labels.Keys);
+        Assert.Equal(["ipvland.user.docker-bbbbbbbbbbbb"], Attached.Spec!.Labels.Keys);
         await Delete('b');
-        Assert.Empty(State.Spec!.Labels);
+        Assert.Empty(Attached.Spec!.Labels);
     }
 
     [Fact]
