@@ -100,7 +100,8 @@ public sealed class HostDecider : IDecider<HostCommand, HostEvent, HostState>
             (RememberCluster c, _) => Remember(c, state.Cluster ?? ClusterMemory.Empty),
             (RecordPromotion c, _) when c.Promotion == state.Promotion => Outcome.Accept<HostEvent>(),
             (RecordPromotion c, _) => Outcome.Accept<HostEvent>(new RegistryPromoted(c.Stamp, c.Promotion)),
-            (AllowRegistry c, { Promotion: null }) when c.IsAllowed != state.IsReplaced => Outcome.Accept<HostEvent>(),
+            (AllowRegistry c, { Promotion: null, HasHadVoters: false }) when c.IsAllowed != state.IsReplaced =>
+                Outcome.Accept<HostEvent>(),
             (AllowRegistry c, _) => Outcome.Accept<HostEvent>(new RegistryAllowed(c.Stamp, c.IsAllowed)),
             _ => throw new UnreachableException($"Unhandled command {command.GetType().Name}."),
         };
@@ -133,6 +134,7 @@ public sealed class HostDecider : IDecider<HostCommand, HostEvent, HostState>
                 IsReplaced = !e.IsAllowed,
                 Promotion = null,
                 HasHadVoters = false,
+                Cluster = e.IsAllowed && state.Cluster is { } cluster ? cluster with { Voters = [] } : state.Cluster,
                 MustConfirm = state.MustConfirm || !e.IsAllowed,
             },
             RegistryPromoted e => ApplyPromotion(state, e.Promotion),

@@ -31,6 +31,22 @@ public class HostTests
         Assert.Equal(new HostState(HostA, 1, "boot-1"), state);
     }
 
+    [Fact]
+    public void Registry_setting_applies_again_after_the_voters_were_replaced_by_a_shared_database()
+    {
+        var voted = HostDecider.Evolve(
+            Start(HostDecider.Initial, ""),
+            new ClusterRemembered(At(), new(Guid.NewGuid(), 3, []) { Voters = [HostA, HostB] })
+        );
+        Assert.False(RegistryPlacement.HasRole(voted, isConfigured: true));
+
+        var allowed = Accepted(HostDecider.Decide(new AllowRegistry(At(), IsAllowed: true), voted))
+            .Aggregate(voted, HostDecider.Evolve);
+
+        Assert.Empty(allowed.Voters);
+        Assert.True(RegistryPlacement.HasRole(allowed, isConfigured: true));
+    }
+
     [Theory]
     [InlineData("", "", false)]
     [InlineData("", "file 1", false)]

@@ -43,7 +43,10 @@ internal sealed class RegistryRole(
         var isConfigured = settings.HasRegistry;
         var isReplaced = _hasSteppedDown || state.IsReplaced;
         // A recorded registry move overrides the configured role. Clear it once obsolete, so the setting applies again.
-        if (isShared ? isReplaced || state.HasHadVoters || state.Promotion is not null : isReplaced && !isConfigured)
+        var isObsolete = isShared
+            ? isReplaced || state.HasHadVoters || state.Promotion is not null
+            : isReplaced && !isConfigured && state.Voters.IsEmpty;
+        if (isObsolete)
             host.Tell(new SetRegistryAllowed(IsAllowed: true));
 
         var promotion = isShared ? _pending : state.Promotion;
