@@ -111,6 +111,8 @@ internal sealed partial class ClusterLab
         site.Host.Daemon.Config = site.Host.Daemon.Config.WithRegistry();
         site.ActiveFaults.Add(Act.Misfit);
         await site.Host.Daemon.Start();
+        if (!_schedule.HasOneVoter && _schedule.Hosts > 2)
+            return "not checked: voters place the registry, so the setting has no effect";
         if (_cuts > 0 || !_sites[0].Host.Daemon.Running)
             return "not checked: the registry host may be unreachable";
         var problem = await WaitForRegistryProblem(site);
@@ -150,7 +152,7 @@ internal sealed partial class ClusterLab
         if (!site.ActiveFaults.Remove(Act.Misfit))
             return "skipped: configuration is already correct";
         await site.Host.Daemon.Stop();
-        site.Host.Daemon.Config = BuildConfig(site.Name, Uplink(IndexOf(site), site.AddressSet), _sites.Count);
+        site.Host.Daemon.Config = BuildConfig(site.Name, Uplink(IndexOf(site), site.AddressSet), _schedule);
         return await Start(site);
     }
 }

@@ -148,7 +148,7 @@ internal sealed partial class ClusterLab
         await site.Host.Daemon.Stop();
         await site.Host.Namespace.Ip([.. before.Select(a => $"addr del {a} dev eth0")]);
         await Configure(site);
-        site.Host.Daemon.Config = BuildConfig(site.Name, Uplink(IndexOf(site), site.AddressSet), _sites.Count);
+        site.Host.Daemon.Config = BuildConfig(site.Name, Uplink(IndexOf(site), site.AddressSet), _schedule);
         await site.Host.Daemon.Start();
         return Uplink(IndexOf(site), site.AddressSet)[0];
     }

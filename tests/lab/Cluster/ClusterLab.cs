@@ -17,13 +17,15 @@ internal sealed partial class ClusterLab : IAsyncDisposable
     /// <summary>Long enough to include writes that follow the reconciler's one-second timers.</summary>
     private static readonly TimeSpan MinQuietPeriod = TimeSpan.FromSeconds(2);
 
+    private readonly Schedule _schedule;
     private readonly Underlay _underlay;
     private readonly List<ClusterMachine> _sites;
     private readonly Recorder _recorder;
     private readonly List<string> _stepLog = [];
 
-    private ClusterLab(Underlay underlay, List<ClusterMachine> sites)
+    private ClusterLab(Schedule schedule, Underlay underlay, List<ClusterMachine> sites)
     {
+        _schedule = schedule;
         _underlay = underlay;
         _sites = sites;
         _recorder = new(sites);
@@ -36,19 +38,19 @@ internal sealed partial class ClusterLab : IAsyncDisposable
     /// The bugs to inject (IPVLAND_BREAK), by host name. See tests/faults/FaultInjection.cs.
     /// </param>
     public static async Task<ClusterLab> CreateAsync(
-        int hosts,
+        Schedule schedule,
         IReadOnlyDictionary<string, string>? injectedBugs = null
     )
     {
-        var names = Enumerable.Range(1, hosts).Select(n => $"h{n}").ToList();
+        var names = Enumerable.Range(1, schedule.Hosts).Select(n => $"h{n}").ToList();
         var underlay = await Underlay.Create([.. names.Select((name, i) => (name, Uplink(i)))]);
         var sites = names
             .Select(
                 (name, i) =>
-                    new ClusterMachine(name, LabHost.On(underlay.Hosts[i], BuildConfig(name, Uplink(i), hosts)))
+                    new ClusterMachine(name, LabHost.On(underlay.Hosts[i], BuildConfig(name, Uplink(i), schedule)))
             )
             .ToList();
-        var lab = new ClusterLab(underlay, sites);
+        var lab = new ClusterLab(schedule, underlay, sites);
         foreach (var site in sites)
             site.Host.Daemon.InjectedBugs = injectedBugs?.GetValueOrDefault(site.Name);
         try
@@ -65,9 +67,9 @@ internal sealed partial class ClusterLab : IAsyncDisposable
 
     /// <summary>Runs the test steps, clears all faults, waits for convergence and returns what was recorded.</summary>
     /// <param name="timeoutSeconds">The convergence timeout in seconds, before scaling for slow machines.</param>
-    public async Task<Evidence> Run(Schedule schedule, double timeoutSeconds)
+    public async Task<Evidence> Run(double timeoutSeconds)
     {
-        foreach (var step in schedule.Steps)
+        foreach (var step in _schedule.Steps)
         {
             await Execute(step);
             await Task.Delay(StepInterval);
@@ -96,12 +98,15 @@ internal sealed partial class ClusterLab : IAsyncDisposable
     /// <summary>
     /// Builds a host's configuration. The seed list keeps the original addresses even after renumbering.
     /// </summary>
-    private static DaemonConfig BuildConfig(string name, string[] uplink, int hosts) =>
+    private static DaemonConfig BuildConfig(string name, string[] uplink, Schedule schedule) =>
         DaemonConfig.InCluster(
             name,
             GetAddress(uplink),
-            [.. Enumerable.Range(0, hosts).Select(i => GetAddress(Uplink(i)))]
-        );
+            [.. Enumerable.Range(0, schedule.Hosts).Select(i => GetAddress(Uplink(i)))]
+        ) with
+        {
+            ExtraSettings = schedule.HasOneVoter ? "registry.voters = 1" : "",
+        };
 
     private static string GetAddress(string[] uplink) => uplink[0].Split('/')[0];
 

@@ -153,6 +153,9 @@ public sealed record Step(Act Act, int Host, int Other = -1, int Number = 0)
 /// </summary>
 public sealed partial record Schedule(int Hosts, ImmutableArray<Step> Steps)
 {
+    /// <summary>Whether the registry stays on the first host, without replicas.</summary>
+    public bool HasOneVoter { get; init; }
+
     public override string ToString() => string.Join("; ", Steps);
 
     public static Schedule Parse(int hosts, string text) =>

@@ -20,10 +20,10 @@ internal static class ScheduleRunner
         double timeoutSeconds = DefaultTimeoutSeconds
     )
     {
-        await using var lab = await ClusterLab.CreateAsync(schedule.Hosts, injectedBugs);
+        await using var lab = await ClusterLab.CreateAsync(schedule, injectedBugs);
         try
         {
-            var evidence = await lab.Run(schedule, timeoutSeconds);
+            var evidence = await lab.Run(timeoutSeconds);
             var violations = Checker.Check(evidence);
             var report = FormatReport(schedule, name, lab, violations);
             SaveReport(name, report);

@@ -39,6 +39,15 @@ public class ScheduleTests
         Assert.Equal(["h1", "h2", "h3"], GetHostsWithJoins(evidence));
         Assert.NotEmpty(Assert.Single(evidence.Restarts).Ping);
         Assert.Equal(2, evidence.InvalidInputs.Length);
+    }
+
+    [LabFact]
+    [Trait("run", "full")]
+    public async Task Cluster_with_one_voter_stays_consistent_under_every_kind_of_fault()
+    {
+        var evidence = await AssertInvariants(Schedule.AllActions with { HasOneVoter = true }, "one voter");
+
+        Assert.Equal(["h1", "h2", "h3"], GetHostsWithJoins(evidence));
         Assert.Single(evidence.Mismatches);
     }
 
