@@ -22,6 +22,7 @@ internal sealed class RaftLog : IDisposable
     private Task _lastWrite = Task.CompletedTask;
     private TaskCompletionSource _nextCommit = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private bool _isClosed;
+    private volatile bool _hasFailed;
 
     /// <param name="onFailure">Called if a write fails. The log must then be loaded again.</param>
     public RaftLog(LogStore store, Wire.State state, IEnumerable<Wire.Entry> entries, Action<Exception> onFailure)
@@ -158,10 +159,17 @@ internal sealed class RaftLog : IDisposable
         }
     }
 
+    /// <exception cref="NotLeadingException">A write failed, so this log will commit nothing more.</exception>
     public async Task WaitForCommit(long index, CancellationToken leadership)
     {
         for (var next = Locked(() => _nextCommit.Task); Committed < index; next = Locked(() => _nextCommit.Task))
+        {
+            // The library stops replicating after a failed write, but does not end the leadership.
+            if (_hasFailed)
+                throw new NotLeadingException();
             await next.WaitAsync(leadership);
+        }
+
         leadership.ThrowIfCancellationRequested(); // The index may now hold another leader's entry.
     }
 
@@ -201,6 +209,11 @@ internal sealed class RaftLog : IDisposable
     private void SetCommitted(long index)
     {
         Volatile.Write(ref _committed, index);
+        WakeWaiters();
+    }
+
+    private void WakeWaiters()
+    {
         _nextCommit.SetResult();
         _nextCommit = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
@@ -246,6 +259,12 @@ internal sealed class RaftLog : IDisposable
         catch (Exception e)
         {
             _onFailure(e);
+            lock (_lock)
+            {
+                _hasFailed = true;
+                WakeWaiters();
+            }
+
             throw;
         }
 

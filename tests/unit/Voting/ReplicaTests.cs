@@ -70,6 +70,23 @@ public sealed class ReplicaTests
         }
     }
 
+    [Fact]
+    public async Task Wait_for_a_commit_ends_when_the_disk_fails_even_if_the_leadership_does_not()
+    {
+        await using var rig = await RaftRig.Start(voters: 1);
+        await rig.A.Stop();
+        using var database = SqliteDatabase.Open(rig.A.Path);
+        var store = new LogStore(database);
+        var (state, entries) = (await store.Load())!.Value;
+        using var log = new RaftLog(store, state, entries, _ => { });
+        await database.File.Write(new(null, 1, 0, c => c.Scalar("PRAGMA max_page_count = 1"), default));
+        var waiting = log.WaitForCommit(log.LastIndex + 1, default);
+
+        await Assert.ThrowsAnyAsync<Exception>(() => log.SaveVote(log.Term + 1, new string('x', 1_000_000)));
+
+        await Assert.ThrowsAsync<NotLeadingException>(() => waiting.WaitAsync(TimeSpan.FromSeconds(30)));
+    }
+
     /// <summary>
     /// Growing to three voters and shrinking again takes about 20 requests. All hosts stop when a given one is sent.
     /// </summary>
