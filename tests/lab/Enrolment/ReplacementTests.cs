@@ -23,7 +23,7 @@ public sealed class ReplacementTests : EnrolmentTestBase
             await lost.Daemon.Kill();
             Directory.Delete(lost.Daemon.Data, recursive: true);
             (lost.Daemon.BootId, lost.Daemon.MachineId) = (Guid.NewGuid(), Guid.NewGuid());
-            await CreateNetwork(Hosts[next], $"without-{index}", index);
+            await CreateNetwork(Hosts[next], $"without-{index}", index + 1);
 
             await Eventually.Holds(() => Hosts[next].Ctl.RunChecked($"cluster forget h{index + 1}"), 40, Hosts[next]);
             await lost.Daemon.Start();

@@ -163,6 +163,8 @@ internal sealed class DeadLetterReplyActor(bool isClusterSystem) : UntypedActor
             return;
         if (!isClusterSystem)
             FailureReplies.Tell(letter.Sender, FailureReplies.ToLocalReply(FailureReplies.Interrupted));
+        else if (letter.Message is IRegistryRequest && letter.Recipient.Equals(Context.System.DeadLetters))
+            FailureReplies.Tell(letter.Sender, DisconnectedReplies.NotSent); // Akka.Remote had no connection.
         else if (letter.Message is IRegistryRequest or ReclaimHostBlocks or CheckedClaim)
             FailureReplies.Tell(letter.Sender, RegistryRefused.From(FailureReplies.Interrupted));
     }

@@ -14,6 +14,10 @@ internal static class DisconnectedReplies
                 + "'ipvlanctl cluster status', then retry."
         );
 
+    /// <summary>The request never left this host, so it can be retried until another registry takes over.</summary>
+    public static RegistryRefused NotSent { get; } =
+        Refuse("cannot connect to the registry's host. Check 'ipvlanctl cluster status', then retry.");
+
     public static RegistryRefused ForgetIncomplete { get; } =
         Refuse(
             "this host is not connected to its cluster. It has stopped waiting for the specified host, but cannot "
