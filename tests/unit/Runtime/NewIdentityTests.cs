@@ -101,6 +101,11 @@ public sealed class NewIdentityTests : IAsyncLifetime
         await _three.StartOn("m3");
 
         Assert.NotEqual(_two.View.Host.Id, _three.View.Host.Id);
+        await Eventually.True(
+            () => _one.ReadModels.Catalogue.Current.Hosts.ContainsKey(_three.View.Host.Id!.Value),
+            "the clone has merged into the cluster, and registered",
+            seconds: 60
+        );
         await Eventually.True(() => _three.View.Networks.Count == 1, "the clone has the cluster's network");
         Assert.NotEqual(block, await _three.Join("web", "c2"));
         Assert.Equal(_two.View.Host.Id, _one.ReadModels.Catalogue.Current.Networks.Values.Single().Blocks[block].Host);
