@@ -155,7 +155,7 @@ public sealed class EnrolledClusterTests : EnrolmentTestBase
     {
         await StartCluster(3);
         await CreateNetwork(H1, "web");
-        await H2.Ctl.ReadyNetwork("web");
+        await Eventually.Holds(() => H2.Ctl.ReadyNetwork("web"), 20, H2);
         var first = await H2.RunContainer("web --ip 10.9.0.12");
         await H3.RunContainer("web --ip 10.9.0.13");
         await H2.RemoveContainer(first);
