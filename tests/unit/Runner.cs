@@ -20,6 +20,9 @@ internal static class Runner
 {
     private static readonly Assembly TestAssembly = Assembly.GetExecutingAssembly();
 
+    /// <summary>The limit for one test of the default run.</summary>
+    private static readonly TimeSpan TestTimeout = TimeSpan.FromMinutes(10);
+
     public static int Main(string[] args)
     {
         if (Arguments.Parse(args) is not { } arguments)
@@ -80,7 +83,15 @@ internal static class Runner
                     continue;
                 using var sink = new BatchSink(results);
                 executor.RunTests(batch, sink, new Options());
-                sink.Done.WaitOne();
+                while (!sink.Done.WaitOne(TimeSpan.FromSeconds(1)))
+                {
+                    if (sink.Overdue is not { } test)
+                        continue;
+                    Console.Out.WriteLine(
+                        $"failed: {test}: it has not finished after {TestTimeout.TotalMinutes} minutes"
+                    );
+                    Environment.Exit(1);
+                }
             }
         }
     }
@@ -194,10 +205,23 @@ internal static class Runner
 
     private sealed class BatchSink(TestResults results) : LongLivedMarshalByRefObject, IMessageSink, IDisposable
     {
+        private volatile Tuple<ITestCase, long>? _running;
+
         public ManualResetEvent Done { get; } = new(false);
+
+        /// <summary>The name of the last started test if it has exceeded <see cref="TestTimeout"/>, or null.</summary>
+        public string? Overdue =>
+            _running is var (test, startedAt)
+            && TimeProvider.System.GetElapsedTime(startedAt) > TestTimeout
+            && !HasRunTrait(test, "full")
+            && !HasRunTrait(test, "by name")
+                ? test.DisplayName
+                : null;
 
         public bool OnMessage(IMessageSinkMessage message)
         {
+            if (message is ITestStarting starting)
+                _running = new(starting.TestCase, TimeProvider.System.GetTimestamp());
             results.Add(message);
             if (message is ITestAssemblyFinished)
                 Done.Set();
