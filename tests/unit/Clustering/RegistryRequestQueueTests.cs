@@ -231,6 +231,20 @@ public sealed class RegistryRequestQueueTests : TestKit
         ExpectRefusal("may have been saved");
     }
 
+    /// <summary>Akka.Remote passes a message to the dead letters while it cannot connect to the recipient.</summary>
+    [Fact]
+    public void Request_that_was_never_sent_is_repeated_even_if_the_registry_does_not_deduplicate()
+    {
+        var replies = Sys.ActorOf(Props.Create<DeadLetterReplyActor>(true));
+        var first = SendRemoval(deduplicates: false);
+
+        replies.Tell(new Akka.Event.DeadLetter(first, LastSender, Sys.DeadLetters));
+
+        _queue.Enqueue(_supervisor.ExpectMsg<RegistryRequestQueue.Entry>(WaitTimeout));
+        ExpectMsg(first, WaitTimeout);
+        _caller.ExpectNoMsg(Silence);
+    }
+
     [Fact]
     public void Request_fails_immediately_when_the_disk_is_full()
     {
