@@ -3,8 +3,9 @@ using IpvlanActors.Domain.Clustering;
 namespace IpvlanActors.Domain.Hosts;
 
 /// <summary>
-/// Decides where a SQLite registry runs. In a cluster with voters it runs on their leader. Otherwise it runs on the
-/// host with the registry role: the one that was promoted last, or the one that is configured to run it.
+/// Decides where the registry runs. In a cluster with voters it runs on their leader. Otherwise it runs on the oldest
+/// member with the registry role. With SQLite one host has that role: the one that was promoted last, or the one that
+/// is configured to run it. With PostgreSQL several have it, and a promotion only reorders them.
 /// </summary>
 public static class RegistryPlacement
 {
@@ -17,6 +18,63 @@ public static class RegistryPlacement
     /// <summary>Returns whether the host joins its cluster with the registry role.</summary>
     public static bool HasRole(HostState host, bool isConfigured) =>
         !host.IsReplaced && (host.Promotion is not null || (isConfigured && !host.HasHadVoters));
+
+    /// <summary>Chooses the roles of the host's next connection.</summary>
+    /// <param name="hasSteppedDown">The host has given up the role, and may have failed to journal that.</param>
+    /// <param name="pending">A promotion of this host that it has not announced yet, or null.</param>
+    public static RoleChoice ChooseRole(
+        HostState host,
+        bool isShared,
+        bool isConfigured,
+        bool hasSteppedDown,
+        Promotion? pending
+    )
+    {
+        var isReplaced = hasSteppedDown || host.IsReplaced;
+        return isShared
+            ? new(isConfigured || pending is not null, pending)
+            {
+                IsMoveObsolete = isReplaced || host.HasHadVoters || host.Promotion is not null,
+            }
+            : new(!isReplaced && HasRole(host, isConfigured), host.Promotion)
+            {
+                IgnoresQuorum = pending is not null,
+                IsMoveObsolete = isReplaced && !isConfigured && host.Voters.IsEmpty,
+            };
+    }
+
+    /// <summary>Decides what a member does about the promotions that members announce.</summary>
+    /// <param name="holders">The members with the registry role, oldest first.</param>
+    public static PlacementStep Review(HostState host, bool isShared, ImmutableArray<RoleHolder> holders)
+    {
+        var self = holders.FirstOrDefault(h => h.IsSelf);
+        var (successor, newest) = (default(RoleHolder), self?.Promotion);
+        foreach (var holder in holders.Where(h => h.IsAvailable && h.Host != host.Id))
+        {
+            if (
+                holder.Promotion is { } promotion
+                && promotion.Supersedes(newest)
+                && (isShared || !HasEnded(host, promotion))
+            )
+                (successor, newest) = (holder, promotion);
+        }
+
+        if (isShared)
+        {
+            // Older members rejoin youngest first, so that the registry moves only once.
+            var older = holders.TakeWhile(h => !ReferenceEquals(h, successor)).Where(h => h.IsAvailable || h.IsSelf);
+            return new() { Rejoins = successor is { IsUp: true } && older.LastOrDefault() is { IsSelf: true } };
+        }
+
+        if (successor is not null)
+        {
+            var isRecorded =
+                self is not null || host is { IsReplaced: true, Promotion: null } or { Voters.IsEmpty: false };
+            return new() { Record = isRecorded ? newest : null, Rejoins = self is not null };
+        }
+
+        return new() { Down = [.. holders.Where(h => h.IsLost && newest?.Supersedes(h.Promotion) == true)] };
+    }
 
     /// <summary>Returns whether the host runs the registry during a tenure of its replica.</summary>
     /// <param name="isOldest">The host is the oldest member with the registry role.</param>
@@ -54,6 +112,43 @@ public static class RegistryPlacement
         member.Cluster != default && !host.HasHadPeers && host.Cluster?.Id != member.Cluster
             ? new(member.Registry, member.Term)
             : null;
+}
+
+/// <param name="Promotion">The promotion to announce with the role, or null.</param>
+public sealed record RoleChoice(bool HasRole, Promotion? Promotion)
+{
+    /// <summary>Whether to re-form the cluster without a quorum if no member responds.</summary>
+    public bool IgnoresQuorum { get; init; }
+
+    /// <summary>Whether to clear the journaled move of the registry, so that the setting applies again.</summary>
+    public bool IsMoveObsolete { get; init; }
+}
+
+/// <summary>A member with the registry role.</summary>
+/// <param name="Promotion">The promotion that it announces, or null.</param>
+public sealed record RoleHolder(HostId? Host, Promotion? Promotion)
+{
+    public bool IsSelf { get; init; }
+
+    /// <summary>It is reachable and has been admitted, at least provisionally.</summary>
+    public bool IsAvailable { get; init; }
+
+    public bool IsUp { get; init; }
+
+    /// <summary>It is unreachable, and has not been marked as down.</summary>
+    public bool IsLost { get; init; }
+}
+
+public sealed record PlacementStep
+{
+    /// <summary>Another host's promotion to journal, or null.</summary>
+    public Promotion? Record { get; init; }
+
+    /// <summary>Whether to reconnect, so that a promoted host becomes the oldest with the role.</summary>
+    public bool Rejoins { get; init; }
+
+    /// <summary>The predecessors to mark as down. Until then, the registry cannot start on this host.</summary>
+    public ImmutableArray<RoleHolder> Down { get; init; } = [];
 }
 
 public enum JoinDecision

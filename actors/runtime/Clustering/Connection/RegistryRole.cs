@@ -15,9 +15,9 @@ internal sealed record StartPromotion(Stamp Stamp, bool EndsVoters = false) : IR
 internal sealed record PromotionPersisted(Promotion Promotion, Refusal? Refusal);
 
 /// <summary>
-/// Takes and gives up the registry role, which places the registry in a cluster without voters. Akka fixes a member's
-/// roles when it joins, so each change reopens the cluster connection. A promoted host rejoins with a role that
-/// announces the move, and the old host then rejoins too. Runs inside <see cref="ClusterSupervisor"/>.
+/// Takes and gives up the registry role as <see cref="RegistryPlacement"/> decides. Akka fixes a member's roles when it
+/// joins, so each change reopens the cluster connection. A promoted host rejoins with a role that announces the move,
+/// and the old host then rejoins too. Runs inside <see cref="ClusterSupervisor"/>.
 /// </summary>
 /// <param name="isShared">The registry is in PostgreSQL, where a promotion only reorders the candidates.</param>
 internal sealed class RegistryRole(
@@ -39,32 +39,23 @@ internal sealed class RegistryRole(
     /// <summary>Sets the registry roles for the next connection.</summary>
     public MembershipSettings Apply(MembershipSettings settings)
     {
-        var state = node.View.Current.Host;
-        var isConfigured = settings.HasRegistry;
-        var isReplaced = _hasSteppedDown || state.IsReplaced;
-        // A recorded registry move overrides the configured role. Clear it once obsolete, so the setting applies again.
-        var isObsolete = isShared
-            ? isReplaced || state.HasHadVoters || state.Promotion is not null
-            : isReplaced && !isConfigured && state.Voters.IsEmpty;
-        if (isObsolete)
+        var choice = RegistryPlacement.ChooseRole(
+            node.View.Current.Host,
+            isShared,
+            settings.HasRegistry,
+            _hasSteppedDown,
+            _pending
+        );
+        if (choice.IsMoveObsolete)
             host.Tell(new SetRegistryAllowed(IsAllowed: true));
-
-        var promotion = isShared ? _pending : state.Promotion;
         settings = settings with { Roles = settings.Roles.Remove(MemberRoles.Registry) };
-        if (
-            isShared
-                ? promotion is null && !isConfigured
-                : isReplaced || !RegistryPlacement.HasRole(state, isConfigured)
-        )
-        {
+        if (!choice.HasRole)
             return settings;
-        }
-
         settings = settings.WithRoles(MemberRoles.Registry, OlderReleases.HandoverRole) with
         {
-            IgnoresQuorum = _pending is not null && !isShared,
+            IgnoresQuorum = choice.IgnoresQuorum,
         };
-        return promotion is null ? settings : settings.WithRoles(MemberRoles.PromotionRole(promotion));
+        return choice.Promotion is { } promotion ? settings.WithRoles(MemberRoles.PromotionRole(promotion)) : settings;
     }
 
     /// <summary>Validates and journals a request to move the registry to this host.</summary>
@@ -160,71 +151,28 @@ internal sealed class RegistryRole(
     public void Update(Cluster cluster, Roster roster, Peer self)
     {
         _pending = null;
-        var own = MemberRoles.GetPromotion(self);
-        var candidates = roster
-            .Members.Where(m =>
-                m.IsReachable && m.HasRole(MemberRoles.Registry) && m.Status is MemberStatus.Up or MemberStatus.WeaklyUp
-            )
-            .ToList();
-        var (successor, newest) = (default(Peer), own);
-        foreach (var member in candidates.Where(m => m.Host != node.Host))
-        {
-            if (MemberRoles.GetPromotion(member) is not { } promotion || !promotion.Supersedes(newest))
-                continue;
-            if (isShared || !RegistryPlacement.HasEnded(node.View.Current.Host, promotion))
-                (successor, newest) = (member, promotion);
-        }
-
-        if (successor is not null && isShared)
-            YieldToSuccessor(self, successor, candidates);
-        else if (successor is not null)
-            StepDown(self, newest!);
-        else if (own is not null && !isShared)
-            DownPredecessors(cluster, roster, own);
-    }
-
-    /// <summary>Marks unreachable former registry hosts as down. Until then, the registry cannot start here.</summary>
-    private static void DownPredecessors(Cluster cluster, Roster roster, Promotion own)
-    {
-        foreach (var lost in roster.Members.Where(m => !m.IsReachable && m.HasRole(MemberRoles.Registry)))
-        {
-            if (lost.Status != MemberStatus.Down && own.Supersedes(MemberRoles.GetPromotion(lost)))
-                cluster.Down(lost.Address);
-        }
-    }
-
-    /// <summary>Records another host's promotion, and hands over the registry role if this host still has it.</summary>
-    private void StepDown(Peer self, Promotion promotion)
-    {
-        var hasRegistry = self.HasRole(MemberRoles.Registry);
-        if (hasRegistry || node.View.Current.Host is { IsReplaced: true, Promotion: null } or { Voters.IsEmpty: false })
+        var members = roster.Members.RemoveAll(m => !m.HasRole(MemberRoles.Registry));
+        var holders = ImmutableArray.CreateRange(members, m => Describe(m, self));
+        var step = RegistryPlacement.Review(node.View.Current.Host, isShared, holders);
+        if (step.Record is { } promotion)
             host.Tell(new PersistPromotion(new(node.Now(), promotion)), ActorRefs.NoSender);
-        if (!hasRegistry)
+        foreach (var (member, _) in members.Zip(holders).Where(m => step.Down.Contains(m.Second)))
+            cluster.Down(member.Address);
+        if (!step.Rejoins)
             return;
-        _hasSteppedDown = true;
-        HandOver();
-    }
-
-    /// <summary>
-    /// Rejoins so that the promoted host becomes the oldest eligible member, which is where Akka runs the registry.
-    /// Older members rejoin youngest first, so that the registry moves only once.
-    /// </summary>
-    private void YieldToSuccessor(Peer self, Peer successor, List<Peer> candidates)
-    {
-        if (
-            self.HasRole(MemberRoles.Registry)
-            && successor.Status == MemberStatus.Up
-            && self.IsOlderThan(successor)
-            && !candidates.Exists(m => self.IsOlderThan(m) && m.IsOlderThan(successor))
-        )
-        {
-            HandOver();
-        }
-    }
-
-    private void HandOver() =>
+        _hasSteppedDown |= step.Record is not null;
         connection.Close(
             "another host was promoted, so this host is rejoining without the registry.",
             resetBackoff: true
         );
+    }
+
+    private static RoleHolder Describe(Peer member, Peer self) =>
+        new(member.Host, MemberRoles.GetPromotion(member))
+        {
+            IsSelf = member.Id == self.Id,
+            IsAvailable = member is { IsReachable: true, Status: MemberStatus.Up or MemberStatus.WeaklyUp },
+            IsUp = member.Status == MemberStatus.Up,
+            IsLost = member is { IsReachable: false, Status: not MemberStatus.Down },
+        };
 }
