@@ -11,9 +11,22 @@ internal sealed class Packets(ReplicaHost host)
     /// <summary>The time that the recipient may take to store each packet's worth of a large request.</summary>
     private static readonly TimeSpan TimePerPacket = TimeSpan.FromSeconds(1);
 
+    /// <summary>
+    /// The timeout for a host that may be slow. Replacing it as the leader would only add to the load.
+    /// </summary>
+    private static readonly TimeSpan SlowTimeout = TimeSpan.FromSeconds(15);
+
+    /// <summary>
+    /// Exceeds TCP's minimum retransmission timeout, after which a dead host no longer counts as slow.
+    /// </summary>
+    public static readonly TimeSpan SlowCheckInterval = TimeSpan.FromMilliseconds(250);
+
     private readonly Lock _lock = new();
     private (ByteString Transfer, MemoryStream Data)? _incoming;
 
+    public bool MayBeSlow(HostId peer) => host.MayBeSlow(peer);
+
+    /// <param name="timeout">Extended while the recipient may be slow.</param>
     /// <returns>The reply, or null if there is none.</returns>
     public async Task<Wire.Reply?> Send(HostId to, Wire.Request request, TimeSpan timeout)
     {
@@ -33,7 +46,7 @@ internal sealed class Packets(ReplicaHost host)
                     Data = UnsafeByteOperations.UnsafeWrap(data.AsMemory(offset, length)),
                 };
                 var extra = packet.HasMore ? TimeSpan.Zero : TimePerPacket * (offset / MaxDataBytes);
-                var reply = await host.Send(to, packet.ToByteArray(), timeout + extra);
+                var reply = await SendPacket(to, packet.ToByteArray(), timeout + extra);
                 if (!packet.HasMore)
                     return Wire.Reply.Parser.ParseFrom(reply);
             }
@@ -63,6 +76,24 @@ internal sealed class Packets(ReplicaHost host)
                 return null;
             _incoming = null;
             return Wire.Request.Parser.ParseFrom(data.GetBuffer(), 0, (int)data.Length);
+        }
+    }
+
+    private async Task<byte[]> SendPacket(HostId to, byte[] packet, TimeSpan timeout)
+    {
+        if (!MayBeSlow(to))
+            return await host.Send(to, packet, timeout);
+        var reply = host.Send(to, packet, timeout + SlowTimeout);
+        for (var wait = timeout; ; wait = SlowCheckInterval)
+        {
+            try
+            {
+                return await reply.WaitAsync(wait);
+            }
+            catch (TimeoutException) when (!reply.IsFaulted && MayBeSlow(to))
+            {
+                // The host's kernel has acknowledged the packet.
+            }
         }
     }
 }

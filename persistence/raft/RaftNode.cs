@@ -26,6 +26,7 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
     private ImmutableArray<Seat> _appliedVoters = [];
     private ByteString _successor = ByteString.Empty;
     private long _abstainsUntil;
+    private Guid _lastLeader;
 
     [System.Diagnostics.CodeAnalysis.SetsRequiredMembers]
     public RaftNode(RaftLog log, LogStore store, Packets packets, Action<Exception> onFailure)
@@ -125,13 +126,21 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
         return new() { Position = Log.Describe(index), Events = { events } };
     }
 
+    /// <summary>Asks a silent leader that may be slow whether it still leads.</summary>
+    public async Task<bool> HasSlowLeader() =>
+        Log.Voters.FirstOrDefault(v => v.Id == _lastLeader) is var leader
+        && leader != default
+        && _packets.MayBeSlow(leader.Host)
+        && await Send(leader, new() { Term = Log.Term }, Packets.SlowCheckInterval)
+            is { Outcome: Wire.Outcome.Accepted };
+
     /// <returns>The reply, or null if the voter is unreachable, lacks its seat or has lost writes.</returns>
-    public async Task<Wire.Reply?> Send(Seat to, Wire.Request request)
+    public async Task<Wire.Reply?> Send(Seat to, Wire.Request request, TimeSpan? timeout = null)
     {
         (request.Group, request.Seat, request.Successor) = (Log.Group, to.Id.ToBytes(), _successor);
         request.Sender = Log.Mark;
         request.Marks.Add(Log.Marks);
-        var reply = await _packets.Send(to.Host, request, RequestTimeout);
+        var reply = await _packets.Send(to.Host, request, timeout ?? RequestTimeout);
         return reply?.Sender?.Seat == request.Seat && CheckMarks(reply.Sender, reply.Marks) ? reply : null;
     }
 
@@ -175,6 +184,7 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
                 var vote = await VoteAsync(sender, term, end.Index, end.Term, 0, none);
                 return new() { Term = vote.Term, Outcome = ToOutcome(vote.Value) };
             case { Append: { } append }:
+                _lastLeader = term >= Log.Term ? request.Sender.Seat.ToGuid() : _lastLeader;
                 return await Append(sender, term, append);
             case { Copy.Position: { } position } when position.Index <= Log.Committed:
                 return new() { Term = Log.Term, Outcome = ToOutcome(term >= Log.Term) };
@@ -188,7 +198,7 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
                     Outcome = ToOutcome(installed.Value != HeartbeatResult.Rejected),
                 };
             default:
-                return new() { Term = Log.Term };
+                return new() { Term = Log.Term, Outcome = ToOutcome(Leader is { IsRemote: false }) };
         }
     }
 

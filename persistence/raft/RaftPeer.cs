@@ -48,6 +48,8 @@ internal sealed class RaftPeer(RaftNode node, Seat seat, bool isRemote) : IRaftC
         CancellationToken token
     )
     {
+        if (!isRemote && await node.HasSlowLeader().WaitAsync(token))
+            return new() { Term = term, Value = PreVoteResult.RejectedByLeader };
         var end = new Wire.Position { Index = lastLogIndex, Term = lastLogTerm };
         var vote = await RequestVote(new() { Term = term, PreVote = end }, token);
         return new() { Term = vote.Term, Value = vote.Value ? PreVoteResult.Accepted : default };

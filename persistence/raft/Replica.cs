@@ -84,7 +84,7 @@ public sealed class Replica(SqliteDatabase database, ReplicaHost host, Action<st
         {
             if (e is InvalidDataException)
                 Fail(e);
-            return []; // A failed write has been reported, and a voter that is stopping has nothing to say.
+            return []; // A failed write has been reported, and a stopping voter does not reply.
         }
     }
 

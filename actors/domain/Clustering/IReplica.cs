@@ -45,4 +45,8 @@ public sealed record ReplicaHost(
     Func<VoterGroup, bool> IsCurrent,
     Func<HostId, byte[], TimeSpan, Task<byte[]>> Send,
     Action Changed
-);
+)
+{
+    /// <summary>Returns whether a host's silence may be due to load, because its kernel still responds.</summary>
+    public Func<HostId, bool> MayBeSlow { get; init; } = static _ => false;
+}

@@ -70,6 +70,24 @@ public sealed class RaftGuardTests
     }
 
     [Fact]
+    public async Task Slow_leader_keeps_its_term_and_is_replaced_once_it_stops()
+    {
+        await using var rig = await RaftRig.Start(3);
+        var (leader, resumed) = (await RaftRig.Write("first", rig.All), new TaskCompletionSource());
+        var (tenure, questions) = (leader.Replica.Tenure, 0);
+        rig.Slow = (leader, resumed.Task);
+        rig.Delivers = (_, _, request) => request?.PreVote is null || Interlocked.Increment(ref questions) > 0;
+        await Eventually.True(() => Volatile.Read(ref questions) >= 2, "both followers have timed out");
+        resumed.SetResult();
+
+        await RaftRig.Write("second", rig.All);
+        Assert.Same(tenure, leader.Replica.Tenure);
+
+        await leader.Stop();
+        await RaftRig.Write("third", rig.All);
+    }
+
+    [Fact]
     public async Task Registry_of_an_earlier_tenure_cannot_write_when_its_host_leads_again()
     {
         await using var rig = await RaftRig.Start(voters: 2);

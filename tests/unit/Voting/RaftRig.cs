@@ -28,6 +28,9 @@ internal sealed class RaftRig : IAsyncDisposable
     /// <summary>Decides whether a request is delivered. The request is null for a part of a large one.</summary>
     public Func<Voter, Voter, Wire.Request?, bool> Delivers { get; set; } = static (_, _, _) => true;
 
+    /// <summary>A running host whose messages are delayed until the task completes, or null.</summary>
+    public (Voter Host, Task Until)? Slow { get; set; }
+
     /// <summary>Starts all hosts, and founds a group on the first that grows to the given size.</summary>
     public static async Task<RaftRig> Start(int voters)
     {
@@ -96,7 +99,11 @@ internal sealed class RaftRig : IAsyncDisposable
 
         public Task Start()
         {
-            _replica = new(SqliteDatabase.Open(path), new(Id, Journal, _ => true, Send, () => { }), Reports.Enqueue);
+            var host = new ReplicaHost(Id, Journal, _ => true, Send, () => { })
+            {
+                MayBeSlow = id => rig.Slow is not null && rig.All.Any(v => v.Id == id && v._replica is not null),
+            };
+            _replica = new(SqliteDatabase.Open(path), host, Reports.Enqueue);
             return _replica.Refresh();
         }
 
@@ -146,6 +153,8 @@ internal sealed class RaftRig : IAsyncDisposable
             await Task.Yield();
             var (to, packet) = (rig.All.Single(v => v.Id == id), Wire.Packet.Parser.ParseFrom(bytes));
             var request = packet.Transfer.IsEmpty ? Wire.Request.Parser.ParseFrom(packet.Data) : null;
+            if (rig.Slow is var (slow, until) && (slow == this || slow == to))
+                await until.WaitAsync(timeout);
             if (rig.Delivers(this, to, request) && to._replica is { } replica)
                 return await replica.Receive(bytes);
             await Task.Delay(timeout);

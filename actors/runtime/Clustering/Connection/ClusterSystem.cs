@@ -119,6 +119,9 @@ internal sealed record ClusterSystem(
                 (to, packet, timeout) => VoterSurvey.Send(system, node.ReadModels, to, packet, timeout),
                 () => system.EventStream.Publish(new ReviewVoters())
             )
+            {
+                MayBeSlow = peer => SlowPeers.Get(Akka.Cluster.Cluster.Get(system)).MayBeSlow(peer),
+            }
         );
         system.RegisterOnTermination(replica.Dispose);
         var supervised = RegistryActor.Supervised(node, new ClusterDirectory(system), feeds);

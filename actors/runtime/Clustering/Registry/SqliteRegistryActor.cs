@@ -33,6 +33,9 @@ internal sealed class SqliteRegistryActor(Supervised registry, IReplica replica,
 
     private readonly ClusterRoster _roster = ClusterRoster.Get(Context.System);
     private readonly List<(IRegistryRequest Request, IActorRef ReplyTo)> _waiting = [];
+
+    /// <summary>Each host's process, as of its last confirmed registration with the running registry.</summary>
+    private readonly Dictionary<HostId, Guid> _registered = [];
     private IActorRef? _running;
     private bool _isStopping;
     private long? _wanted;
@@ -54,6 +57,7 @@ internal sealed class SqliteRegistryActor(Supervised registry, IReplica replica,
                 break;
             case Terminated:
                 (_running, _isStopping) = (null, false);
+                _registered.Clear();
                 feeds.Tell(new StopPublishingCatalogue());
                 StartIfWanted();
                 break;
@@ -61,6 +65,8 @@ internal sealed class SqliteRegistryActor(Supervised registry, IReplica replica,
                 Handle(request, Sender);
                 break;
             case Confirmed { Registry: { } confirmed } passed when confirmed.Equals(Registry):
+                if (passed.Request is RegisterHostRequest registration)
+                    _registered[registration.Stamp.Host] = registration.InstanceId;
                 confirmed.Forward(passed.Request);
                 break;
             case Confirmed:
@@ -102,6 +108,10 @@ internal sealed class SqliteRegistryActor(Supervised registry, IReplica replica,
         {
             replyTo.Tell(Outdated);
         }
+        else if (IsRefresh(request))
+        {
+            running.Tell(request, replyTo);
+        }
         else if (request is ClaimBlockRequest)
         {
             Claim(running, request).PipeTo(replyTo, failure: _ => RegistryRefused.From(FailureReplies.Interrupted));
@@ -118,6 +128,11 @@ internal sealed class SqliteRegistryActor(Supervised registry, IReplica replica,
                 );
         }
     }
+
+    /// <summary>A host repeats its registration every few seconds. The reply to that ends no fence.</summary>
+    private bool IsRefresh(IRegistryRequest request) =>
+        request is RegisterHostRequest { MustConfirm: false, NeedsMerge: false } registration
+        && _registered.GetValueOrDefault(request.Stamp.Host) == registration.InstanceId;
 
     /// <summary>Saves a round trip. A grant is a write, so only a refusal needs confirmation.</summary>
     private async Task<IClusterMessage> Claim(IActorRef running, IRegistryRequest request)

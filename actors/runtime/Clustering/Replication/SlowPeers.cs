@@ -36,6 +36,14 @@ internal sealed class SlowPeers
 
     public static SlowPeers? Find(EventStream events) => Instances.TryGetValue(events, out var peers) ? peers : null;
 
+    /// <summary>
+    /// Returns whether the cluster has agents, which can overload a member, and the host's kernel responds.
+    /// </summary>
+    public bool MayBeSlow(HostId host) =>
+        ClusterRoster.Get(_system).Current is { HasAgents: true } roster
+        && roster.Primaries.GetValueOrDefault(host) is { } peer
+        && PeerTable.Of(_system).IsAcknowledging(peer.Address);
+
     /// <param name="lastMessageAt">The system timestamp of the peer's last heartbeat.</param>
     /// <inheritdoc cref="PeerTable.IsAcknowledging" path="/param"/>
     public bool IsSlow(Address peer, long lastMessageAt, long openedBefore = long.MaxValue) =>
