@@ -33,11 +33,9 @@ public sealed record NodeContext(
             ? Clock.GetTimestamp()
             : null;
 
-    /// <summary>
-    /// Completes when this host learns that the cluster has retired its ID. The node must then be restarted with a new
-    /// one.
-    /// </summary>
-    public TaskCompletionSource Retired { get; init; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    /// <summary>Completes when this host learns that it needs a new ID. The node must then be restarted.</summary>
+    public TaskCompletionSource<IdentityEnd> Ended { get; init; } =
+        new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>The endpoints that this machine had when its previous ID was retired.</summary>
     public ImmutableHashSet<EndpointId> RetiredEndpoints { get; init; } = [];
@@ -82,4 +80,14 @@ public sealed record NodeContext(
 
     /// <param name="caller">See <see cref="Stamp.Asker"/>.</param>
     public Stamp Now(string caller = Stamp.Node) => new(Clock.GetUtcNow(), Host) { Asker = caller };
+}
+
+/// <summary>Why a host ID can no longer be used.</summary>
+public enum IdentityEnd
+{
+    /// <summary>The cluster has forgotten or replaced the host.</summary>
+    Retired,
+
+    /// <summary>Another host has the ID.</summary>
+    Copied,
 }

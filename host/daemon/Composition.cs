@@ -36,7 +36,7 @@ public static class Composition
 {
     private static readonly Refusal RetiredFence = new(
         RefusalCodes.Fenced,
-        "address allocation is suspended: this host was removed from its cluster, and is taking a new identity."
+        "address allocation is suspended: this host was retired or cloned, and is taking a new identity."
     );
 
     /// <summary>Replays the journal, starts the actors, and returns when the kernel is in sync.</summary>
@@ -69,11 +69,11 @@ public static class Composition
         await journal.WhenReady();
         var view = HostJournal.LoadView(settings.JournalPath, new ReplayLog(system.Log, TimeProvider.System));
         var host = view.Host.Id ?? new HostId(Guid.NewGuid());
-        var retired = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var ended = new TaskCompletionSource<IdentityEnd>(TaskCreationOptions.RunContinuationsAsynchronously);
         var models = new ReadModels(new HostViewStore(view))
         {
             FenceRule = (state, cluster, registration) =>
-                retired.Task.IsCompleted
+                ended.Task.IsCompleted
                     ? RetiredFence
                     : parts.Fence(state, cluster, registration) ?? EnrolmentMonitor.GetFence(current()),
             Reported = { Log = system.Log },
@@ -90,7 +90,7 @@ public static class Composition
         {
             Journal = JournalIdentity.Read(settings.JournalPath),
             Machine = MachineIdentity.Hash,
-            Retired = retired,
+            Ended = ended,
             RetiredEndpoints = [.. (settings.Identity.RetiredEndpoints ?? []).Select(EndpointId.Parse)],
             BlockCooldown = settings.BlockCooldown,
             Pools = DefaultPools.Create(host, settings.Pools),

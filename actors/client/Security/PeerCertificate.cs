@@ -51,6 +51,9 @@ public sealed record PeerCertificate(string Name, CertificateRole Role, Immutabl
     /// </summary>
     internal string? LegacyName { get; init; }
 
+    /// <summary>The SHA-256 hash of the public key in hex. It does not change when a host renews.</summary>
+    internal string KeyHash { get; init; } = "";
+
     internal string RoleName => Role.ToString().ToLowerInvariant();
 
     internal DateTimeOffset NotAfter { get; init; } = DateTimeOffset.MaxValue;
@@ -75,6 +78,7 @@ public sealed record PeerCertificate(string Name, CertificateRole Role, Immutabl
         return new(name, role, parts.Length > 1 ? [.. parts[1].Split(',')] : [])
         {
             Fingerprint = Convert.ToHexStringLower(certificate.GetCertHash(HashAlgorithmName.SHA256)),
+            KeyHash = HashKey(certificate.PublicKey),
             LegacyName = simpleName.Length == 0 || simpleName == name ? null : simpleName,
             NotAfter = certificate.NotAfter.ToUniversalTime(),
         };
@@ -100,6 +104,9 @@ public sealed record PeerCertificate(string Name, CertificateRole Role, Immutabl
             Name.Contains('.', StringComparison.Ordinal) != host.Contains('.', StringComparison.Ordinal)
             && Name.Split('.')[0].Equals(host.Split('.')[0], StringComparison.OrdinalIgnoreCase)
         );
+
+    internal static string HashKey(PublicKey key) =>
+        Convert.ToHexStringLower(SHA256.HashData(key.ExportSubjectPublicKeyInfo()));
 
     private static bool LacksCommonName(X509Certificate2 certificate) =>
         certificate

@@ -39,14 +39,14 @@ public sealed record PromotionCheck
             { IsShared: true, IsPlanned: false } => Refuse(
                 RefusalCodes.RegistryUnreachable,
                 "it is not running, and with PostgreSQL it fails over automatically. Retry once it runs. If most "
-                    + "hosts are gone for good, run 'ipvlanctl cluster form' first."
+                    + "hosts are permanently lost, run 'ipvlanctl cluster form' first."
             ),
             { Outdated.IsEmpty: false } => Refuse(RefusalCodes.HostAlive, UpgradeAdvice.RegistryHandover(Outdated)),
             { IsShared: false, IsPlanned: true, Missing.IsEmpty: false } => Refuse(
                 RefusalCodes.HostUnreachable,
                 "the registry could not allocate addresses after the move, because these hosts are unreachable: "
                     + $"{string.Join(", ", Missing)}. Start each one, or run 'ipvlanctl cluster forget HOST' if it is "
-                    + "gone for good, then retry."
+                    + "permanently lost, then retry."
             ),
             _ => null,
         };

@@ -14,7 +14,7 @@ public abstract record VoterStep
 
     public sealed record HandOver(Seat Successor) : VoterStep;
 
-    /// <summary>Tells a host to give up a seat that has been removed.</summary>
+    /// <summary>Makes a host give up a seat that has been removed.</summary>
     public sealed record Dismiss(Seat Seat) : VoterStep;
 
     /// <summary>Ends the group, and recovers the registry on this host from the hosts' reports.</summary>
@@ -46,7 +46,7 @@ public sealed record VoterPolicy(VoterStatus Own, ImmutableArray<VoterStatus> Ot
     private ImmutableArray<VoterStatus> Candidates =>
         [
             .. Others
-                .Where(s => s is { IsEligible: true, Wish: not VoterWish.Leave } && Hosts.Contains(s.Host))
+                .Where(s => s is { IsEligible: true, Intent: not VoterIntent.Leave } && Hosts.Contains(s.Host))
                 .Where(s => Own.Replica.Voters.All(v => v.Host != s.Host))
                 .OrderBy(s => s.Host),
         ];
@@ -96,7 +96,7 @@ public sealed record VoterPolicy(VoterStatus Own, ImmutableArray<VoterStatus> Ot
         Find(seat) switch
         {
             _ when !Hosts.Contains(seat.Host) => "it was removed or revoked",
-            { Wish: VoterWish.Leave } => "it is leaving the cluster",
+            { Intent: VoterIntent.Leave } => "it is leaving the cluster",
             { Replica: { Failure: "" } replica } when replica.Seat != seat.Id => "it has lost its copy of the journal",
             _ when Overdue.Contains(seat.Host) && !Candidates.IsEmpty => "it is unavailable",
             _ => null,
@@ -108,7 +108,7 @@ public sealed record VoterPolicy(VoterStatus Own, ImmutableArray<VoterStatus> Ot
 
     private VoterStep? MoveLeadership()
     {
-        if (Own.Wish == VoterWish.Leave || !Hosts.Contains(Own.Host))
+        if (Own.Intent == VoterIntent.Leave || !Hosts.Contains(Own.Host))
         {
             if (Followers.IsEmpty)
                 return AddCandidate();
@@ -116,8 +116,8 @@ public sealed record VoterPolicy(VoterStatus Own, ImmutableArray<VoterStatus> Ot
         }
 
         if (
-            Own.Wish == VoterWish.Lead
-            || Others.Where(s => s.Wish == VoterWish.Lead).MinBy(s => s.Host) is not { } next
+            Own.Intent == VoterIntent.Lead
+            || Others.Where(s => s.Intent == VoterIntent.Lead).MinBy(s => s.Host) is not { } next
         )
         {
             return null;

@@ -77,7 +77,7 @@ public sealed record Leadership(
 }
 
 /// <summary>What a command that runs on a host needs from the leader.</summary>
-public enum VoterWish : byte
+public enum VoterIntent : byte
 {
     None,
     Lead,
@@ -87,7 +87,7 @@ public enum VoterWish : byte
 /// <summary>A host's answer when it is asked about its part in replicating the registry.</summary>
 public sealed record VoterStatus(HostId Host, ReplicaState Replica)
 {
-    public VoterWish Wish { get; init; }
+    public VoterIntent Intent { get; init; }
 
     /// <summary>The host is registered and confirmed, and can write its journal.</summary>
     public bool IsEligible { get; init; }

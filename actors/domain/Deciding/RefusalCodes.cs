@@ -103,6 +103,9 @@ public static class RefusalCodes
     /// <summary>Another host of the cluster has this name.</summary>
     public const string HostExists = "host-exists";
 
+    /// <summary>The joining host was cloned or retired, and is taking a new ID. ipvlanctl then joins again.</summary>
+    public const string IdentityChanged = "identity-changed";
+
     /// <summary>The clocks of two hosts differ too much for certificates to be issued.</summary>
     public const string ClockSkew = "clock-skew";
 

@@ -63,7 +63,7 @@ internal static class ConflictTexts
             hosts,
             $"block {block} of network {GetNetworkName(draft, id)} is claimed by {FormatHostNames(draft, hosts)}.",
             "This resolves automatically once these hosts are up and run the current version. "
-                + "If one is gone for good, run 'ipvlanctl cluster forget HOST'."
+                + "If one is permanently lost, run 'ipvlanctl cluster forget HOST'."
         );
 
     public static Conflict Orphan(MergeDraft draft, NetworkId id, HostId host, ImmutableArray<Ip> addresses)

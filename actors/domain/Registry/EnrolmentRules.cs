@@ -57,8 +57,17 @@ public static class EnrolmentRules
             );
         }
 
+        if (FindOriginal(command, state) is { } original)
+        {
+            return Refuse(
+                RefusalCodes.IdentityChanged,
+                $"{command.Name} has the same host ID as {original}, so its data directory is a copy."
+            );
+        }
+
         var enrolled = new HostEnrolled(command.Stamp, command.Name, command.KeyHash, id)
         {
+            NewHost = command.NewHost,
             Replaces = FindReplaced(command, state, token),
         };
         var isRepeated = state.Enrolment.Claims.Exists(c =>
@@ -68,6 +77,16 @@ public static class EnrolmentRules
         return CheckName(command, state, token) ?? Outcome.Accept<RegistryEvent>(isRepeated ? [] : [enrolled]);
     }
 
+    /// <summary>Refuses a retired machine that returns with a new host ID but its previous certificate.</summary>
+    public static Refusal? CheckKey(RegistryState state, HostId host, string keyHash) =>
+        !state.Hosts.ContainsKey(host) && state.Enrolment.RetiredKeys.Contains(keyHash)
+            ? new(
+                RefusalCodes.Fenced,
+                "this host's certificate belongs to a host that was forgotten or replaced. Run 'ipvlanctl cluster "
+                    + "leave --force' here, then join with a token from 'ipvlanctl cluster token create'."
+            )
+            : null;
+
     /// <summary>Returns the registered host that a registering host has enrolled to replace, or null.</summary>
     public static HostId? GetReplaced(RegistryState state, HostId host, string name) =>
         state.Enrolment.Claims.Find(c => c.Name == name)?.Replaces is { } replaced
@@ -75,6 +94,18 @@ public static class EnrolmentRules
         && state.Hosts.ContainsKey(replaced)
             ? replaced
             : null;
+
+    /// <summary>
+    /// Returns the name of another host that has registered or is enrolling with the same ID, or null.
+    /// </summary>
+    private static string? FindOriginal(EnrolHost command, RegistryState state) =>
+        command.NewHost is not { } host
+            ? null
+            : state
+                .Enrolment.Claims.Where(c => c.NewHost == host && command.Stamp.At - c.Stamp.At < ClaimLifetime)
+                .Select(c => c.Name)
+                .Append((state.Hosts.GetValueOrDefault(host) ?? command.Published.Hosts.GetValueOrDefault(host))?.Name)
+                .FirstOrDefault(name => name is not null && !HostNames.Match(command.Name, name));
 
     private static HostId? FindReplaced(EnrolHost command, RegistryState state, JoinTokenCreated token)
     {

@@ -14,6 +14,11 @@ public sealed record EnrolmentState(
 
     public static EnrolmentState Empty { get; } = new([], []);
 
+    /// <summary>
+    /// The hashes of the keys whose hosts were forgotten or replaced, and that have not enrolled since.
+    /// </summary>
+    public ImmutableHashSet<string> RetiredKeys { get; private init; } = [];
+
     public static string GetTokenId(string hash) => hash[..Math.Min(hash.Length, TokenIdLength)];
 
     public ImmutableArray<JoinTokenCreated> GetValidTokens(DateTimeOffset now) =>
@@ -25,17 +30,27 @@ public sealed record EnrolmentState(
         return this with { Tokens = Tokens.RemoveRange(obsolete).SetItem(GetTokenId(token.Hash), token) };
     }
 
-    internal EnrolmentState With(HostEnrolled claim) =>
-        this with
-        {
-            Claims = WithoutClaim(claim.Name).Claims.Add(claim),
-        };
+    internal EnrolmentState With(HostEnrolled claim)
+    {
+        var state = WithoutClaims(c => HostNames.Match(c.Name, claim.Name), retires: claim.Replaces is not null);
+        return state with { Claims = state.Claims.Add(claim), RetiredKeys = state.RetiredKeys.Remove(claim.KeyHash) };
+    }
+
+    /// <summary>Frees a removed host's name, unless its replacement has enrolled or registered under it.</summary>
+    internal EnrolmentState With(HostForgotten removal, SortedMap<HostId, KnownHost> hosts) =>
+        hosts.GetValueOrDefault(removal.Id)?.Name is { } name && hosts.Values.Count(h => h.Name == name) == 1
+            ? WithoutClaims(
+                c => HostNames.Match(c.Name, name) && c.Replaces != removal.Id,
+                retires: removal.Id != removal.Stamp.Host
+            )
+            : this;
 
     internal EnrolmentState WithoutToken(string id) => this with { Tokens = Tokens.Remove(id) };
 
-    internal EnrolmentState WithoutClaim(string name) =>
+    private EnrolmentState WithoutClaims(Predicate<HostEnrolled> match, bool retires) =>
         this with
         {
-            Claims = Claims.RemoveAll(c => HostNames.Match(c.Name, name)),
+            Claims = Claims.RemoveAll(match),
+            RetiredKeys = retires ? RetiredKeys.Union(Claims.FindAll(match).Select(c => c.KeyHash)) : RetiredKeys,
         };
 }

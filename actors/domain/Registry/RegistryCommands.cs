@@ -17,6 +17,9 @@ public sealed record RegisterHost(Stamp Stamp, string Name, long Incarnation = 0
     /// <inheritdoc cref="HostRegistered.Machine"/>
     public string Machine { get; init; } = "";
 
+    /// <summary>Identifies the host's process.</summary>
+    public Guid InstanceId { get; init; }
+
     /// <inheritdoc cref="HostRegistered.FollowsUpdates"/>
     public bool FollowsUpdates { get; init; }
 }
@@ -87,6 +90,9 @@ public sealed record RevokeJoinToken(Stamp Stamp, string TokenId) : RegistryComm
 /// <summary>Checks a join token and reserves a host name for a key.</summary>
 public sealed record EnrolHost(Stamp Stamp, string Name, string KeyHash, string TokenHash) : RegistryCommand(Stamp)
 {
+    /// <inheritdoc cref="HostEnrolled.NewHost"/>
+    public HostId? NewHost { get; init; }
+
     /// <summary>The names of the hosts that are reachable now.</summary>
     public ImmutableArray<string> Reachable { get; init; } = [];
 

@@ -80,6 +80,7 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
                     }
                 ),
                 Machines = e.Machine.Length > 0 ? state.Machines.SetItem(e.Id, e.Machine) : state.Machines,
+                Instances = state.Instances.SetItem(e.Id, e.InstanceId),
                 Forgotten = state.Forgotten.Remove(e.Id),
                 FollowingHosts = e.FollowsUpdates ? state.FollowingHosts.Add(e.Id) : state.FollowingHosts.Remove(e.Id),
             },
@@ -100,9 +101,10 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
             {
                 Hosts = state.Hosts.Remove(e.Id),
                 Machines = state.Machines.Remove(e.Id),
+                Instances = state.Instances.Remove(e.Id),
                 FollowingHosts = state.FollowingHosts.Remove(e.Id),
                 Forgotten = state.Forgotten.Add(e.Id),
-                Enrolment = state.Enrolment.WithoutClaim(state.Hosts.GetValueOrDefault(e.Id)?.Name ?? ""),
+                Enrolment = state.Enrolment.With(e, state.Hosts),
             },
             AccessRevoked e => state with { Revoked = state.Revoked.SetItem(e.Holder, e.Stamp) },
             AccessAllowed e when state.Revoked.TryGetValue(e.Holder, out var since) => state.With(
@@ -158,9 +160,10 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
 
     private static HostRegistered CreateRegisteredEvent(RegisterHost c, RegistryState state)
     {
-        var host = c.Stamp.Host;
-        return new(c.Stamp, host, c.Name, Math.Max(c.Incarnation, state.GetIncarnation(host)))
+        var (host, recorded) = (c.Stamp.Host, state.GetIncarnation(c.Stamp.Host));
+        return new(c.Stamp, host, c.Name, Math.Max(c.Incarnation, recorded))
         {
+            InstanceId = c.Incarnation > recorded ? c.InstanceId : state.Instances.GetValueOrDefault(host),
             Machine = c.Machine,
             FollowsUpdates = c.FollowsUpdates,
         };

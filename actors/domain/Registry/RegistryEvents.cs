@@ -21,6 +21,10 @@ public sealed record HostRegistered(Stamp Stamp, HostId Id, string Name, long In
     /// <summary>Whether the host's version applies network updates.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool FollowsUpdates { get; init; }
+
+    /// <summary>The process that first reported this start count, or default if it is unknown.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public Guid InstanceId { get; init; }
 }
 
 /// <summary>
@@ -102,4 +106,8 @@ public sealed record HostEnrolled(Stamp Stamp, string Name, string KeyHash, stri
     /// <summary>The host that has the name now, or null. It is retired when another ID registers under it.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public HostId? Replaces { get; init; }
+
+    /// <summary>The ID of the enrolling host if it has never had peers, or null. Its clones have the same ID.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public HostId? NewHost { get; init; }
 }

@@ -90,7 +90,7 @@ public sealed record LeaveClusterCommand() : AdminCommand<HostReply>(CommandQueu
 
         if (await context.DetachAll() is { Refused: { } refused })
         {
-            context.Models.VoterWish = VoterWish.None;
+            context.Models.VoterIntent = VoterIntent.None;
             return refused;
         }
 
@@ -117,15 +117,15 @@ public sealed record LeaveClusterCommand() : AdminCommand<HostReply>(CommandQueu
         var hasPeers = models.Catalogue.Current.Hosts.Keys.Any(h => h != node.Host && !models.IsHostStale(h));
         if (!hasPeers || !node.View.Current.Endpoints.IsEmpty || node.View.Current.Host.Voters.IsEmpty)
             return null; // The later checks refuse what they must.
-        models.VoterWish = VoterWish.Leave;
+        models.VoterIntent = VoterIntent.Leave;
         if (await models.WaitUntil(() => !node.View.Current.Host.Voters.Contains(node.Host), SeatTimeout))
             return null;
-        models.VoterWish = VoterWish.None;
+        models.VoterIntent = VoterIntent.None;
         return new(
             RefusalCodes.RegistryHere,
             "this host cannot leave the cluster yet: it is a voter, and the registry cannot do without it while "
                 + "another voter is unavailable. Check 'ipvlanctl cluster status'. Start that host, or run "
-                + "'ipvlanctl cluster forget HOST' if it is gone for good, then retry."
+                + "'ipvlanctl cluster forget HOST' if it is permanently lost, then retry."
         );
     }
 }

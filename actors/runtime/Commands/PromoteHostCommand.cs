@@ -100,7 +100,7 @@ internal sealed class PromoteHandler(NodeContext node, IActorRef cluster)
     /// <returns>Null if the voters have no leader, so that the promotion must be forced.</returns>
     private async Task<Result<PromotedReply>?> AskVoters()
     {
-        node.ReadModels.VoterWish = VoterWish.Lead;
+        node.ReadModels.VoterIntent = VoterIntent.Lead;
         try
         {
             var lastLeaderAt = _clock.Elapsed;
@@ -119,7 +119,7 @@ internal sealed class PromoteHandler(NodeContext node, IActorRef cluster)
         }
         finally
         {
-            node.ReadModels.VoterWish = VoterWish.None;
+            node.ReadModels.VoterIntent = VoterIntent.None;
         }
     }
 

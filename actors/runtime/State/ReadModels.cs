@@ -114,7 +114,7 @@ public sealed record ReadModels(HostViewStore View)
     public Latest<Fabric> Fabric { get; } = new(Domain.Kernel.Fabric.None);
 
     /// <summary>What a running command needs from the leader of the registry's voters.</summary>
-    public Domain.Clustering.VoterWish VoterWish { get; internal set; }
+    public Domain.Clustering.VoterIntent VoterIntent { get; internal set; }
 
     /// <summary>The configuration names seeds, so this host is not standalone.</summary>
     public bool HasSeeds { get; internal set; }

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json;
 using IpvlanActors.Ctl.Node;
+using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl.Commands;
 
@@ -62,16 +63,7 @@ internal static class EnrolmentCommands
             );
 
         Task<int> SendJoin(Session s, string? secret) =>
-            s.SendAndHandle(
-                HttpMethod.Post,
-                "v1/cluster/join",
-                JsonSerializer.SerializeToUtf8Bytes(
-                    new(s.Get(address), secret, s.Get(advertise)),
-                    ContractJson.Default.JoinClusterRequest
-                ),
-                body => s.Render(body, s.Json, c => c.EnrolmentStatus, WriteJoined),
-                () => GetProgress(s)
-            );
+            s.CatchInvalidResponse(() => Join(s, new JoinClusterRequest(s.Get(address), secret, s.Get(advertise))));
     }
 
     public static Verb Leave(GlobalOptions globals)
@@ -80,6 +72,29 @@ internal static class EnrolmentCommands
         return new Verb("leave", "Withdraw this host's routes and leave the cluster", "ipvlanctl cluster leave")
             .With(force)
             .WithAction(globals, s => s.CatchInvalidResponse(() => Leave(s, s.Get(force))));
+    }
+
+    /// <summary>A cloned or retired host takes a new identity at the first attempt, and joins at the second.</summary>
+    private static async Task<int> Join(Session session, JoinClusterRequest request)
+    {
+        var json = JsonSerializer.SerializeToUtf8Bytes(request, ContractJson.Default.JoinClusterRequest);
+        var host = await GetHostId(session);
+        var response = await Send();
+        if (
+            response is NodeCallError { Reasons: [{ Code: RefusalCodes.IdentityChanged }] }
+            && request.Token is not null
+            && await WaitForNewIdentity(session, host)
+        )
+        {
+            response = await Send();
+        }
+
+        return response is NodeCallSuccess(var body)
+            ? session.Render(body, session.Json, c => c.EnrolmentStatus, WriteJoined)
+            : session.ReportError(response);
+
+        Task<NodeCallResult> Send() =>
+            session.SendWithProgress(HttpMethod.Post, "v1/cluster/join", json, () => GetProgress(session));
     }
 
     private static async Task<int> Leave(Session session, bool force)
@@ -100,21 +115,27 @@ internal static class EnrolmentCommands
         var response = await session.Send(HttpMethod.Post, force ? "v1/cluster/leave?force=true" : "v1/cluster/leave");
         if (response is not NodeCallSuccess({ Length: > 0 } body))
             return response;
-        var previous = Session.Read(body, c => c.LeaveReply).PreviousHostId;
+        return await WaitForNewIdentity(session, Session.Read(body, c => c.LeaveReply).PreviousHostId)
+            ? response
+            : new NodeCallUnreachable("this host has left the cluster, but ipvland is not ready. Check its log");
+    }
+
+    private static async Task<bool> WaitForNewIdentity(Session session, string? previous)
+    {
         for (var clock = Stopwatch.StartNew(); clock.Elapsed < session.Environment.RequestTimeout; )
         {
-            if (
-                await session.Send(HttpMethod.Get, "v1/status") is NodeCallSuccess(var status)
-                && Session.Read(status, c => c.NodeStatus).HostId != previous
-            )
-            {
-                return response;
-            }
+            if (await GetHostId(session) is { } current && current != previous)
+                return true;
             await Task.Delay(PollInterval);
         }
 
-        return new NodeCallUnreachable("this host has left the cluster, but ipvland is not ready. Check its log");
+        return false;
     }
+
+    private static async Task<string?> GetHostId(Session session) =>
+        await session.Send(HttpMethod.Get, "v1/status") is NodeCallSuccess(var status)
+            ? Session.Read(status, c => c.NodeStatus).HostId
+            : null;
 
     /// <summary>Describes the blocks and routes that this host has yet to release.</summary>
     private static async Task<string> GetLeaveProgress(Session session)

@@ -76,7 +76,7 @@ public static class NodeCommand
     /// <summary>Returns the default configuration file, or null if it does not exist.</summary>
     internal static string? FindConfigFile() => File.Exists(DefaultConfigFile) ? DefaultConfigFile : null;
 
-    /// <summary>Runs a node until it is stopped, has left its cluster or is retired.</summary>
+    /// <summary>Runs a node until it is stopped, has left its cluster or needs a new ID.</summary>
     /// <returns>The configuration with which to start a node with a new identity, or null to exit.</returns>
     private static async Task<SettingValues?> RunNode(
         SettingValues config,
@@ -125,13 +125,13 @@ public static class NodeCommand
             services.Start(daemon.Retention.CreateService(keep));
         new EnrolmentMonitor(daemon.Enrolment).Start(services);
 
-        var retired = node.Context.Retired.Task;
-        var isStopping = await WaitForShutdown(Task.WhenAny(daemon.Enrolment.WhenLeft, retired), cancellationToken);
+        var ended = node.Context.Ended.Task;
+        var isStopping = await WaitForShutdown(Task.WhenAny(daemon.Enrolment.WhenLeft, ended), cancellationToken);
         if (isStopping)
             Systemd.NotifyStopping();
         await services.DisposeAsync();
-        if (retired.IsCompleted && !daemon.Enrolment.WhenLeft.IsCompleted)
-            identity.Retire(node.Context.View.Current);
+        if (ended.IsCompleted && !daemon.Enrolment.WhenLeft.IsCompleted)
+            identity.End(node.Context.View.Current, await ended);
         return isStopping || cancellationToken.IsCancellationRequested ? null : daemon.Reload.ActiveConfig;
     }
 

@@ -70,6 +70,7 @@ internal static class Problems
             or RefusalCodes.JournalFailed
             or RefusalCodes.NotReady
             or RefusalCodes.NetworkRemoving
+            or RefusalCodes.IdentityChanged
             or RefusalCodes.Fenced
             or RefusalCodes.LeaseFailed
             or RefusalCodes.Busy => StatusCodes.Status503ServiceUnavailable,

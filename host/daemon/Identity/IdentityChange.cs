@@ -17,16 +17,14 @@ internal sealed class IdentityChange(string data, Action<string> warn)
     private readonly string _journal = Path.Combine(data, "journal.db");
     private readonly EnrolmentStore _store = new(data);
 
-    /// <summary>Records that the cluster has retired this host. <see cref="Apply"/> then replaces it.</summary>
-    public void Retire(HostView view) =>
-        (
-            (IdentityRecord.Read(data) ?? IdentityRecord.Empty) with
-            {
-                Ended = new(view.Host.Id!.Value.Value, IsCopy: false),
-                Unenrolled = File.Exists(_store.RecordPath) ? "this host was removed from its cluster" : null,
-                RetiredEndpoints = [.. view.Endpoints.Keys.Select(e => e.ToString())],
-            }
-        ).Save(data);
+    /// <summary>
+    /// Records what the cluster has reported about this host's ID. <see cref="Apply"/> then replaces it.
+    /// </summary>
+    public void End(HostView view, IdentityEnd cause)
+    {
+        var record = IdentityRecord.Read(data) ?? IdentityRecord.Empty;
+        (cause == IdentityEnd.Copied ? AsCopy(record, view.Host) : AsRetired(record, view)).Save(data);
+    }
 
     /// <summary>Records the current machine, and replaces the identity if necessary.</summary>
     public async Task Apply(MachineFacts machine)
@@ -52,6 +50,25 @@ internal sealed class IdentityChange(string data, Action<string> warn)
         (record with { Ended = null }).Save(data);
     }
 
+    private IdentityRecord AsRetired(IdentityRecord record, HostView view) =>
+        record with
+        {
+            Ended = new(view.Host.Id!.Value.Value, IsCopy: false),
+            Unenrolled = File.Exists(_store.RecordPath) ? "this host was removed from its cluster" : null,
+            RetiredEndpoints = [.. view.Endpoints.Keys.Select(e => e.ToString())],
+        };
+
+    private IdentityRecord AsCopy(IdentityRecord record, HostState host) =>
+        record with
+        {
+            Ended = host.Id is { } id ? new(id.Value, IsCopy: true) : null,
+            Unenrolled =
+                host.HasHadPeers && File.Exists(_store.RecordPath)
+                    ? "this host's data directory was copied from a cluster member on another machine"
+                    : record.Unenrolled,
+            RetiredEndpoints = null,
+        };
+
     private void RecordMachine(IdentityRecord record)
     {
         try
@@ -70,16 +87,7 @@ internal sealed class IdentityChange(string data, Action<string> warn)
         using (var journal = SqliteDatabase.Open(_journal))
         {
             await journal.WhenReady();
-            var host = HostJournal.LoadView(_journal).Host;
-            record = record with
-            {
-                Ended = host.Id is { } id ? new(id.Value, IsCopy: true) : null,
-                Unenrolled =
-                    host.HasHadPeers && File.Exists(_store.RecordPath)
-                        ? "this host's data directory was copied from a cluster member on another machine"
-                        : record.Unenrolled,
-                RetiredEndpoints = null,
-            };
+            record = AsCopy(record, HostJournal.LoadView(_journal).Host);
             record.Save(data);
         }
 

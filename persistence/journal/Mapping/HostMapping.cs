@@ -48,7 +48,7 @@ internal static class HostMapping
         new(
             p.Stamp.ToDomain(),
             new(
-                p.Id.ToClusterId(),
+                p.Id.ToOptionalGuid(),
                 p.Term,
                 [.. p.Members.Select(m => new KnownMember(m.Host.ToHostId(), m.Name, m.Address))]
             )

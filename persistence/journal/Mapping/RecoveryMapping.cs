@@ -113,7 +113,7 @@ internal static class RecoveryMapping
                 t.Holder,
                 DateTimeOffset.FromUnixTimeMilliseconds(t.RevokedUnixMs)
             ),
-            { HasMergedCluster: true } => new MergedCluster(p.MergedCluster.ToClusterId()),
+            { HasMergedCluster: true } => new MergedCluster(p.MergedCluster.ToOptionalGuid()),
             _ => null,
         };
 

@@ -11,6 +11,7 @@ internal static class RegistryMapping
             Incarnation = e.Incarnation,
             Machine = e.Machine,
             FollowsUpdates = e.FollowsUpdates,
+            InstanceId = e.InstanceId.ToBytes(),
         };
 
     public static HostRegistered ToDomain(this Schema.HostRegistered p) =>
@@ -18,6 +19,7 @@ internal static class RegistryMapping
         {
             Machine = p.Machine,
             FollowsUpdates = p.FollowsUpdates,
+            InstanceId = p.InstanceId.ToOptionalGuid(),
         };
 
     public static Schema.ClusterFounded ToProto(this ClusterFounded e) =>
@@ -29,7 +31,7 @@ internal static class RegistryMapping
         };
 
     public static ClusterFounded ToDomain(this Schema.ClusterFounded p) =>
-        new(p.Stamp.ToDomain(), p.Id.ToClusterId(), p.Term);
+        new(p.Stamp.ToDomain(), p.Id.ToOptionalGuid(), p.Term);
 
     public static Schema.HostForgotten ToProto(this HostForgotten e) =>
         new() { Stamp = e.Stamp.ToProto(), Id = e.Id.ToBytes() };
@@ -71,12 +73,14 @@ internal static class RegistryMapping
             KeyHash = e.KeyHash,
             TokenId = e.TokenId,
             Replaces = e.Replaces?.ToBytes() ?? Google.Protobuf.ByteString.Empty,
+            NewHost = e.NewHost?.ToBytes() ?? Google.Protobuf.ByteString.Empty,
         };
 
     public static HostEnrolled ToDomain(this Schema.HostEnrolled p) =>
         new(p.Stamp.ToDomain(), p.Name, p.KeyHash, p.TokenId)
         {
             Replaces = p.Replaces.IsEmpty ? null : p.Replaces.ToHostId(),
+            NewHost = p.NewHost.IsEmpty ? null : p.NewHost.ToHostId(),
         };
 
     public static Schema.RegistryDoubted ToProto(this RegistryDoubted e) =>

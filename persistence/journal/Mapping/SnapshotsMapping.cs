@@ -96,7 +96,7 @@ internal static class SnapshotsMapping
             )
         )
         {
-            Cluster = proto.Cluster.ToClusterId(),
+            Cluster = proto.Cluster.ToOptionalGuid(),
             Term = proto.Term,
             RecordsRemovals = proto.RecordsRemovals,
             Tombstones = proto.Tombstones.ToDomain(),

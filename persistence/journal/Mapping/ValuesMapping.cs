@@ -60,11 +60,10 @@ internal static class ValuesMapping
     public static InterfaceAddress ToDomain(this Schema.InterfaceAddress proto) =>
         new(proto.Address.ToIp(), CheckedLength(proto.Address, proto.Length));
 
-    /// <summary>Encodes a cluster ID. The default ID is encoded as empty bytes.</summary>
-    public static ByteString ToBytes(this Guid cluster) =>
-        cluster == default ? ByteString.Empty : new HostId(cluster).ToBytes();
+    /// <summary>Encodes a cluster or instance ID. The default ID is encoded as empty bytes.</summary>
+    public static ByteString ToBytes(this Guid id) => id == default ? ByteString.Empty : new HostId(id).ToBytes();
 
-    public static Guid ToClusterId(this ByteString bytes) => bytes.IsEmpty ? default : bytes.ToHostId().Value;
+    public static Guid ToOptionalGuid(this ByteString bytes) => bytes.IsEmpty ? default : bytes.ToHostId().Value;
 
     public static ByteString ToBytes(this HostId id)
     {

@@ -66,6 +66,52 @@ public sealed class JoinTests : EnrolmentTestBase
     }
 
     [KernelFact]
+    public async Task Clones_with_identical_machine_IDs_join_at_the_same_time_as_different_hosts()
+    {
+        await Start(3);
+        await H3.Daemon.Stop();
+        Directory.Delete(H3.Daemon.Data, recursive: true);
+        await H2.Daemon.WhileSuspended(() => Shell.Run("cp", ["-a", H2.Daemon.Data, H3.Daemon.Data]));
+        H3.Daemon.MachineId = H2.Daemon.MachineId;
+        await H3.Daemon.Start();
+        Assert.Equal(await GetId(H2), await GetId(H3));
+        var join = await GetJoinCommand(H1, "init");
+
+        await Task.WhenAll(H2.Ctl.RunChecked(join), H3.Ctl.RunChecked(join));
+
+        await WaitForCluster(H1, H2, H3);
+        Assert.NotEqual(await GetId(H2), await GetId(H3));
+
+        static async Task<string> GetId(LabHost host) => (await host.Ctl.Status()).HostId;
+    }
+
+    [KernelFact]
+    [Trait("run", "full")]
+    public async Task Forgotten_machine_cannot_return_with_its_certificate_and_a_new_journal()
+    {
+        await StartCluster(2);
+        await H2.Daemon.Stop();
+        await Eventually.Holds(() => H1.Ctl.RunChecked("cluster forget h2"), 30, H1);
+        foreach (var file in Directory.GetFiles(H2.Daemon.Data, "journal.db*"))
+            File.Delete(file);
+
+        await H2.Daemon.Start();
+
+        await Eventually.Holds(
+            async () =>
+                Assert.Contains((await H2.Ctl.Status()).Problems, p =>
+                    p.Contains("was forgotten or replaced", StringComparison.Ordinal)
+                ),
+            40,
+            H1,
+            H2
+        );
+        await H2.Ctl.RunChecked("cluster leave --force");
+        await H2.Ctl.RunChecked(await GetJoinCommand(H1));
+        await WaitForCluster(H1, H2);
+    }
+
+    [KernelFact]
     [Trait("run", "full")]
     public async Task Clone_of_a_member_is_fenced_until_it_is_told_to_stay_standalone()
     {

@@ -39,6 +39,50 @@ public sealed class ReplacementTests : EnrolmentTestBase
         }
     }
 
+    /// <summary>With two hosts, both sides of a partition can accept an update.</summary>
+    [KernelFact]
+    [Trait("run", "full")]
+    public async Task Update_of_a_promoted_registry_wins_against_more_updates_of_the_previous_one()
+    {
+        await StartCluster(2);
+        await CreateNetwork(H1, "web");
+        await Eventually.Holds(() => H2.Ctl.ReadyNetwork("web"), 20, H2);
+        await SetLink(H1, "down");
+        foreach (var host in Hosts)
+            await Eventually.Holds(
+                async () => Assert.Contains((await host.Ctl.Cluster()).Members, m => !m.Reachable),
+                40,
+                host
+            );
+
+        await H2.Ctl.RunChecked("cluster promote");
+        await H2.Ctl.RunChecked("cluster forget h1");
+        await Eventually.Holds(() => H2.Ctl.RunChecked("network update --aux-address printer=10.9.0.200 web"), 20, H2);
+        await H1.Ctl.RunChecked("network update --label a=1 web");
+        await H1.Ctl.RunChecked("network update --label b=2 web");
+        await SetLink(H1, "up");
+        await WaitForCondition(H1, "fenced");
+        await H1.Ctl.RunChecked(await GetJoinCommand(H2));
+
+        await WaitForCluster(H1, H2);
+        foreach (var host in Hosts)
+        {
+            await Eventually.Holds(
+                async () =>
+                    Assert.Contains(
+                        "10.9.0.200",
+                        await host.Ctl.RunChecked("network inspect web"),
+                        StringComparison.Ordinal
+                    ),
+                20,
+                host
+            );
+        }
+
+        static async Task SetLink(LabHost host, string state) =>
+            (await host.Namespace.Run("ip", "link", "set", "eth0", state)).EnsureSuccess();
+    }
+
     private async Task WaitForVoters()
     {
         await WaitForCluster([.. Hosts]);

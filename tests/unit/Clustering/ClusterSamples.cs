@@ -301,7 +301,7 @@ internal static partial class ClusterSamples
                 }
             )
             {
-                Wish = VoterWish.Leave,
+                Intent = VoterIntent.Leave,
                 IsEligible = true,
                 KeepsOneVoter = true,
                 CatalogueVersion = 7,

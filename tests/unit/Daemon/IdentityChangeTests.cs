@@ -85,7 +85,7 @@ public sealed class IdentityChangeTests : IAsyncLifetime
     public async Task Retired_host_is_fenced_until_it_enrols_even_if_the_change_was_interrupted()
     {
         new EnrolmentStore(_data).Save(new("h1", "127.0.0.1", "lo", IsFounder: true, [], []));
-        Change.Retire(HostJournal.LoadView(Journal));
+        Change.End(HostJournal.LoadView(Journal), IpvlanActors.Runtime.IdentityEnd.Retired);
         using (var running = SqliteDatabase.Open(Journal))
         {
             await running.WhenReady();

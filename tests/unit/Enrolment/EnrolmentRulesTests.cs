@@ -109,6 +109,45 @@ public class EnrolmentRulesTests
     }
 
     [Fact]
+    public void Host_with_the_ID_of_a_registered_or_enrolling_host_is_a_copy()
+    {
+        var template = new HostId(Guid.NewGuid());
+        Assert.Equal(RefusalCodes.IdentityChanged, EnrolAs("h2", Host));
+        Assert.Null(EnrolAs("h2", template));
+        Assert.Equal(RefusalCodes.IdentityChanged, EnrolAs("h3", template));
+        Assert.Null(EnrolAs("h2", template));
+        Assert.Null(EnrolAs("h3", new(Guid.NewGuid())));
+
+        string? EnrolAs(string name, HostId host) => Run(new EnrolHost(Now, name, name, Token) { NewHost = host });
+    }
+
+    [Fact]
+    public void Key_of_a_replaced_or_forgotten_host_is_refused_for_a_new_ID_until_it_enrols_again()
+    {
+        var (old, replacement, other) = (
+            new HostId(Guid.NewGuid()),
+            new HostId(Guid.NewGuid()),
+            new HostId(Guid.NewGuid())
+        );
+        Enrol("h2", "old");
+        Run(new RegisterHost(new(_time, old), "h2"));
+        Assert.Null(EnrolmentRules.CheckKey(_state, other, "old"));
+
+        Run(new CreateJoinToken(Now, Replacement, TimeSpan.FromHours(1), "h2"));
+        Assert.Null(Enrol("h2", "new", Replacement));
+        Run(new ForgetHost(Now, old));
+        Assert.NotNull(EnrolmentRules.CheckKey(_state, other, "old"));
+        Assert.Null(EnrolmentRules.CheckKey(_state, replacement, "new"));
+        Assert.Equal(RefusalCodes.HostExists, Enrol("h2", "third", Replacement));
+
+        Run(new RegisterHost(new(_time, replacement), "h2"));
+        Run(new ForgetHost(Now, replacement));
+        Assert.NotNull(EnrolmentRules.CheckKey(_state, other, "new"));
+        Assert.Null(Enrol("h2", "new"));
+        Assert.Null(EnrolmentRules.CheckKey(_state, other, "new"));
+    }
+
+    [Fact]
     public void Number_of_valid_tokens_is_limited()
     {
         for (var n = 1; n < EnrolmentRules.MaxTokens; n++)

@@ -120,7 +120,7 @@ public sealed class EnrolmentServerTests : IDisposable
     }
 
     [Fact]
-    public async Task Host_with_a_retired_ID_or_with_the_ID_of_another_host_gets_no_certificate()
+    public async Task Host_with_a_retired_ID_gets_no_certificate()
     {
         var (catalogue, retired) = (_models.Catalogue.Current, new HostId(Guid.NewGuid()));
         _models.Catalogue.Current = catalogue with
@@ -129,8 +129,6 @@ public sealed class EnrolmentServerTests : IDisposable
         };
         var join = _renewal with { Operation = PeerRequest.Join, Name = "h4" };
         Assert.Equal(new(IsRetired: true), await Send(join with { Host = retired.Value }, null));
-        var copy = await Send(join with { Host = catalogue.Hosts.Keys.First().Value }, null);
-        Assert.Equal(RefusalCodes.HostExists, copy.Error?.Code);
     }
 
     [Fact]

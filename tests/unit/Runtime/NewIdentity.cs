@@ -9,9 +9,9 @@ internal static class NewIdentity
     /// <summary>Waits until the running host learns that it is retired, and restarts it with a new ID.</summary>
     public static async Task ReturnAsNewHost(this ClusterHost host)
     {
-        await Eventually.True(() => host.Node.Context.Retired.Task.IsCompleted, "the host learns of its retirement");
+        await Eventually.True(() => host.Node.Context.Ended.Task.IsCompleted, "the host learns of its retirement");
         await host.Stop();
-        new IdentityChange(host.Folder, static _ => { }).Retire(host.View);
+        new IdentityChange(host.Folder, static _ => { }).End(host.View, await host.Node.Context.Ended.Task);
         await host.StartOn(host.Machine);
     }
 

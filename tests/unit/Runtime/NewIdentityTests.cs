@@ -85,7 +85,7 @@ public sealed class NewIdentityTests : IAsyncLifetime
             "the previous host is retired, and its block is freed"
         );
         await _two.Start();
-        await Eventually.True(() => _two.Node.Context.Retired.Task.IsCompleted, "the old machine learns of it");
+        await Eventually.True(() => _two.Node.Context.Ended.Task.IsCompleted, "the old machine learns of it");
         Assert.Empty(_two.ReadModels.Cluster.Current.Members);
     }
 

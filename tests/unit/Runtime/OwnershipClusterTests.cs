@@ -172,7 +172,7 @@ public sealed class OwnershipClusterTests : IAsyncLifetime
         );
 
         await _two.Start();
-        await Eventually.True(() => _two.Node.Context.Retired.Task.IsCompleted, "h2 learns of its retirement");
+        await Eventually.True(() => _two.Node.Context.Ended.Task.IsCompleted, "h2 learns of its retirement");
         Assert.Single(_one.ReadModels.Catalogue.Current.Hosts);
     }
 

@@ -19,7 +19,9 @@ public sealed partial class RegistryActorTests
         await Stop();
         _hosts.Downed.Clear();
         Start();
-        Assert.Equal(6, await RegisterIncarnation(6, other)); // the restarted registry cannot tell the processes apart
+        Assert.Equal(6, await RegisterIncarnation(6, instance));
+        Assert.DoesNotContain(_hosts.Downed.ToArray(), d => d.Host == Two);
+        Assert.Equal(0, await RegisterIncarnation(6, other)); // the journal tells the processes apart
         Assert.Single(_hosts.Downed.ToArray(), d => d.Host == Two); // the host may have changed its address
         Assert.Equal(0, await RegisterIncarnation(7, other));
 

@@ -103,10 +103,10 @@ public sealed class VoterPolicyTests
 
             return new(Host(text[0]), replica)
             {
-                Wish =
-                    text.Contains('L') ? VoterWish.Lead
-                    : text.Contains('Q') ? VoterWish.Leave
-                    : VoterWish.None,
+                Intent =
+                    text.Contains('L') ? VoterIntent.Lead
+                    : text.Contains('Q') ? VoterIntent.Leave
+                    : VoterIntent.None,
                 IsEligible = !text.Contains('X') && !text.Contains('F'),
                 KeepsOneVoter = text.Contains('S'),
                 CatalogueVersion = text.Contains('N') ? 2 : 1,

@@ -36,7 +36,7 @@ internal sealed class CatalogueGate(NodeContext node, ClusterListeners host)
         // Applying this catalogue would disconnect all containers, although the next identity can keep most of them.
         if (catalogue.HasRetired(node.Host))
         {
-            node.Retired.TrySetResult();
+            node.Ended.TrySetResult(IdentityEnd.Retired);
             return false;
         }
 

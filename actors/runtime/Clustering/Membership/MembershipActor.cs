@@ -65,7 +65,7 @@ internal sealed class MembershipActor(
     private bool IsMember => _cluster.State.Members.Any(m => m.UniqueAddress == _cluster.SelfUniqueAddress);
 
     private bool MayLead =>
-        node.View.Current.Host.Voters.Contains(node.Host) || node.ReadModels.VoterWish == VoterWish.Lead;
+        node.View.Current.Host.Voters.Contains(node.Host) || node.ReadModels.VoterIntent == VoterIntent.Lead;
 
     /// <summary>The registry runs only on members, and all hosts connect to the seeds anyway.</summary>
     private bool MustBeMember =>
@@ -86,7 +86,7 @@ internal sealed class MembershipActor(
     {
         switch (message)
         {
-            case Tick when node.Retired.Task.IsCompleted:
+            case Tick when node.Ended.Task.IsCompleted:
                 break;
             case Tick when _cluster.IsTerminated || (_wasMember && !IsMember):
                 supervisor.Tell(new RemovedFromCluster());
@@ -136,7 +136,7 @@ internal sealed class MembershipActor(
                     reply.IsRetired && RetirementRules.Accepts(BuildReport(null), reply.Report, IsRetired(reply.Report))
                 )
                 {
-                    node.Retired.TrySetResult();
+                    node.Ended.TrySetResult(IdentityEnd.Retired);
                 }
 
                 OnReport(reply.Report, reply.At);
@@ -159,7 +159,7 @@ internal sealed class MembershipActor(
     {
         var (address, own) = (Sender.Path.Address, BuildReport(null));
 
-        if (node.Retired.Task.IsCompleted || IsRetired(report))
+        if (node.Ended.Task.IsCompleted || IsRetired(report))
             return;
 
         // The peer is up. Delay the next query by the time that its reply took.

@@ -259,7 +259,11 @@ public sealed record RevokeJoinTokenRequest(Stamp Stamp, string TokenId) : IEnro
 public sealed record ListJoinTokensRequest(Stamp Stamp) : IEnrolmentRequest;
 
 /// <inheritdoc cref="EnrolHost"/>
-public sealed record EnrolHostRequest(Stamp Stamp, string Name, string KeyHash, string TokenHash) : IEnrolmentRequest;
+public sealed record EnrolHostRequest(Stamp Stamp, string Name, string KeyHash, string TokenHash) : IEnrolmentRequest
+{
+    /// <inheritdoc cref="HostEnrolled.NewHost"/>
+    public HostId? NewHost { get; init; }
+}
 
 public sealed record JoinTokenList(ImmutableArray<JoinTokenCreated> Tokens) : IClusterMessage
 {

@@ -8,16 +8,14 @@ internal sealed partial class RegistryActor
 {
     private static readonly TimeSpan NetworkTimeout = TimeSpan.FromSeconds(20);
 
-    private readonly Dictionary<HostId, (Guid InstanceId, long Incarnation)> _instances = [];
-
     /// <summary>Handles the registration that a host sends on connecting and every few seconds afterwards.</summary>
     private void Register(RegisterHostRequest request, IActorRef replyTo)
     {
         var host = request.Stamp.Host;
-        if (hosts.GetCertificate(replyTo.Path.Address) is { } certificate && !certificate.IsOfHost(request.Name))
+        if (CheckCertificate(request, replyTo.Path.Address) is { } refusal)
         {
             _rejectedHosts.Add(host);
-            replyTo.Tell(new RegistryRefused(NameMismatch(request, replyTo.Path.Address, certificate)));
+            replyTo.Tell(new RegistryRefused(refusal));
             return;
         }
 
@@ -28,12 +26,11 @@ internal sealed partial class RegistryActor
         }
 
         var recorded = PendingState.GetIncarnation(host);
-        var instance = (request.InstanceId, request.Incarnation);
         var isStale =
             recorded > request.Incarnation
-            || (recorded == request.Incarnation && _instances.GetValueOrDefault(host) != instance);
-        if (!isStale)
-            _instances[host] = instance;
+            || (
+                recorded == request.Incarnation && PendingState.Instances.GetValueOrDefault(host) != request.InstanceId
+            );
         var (laterIncarnation, isKnown) = (isStale ? recorded : 0, PendingState.Hosts.ContainsKey(host));
         if (isKnown && !IsAwaitingReport(host)) // otherwise the host's version may be from another cluster
             CheckVersion(request);
@@ -44,6 +41,7 @@ internal sealed partial class RegistryActor
             new RegisterHost(request.Stamp, request.Name, request.Incarnation)
             {
                 Machine = request.Machine,
+                InstanceId = request.InstanceId,
                 FollowsUpdates = request.FollowsUpdates,
             },
             PersistCallback.OnSuccess(replyTo, () =>
@@ -51,6 +49,11 @@ internal sealed partial class RegistryActor
             )
         );
     }
+
+    private Refusal? CheckCertificate(RegisterHostRequest request, Address address) =>
+        hosts.GetCertificate(address) is not { } certificate ? null
+        : !certificate.IsOfHost(request.Name) ? NameMismatch(request, address, certificate)
+        : EnrolmentRules.CheckKey(PendingState, request.Stamp.Host, certificate.KeyHash);
 
     private bool IsRetired(HostId host) =>
         PendingState.Tombstones.IsRetired(host) && !PendingState.Hosts.ContainsKey(host) && host != node.Host;
@@ -121,8 +124,9 @@ internal sealed partial class RegistryActor
         }
         else
         {
-            // A restarted registry has no instance IDs, so it reports the start count of every running host as taken.
-            var mayBeSameProcess = laterIncarnation == request.Incarnation && !_instances.ContainsKey(host);
+            // A recovery or an older version records no instance ID, so the host's own start count appears as taken.
+            var mayBeSameProcess =
+                laterIncarnation == request.Incarnation && State.Instances.GetValueOrDefault(host) == default;
             if (laterIncarnation == 0 || mayBeSameProcess)
                 hosts.DownUnreachable(host, replyTo.Path.Address);
             Publish();
@@ -298,6 +302,7 @@ internal sealed partial class RegistryActor
             RevokeJoinTokenRequest r => new RevokeJoinToken(stamp, r.TokenId),
             EnrolHostRequest r => new EnrolHost(stamp, r.Name, r.KeyHash, r.TokenHash)
             {
+                NewHost = r.NewHost,
                 Reachable = [.. State.Hosts.Where(h => hosts.IsRunning(h.Key)).Select(h => h.Value.Name)],
                 Published = node.ReadModels.Catalogue.Current,
             },

@@ -204,7 +204,7 @@ internal sealed class VoterActor(
         var isCurrent = catalogue.Cluster == Host.Cluster?.Id;
         return new(node.Host, state)
         {
-            Wish = models.VoterWish,
+            Intent = models.VoterIntent,
             IsEligible =
                 isCurrent && catalogue.Hosts.ContainsKey(node.Host) && !models.IsFenced && state.Failure.Length == 0,
             KeepsOneVoter = settings.KeepsOneVoter,

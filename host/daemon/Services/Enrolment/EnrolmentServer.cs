@@ -1,5 +1,4 @@
 using System.Net;
-using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using IpvlanActors.Client.Security;
@@ -71,26 +70,15 @@ internal sealed class EnrolmentServer(EnrolmentService enrolment)
         var key = HostCertificates.CheckName(request.Name) ?? HostCertificates.ReadRequest(request.SigningRequest);
         if (key.Refused is { } invalid)
             return invalid;
-        var catalogue = enrolment.Models.Catalogue.Current;
-        if (catalogue.HasRetired(new(request.Host)))
+        if (enrolment.Models.Catalogue.Current.HasRetired(new(request.Host)))
             return new PeerResponse(IsRetired: true);
-        if (
-            !request.HasHadPeers
-            && catalogue.Hosts.GetValueOrDefault(new HostId(request.Host)) is { } original
-            && !HostNames.Match(request.Name, original.Name)
-        )
-        {
-            return new Refusal(
-                RefusalCodes.HostExists,
-                $"{request.Name} has the same host ID as {original.Name}, so its data directory is a copy. Stop "
-                    + $"ipvland on {request.Name}, move that directory away, start ipvland and join again."
-            );
-        }
-
-        var keyHash = Convert.ToHexStringLower(SHA256.HashData(key.Value.ExportSubjectPublicKeyInfo()));
+        var keyHash = PeerCertificate.HashKey(key.Value);
         var token = new JoinToken(enrolment.GetPin(), request.Secret);
         var enrolled = await enrolment.AskRegistry(
             new EnrolHostRequest(enrolment.Node.Now($"host at {source}"), request.Name, keyHash, token.Hash)
+            {
+                NewHost = request.HasHadPeers || request.Host == default ? null : new(request.Host),
+            }
         );
         var response = enrolled.Refused ?? await Issue(key.Value, request.Name, cancel);
         if (response.Refused is null)

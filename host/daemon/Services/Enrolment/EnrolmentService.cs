@@ -184,7 +184,7 @@ internal sealed class EnrolmentService(DaemonContext daemon)
 
     /// <summary>Returns whether the condition became true before the deadline or this host's retirement.</summary>
     public Task<bool> WaitUntil(Func<bool> condition, CancellationToken deadline) =>
-        Models.WaitUntil(condition, Node.Retired.Task.WaitAsync(deadline));
+        Models.WaitUntil(condition, Node.Ended.Task.WaitAsync(deadline));
 
     public EnrolmentStatus GetStatus() =>
         new(

@@ -15,11 +15,7 @@ internal sealed record JoinClusterCommand(EnrolmentService Enrolment, JoinCluste
     private static readonly TimeSpan MergeRetryInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RollbackTimeout = TimeSpan.FromSeconds(8);
 
-    private static readonly Refusal Retired = new(
-        RefusalCodes.NotReady,
-        "this host was removed from the cluster, and is restarting with a new identity. Join again with a token in a "
-            + "few seconds."
-    );
+    private static readonly Refusal Retired = Restarting("this host was removed from the cluster.");
 
     private EnrolmentStore Store => Enrolment.Store;
 
@@ -76,11 +72,17 @@ internal sealed record JoinClusterCommand(EnrolmentService Enrolment, JoinCluste
                 registry => RequestCertificate(client, registry, token!, deadline),
                 deadline
             );
+        if (issued?.Refusal is { Code: RefusalCodes.IdentityChanged } copy)
+        {
+            Enrolment.Node.Ended.TrySetResult(IdentityEnd.Copied);
+            return Restarting(copy.Text);
+        }
+
         if (issued?.Refused is { } denied)
             return denied;
         if (issued?.Value.IsRetired == true)
         {
-            Enrolment.Node.Retired.TrySetResult();
+            Enrolment.Node.Ended.TrySetResult(IdentityEnd.Retired);
             return Retired;
         }
 
@@ -107,6 +109,12 @@ internal sealed record JoinClusterCommand(EnrolmentService Enrolment, JoinCluste
             Enrolment.Log.Info("will retry copying the CA key: {Cause}", failure.Text);
         return joined;
     }
+
+    private static Refusal Restarting(string cause) =>
+        new(
+            RefusalCodes.IdentityChanged,
+            $"{cause} It is taking a new identity. Join again with a token in a few seconds."
+        );
 
     private async Task<Result<PeerResponse>> RequestCertificate(
         EnrolmentClient client,
@@ -237,7 +245,7 @@ internal sealed record JoinClusterCommand(EnrolmentService Enrolment, JoinCluste
     {
         Enrolment.Progress = "waiting for the cluster's networks";
         return await Enrolment.WaitUntil(IsReady, deadline) ? Done.Instance
-            : Enrolment.Node.Retired.Task.IsCompleted ? Retired
+            : Enrolment.Node.Ended.Task.IsCompleted ? Retired
             : new Refusal(
                 RefusalCodes.OutcomeUnknown,
                 $"this host has enrolled, but is not ready yet: {Enrolment.ClusterProblem} It keeps trying. Check "

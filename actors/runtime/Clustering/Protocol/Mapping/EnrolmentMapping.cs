@@ -31,10 +31,14 @@ internal static class EnrolmentMapping
             Name = m.Name,
             KeyHash = m.KeyHash,
             TokenHash = m.TokenHash,
+            NewHost = m.NewHost?.ToBytes() ?? Google.Protobuf.ByteString.Empty,
         };
 
     public static EnrolHostRequest ToDomain(Wire.EnrolHostRequest p) =>
-        new(p.Stamp.ToDomain(), p.Name, p.KeyHash, p.TokenHash);
+        new(p.Stamp.ToDomain(), p.Name, p.KeyHash, p.TokenHash)
+        {
+            NewHost = p.NewHost.IsEmpty ? null : p.NewHost.ToHostId(),
+        };
 
     public static Wire.JoinTokenList ToProto(JoinTokenList m) => new() { Tokens = { m.Tokens.Select(ToProto) } };
 

@@ -31,7 +31,7 @@ internal static class VotingMapping
             LastElection = replica.End.Election,
             LastIndex = replica.End.Index,
             Failure = replica.Failure,
-            Wish = (int)status.Wish,
+            Intent = (int)status.Intent,
             IsEligible = status.IsEligible,
             KeepsOneVoter = status.KeepsOneVoter,
             CatalogueVersion = status.CatalogueVersion,
@@ -52,7 +52,7 @@ internal static class VotingMapping
         return new(
             new VoterStatus(p.Host.ToHostId(), replica)
             {
-                Wish = ToEnum<VoterWish>(p.Wish),
+                Intent = ToEnum<VoterIntent>(p.Intent),
                 IsEligible = p.IsEligible,
                 KeepsOneVoter = p.KeepsOneVoter,
                 CatalogueVersion = p.CatalogueVersion,
