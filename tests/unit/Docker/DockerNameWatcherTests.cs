@@ -17,8 +17,10 @@ public sealed class DockerNameWatcherTests : DockerPluginTestBase
         await StartContainer(pool, 'a', 'b', "10.1.0.2/24");
         var connected =
             $$"""{"Type":"network","Action":"connect","Actor":{"ID":"{{Id('a')}}","Attributes":{"container":"c"} } }""";
-        var container =
-            $$"""{"Id":"c","Name":"/db","NetworkSettings":{"Networks":{"dn":{"EndpointID":"{{Id('b')}}"} } } }""";
+        var container = $$"""
+            {"Id":"c","Name":"/db","Config":{"Hostname":"primary"},
+             "NetworkSettings":{"Networks":{"dn":{"EndpointID":"{{Id('b')}}"} } } }
+            """;
         var inspections = 0;
         await using var dockerd = await FakeNode.Start();
         dockerd.On("GET /networks", "[]");
@@ -51,5 +53,6 @@ public sealed class DockerNameWatcherTests : DockerPluginTestBase
         );
         services.Start(watcher.Service);
         await Eventually.True(() => Node.View.Endpoints.Values.Any(e => e.Names.Container == "db"), "db is named");
+        Assert.Equal<string>(["primary"], Assert.Single(Node.View.Endpoints.Values).Names.Aliases);
     }
 }

@@ -175,7 +175,10 @@ internal sealed class DockerNameWatcher(
             Container = NameSyntax.KeepIfValid(name),
             ContainerId = NameSyntax.KeepIfValid(id),
             Network = NameSyntax.KeepIfValid(network),
-            Aliases = [.. NameSyntax.SelectAliases(settings.Aliases ?? [], name, id)],
+            Aliases =
+            [
+                .. NameSyntax.SelectAliases([.. settings.Aliases ?? [], container.Config?.Hostname ?? ""], name, id),
+            ],
             Service = NameSyntax.KeepIfValid(labels.GetValueOrDefault("com.docker.compose.service", "")),
             Project = NameSyntax.KeepIfValid(labels.GetValueOrDefault("com.docker.compose.project", "")),
         };

@@ -105,7 +105,7 @@ internal sealed record DockerContainer(
 
 internal sealed record DockerContainerState(string Status, bool Running, string? Error);
 
-internal sealed record DockerContainerConfig(Dictionary<string, string>? Labels);
+internal sealed record DockerContainerConfig(Dictionary<string, string>? Labels, string? Hostname = null);
 
 internal sealed record DockerHostConfig(string NetworkMode, DockerRestartPolicy? RestartPolicy);
 
