@@ -55,11 +55,11 @@ run_lab() {
   fi
 }
 
-# run_nat [NAME...]: runs the NAT and isolation tests under QEMU, in Debian's unmodified kernel.
+# run_nat [NAME...]: runs the NAT, isolation and DNS capture tests under QEMU, in Debian's unmodified kernel.
 run_nat() {
   local logs=$PWD/out/nat
   # The real ufw and firewalld would take ten minutes there.
-  [ $# != 0 ] || set -- --without Advice_for_ufw --without Advice_for_firewalld Lab.Nat. Lab.Isolation.
+  [ $# != 0 ] || set -- --without Advice_for_ufw --without Advice_for_firewalld Lab.Nat. Lab.Isolation. DnsCaptureTests
   rm -rf "$logs"
   mkdir -p "$logs"
   need_docker_programs

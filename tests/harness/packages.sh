@@ -30,7 +30,7 @@ install_debian_packages() {
   ! selected unit || optional+=(prometheus:/usr/bin/promtool zsh:zsh)
   ! selected web ||
     optional+=(chromium:/usr/bin/chromium fonts-dejavu-core:/usr/share/fonts/truetype/dejavu/DejaVuSans.ttf)
-  ! selected nat || optional+=(podman:podman crun:crun)
+  ! selected nat || optional+=(podman:podman crun:crun bind9-dnsutils:/usr/bin/dig dnsmasq-base:/usr/sbin/dnsmasq)
   if selected lab; then
     optional+=(busybox-static:/usr/bin/busybox)
     [[ "${FULL[*]} ${ARGUMENTS[*]}" != *--full* ]] || ! may_select 'docker|migrat' ||
@@ -38,7 +38,8 @@ install_debian_packages() {
     ! may_select 'cni|podman' || optional+=(containernetworking-plugins:/usr/lib/cni/host-local podman:podman crun:crun)
     ! may_select 'dns|slaac' || optional+=(bind9-dnsutils:/usr/bin/dig dnsmasq-base:/usr/sbin/dnsmasq)
     [[ "${FULL[*]} ${ARGUMENTS[*]}" != *--full* ]] || ! may_select dns ||
-      optional+=(unbound:/usr/sbin/unbound musl-tools:/usr/bin/musl-gcc)
+      optional+=(unbound:/usr/sbin/unbound musl-tools:/usr/bin/musl-gcc golang-go:/usr/bin/go nginx:/usr/sbin/nginx
+        libc-ares-dev:/usr/include/ares.h)
     ! may_select 'dhcp|lease' || optional+=(dnsmasq-base:/usr/sbin/dnsmasq isc-dhcp-server:/usr/sbin/dhcpd)
     [[ "${FULL[*]} ${ARGUMENTS[*]}" != *--full* ]] || ! may_select 'dhcp|lease|kea' ||
       optional+=(kea-dhcp4-server:/usr/sbin/kea-dhcp4 bind9-dnsutils:/usr/bin/dig)

@@ -188,6 +188,10 @@ internal sealed class JoinEndpointHandler(CommandContext context)
                 _added.Join(join, call.AskEndpoint, () => IdempotencyKey.Of(id.Value).NewId())
             )
         );
-        return result.Refused is null ? await context.AddLinkDetails(result.Value) : result;
+        if (result.Refused is not null)
+            return result;
+        if (context.Models.GetSpec(network) is { HasDns: true })
+            await context.Models.Dns.WaitFor(result.Value.Endpoint);
+        return await context.AddLinkDetails(result.Value);
     }
 }

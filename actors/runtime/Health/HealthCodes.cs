@@ -45,6 +45,7 @@ public static class HealthCodes
     public const string Conflict = "conflict";
     public const string NetworkWaiting = "network-waiting";
     public const string HostAccessFailed = "host-access-failed";
+    public const string DnsCaptureFailed = "dns-capture-failed";
     public const string LeaseFailed = "lease-failed";
     public const string LeaseLost = "lease-lost";
     public const string LeaseUnrenewed = "lease-unrenewed";

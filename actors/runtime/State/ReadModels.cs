@@ -12,6 +12,8 @@ public sealed record ReadModels(HostViewStore View)
     private readonly NetworkNameIndex _nameIndex = new();
     private readonly HostLiveness _liveness = new();
 
+    public DnsProgress Dns { get; } = new();
+
     /// <summary>The report of the last reconciliation.</summary>
     public Latest<KernelReport> Kernel { get; } = new(KernelReport.Empty);
 

@@ -165,7 +165,7 @@ internal sealed class NetavarkPlugin
         {
             var joined = Join(request);
             container.CheckMac(joined);
-            // Podman ignores --dns once a plugin returns servers, and dns=on depends on that option.
+            // Podman ignores --dns once a plugin returns servers, and with dns=on it may name 127.0.0.153.
             var dns = joined.Lease is { } lease && (container.UsesLeaseDns ?? !network.Value.HasDns) ? lease : null;
             CniResultWriter.Write(_environment.Output, json => PodmanContainer.Write(json, joined, dns));
             if (joined.Lease is { State: "lost" })

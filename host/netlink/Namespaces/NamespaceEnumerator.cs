@@ -39,7 +39,7 @@ internal static class NamespaceEnumerator
     }
 
     /// <summary>Reads a symbolic link, or returns null if the process has exited or access is denied.</summary>
-    private static string? ReadLinkTarget(string link)
+    public static string? ReadLinkTarget(string link)
     {
         try
         {

@@ -3,7 +3,7 @@ using static IpvlanActors.Netlink.Uapi.Netfilter;
 
 namespace IpvlanActors.Netlink.Nat;
 
-/// <summary>Deletes entries of the kernel's connection tracking table.</summary>
+/// <summary>Finds and deletes entries of the kernel's connection tracking table.</summary>
 internal static class Conntrack
 {
     /// <summary>Deletes the matching entries in the default zone. Entries that have expired are ignored.</summary>
@@ -29,6 +29,52 @@ internal static class Conntrack
                 }
             );
         }
+    }
+
+    /// <summary>Finds the original destination of a connection by the ends of its reply direction.</summary>
+    /// <returns>ENOENT if there is no such connection.</returns>
+    public static NetlinkFailure? FindByReply(
+        NetlinkSocket socket,
+        PortProtocol protocol,
+        SocketEnd source,
+        SocketEnd destination,
+        out SocketEnd original
+    ) =>
+        socket.Query(
+            (ref writer, sequence) =>
+            {
+                writer.Begin(IPCTNL_MSG_CT_GET, 0, sequence);
+                writer.Header(new nfgenmsg { nfgen_family = (byte)source.Address.Family });
+                var tuple = writer.Open(CTA_TUPLE_REPLY);
+                var addresses = writer.Open(CTA_TUPLE_IP);
+                writer.Address(source.Address.IsV4 ? CTA_IP_V4_SRC : CTA_IP_V6_SRC, source.Address);
+                writer.Address(source.Address.IsV4 ? CTA_IP_V4_DST : CTA_IP_V6_DST, destination.Address);
+                writer.Close(addresses);
+                var ports = writer.Open(CTA_TUPLE_PROTO);
+                writer.Bytes(CTA_PROTO_NUM, [(byte)protocol]);
+                writer.U16(CTA_PROTO_SRC_PORT, BinaryPrimitives.ReverseEndianness(source.Port));
+                writer.U16(CTA_PROTO_DST_PORT, BinaryPrimitives.ReverseEndianness(destination.Port));
+                writer.Close(ports);
+                writer.Close(tuple);
+                writer.End();
+            },
+            TryParseDestination,
+            out original
+        );
+
+    private static bool TryParseDestination(NetlinkMessage message, out SocketEnd destination)
+    {
+        destination = default;
+        if (
+            !message.TryReadHeader(out nfgenmsg _, out var attributes)
+            || ReadTuple(Find(attributes, CTA_TUPLE_ORIG)) is not { } original
+        )
+        {
+            return false;
+        }
+
+        destination = new(original.Destination, original.Port);
+        return true;
     }
 
     private static void Dump(ref NetlinkWriter writer, uint sequence)

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using static Tmds.Linux.LibC;
 
@@ -8,8 +9,9 @@ internal sealed unsafe partial class DatagramBatch : IDisposable
 {
     private const int Capacity = 32;
 
-    // sizeof(sockaddr_in6) rounded up, and the offsets of sin_addr and sin6_addr.
+    // sizeof(sockaddr_in6) rounded up, and the offsets of the port, sin_addr and sin6_addr.
     private const int AddressSize = 32;
+    private const int PortOffset = 2;
     private const int V4AddressOffset = 4;
     private const int V6AddressOffset = 8;
 
@@ -49,7 +51,7 @@ internal sealed unsafe partial class DatagramBatch : IDisposable
             var request = &_messages[i];
             var response = &responses[count];
             var length = handler(
-                ReadAddress(request->Address),
+                new(ReadAddress(request->Address), ReadPort(request->Address)),
                 new(request->Buffers->Start, (int)request->Length),
                 new(response->Buffers->Start, _size)
             );
@@ -73,6 +75,9 @@ internal sealed unsafe partial class DatagramBatch : IDisposable
         NativeMemory.Free(_data);
         NativeMemory.Free(_addresses);
     }
+
+    private static ushort ReadPort(byte* address) =>
+        BinaryPrimitives.ReadUInt16BigEndian(new(address + PortOffset, sizeof(ushort)));
 
     private static Ip ReadAddress(byte* address) =>
         Ip.FromNetworkBytes(

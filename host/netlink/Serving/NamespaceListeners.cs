@@ -1,22 +1,16 @@
-using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using IpvlanActors.Netlink.Dns;
 using IpvlanActors.Netlink.Namespaces;
-using static Tmds.Linux.LibC;
 
 namespace IpvlanActors.Netlink.Serving;
 
 /// <summary>
-/// Opens server sockets on the loopback interface of containers. An open socket keeps its namespace alive, with all of
+/// Opens the namespaces of containers to serve sockets in them. An open socket keeps its namespace alive, with all of
 /// its links, so close the sockets when <see cref="Locate"/> no longer finds the namespace.
 /// </summary>
 public sealed partial class NamespaceListeners : IDisposable
 {
     private const int RLIMIT_NOFILE = 7;
-    private const short IFF_UP = 1;
-
-    // struct ifreq: a 16-byte name, followed by a union that starts with the flags.
-    private const int InterfaceRequestSize = 40;
-    private const int FlagsOffset = 16;
 
     private readonly NetworkNamespace _host = NetworkNamespace.OpenCurrent();
     private readonly NamespaceThread _thread;
@@ -45,23 +39,8 @@ public sealed partial class NamespaceListeners : IDisposable
         }
     }
 
-    /// <summary>Creates an unbound IPv4 UDP socket and TCP socket in a namespace, and brings its loopback up.</summary>
-    /// <exception cref="IOException">The namespace no longer exists or cannot be entered.</exception>
-    public (Socket Udp, Socket Tcp) CreateSockets(Sandbox sandbox)
-    {
-        using var netns = NetworkNamespace.Open(sandbox, "open");
-        var udp = CreateSocket(netns, SOCK_DGRAM);
-        try
-        {
-            SetLoopbackUp((int)udp.Handle);
-            return (udp, CreateSocket(netns, SOCK_STREAM));
-        }
-        catch
-        {
-            udp.Dispose();
-            throw;
-        }
-    }
+    /// <exception cref="IOException">The namespace no longer exists.</exception>
+    public ContainerSockets Open(Sandbox sandbox) => new(NetworkNamespace.Open(sandbox, "open"), _host, _thread);
 
     public void Dispose()
     {
@@ -69,33 +48,7 @@ public sealed partial class NamespaceListeners : IDisposable
         _host.Dispose();
     }
 
-    /// <summary>
-    /// Makes only the system call inside the namespace. The Socket class may start threads, which would inherit it.
-    /// </summary>
-    private Socket CreateSocket(NetworkNamespace netns, int type)
-    {
-        var descriptor = _thread.Run(netns, () =>
-            socket(AF_INET, type | SOCK_CLOEXEC, 0) is >= 0 and var fd ? fd : throw NetlinkException.FromErrno("socket")
-        );
-        return new(new SafeSocketHandle(descriptor, ownsHandle: true));
-    }
-
-    /// <summary>
-    /// Brings lo up, which assigns 127.0.0.0/8. In a namespace without any address, the
-    /// kernel accepts a bind but treats the address as a broadcast address, and replies from another one.
-    /// </summary>
-    private static unsafe void SetLoopbackUp(int descriptor)
-    {
-        var request = stackalloc byte[InterfaceRequestSize];
-        "lo\0"u8.CopyTo(new(request, InterfaceRequestSize));
-        if (ioctl(descriptor, SIOCGIFFLAGS, request) != 0)
-            throw NetlinkException.FromErrno("ip link show lo");
-        *(short*)(request + FlagsOffset) |= IFF_UP;
-        if (ioctl(descriptor, SIOCSIFFLAGS, request) != 0)
-            throw NetlinkException.FromErrno("ip link set lo up");
-    }
-
-    /// <summary>Raises the soft limit, because systemd's default of 1,024 allows only 500 containers.</summary>
+    /// <summary>Raises the soft limit, because systemd's default of 1,024 allows few containers.</summary>
     private static unsafe void RaiseDescriptorLimit()
     {
         var limits = stackalloc ulong[2];

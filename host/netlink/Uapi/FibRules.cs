@@ -12,9 +12,12 @@ internal static class FibRules
 
     public const ushort FRA_SRC = 2;
     public const ushort FRA_PRIORITY = 6;
+    public const ushort FRA_FWMARK = 10;
     public const ushort FRA_TABLE = 15;
+    public const ushort FRA_FWMASK = 16;
     public const ushort FRA_OIFNAME = 17;
     public const ushort FRA_PROTOCOL = 21;
+    public const ushort FRA_DPORT_RANGE = 24;
 
     public const byte FR_ACT_TO_TBL = 1;
     public const byte FR_ACT_UNREACHABLE = 7;

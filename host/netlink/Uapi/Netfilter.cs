@@ -24,6 +24,7 @@ internal static class Netfilter
     public const ushort CTA_IP_V6_SRC = 3;
     public const ushort CTA_IP_V6_DST = 4;
     public const ushort CTA_PROTO_NUM = 1;
+    public const ushort CTA_PROTO_SRC_PORT = 2;
     public const ushort CTA_PROTO_DST_PORT = 3;
 }
 

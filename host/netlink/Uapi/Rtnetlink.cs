@@ -32,6 +32,7 @@ internal static class Rtnetlink
     public const ushort RTA_OIF = 4;
     public const ushort RTA_GATEWAY = 5;
     public const ushort RTA_PRIORITY = 6;
+    public const ushort RTA_PREFSRC = 7;
     public const ushort RTA_METRICS = 8;
     public const ushort RTA_MULTIPATH = 9;
     public const ushort RTA_TABLE = 15;
@@ -46,8 +47,10 @@ internal static class Rtnetlink
     public const byte RTPROT_KERNEL = 2;
     public const byte RT_SCOPE_UNIVERSE = 0;
     public const byte RT_SCOPE_LINK = 253;
+    public const byte RT_SCOPE_HOST = 254;
     public const byte RT_SCOPE_NOWHERE = 255;
     public const byte RTN_UNICAST = 1;
+    public const byte RTN_LOCAL = 2;
 
     public const uint RTM_F_CLONED = 0x200;
     public const uint RTM_F_FIB_MATCH = 0x2000;

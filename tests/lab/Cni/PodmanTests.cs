@@ -1,3 +1,4 @@
+using IpvlanActors.Tests.Lab.Dns;
 using IpvlanActors.Tests.Lab.Support;
 using Xunit;
 
@@ -32,15 +33,15 @@ public sealed class PodmanTests(SingleHostFixture fixture) : SingleHostTestBase(
         await Host.RemoveNetwork("pods");
     }
 
-    [CniFact("/usr/bin/podman", "/usr/bin/busybox", "/usr/lib/cni/tuning")]
+    [DnsCaptureFact("/usr/bin/podman", "/usr/bin/busybox", "/usr/lib/cni/tuning")]
     [Trait("run", "full")]
-    public async Task Podman_container_resolves_another_by_name_with_the_dns_option()
+    public async Task Podman_container_resolves_another_by_name_despite_a_search_domain_and_a_dead_server()
     {
         await Host.CreateNetwork("--subnet 192.168.20.0/24 -o parent=eth0.20 -o dns=on pods");
         await _podman.Install(Plugins);
         await _podman.RunChecked($"{RunCommand} -d --name db --entrypoint /bin/sleep busy 1000");
         var ping = await _podman.RunChecked(
-            $"{RunCommand} --rm --dns 127.0.0.153 --dns 192.168.20.1 --entrypoint /bin/ping busy -c 1 -W 5 db"
+            $"{RunCommand} --rm --dns 192.168.20.1 --dns-search test --entrypoint /bin/ping busy -c 1 -W 5 db"
         );
         await _podman.RunChecked("rm -f -t 0 db");
         Assert.Contains("1 packets received", ping, StringComparison.Ordinal);

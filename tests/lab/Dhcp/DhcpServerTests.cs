@@ -206,7 +206,11 @@ public sealed class DhcpServerTests(SingleHostFixture fixture) : DhcpTestBase(fi
         var container = await Host.RunContainer("lan");
         var address = await GetAddress(container);
         await Eventually.Holds(
-            async () => Assert.Equal([address], await container.Namespace.Resolve(DnsTools.Local, container.Name)),
+            async () =>
+                Assert.Equal(
+                    [address],
+                    await container.Namespace.Resolve(DnsTools.Local, $"{container.Name}.lan.ipvland.internal")
+                ),
             10,
             Host
         );

@@ -9,7 +9,6 @@ namespace IpvlanActors.Tests.Lab.Dns;
 public sealed class DnsTests(TwoHostFixture cluster) : IClassFixture<TwoHostFixture>, IAsyncLifetime
 {
     private const string Db = "db.shop.ipvland.internal";
-    private const string MuslCompiler = "/usr/bin/musl-gcc";
 
     private readonly string _folder = Directory.CreateTempSubdirectory("dns-").FullName;
 
@@ -33,46 +32,15 @@ public sealed class DnsTests(TwoHostFixture cluster) : IClassFixture<TwoHostFixt
         var addresses = (await H2.Ctl.Endpoint("db")).Addresses.Select(a => a.Split('/')[0]).ToList();
         Assert.Equal(addresses, await web.Resolve(Local, $"+tcp {Db} A {Db} AAAA"));
         Assert.Equal([$"{Db}.", $"{Db}."], await web.Resolve(Local, $"-x {addresses[0]} -x {addresses[1]}"));
-        await Eventually.Holds(() => web.RunWithResolver($"nameserver {Local}", "ping", "-4nc1", "-W1", "db"), 5, H1);
+        await Eventually.Holds(
+            () => web.RunWithResolver($"nameserver {Local}\nnameserver 10.7.0.1", "ping", "-4nc1", "-W1", "db"),
+            5,
+            H1
+        );
 
         await H2.Ctl.RunChecked("endpoint rm db");
         await Eventually.Holds(async () => Assert.Matches("status: NXDOMAIN", await web.Dig(Local, Db)), 1, H1);
         await Eventually.Holds(async () => Assert.Empty((await db.Run("ss", "-Hltun")).EnsureSuccess().Out), 1, H2);
-    }
-
-    [DnsFact(MuslCompiler)]
-    [Trait("run", "full")]
-    public async Task Glibc_and_musl_use_the_next_server_for_external_names_also_while_ipvland_is_down()
-    {
-        var router = await cluster.AddRouter("10.7.0.1/24");
-        using var upstream = await router.StartDnsmasq("10.7.0.1");
-        var (web, _) = await CreateShop("--subnet 10.7.0.0/24");
-        var address = Assert.Single(await web.Resolve(Local, Db));
-        string[][] clients =
-        [
-            ["getent", "ahostsv4"],
-            [await BuildMuslClient()],
-        ];
-
-        await AssertResolves("db", address);
-        await AssertResolves(ExternalName, ExternalAddress);
-        await H1.Daemon.Kill();
-        await AssertResolves(ExternalName, ExternalAddress);
-        await H1.Daemon.Start();
-        await Eventually.Holds(() => AssertResolves("db", address), 20, H1);
-
-        async Task AssertResolves(string name, string expected)
-        {
-            foreach (var client in clients)
-            {
-                var resolvConf = $"search test\nnameserver {Local}\nnameserver 10.7.0.1";
-                Assert.StartsWith(
-                    expected,
-                    await web.RunWithResolver(resolvConf, [.. client, name]),
-                    StringComparison.Ordinal
-                );
-            }
-        }
     }
 
     [DnsFact(Unbound)]
@@ -120,7 +88,7 @@ public sealed class DnsTests(TwoHostFixture cluster) : IClassFixture<TwoHostFixt
         try
         {
             await Eventually.Holds(async () => Assert.Matches("status: NXDOMAIN", await web.Dig(Local, Db)), 10, H1);
-            Assert.Single(await web.Resolve(Local, "web"));
+            Assert.Single(await web.Resolve(Local, "web.shop.ipvland.internal"));
         }
         finally
         {
@@ -138,9 +106,12 @@ public sealed class DnsTests(TwoHostFixture cluster) : IClassFixture<TwoHostFixt
         await H1.CreateNetwork("--internal --subnet 10.8.0.0/24 -o dns=on closed");
         var container = await H1.RunContainer("closed");
         var inside = container.Namespace;
-        await Eventually.Holds(async () => Assert.Single(await inside.Resolve(Local, container.Name)), 1, H1);
+        await Eventually.Holds(
+            async () => Assert.Single(await inside.Resolve(Local, $"{container.Name}.closed.ipvland.internal")),
+            1,
+            H1
+        );
         Assert.Matches("status: NXDOMAIN", await inside.Dig(Local, Db));
-        Assert.Matches("status: REFUSED", await inside.Dig(Local, ExternalName));
 
         await inside.Ip($"link add witness type veth peer name witness netns {H2.Namespace.Name}");
         await H1.DeleteNamespace(container);
@@ -158,17 +129,7 @@ public sealed class DnsTests(TwoHostFixture cluster) : IClassFixture<TwoHostFixt
         var (web, _) = await CreateShop("-o ipvlan_mode=l3 --subnet 10.7.0.0/24");
         await H1.Ctl.RunChecked("network update -o dns=off shop");
         await Eventually.Holds(async () => Assert.Empty((await web.Run("ss", "-Hltun")).EnsureSuccess().Out), 2, H1);
-        using (await web.StartDnsmasq(Local))
-        {
-            await H1.Ctl.RunChecked("network update -o dns=on shop");
-            await Eventually.IsTrue(
-                () => H1.Daemon.Log.Contains("web (Address already in use", StringComparison.Ordinal),
-                "The port conflict was not logged.",
-                5,
-                H1
-            );
-        }
-
+        await H1.Ctl.RunChecked("network update -o dns=on shop");
         await Eventually.Holds(async () => Assert.Single(await web.Resolve(Local, Db)), 5, H1);
     }
 
@@ -213,21 +174,5 @@ public sealed class DnsTests(TwoHostFixture cluster) : IClassFixture<TwoHostFixt
             """
         );
         return file;
-    }
-
-    private async Task<string> BuildMuslClient()
-    {
-        const string Source = """
-            #include <arpa/inet.h>
-            #include <netdb.h>
-            #include <stdio.h>
-            int main(int count, char **arguments) {
-                struct hostent *host = gethostbyname(arguments[1]);
-                return !host || puts(inet_ntoa(*(struct in_addr *)host->h_addr_list[0])) < 0;
-            }
-            """;
-        var program = Path.Combine(_folder, "resolve");
-        (await Shell.Run(MuslCompiler, ["-static", "-x", "c", "-o", program, "-"], Source)).EnsureSuccess();
-        return program;
     }
 }

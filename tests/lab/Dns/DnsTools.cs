@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using IpvlanActors.Tests.Lab.Nat;
 using IpvlanActors.Tests.Lab.Support;
 using Xunit;
 
@@ -12,6 +13,14 @@ internal sealed class DnsFactAttribute : FactAttribute
         Skip = Machine.GetSkipReason([.. programs, DnsTools.DigProgram, DnsTools.Dnsmasq]);
 }
 
+/// <summary>Like <see cref="DnsFactAttribute"/>, but also requires a kernel that can capture queries.</summary>
+[AttributeUsage(AttributeTargets.Method)]
+internal sealed class DnsCaptureFactAttribute : FactAttribute
+{
+    public DnsCaptureFactAttribute(params string[] programs) =>
+        Skip = new DnsFactAttribute(programs).Skip ?? NatFactAttribute.SkipReason;
+}
+
 /// <summary>Runs real DNS clients and servers in the lab's namespaces.</summary>
 internal static class DnsTools
 {
@@ -19,7 +28,7 @@ internal static class DnsTools
     public const string Dnsmasq = "/usr/sbin/dnsmasq";
     public const string Unbound = "/usr/sbin/unbound";
 
-    /// <summary>The address at which containers find ipvland.</summary>
+    /// <summary>The address at which containers find ipvland, with or without nftables.</summary>
     public const string Local = "127.0.0.153";
 
     /// <summary>A name that only the server from <see cref="StartDnsmasq"/> knows.</summary>

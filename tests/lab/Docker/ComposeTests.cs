@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using IpvlanActors.Tests.Lab.Nat;
 using IpvlanActors.Tests.Lab.Support;
 using Xunit;
 
@@ -26,7 +27,8 @@ public sealed partial class ComposeTests() : TwoDockerHostsTestBase(autoCreate: 
         }
 
         await Compose(0, "exec -T web ping -c 1 -W 5 db");
-        await Eventually.Holds(() => Compose(1, "exec -T worker ping -c 1 -W 5 db"), 20, [.. Hosts]);
+        if (NatFactAttribute.SkipReason is null)
+            await Eventually.Holds(() => Compose(1, "exec -T worker ping -c 1 -W 5 db"), 20, [.. Hosts]);
         await Compose(0, "down --timeout 0");
         await Compose(1, "down --timeout 0");
         await AssertProjectRestartsWithoutTheRegistry();

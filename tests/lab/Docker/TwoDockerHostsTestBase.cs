@@ -12,6 +12,9 @@ namespace IpvlanActors.Tests.Lab.Docker;
 /// </param>
 public abstract class TwoDockerHostsTestBase(bool autoCreate) : IAsyncLifetime
 {
+    /// <summary>The server that containers use by default, in place of this machine's.</summary>
+    private protected const string DnsServer = "10.7.0.1";
+
     private protected static readonly string[] Drivers = ["ipvland", "ipvland2"];
     private Underlay? _underlay;
 
@@ -44,7 +47,7 @@ public abstract class TwoDockerHostsTestBase(bool autoCreate) : IAsyncLifetime
             );
             await Hosts[n].CaptureBaseline();
             await Hosts[n].Daemon.Start();
-            await docker.Start();
+            await docker.Start($"--dns {DnsServer}");
         }
     }
 

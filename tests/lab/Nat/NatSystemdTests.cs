@@ -11,16 +11,19 @@ public sealed class NatSystemdTests
         systemctl start ipvland
         ip link add eth0 up type dummy
         ip netns add web
-        ipvlanctl network create --subnet 10.9.0.0/24 --subnet fd09::/64 -o parent=eth0 -o nat=on web_net
+        ipvlanctl network create --subnet 10.9.0.0/24 --subnet fd09::/64 -o parent=eth0 -o nat=on -o dns=on web_net
         ipvlanctl endpoint join web_net --netns web --name web --publish 8080:80/udp
         nft list table inet ipvland | grep 'udp dport 8080'
+        printf 'search test\nnameserver 10.9.0.254\n' > resolv.conf
+        ip netns exec web sh -c 'mount --bind resolv.conf /etc/resolv.conf && getent ahostsv4 web.test' | grep 10.9.0.
         ipvlanctl endpoint rm web
         ipvlanctl network rm web_net
         while nft list table inet ipvland || ip link | grep ipvnat; do sleep 1; done
         """;
 
     [SystemdNatFact]
-    public Task Hardened_unit_permits_adding_and_deleting_the_table() => SystemdScript.AssertSucceeds(TestScript);
+    public Task Hardened_unit_permits_the_NAT_table_and_the_capture_of_DNS_queries() =>
+        SystemdScript.AssertSucceeds(TestScript);
 
     private sealed class SystemdNatFactAttribute : FactAttribute
     {

@@ -58,7 +58,11 @@ public sealed class SlaacClusterTests(TwoHostFixture cluster) : IClassFixture<Tw
 
         Task AssertResolves(params string[] expected) =>
             Eventually.Holds(
-                async () => Assert.Equal(expected, await client.Namespace.Resolve(DnsTools.Local, "db AAAA")),
+                async () =>
+                    Assert.Equal(
+                        expected,
+                        await client.Namespace.Resolve(DnsTools.Local, "db.lan.ipvland.internal AAAA")
+                    ),
                 30,
                 H1,
                 H2

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using IpvlanActors.Daemon.Services.Dns;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
@@ -158,10 +159,38 @@ public sealed class DnsZoneTests
     [InlineData("notipvland.internal")]
     [InlineData("")]
     [InlineData("9.0.7.10.in-addr.arpa")]
-    public void Container_is_refused_names_that_its_next_server_may_know(string name)
+    public void Name_that_the_containers_server_may_know_is_relayed_or_else_refused(string name)
     {
+        Assert.Equal("Foreign", _zone.AskInShop(name, RecordType.A, searchDomains: null));
         var reply = _zone.Ask(name, scope: DnsScope.ForContainer([_zone.Shop]));
         Assert.Equal((ResponseCode.Refused, false), (reply.Code, reply.IsAuthoritative));
+    }
+
+    [Theory]
+    [InlineData("db", null, "A 10.7.0.2")]
+    [InlineData("db.lan", null, "NeedsSearchDomains")]
+    [InlineData("nas.lan", null, "Foreign")]
+    [InlineData("DB.Lan", "example.com lan", "A 10.7.0.2")]
+    [InlineData("db.example.com", "example.com lan", "A 10.7.0.2")]
+    [InlineData("web.eu.lan", "lan", "A 10.7.0.3")]
+    [InlineData("db.example.com", "lan com", "Foreign")]
+    [InlineData("nas.lan", "lan", "Foreign")]
+    [InlineData("nas.shop.ipvland.internal", "lan", "")]
+    public void Short_name_with_a_search_domain_means_the_container(string name, string? search, string expected)
+    {
+        _zone.Add("db", "10.7.0.2");
+        _zone.Add("web.eu", "10.7.0.3");
+        Assert.Equal(expected, _zone.AskInShop(name, RecordType.A, search?.Split(' ').ToImmutableArray()));
+    }
+
+    [Fact]
+    public void Short_name_hides_only_the_address_records_of_an_external_name()
+    {
+        _zone.Add("app", "10.7.0.2");
+        Assert.Equal("", _zone.AskInShop("app.lan", RecordType.Aaaa, ["lan"]));
+        Assert.Equal("Foreign", _zone.AskInShop("app", RecordType.Ns, ["lan"]));
+        Assert.Equal("Foreign", _zone.AskInShop("app.lan", RecordType.Soa, ["lan"]));
+        Assert.Equal("Foreign", _zone.AskInShop("example.com", RecordType.Axfr, ["lan"]));
     }
 
     [Fact]
@@ -227,9 +256,9 @@ public sealed class DnsZoneTests
         _zone.Add("db", "10.7.0.2");
         var (zone, scope) = (new DnsZone(_zone.Models), DnsScope.ForContainer([_zone.Shop]));
         var (query, response) = (DnsMessages.Query(name), new byte[DnsResponseWriter.MaxUdpSize]);
-        zone.Respond(query, response, scope, isTcp: false);
+        zone.Respond(query, response, scope, isTcp: false, searchDomains: null);
         var before = GC.GetAllocatedBytesForCurrentThread();
-        zone.Respond(query, response, scope, isTcp: false);
+        zone.Respond(query, response, scope, isTcp: false, searchDomains: null);
         Assert.Equal(0, GC.GetAllocatedBytesForCurrentThread() - before);
     }
 }

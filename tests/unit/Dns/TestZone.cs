@@ -68,6 +68,16 @@ internal sealed class TestZone
     public byte[] Respond(byte[] message, DnsScope? scope = null, bool isTcp = false)
     {
         var response = new byte[isTcp ? ushort.MaxValue : DnsResponseWriter.MaxUdpSize];
-        return response[.._zone.Respond(message, response, scope ?? OnHost, isTcp)];
+        return response[.._zone.Respond(message, response, scope ?? OnHost, isTcp, []).Length];
+    }
+
+    /// <summary>Queries from a container in <c>shop</c>. Returns the answers, or else the outcome.</summary>
+    public string AskInShop(string name, RecordType type, ImmutableArray<string>? searchDomains)
+    {
+        var (query, response) = (DnsMessages.Query(name, type), new byte[DnsResponseWriter.MaxUdpSize]);
+        var (length, outcome) = _zone.Respond(query, response, DnsScope.ForContainer([Shop]), false, searchDomains);
+        return outcome == DnsOutcome.Answered
+            ? string.Join(", ", DnsMessages.Decode(response[..length]).Answers)
+            : outcome.ToString();
     }
 }

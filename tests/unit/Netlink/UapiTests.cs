@@ -30,6 +30,10 @@ public class UapiTests
         #include <linux/tc_act/tc_gact.h>
         #include <linux/tc_act/tc_mirred.h>
         #include <linux/tc_act/tc_tunnel_key.h>
+        #include <linux/netfilter.h>
+        #include <linux/netfilter/nf_conntrack_tuple_common.h>
+        #include <linux/netfilter/nf_tables.h>
+        #include <linux/netfilter/nfnetlink.h>
         #include <linux/ip.h>
         #include <linux/ipv6.h>
         #define LOOPBACK_IFINDEX 1 /* include/net/flow.h, not for user space */
@@ -67,6 +71,7 @@ public class UapiTests
         typeof(IfAddr),
         typeof(Neigh),
         typeof(NetNs),
+        typeof(NfTables),
         typeof(Packets),
         typeof(TrafficControl),
     ];

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Net.Sockets;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Kernel;
@@ -8,16 +7,11 @@ using IpvlanActors.Netlink.Serving;
 namespace IpvlanActors.Daemon.Services.Dns;
 
 /// <summary>
-/// Keeps one DNS listener in each network namespace that has an endpoint in a network with <c>dns=on</c>. Its methods
-/// block, and must be called from one thread.
+/// Keeps one <see cref="ContainerResolver"/> in each network namespace that has an endpoint in a network with
+/// <c>dns=on</c>. Its methods block, and must be called from one thread.
 /// </summary>
 internal sealed class ContainerListeners(DnsServer server) : IDisposable
 {
-    /// <summary>Avoids Docker's 127.0.0.11, and systemd-resolved's 127.0.0.53 and 127.0.0.54.</summary>
-    public static readonly Ip Address = Ip.Parse("127.0.0.153");
-
-    private const int Port = 53;
-
     /// <summary>The managed Docker plugin sees the host's /run here.</summary>
     private const string PluginRunDirectory = "/host/run/";
 
@@ -32,16 +26,29 @@ internal sealed class ContainerListeners(DnsServer server) : IDisposable
     /// <summary>The interval for retrying failures and for detecting deleted namespaces.</summary>
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(2);
 
+    private static readonly TimeSpan RenewInterval = TimeSpan.FromSeconds(1);
+
     private readonly NamespaceListeners _namespaces = new();
     private readonly Dictionary<EndpointId, Client> _clients = [];
     private readonly HashSet<Client> _pending = [];
     private readonly Dictionary<ulong, Container> _containersByInode = [];
+    private readonly HashSet<Container> _degraded = [];
     private HostView _view = HostView.Empty;
     private long _lastCheck = Stopwatch.GetTimestamp();
+    private long _lastRenewal = Stopwatch.GetTimestamp();
 
-    /// <summary>Describes each endpoint whose listener could not be opened.</summary>
+    /// <summary>Whether the UDP thread has run since the last renewal.</summary>
+    private volatile bool _isServing = true;
+
+    /// <summary>Describes each endpoint that has no listener.</summary>
     public IEnumerable<string> Failures =>
-        _pending.Where(c => c.Error is not null).Select(c => $"{c.Endpoint.Name} ({c.Error})");
+        _pending
+            .Where(c => c.Error is not null)
+            .Select(c => $"{c.Endpoint.Name} ({c.Error})")
+            .Concat(Describe(resolver => resolver.ListenError));
+
+    /// <summary>Describes each endpoint whose queries are not captured.</summary>
+    public IEnumerable<string> CaptureFailures => Describe(resolver => resolver.CaptureError);
 
     /// <summary>Opens and closes listeners to match the view.</summary>
     /// <returns>The time after which to call this again if the view has not changed.</returns>
@@ -59,24 +66,59 @@ internal sealed class ContainerListeners(DnsServer server) : IDisposable
         {
             _lastCheck = Stopwatch.GetTimestamp();
             CloseDeletedNamespaces();
+            foreach (var container in _degraded.ToList())
+                Open(container);
         }
 
         foreach (var client in _pending.Where(c => isCheckDue || c.IsStarting).ToList())
             Open(client);
+        var untilRenewal = RenewIfDue();
         return _pending.Any(c => c.IsStarting) ? CreationPollInterval
-            : _clients.Count > 0 ? CheckInterval
+            : _clients.Count > 0 ? untilRenewal
             : Timeout.InfiniteTimeSpan;
     }
 
     public void Dispose()
     {
         foreach (var container in _containersByInode.Values)
-            container.Listener.Dispose();
+            container.Resolver.Dispose();
         _namespaces.Dispose();
     }
 
     private static bool HasDns(HostView view, NetworkId network) =>
         view.Networks.GetValueOrDefault(network)?.Spec is { HasDns: true };
+
+    private IEnumerable<string> Describe(Func<ContainerResolver, string?> getError) =>
+        from container in _degraded
+        let error = getError(container.Resolver)
+        where error is not null
+        from client in container.Clients
+        select $"{client.Endpoint.Name} ({error})";
+
+    /// <summary>
+    /// Renews every capture, unless the UDP thread hangs. Loops over containers call this at each step, because they
+    /// can take longer than a capture lasts.
+    /// </summary>
+    /// <returns>The time until the next renewal.</returns>
+    private TimeSpan RenewIfDue()
+    {
+        var remaining = RenewInterval - Stopwatch.GetElapsedTime(_lastRenewal);
+        if (remaining > TimeSpan.Zero)
+            return remaining + TimeSpan.FromMilliseconds(1); // A wait is rounded down to whole milliseconds.
+        _lastRenewal = Stopwatch.GetTimestamp();
+        if (!_isServing)
+            return RenewInterval;
+        _isServing = false;
+        server.Datagrams.Post(() => _isServing = true);
+        foreach (var container in _containersByInode.Values)
+        {
+            container.Resolver.Renew();
+            if (container.Resolver.CaptureError is not null)
+                _degraded.Add(container);
+        }
+
+        return RenewInterval;
+    }
 
     private void Update(EndpointId id)
     {
@@ -117,20 +159,39 @@ internal sealed class ContainerListeners(DnsServer server) : IDisposable
 
             if (!_containersByInode.TryGetValue(sandbox.Inode, out var container))
             {
-                var scope = DnsScope.ForContainer([client.Endpoint.Network]);
-                container = new(sandbox, new(server, _namespaces.CreateSockets(sandbox), Port, scope));
+                var isDocker = client.Endpoint.IsHandedOver;
+                container = new(sandbox, new(server, _namespaces.Open(sandbox), sandbox.Inode, isDocker));
                 _containersByInode.Add(sandbox.Inode, container);
             }
 
             _pending.Remove(client);
             client.Container = container;
             container.SetClients(container.Clients.Add(client));
+            container.Resolver.MayLackRoute |= MayLackRoute(client.Endpoint);
+            Open(container);
         }
-        catch (Exception e) when (e is IOException or SocketException or UnauthorizedAccessException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             client.Error = e.Message;
         }
     }
+
+    private void Open(Container container)
+    {
+        container.Resolver.Open();
+        if (container.Resolver.CaptureError is null)
+            _degraded.Remove(container);
+        else
+            _degraded.Add(container);
+        RenewIfDue();
+    }
+
+    /// <summary>Returns whether the endpoint gives its container no IPv4 default route.</summary>
+    private bool MayLackRoute(EndpointState endpoint) =>
+        _view.Networks[endpoint.Network].Spec is not { IsIsolated: false } network
+        || !(endpoint.Spec.BringsDefault ?? network.WantsDefaultRoute)
+        || endpoint.Spec.HasOnlyGivenRoutes
+        || !endpoint.Addresses.Any(a => a.Address.IsV4);
 
     /// <summary>Finds a namespace, also from inside the managed Docker plugin. Returns null if it is missing.</summary>
     public static Sandbox? Locate(Sandbox sandbox) =>
@@ -151,7 +212,9 @@ internal sealed class ContainerListeners(DnsServer server) : IDisposable
         if (!container.Clients.IsEmpty)
             return;
         _containersByInode.Remove(container.Sandbox.Inode);
-        container.Listener.Dispose();
+        _degraded.Remove(container);
+        container.Resolver.Dispose();
+        RenewIfDue();
     }
 
     /// <summary>Releases namespaces that were deleted without a leave, which only a listener keeps alive.</summary>
@@ -159,6 +222,7 @@ internal sealed class ContainerListeners(DnsServer server) : IDisposable
     {
         foreach (var container in _containersByInode.Values.ToList())
         {
+            RenewIfDue();
             try
             {
                 if (NamespaceListeners.Locate(container.Sandbox) is { } current)
@@ -192,11 +256,11 @@ internal sealed class ContainerListeners(DnsServer server) : IDisposable
         public bool IsStarting => Error is null && Stopwatch.GetElapsedTime(_created) < CreationTimeout;
     }
 
-    private sealed class Container(Sandbox sandbox, DnsListener listener)
+    private sealed class Container(Sandbox sandbox, ContainerResolver resolver)
     {
         public Sandbox Sandbox { get; set; } = sandbox;
 
-        public DnsListener Listener => listener;
+        public ContainerResolver Resolver => resolver;
 
         public ImmutableArray<Client> Clients { get; private set; } = [];
 
@@ -204,7 +268,7 @@ internal sealed class ContainerListeners(DnsServer server) : IDisposable
         {
             Clients = clients;
             var networks = clients.OrderBy(c => c.Endpoint.Joined).Select(c => c.Endpoint.Network);
-            listener.Scope = DnsScope.ForContainer(networks.Distinct());
+            resolver.Scope = DnsScope.ForContainer(networks.Distinct());
         }
     }
 }

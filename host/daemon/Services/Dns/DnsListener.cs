@@ -1,44 +1,63 @@
-using System.Buffers;
-using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
+using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Netlink.Sockets;
 
 namespace IpvlanActors.Daemon.Services.Dns;
+
+/// <summary>Tells a listener what to do with a query.</summary>
+/// <param name="Length">The length of the response to send, or 0 for none.</param>
+/// <param name="Server">The server to relay the query to instead, or null.</param>
+/// <param name="KeepsSource">Whether the client chose that server, so that its source address is valid for it.</param>
+internal readonly record struct QueryRoute(int Length, Ip? Server = null, bool KeepsSource = false);
 
 /// <summary>Serves DNS over UDP and TCP at one address, either inside a container or on the host.</summary>
 internal sealed class DnsListener : IDisposable
 {
-    private const int MaxContainerConnections = 8;
+    private const int MaxContainerConnections = 64;
     private const int MaxHostConnections = 128;
     private const int HostRateBuckets = 4096;
-    private const int LengthPrefixSize = 2;
-
-    /// <summary>The time in which a TCP client must send its next query and read the response.</summary>
-    private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan AcceptRetryInterval = TimeSpan.FromSeconds(1);
 
     private readonly DnsServer _server;
+    private readonly ContainerResolver? _container;
+    private readonly DnsScope _hostScope;
     private readonly Socket _udp;
     private readonly Socket _tcp;
     private readonly QueryRateLimiter _limiter;
+    private readonly UdpRelay? _relay;
     private readonly IDisposable _registration;
     private readonly CancellationTokenSource _stop = new();
     private int _connections;
 
+    /// <summary>The number of UDP queries that wait for resolv.conf. Only the UDP thread uses it.</summary>
+    private int _deferred;
+
     /// <summary>Binds the sockets and starts serving. Takes ownership of them, also if it fails.</summary>
+    /// <param name="local">The address and port. With port 0, each socket gets a free one.</param>
+    /// <param name="container">The container to serve, or null on the host, where nothing is relayed.</param>
     /// <exception cref="SocketException">The address is in use.</exception>
-    public DnsListener(DnsServer server, (Socket Udp, Socket Tcp) sockets, int port, DnsScope scope)
+    public DnsListener(
+        DnsServer server,
+        (Socket Udp, Socket Tcp) sockets,
+        SocketEnd local,
+        ContainerResolver? container
+    )
     {
-        (_server, (_udp, _tcp), Scope) = (server, sockets, scope);
-        _limiter = new(server.RateLimit, scope.IsContainer ? 1 : HostRateBuckets, TimeProvider.System);
+        (_server, (_udp, _tcp), _container, _hostScope) = (server, sockets, container, DnsScope.ForHost(local.Address));
+        _limiter = new(server.RateLimit, container is null ? HostRateBuckets : 1, TimeProvider.System);
         try
         {
-            _tcp.Bind(new IPEndPoint(IPAddress.Parse(scope.Address.ToString()), port));
+            _tcp.Bind(local.ToEndPoint());
             _tcp.Listen();
-            _udp.Bind(LocalEndPoint);
+            _udp.Bind(local.ToEndPoint());
+            _udp.Blocking = false;
+            TcpEnd = SocketEnd.From((IPEndPoint)_tcp.LocalEndPoint!);
+            UdpEnd = SocketEnd.From((IPEndPoint)_udp.LocalEndPoint!);
+            _relay = container is null ? null : new(server.Datagrams, container.Sockets, _udp, UdpEnd);
             _registration = server.Datagrams.Add(_udp, (client, query, response) =>
-                Respond(client, query, response, isTcp: false)
+                Admits(client) ? ServeDatagram(client, query, response, container?.ResolvConf.Current) : 0
             );
         }
         catch
@@ -51,23 +70,82 @@ internal sealed class DnsListener : IDisposable
         _ = Accept(_stop.Token);
     }
 
-    /// <summary>The names that clients can resolve. Changes when a container joins or leaves a network.</summary>
-    public DnsScope Scope { get; set; }
+    public SocketEnd UdpEnd { get; }
 
-    public IPEndPoint LocalEndPoint => (IPEndPoint)_tcp.LocalEndPoint!;
+    public SocketEnd TcpEnd { get; }
 
-    /// <summary>Closes the sockets and all TCP connections, each of which would keep the namespace alive.</summary>
+    /// <summary>Counts a query against the client's rate limit, and returns whether to serve it.</summary>
+    public bool Admits(SocketEnd client) => _limiter.TryAcquire(client.Address);
+
+    /// <summary>Writes the response to a query, or chooses the server to relay it to.</summary>
+    /// <param name="settings">The container's resolv.conf, or null if it has not been read.</param>
+    /// <returns>Null if the decision needs <paramref name="settings"/>.</returns>
+    public QueryRoute? Route(
+        SocketEnd client,
+        ReadOnlySpan<byte> query,
+        Span<byte> response,
+        bool isTcp,
+        ResolvConf? settings
+    )
+    {
+        var scope = _container?.Scope ?? _hostScope;
+        var (length, outcome) = _server.Respond(query, response, scope, isTcp, settings?.SearchDomains);
+        if (_container is null || outcome == DnsOutcome.Answered)
+            return new(length);
+        if (outcome == DnsOutcome.NeedsSearchDomains)
+            return null;
+        var server = _container.FindServer(
+            isTcp ? PortProtocol.Tcp : PortProtocol.Udp,
+            isTcp ? TcpEnd : UdpEnd,
+            client
+        );
+        return server != ContainerResolver.Address ? new(length, server, KeepsSource: !client.Address.IsLoopback)
+            : settings is null ? null
+            : new QueryRoute(length, settings.Upstream);
+    }
+
+    /// <inheritdoc cref="UdpRelay.Expire"/>
+    public void ExpireRelays() => _relay?.Expire();
+
+    /// <summary>Closes all sockets and TCP connections, each of which would keep the namespace alive.</summary>
     public void Dispose()
     {
         _stop.Cancel();
         _registration.Dispose();
+        _relay?.Dispose();
         _udp.Dispose();
         _tcp.Dispose();
         _stop.Dispose();
     }
 
-    private int Respond(Ip client, ReadOnlySpan<byte> query, Span<byte> response, bool isTcp) =>
-        _limiter.TryAcquire(client) ? _server.Respond(query, response, Scope, isTcp) : 0;
+    private int ServeDatagram(SocketEnd client, ReadOnlySpan<byte> query, Span<byte> response, ResolvConf? settings)
+    {
+        switch (Route(client, query, response, isTcp: false, settings))
+        {
+            case { Server: { } server } route:
+                _relay!.Send(client, server, query, route.KeepsSource);
+                return 0;
+            case { } route:
+                return route.Length;
+            default:
+                if (_deferred < UdpRelay.MaxPending)
+                    _ = ServeWithResolvConf(client, query.ToArray());
+                return 0;
+        }
+    }
+
+    private async Task ServeWithResolvConf(SocketEnd client, byte[] query)
+    {
+        _deferred++;
+        var settings = await _container!.ResolvConf.Read();
+        _server.Datagrams.Post(() =>
+        {
+            _deferred--;
+            var response = new byte[DnsResponseWriter.MaxUdpSize];
+            if (ServeDatagram(client, query, response, settings) is > 0 and var length)
+                _relay!.Respond(client, response.AsSpan(0, length));
+        });
+    }
 
     private async Task Accept(CancellationToken stop)
     {
@@ -86,56 +164,27 @@ internal sealed class DnsListener : IDisposable
         }
     }
 
-    private async Task Serve(Socket connection, CancellationToken stop)
+    private async Task Serve(Socket socket, CancellationToken stop)
     {
         try
         {
-            var limit = Scope.IsContainer ? MaxContainerConnections : MaxHostConnections;
-            if (Interlocked.Increment(ref _connections) > limit)
+            if (
+                Interlocked.Increment(ref _connections)
+                > (_container is null ? MaxHostConnections : MaxContainerConnections)
+            )
                 return;
-            connection.NoDelay = true;
-            var client = Ip.FromNetworkBytes(((IPEndPoint)connection.RemoteEndPoint!).Address.GetAddressBytes());
-            await using var stream = new NetworkStream(connection);
-            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(stop);
-            var query = new byte[DnsResponseWriter.MaxUdpSize];
-            do timeout.CancelAfter(QueryTimeout);
-            while (await ServeQuery(stream, client, query, timeout.Token));
+            using var connection = new DnsConnection(this, _container, socket, stop);
+            await connection.Run();
         }
-        catch (Exception e) when (e is IOException or SocketException or OperationCanceledException)
+        catch (Exception e)
+            when (e is IOException or SocketException or OperationCanceledException or ObjectDisposedException)
         {
-            // The client disconnected or timed out, or the listener was closed.
+            // The client or its server disconnected or timed out, or the listener was closed.
         }
         finally
         {
             Interlocked.Decrement(ref _connections);
-            connection.Dispose();
-        }
-    }
-
-    /// <returns>False if the connection must be closed.</returns>
-    private async Task<bool> ServeQuery(NetworkStream stream, Ip client, byte[] query, CancellationToken timeout)
-    {
-        var prefix = query.AsMemory(0, LengthPrefixSize);
-        if (await stream.ReadAtLeastAsync(prefix, prefix.Length, throwOnEndOfStream: false, timeout) < prefix.Length)
-            return false;
-        int length = BinaryPrimitives.ReadUInt16BigEndian(query);
-        if (length < DnsQuery.HeaderSize || length > query.Length)
-            return false;
-        await stream.ReadExactlyAsync(query.AsMemory(0, length), timeout);
-        var response = ArrayPool<byte>.Shared.Rent(ushort.MaxValue);
-        try
-        {
-            var body = response.AsMemory(LengthPrefixSize..ushort.MaxValue);
-            length = Respond(client, query.AsSpan(0, length), body.Span, isTcp: true);
-            if (length == 0)
-                return false;
-            BinaryPrimitives.WriteUInt16BigEndian(response, (ushort)length);
-            await stream.WriteAsync(response.AsMemory(0, LengthPrefixSize + length), timeout);
-            return true;
-        }
-        finally
-        {
-            ArrayPool<byte>.Shared.Return(response);
+            socket.Dispose();
         }
     }
 }

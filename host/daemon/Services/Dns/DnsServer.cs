@@ -9,23 +9,29 @@ internal sealed class DnsServer(ReadModels models, int rateLimit, Action<Excepti
     private readonly Lock _lock = new();
     private readonly DnsZone _zone = new(models);
 
-    public DatagramServer Datagrams { get; } = new("dns", DnsResponseWriter.MaxUdpSize);
+    public DatagramServer Datagrams { get; } = new("dns", DnsResponseWriter.MaxUdpSize, onError);
 
     /// <summary>The number of queries per second from each client, or 0 for no limit.</summary>
     public int RateLimit => rateLimit;
 
     /// <inheritdoc cref="DnsZone.Respond"/>
-    public int Respond(ReadOnlySpan<byte> message, Span<byte> response, DnsScope scope, bool isTcp)
+    public (int Length, DnsOutcome Outcome) Respond(
+        ReadOnlySpan<byte> message,
+        Span<byte> response,
+        DnsScope scope,
+        bool isTcp,
+        ImmutableArray<string>? searchDomains
+    )
     {
         try
         {
             lock (_lock)
-                return _zone.Respond(message, response, scope, isTcp);
+                return _zone.Respond(message, response, scope, isTcp, searchDomains);
         }
         catch (Exception e)
         {
             onError(e);
-            return 0;
+            return (0, DnsOutcome.Answered);
         }
     }
 

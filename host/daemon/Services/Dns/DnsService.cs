@@ -1,4 +1,5 @@
 using IpvlanActors.Daemon.Config;
+using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Services.Dns;
@@ -16,9 +17,7 @@ public sealed class DnsService(ReadModels models, DnsSettings settings, ILogging
     internal DaemonService Service =>
         new(nameof(DnsService), Run)
         {
-            WaitUntilNeeded = settings.Addresses.IsEmpty
-                ? stop => NetworkWorker.WaitForNetwork(models, n => n.HasDns, stop)
-                : null,
+            WaitUntilNeeded = settings.Addresses.IsEmpty ? WaitForNetwork : null,
             RetryDelay = RetryInterval,
             DescribeFailure = e =>
                 HealthCondition.Error(HealthCodes.ListenerFailed, $"the DNS server failed: {e.Message}"),
@@ -28,7 +27,20 @@ public sealed class DnsService(ReadModels models, DnsSettings settings, ILogging
     public async Task Run(CancellationToken stop)
     {
         using var wakeUp = new AutoResetEvent(false);
-        await NetworkWorker.Run(models, () => UpdateListeners(wakeUp, stop), () => wakeUp.Set(), stop);
+        try
+        {
+            await NetworkWorker.Run(models, () => UpdateListeners(wakeUp, stop), () => wakeUp.Set(), stop);
+        }
+        finally
+        {
+            models.Dns.Stop();
+        }
+    }
+
+    private Task WaitForNetwork(CancellationToken stop)
+    {
+        models.Dns.Report(HostView.Empty); // The first join can arrive before the service starts.
+        return NetworkWorker.WaitForNetwork(models, n => n.HasDns, stop);
     }
 
     private void UpdateListeners(AutoResetEvent wakeUp, CancellationToken stop)
@@ -39,13 +51,15 @@ public sealed class DnsService(ReadModels models, DnsSettings settings, ILogging
         while (!stop.IsCancellationRequested)
         {
             var hostFailures = host.Open();
-            var timeout = containers.Update(models.View.Current);
-            models.Reported.Set(nameof(DnsService), [.. Describe(hostFailures, [.. containers.Failures])]);
+            var view = models.View.Current;
+            var timeout = containers.Update(view);
+            models.Dns.Report(view);
+            models.Reported.Set(nameof(DnsService), [.. Describe(hostFailures, containers)]);
             wakeUp.WaitOne(hostFailures.Count > 0 && timeout == Timeout.InfiniteTimeSpan ? RetryInterval : timeout);
         }
     }
 
-    private static IEnumerable<HealthCondition> Describe(List<string> hostFailures, List<string> containerFailures)
+    private static IEnumerable<HealthCondition> Describe(List<string> hostFailures, ContainerListeners containers)
     {
         if (hostFailures.Count > 0)
         {
@@ -56,15 +70,28 @@ public sealed class DnsService(ReadModels models, DnsSettings settings, ILogging
             );
         }
 
-        if (containerFailures.Count > 0)
+        if (containers.CaptureFailures.ToList() is { Count: > 0 } uncaptured)
         {
-            var listed = string.Join(", ", containerFailures.Order(StringComparer.Ordinal).Take(MaxListedFailures));
+            yield return HealthCondition.Warning(
+                HealthCodes.DnsCaptureFailed,
+                $"failed to capture the DNS queries of {Summarize(uncaptured)}. They resolve container names only "
+                    + $"through the server {ContainerResolver.Address}",
+                "Use Linux 5.12 or later with the modules nf_tables, nft_chain_nat, nft_nat, nft_ct and "
+                    + $"nf_conntrack_netlink, or make {ContainerResolver.Address} the containers' first DNS server."
+            );
+        }
+
+        if (containers.Failures.ToList() is { Count: > 0 } unserved)
+        {
             yield return HealthCondition.Warning(
                 HealthCodes.ListenerFailed,
-                $"failed to serve DNS on {ContainerListeners.Address} for {containerFailures.Count} endpoint(s): "
-                    + listed,
+                $"failed to serve DNS on {ContainerResolver.Address} for {Summarize(unserved)}",
                 "If a container runs a DNS server, bind that server to the container's own address instead of 0.0.0.0."
             );
         }
     }
+
+    private static string Summarize(List<string> failures) =>
+        $"{failures.Count} endpoint(s): "
+        + string.Join(", ", failures.Order(StringComparer.Ordinal).Take(MaxListedFailures));
 }

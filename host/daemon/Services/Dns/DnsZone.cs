@@ -2,10 +2,18 @@ using IpvlanActors.Domain.Endpoints;
 
 namespace IpvlanActors.Daemon.Services.Dns;
 
-/// <summary>
-/// Answers DNS queries from this host's copy of the endpoint directory. It never forwards a query: a name outside the
-/// zone is refused, so that the client tries its next server. Not thread-safe.
-/// </summary>
+internal enum DnsOutcome
+{
+    Answered,
+
+    /// <summary>A container's query to relay. The response is a refusal, for use if there is no server.</summary>
+    Foreign,
+
+    /// <summary>The name is a container's, followed by a domain that may be a search domain.</summary>
+    NeedsSearchDomains,
+}
+
+/// <summary>Answers DNS queries from this host's copy of the endpoint directory. Not thread-safe.</summary>
 internal sealed class DnsZone(ReadModels models)
 {
     public const string Origin = "ipvland.internal";
@@ -22,19 +30,40 @@ internal sealed class DnsZone(ReadModels models)
 
     private bool HasAddresses => _addresses.Count + _staleAddresses.Count > 0;
 
-    /// <summary>Writes the response to a message and returns its length, or 0 if the message is not a query.</summary>
+    /// <summary>Writes the response to a message. Its length is 0 if the message is not a query.</summary>
     /// <param name="response">Needs room for <see cref="DnsResponseWriter.MaxUdpSize"/> bytes.</param>
-    public int Respond(ReadOnlySpan<byte> message, Span<byte> response, DnsScope scope, bool isTcp)
+    /// <param name="searchDomains">The container's search domains in lower case, or null if they are unknown.</param>
+    public (int Length, DnsOutcome Outcome) Respond(
+        ReadOnlySpan<byte> message,
+        Span<byte> response,
+        DnsScope scope,
+        bool isTcp,
+        ImmutableArray<string>? searchDomains
+    )
     {
         if (!DnsQuery.IsQuery(message))
-            return 0;
+            return (0, DnsOutcome.Answered);
         var query = DnsQuery.Parse(message, stackalloc char[DnsQuery.MaxNameLength]);
         var writer = new DnsResponseWriter(query, response, isTcp);
         var code = query.Error == ResponseCode.NoError ? Answer(query, scope, ref writer) : query.Error;
+        var isInZone = query.Name is Origin || query.Name.EndsWith(Suffix, StringComparison.Ordinal);
+        var isForeign = scope.IsContainer && !isInZone && code != ResponseCode.NoError;
+        if (isForeign && IsAddressQuery(query) && FindShortName(query.Name, scope, searchDomains) is { } isCertain)
+        {
+            if (!isCertain)
+                return (0, DnsOutcome.NeedsSearchDomains);
+            WriteAddresses(query.Id, ref writer);
+            (code, isForeign) = (ResponseCode.NoError, false);
+        }
 
         // nslookup skips a configured server that does not offer recursion, even if it has the answer.
-        return writer.Finish(code, offersRecursion: scope.IsContainer);
+        var length = writer.Finish(code, offersRecursion: scope.IsContainer);
+        return (length, isForeign ? DnsOutcome.Foreign : DnsOutcome.Answered);
     }
+
+    /// <summary>Only addresses have short names, so that a container <c>app</c> hides no other records.</summary>
+    private static bool IsAddressQuery(scoped DnsQuery query) =>
+        query is { Error: ResponseCode.NoError, Class: DnsQuery.InternetClass, Type: RecordType.A or RecordType.Aaaa };
 
     private ResponseCode Answer(scoped DnsQuery query, DnsScope scope, ref DnsResponseWriter writer)
     {
@@ -62,11 +91,9 @@ internal sealed class DnsZone(ReadModels models)
             return exists ? ResponseCode.NoError : ResponseCode.NameError;
         }
 
-        if (ReverseName.Parse(name) is { } prefix)
-            return AnswerReverse(name, prefix, scope, ref writer);
-        FindShortName(name, scope);
-        WriteAddresses(query.Id, ref writer);
-        return HasAddresses ? ResponseCode.NoError : ResponseCode.Refused;
+        return ReverseName.Parse(name) is { } prefix
+            ? AnswerReverse(name, prefix, scope, ref writer)
+            : ResponseCode.Refused;
     }
 
     /// <summary>
@@ -142,14 +169,42 @@ internal sealed class DnsZone(ReadModels models)
     private void AddAddresses(EncodedEntry entry, ZoneNetwork network) =>
         entry.CopyAddressesTo(!network.Spec.IsRouted && models.IsHostStale(entry.Host) ? _staleAddresses : _addresses);
 
-    /// <summary>Collects the addresses of a name in the first of the container's networks that has it.</summary>
-    private void FindShortName(ReadOnlySpan<char> name, DnsScope scope)
+    /// <summary>Collects the addresses of NAME or NAME.SEARCH-DOMAIN.</summary>
+    /// <returns>Null if no container has the name, and false if that depends on the unknown search domains.</returns>
+    private bool? FindShortName(ReadOnlySpan<char> name, DnsScope scope, ImmutableArray<string>? searchDomains)
     {
-        if (scope.Networks.IsEmpty || name.Contains('?'))
-            return;
+        if (name.Contains('?'))
+            return null;
+        if (FindInOwnNetworks(name, scope))
+            return true;
+        for (var dot = name.LastIndexOf('.'); dot > 0; dot = name[..dot].LastIndexOf('.'))
+        {
+            var mayBeSearched = searchDomains is not { } domains || Contains(domains, name[(dot + 1)..]);
+            if (mayBeSearched && FindInOwnNetworks(name[..dot], scope))
+                return searchDomains is not null;
+        }
+
+        return null;
+
+        static bool Contains(ImmutableArray<string> domains, ReadOnlySpan<char> suffix)
+        {
+            foreach (var domain in domains)
+            {
+                if (suffix.SequenceEqual(domain))
+                    return true;
+            }
+
+            return false;
+        }
+    }
+
+    /// <summary>Collects the addresses of a name in the first of the container's networks that has it.</summary>
+    private bool FindInOwnNetworks(ReadOnlySpan<char> name, DnsScope scope)
+    {
         models.Directory.Current.CollectByName(name, _entries);
         for (var i = 0; i < scope.Networks.Length && !HasAddresses; i++)
             AddAddressesIn(scope.Networks[i], scope);
+        return HasAddresses;
     }
 
     private ResponseCode AnswerReverse(
@@ -163,7 +218,7 @@ internal sealed class DnsZone(ReadModels models)
         if (target is not null)
             writer.AddName(RecordType.Ptr, target);
 
-        // An L2 subnet also has machines that only the container's next server knows.
+        // An L2 subnet also has machines that only the container's own server knows.
         if (scope.IsContainer || _networks.FindSubnet(prefix) is not { } subnet)
             return target is null ? ResponseCode.Refused : ResponseCode.NoError;
         if (prefix.IsSingle && target is null && !IsComplete())
@@ -245,5 +300,5 @@ internal sealed record DnsScope(Ip Address, ImmutableArray<NetworkId> Networks, 
     public static DnsScope ForHost(Ip address) => new(address, [], IsContainer: false);
 
     public static DnsScope ForContainer(IEnumerable<NetworkId> networks) =>
-        new(ContainerListeners.Address, [.. networks], IsContainer: true);
+        new(ContainerResolver.Address, [.. networks], IsContainer: true);
 }

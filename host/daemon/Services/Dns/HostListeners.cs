@@ -16,7 +16,10 @@ internal sealed class HostListeners(DnsServer server, DnsSettings settings) : ID
         {
             try
             {
-                _listeners.Add(address, new(server, CreateSockets(address), settings.Port, DnsScope.ForHost(address)));
+                _listeners.Add(
+                    address,
+                    new(server, CreateSockets(address), new(address, (ushort)settings.Port), container: null)
+                );
             }
             catch (Exception e) when (e is SocketException or IOException)
             {

@@ -1,0 +1,40 @@
+using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Domain.Hosts;
+
+namespace IpvlanActors.Runtime.State;
+
+/// <summary>Lets a join wait for the DNS service, so that a container's first lookup finds other containers.</summary>
+public sealed class DnsProgress
+{
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(3);
+
+    private readonly ChangeSignal _changed = new();
+    private volatile HostView? _applied;
+
+    /// <summary>Records that the service has handled every endpoint in a view, successfully or not.</summary>
+    public void Report(HostView applied) => Set(applied);
+
+    /// <summary>Records that no service is running, so that joins do not wait.</summary>
+    public void Stop() => Set(null);
+
+    /// <summary>Waits until the service has handled a join. A service that hangs does not fail the join.</summary>
+    public async Task WaitFor(EndpointState joined)
+    {
+        for (Task? deadline = null; deadline?.IsCompleted != true; )
+        {
+            var change = _changed.Next;
+            if (_applied is not { } view || Includes(view, joined))
+                return;
+            await Task.WhenAny(change, deadline ??= Task.Delay(MaxWait));
+        }
+    }
+
+    private static bool Includes(HostView view, EndpointState joined) =>
+        view.Endpoints.GetValueOrDefault(joined.Endpoint) is { IsJoined: true } seen && seen.Joined == joined.Joined;
+
+    private void Set(HostView? applied)
+    {
+        _applied = applied;
+        _changed.Raise();
+    }
+}

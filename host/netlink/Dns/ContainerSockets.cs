@@ -1,0 +1,145 @@
+using System.Net.Sockets;
+using System.Runtime.InteropServices;
+using IpvlanActors.Netlink.Icmp;
+using IpvlanActors.Netlink.Namespaces;
+using static Tmds.Linux.LibC;
+
+namespace IpvlanActors.Netlink.Dns;
+
+/// <summary>
+/// Creates sockets in a container's network namespace, which it keeps alive until it is disposed. Thread-safe. Its
+/// methods throw <see cref="IOException"/> or <see cref="SocketException"/> if the kernel refuses, and
+/// <see cref="ObjectDisposedException"/> after disposal.
+/// </summary>
+public sealed class ContainerSockets : IDisposable
+{
+    /// <summary>The packet mark that exempts relayed queries from being captured again.</summary>
+    internal const uint RelayMark = Ownership.RouteProtocol;
+
+    private const short IFF_UP = 1;
+
+    // struct ifreq: a 16-byte name, followed by a union that starts with the flags.
+    private const int InterfaceRequestSize = 40;
+    private const int FlagsOffset = 16;
+
+    private readonly NetworkNamespace _container;
+    private readonly NetworkNamespace _host;
+    private readonly NamespaceThread _thread;
+
+    internal ContainerSockets(NetworkNamespace container, NetworkNamespace host, NamespaceThread thread) =>
+        (_container, _host, _thread) = (container, host, thread);
+
+    /// <summary>Creates an unbound UDP socket and TCP socket.</summary>
+    public (Socket Udp, Socket Tcp) CreateListeners(IpFamily family)
+    {
+        var udp = Create(family, SOCK_DGRAM);
+        try
+        {
+            return (udp, Create(family, SOCK_STREAM));
+        }
+        catch
+        {
+            udp.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>
+    /// Brings lo up, which assigns 127.0.0.0/8. In a namespace without any address, the kernel accepts a bind but
+    /// treats the address as a broadcast address, and replies from another one.
+    /// </summary>
+    public unsafe void SetLoopbackUp()
+    {
+        using var socket = Create(IpFamily.V4, SOCK_DGRAM);
+        var request = stackalloc byte[InterfaceRequestSize];
+        "lo\0"u8.CopyTo(new(request, InterfaceRequestSize));
+        if (ioctl((int)socket.Handle, SIOCGIFFLAGS, request) != 0)
+            throw NetlinkException.FromErrno("ip link show lo");
+        *(short*)(request + FlagsOffset) |= IFF_UP;
+        if (ioctl((int)socket.Handle, SIOCSIFFLAGS, request) != 0)
+            throw NetlinkException.FromErrno("ip link set lo up");
+    }
+
+    /// <summary>Creates a TCP socket whose connection is not captured.</summary>
+    public Socket CreateTcpRelay(IpFamily family) => Mark(Create(family, SOCK_STREAM));
+
+    /// <summary>Creates a UDP socket whose queries are not captured. Call it on a dedicated thread only.</summary>
+    public Socket CreateUdpRelay(IpFamily family) => Mark(CreateOnThisThread(family, SOCK_DGRAM, 0));
+
+    /// <summary>Tells a UDP client that a listener's port is closed. Call it on a dedicated thread only.</summary>
+    public void SendPortUnreachable(SocketEnd listener, SocketEnd client)
+    {
+        var family = listener.Address.Family;
+        using var raw = CreateOnThisThread(family, SOCK_RAW, family == IpFamily.V4 ? IPPROTO_ICMP : IPPROTO_ICMPV6);
+        raw.Bind((listener with { Port = 0 }).ToEndPoint());
+        raw.SendTo(PortUnreachable.Create(client, listener), (client with { Port = 0 }).ToEndPoint());
+    }
+
+    public void Dispose() => _container.Dispose();
+
+    internal NetlinkSocket OpenNetlink(int protocol)
+    {
+        using var container = new HandleReference(_container);
+        return _thread.Run(_container, () => NetlinkSocket.Open(protocol: protocol));
+    }
+
+    private static Socket Mark(Socket socket)
+    {
+        try
+        {
+            socket.SetRawSocketOption(SOL_SOCKET, SO_MARK, BitConverter.GetBytes(RelayMark));
+            return socket;
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Wraps a descriptor outside the namespace, because the Socket class may start threads.</summary>
+    private static Socket Wrap(int descriptor, int error) =>
+        descriptor >= 0
+            ? new(new SafeSocketHandle(descriptor, ownsHandle: true))
+            : throw new NetlinkException(Errno.Fault(error, "socket"));
+
+    private Socket Create(IpFamily family, int type)
+    {
+        using var container = new HandleReference(_container);
+        var (descriptor, error) = _thread.Run(_container, () => (socket((int)family, type | SOCK_CLOEXEC, 0), errno));
+        return Wrap(descriptor, error);
+    }
+
+    /// <summary>
+    /// Enters the namespace for one system call, which saves each query two thread switches. A pool thread must not do
+    /// this, because it would run unrelated work in the container if it failed to switch back.
+    /// </summary>
+    private Socket CreateOnThisThread(IpFamily family, int type, int protocol)
+    {
+        using var container = new HandleReference(_container);
+        using var host = new HandleReference(_host);
+        if (setns(_container.Fd, CLONE_NEWNET) != 0)
+            throw NetlinkException.FromErrno($"setns {_container.Path}");
+        var (descriptor, error) = (socket((int)family, type | SOCK_CLOEXEC, protocol), errno);
+        if (setns(_host.Fd, CLONE_NEWNET) == 0)
+            return Wrap(descriptor, error);
+        var failure = NetlinkException.FromErrno("setns to the host namespace");
+        _ = close(descriptor);
+        throw failure;
+    }
+
+    /// <summary>Prevents a descriptor from being closed and reassigned while it is in use.</summary>
+    private readonly struct HandleReference : IDisposable
+    {
+        private readonly SafeHandle _handle;
+
+        public HandleReference(SafeHandle handle)
+        {
+            var isAdded = false;
+            handle.DangerousAddRef(ref isAdded);
+            _handle = handle;
+        }
+
+        public void Dispose() => _handle.DangerousRelease();
+    }
+}

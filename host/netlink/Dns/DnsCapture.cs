@@ -1,0 +1,103 @@
+using IpvlanActors.Netlink.Nat;
+
+namespace IpvlanActors.Netlink.Dns;
+
+/// <summary>
+/// Redirects a container's DNS queries to ipvland's listeners. The kernel deletes the rules when the process ends, and
+/// they stop matching 3 s after the last call to <see cref="Renew"/>. Thread-safe.
+/// </summary>
+public sealed class DnsCapture : IDisposable
+{
+    public const ushort Port = 53;
+
+    private static readonly Lock ClosingLock = new();
+    private static Task _closing = Task.CompletedTask;
+
+    /// <summary>Avoids repeating a transaction that fails, which takes an RCU grace period.</summary>
+    private static volatile bool _kernelHasZones = true;
+
+    private readonly Lock _lock = new();
+    private NetlinkSocket? _socket;
+
+    private DnsCapture(NetlinkSocket socket) => _socket = socket;
+
+    /// <exception cref="IOException">The kernel lacks nftables or conntrack, or refused the table.</exception>
+    public static DnsCapture Install(ContainerSockets container, IReadOnlyList<CaptureRule> rules)
+    {
+        var socket = container.OpenNetlink(Netfilter.NETLINK_NETFILTER);
+        try
+        {
+            // Without lookups, captured queries could not be relayed. This one finds nothing.
+            var (protocol, _, listener) = rules[0];
+            if (
+                Conntrack.FindByReply(socket, protocol, listener, listener, out _) is { Errno: not Errno.ENOENT } lookup
+            )
+                throw new NetlinkException(lookup.ToFault("conntrack -G (module nf_conntrack_netlink)"));
+            if (CreateTable(socket, rules) is { } failure)
+                throw new NetlinkException(failure.ToFault($"nft create table inet {CaptureTable.Name}"));
+            return new(socket);
+        }
+        catch
+        {
+            CloseInBackground(socket);
+            throw;
+        }
+    }
+
+    /// <exception cref="IOException">The kernel refused the change.</exception>
+    public void Renew()
+    {
+        lock (_lock)
+        {
+            if (_socket?.Execute(CaptureTable.Renew) is { } failure)
+                throw new NetlinkException(failure.ToFault($"nft add element inet {CaptureTable.Name} lease"));
+        }
+    }
+
+    /// <summary>Returns the server to which a client sent its query, or null if it was not redirected.</summary>
+    public Ip? FindServer(PortProtocol protocol, SocketEnd listener, SocketEnd client)
+    {
+        lock (_lock)
+        {
+            if (
+                _socket is null
+                || Conntrack.FindByReply(_socket, protocol, listener, client, out var found) is not null
+            )
+                return null;
+            return found.Port == Port ? found.Address : null;
+        }
+    }
+
+    public void Dispose()
+    {
+        lock (_lock)
+        {
+            if (_socket is null)
+                return;
+            _socket.Execute(CaptureTable.Delete); // After a failure, closing the socket deletes the table.
+            CloseInBackground(_socket);
+            _socket = null;
+        }
+    }
+
+    private static NetlinkFailure? CreateTable(NetlinkSocket socket, IReadOnlyList<CaptureRule> rules)
+    {
+        var hasZones = _kernelHasZones;
+        var failure = Create(hasZones);
+        if (!hasZones || failure is not { Errno: Errno.EOPNOTSUPP })
+            return failure;
+        failure = Create(withZones: false);
+        _kernelHasZones = failure is not null;
+        return failure;
+
+        NetlinkFailure? Create(bool withZones) =>
+            socket.Execute((ref writer, sequence) => CaptureTable.Create(ref writer, sequence, rules, withZones));
+    }
+
+    /// <summary>Closing waits for an RCU grace period, which must not delay other containers.</summary>
+    private static void CloseInBackground(NetlinkSocket socket)
+    {
+        lock (ClosingLock)
+            _closing = _closing.ContinueWith(_ => socket.Dispose(), TaskScheduler.Default);
+    }
+}
