@@ -73,6 +73,9 @@ internal sealed class ClusterHost(string name, string address, int port, params 
 
     public TimeSpan VoterTimeout { get; init; } = TimeSpan.FromSeconds(60);
 
+    /// <summary>The interval of Akka.Cluster's gossip, as a HOCON duration.</summary>
+    public string GossipInterval { get; init; } = "100 ms";
+
     public TimeProvider Clock { get; init; } = TimeProvider.System;
 
     public ReadModels ReadModels => _context!.ReadModels;
@@ -248,7 +251,7 @@ internal sealed class ClusterHost(string name, string address, int port, params 
                     akka.loglevel = WARNING
                     akka.cluster.seed-node-timeout = 500 ms
                     akka.cluster.allow-weakly-up-members = 200 ms
-                    akka.cluster.gossip-interval = 100 ms
+                    akka.cluster.gossip-interval = {{GossipInterval}}
                     akka.cluster.leader-actions-interval = 100 ms
                     akka.cluster.failure-detector { heartbeat-interval = 500 ms, acceptable-heartbeat-pause = 3 s }
                     akka.cluster.distributed-data.gossip-interval = 500 ms

@@ -296,6 +296,17 @@ internal sealed class MembershipActor(
                     .Take(SearchContacts.MaxSeeds)
                     .Append(missing[Random.Shared.Next(missing.Length)])
         );
+
+        // If the member that admitted this host failed before its next gossip, the others ignore this host forever.
+        // Their replies then reveal that it must join again.
+        if (
+            _roster.Current is { Self.Status: MemberStatus.Joining or MemberStatus.WeaklyUp } roster
+            && roster.Members.Any(m => !m.IsReachable)
+        )
+        {
+            QueryHosts(roster.Members.Where(m => m.IsReachable && m != roster.Self).Select(m => m.Address.ToString()));
+        }
+
         DownBlockingMembers();
     }
 
