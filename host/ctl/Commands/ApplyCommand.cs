@@ -24,6 +24,10 @@ internal sealed class ApplyCommand
         "--prune",
         "Remove networks that apply created for the file's project and that the file no longer lists"
     );
+    private readonly Option<bool> _skipDriverless = Flags.Switch(
+        "--skip-driverless",
+        "Skip networks without a 'driver', which are bridges to Compose, instead of creating them in ipvland"
+    );
 
     public static Verb Build(GlobalOptions globals) => new ApplyCommand().BuildCommand(globals);
 
@@ -42,8 +46,8 @@ internal sealed class ApplyCommand
             Fields = c => c.ApplyReply,
             ProgressText = "waiting for the cluster's registry to apply the file",
         }
-            .With(_file, _dryRun, _prune)
-            .WithAction(globals, Run);
+            .With(_file, _dryRun, _prune, _skipDriverless)
+            .WithAction(globals, s => s.CatchInvalidResponse(() => Run(s)));
     }
 
     private async Task<int> Run(Session session)
@@ -53,7 +57,7 @@ internal sealed class ApplyCommand
         if (bytes is null)
             return session.ReportError($"cannot read {path}: {unreadable}", FileError.Invalid, ExitCode.Refused);
 
-        var file = NetworkFile.Read(bytes);
+        var file = await SkipForeignNetworks(session, NetworkFile.Read(bytes, session.Get(_skipDriverless)));
         if (file.Errors.Count > 0)
             return Report(session, path, [.. file.Errors, .. await FindFurtherErrors(session, file)]);
         return await Send(session, file, session.Get(_dryRun)) switch
@@ -63,6 +67,55 @@ internal sealed class ApplyCommand
             var unreachable => session.ReportError(unreachable),
         };
     }
+
+    /// <summary>
+    /// Leaves out the networks that are not ipvland's, with a note for each. A skipped network that the cluster does
+    /// have becomes external, so that a mistyped driver cannot make --prune remove it.
+    /// </summary>
+    private static async Task<NetworkFile> SkipForeignNetworks(Session session, NetworkFile file)
+    {
+        var networks = new List<FileNetwork>();
+        foreach (var network in file.Networks)
+        {
+            var isOptional = network.SkipReason is not null || (file.IsCompose && network.IsExternal);
+            var isMissing = isOptional && await IsMissing(session, network.Name);
+            if (!isMissing)
+                networks.Add(isOptional ? network with { IsExternal = true } : network);
+            if (isMissing || network.SkipReason is not null)
+            {
+                var reason = network.SkipReason ?? "it is external and not an ipvland network";
+                Note($"skipping network {network.Name}: {reason}.");
+            }
+            else if (file.IsCompose && network.LacksDriver)
+            {
+                Note(
+                    $"network {network.Name} has no driver, so it is a bridge to Compose but an ipvland network to "
+                        + "apply. Set 'driver: ipvland', or pass --skip-driverless."
+                );
+            }
+        }
+
+        if (file is { IsCompose: true, Networks.Count: 0 })
+            Note("the file defines no networks.");
+        return file with { Networks = networks };
+
+        void Note(string text)
+        {
+            if (!session.Json)
+                session.WriteNote(text);
+        }
+    }
+
+    /// <summary>Returns whether the node confirms that no network has this name.</summary>
+    private static async Task<bool> IsMissing(Session session, string name) =>
+        await session.Send(HttpMethod.Get, $"v1/definitions/{Session.Escape(name)}") switch
+        {
+            NodeCallSuccess(var body) => Session.Read(body, c => c.CreateNetworkRequest).Name != name, // An ID prefix.
+            NodeCallError(var reasons) => reasons[0].Code
+                is RefusalCodes.NetworkUnknown
+                    or RefusalCodes.ReferenceAmbiguous,
+            _ => false,
+        };
 
     /// <summary>Reads at most one byte more than the limit, so that an endless stream is refused too.</summary>
     private static async Task<(byte[]? Bytes, string? Error)> ReadFile(string path)

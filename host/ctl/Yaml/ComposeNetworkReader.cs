@@ -38,6 +38,27 @@ internal sealed class ComposeNetworkReader
         return network with { IsIncomplete = values.ErrorCount > errorsBefore };
     }
 
+    /// <summary>Reads only the name of a network that belongs to another driver, and ignores its errors.</summary>
+    /// <param name="skipsDriverless">Whether a network without a driver belongs to Docker's default driver.</param>
+    /// <returns>The skipped network, or null if the entry must be read.</returns>
+    public static FileNetwork? Skip(YamlEntry entry, bool skipsDriverless)
+    {
+        var values = new ComposeValues([]);
+        var fields = values.ReadFields(entry, Keys);
+        var reason = values.ReadText(fields.GetValueOrDefault("driver")) switch
+        {
+            null when skipsDriverless && !fields.ContainsKey("driver") && !IsExternal() => "it has no driver",
+            null or "ipvland" or "ipvland:latest" or "ipvlan" => null,
+            var driver => $"it has the driver '{driver}'",
+        };
+        var name = values.ReadText(fields.GetValueOrDefault("name")) ?? entry.Key;
+        return reason is null ? null : new(entry.Line, new(name), []) { SkipReason = reason };
+
+        bool IsExternal() =>
+            fields.TryGetValue("external", out var flag)
+            && (flag.Value is YamlMapping || values.ReadBoolean(flag) == true);
+    }
+
     private FileNetwork Read(YamlEntry entry)
     {
         var fields = _values.ReadFields(entry with { Key = $"network {entry.Key}" }, Keys);
@@ -59,7 +80,8 @@ internal sealed class ComposeNetworkReader
         CheckDriver(Get("driver"), "ipvlan");
         if (_values.ReadBoolean(Get("attachable")) == false)
             _values.AddError(Get("attachable")!.Line, "every ipvland network is attachable. Remove 'attachable'.");
-        ReadIpam(Get("ipam"));
+        var options = ReadOptions(Get("driver_opts"));
+        ReadIpam(Get("ipam"), options.GetValueOrDefault("addresses") == "dhcp");
         var ipv6 = _values.ReadBoolean(Get("enable_ipv6"));
         if (ipv6 == false && _subnets.Find(s => s.Contains(':', StringComparison.Ordinal)) is { } subnet)
         {
@@ -77,13 +99,13 @@ internal sealed class ComposeNetworkReader
             _reserved,
             _values.ReadBoolean(Get("internal")) ?? false,
             _values.ReadBoolean(Get("enable_ipv4")) ?? true,
-            ReadOptions(Get("driver_opts")),
+            options,
             ReadLabels(Get("labels"))
         )
         {
             Ipv6 = ipv6 ?? false,
         };
-        return new(entry.Line, definition, _mentions);
+        return new(entry.Line, definition, _mentions) { LacksDriver = Get("driver") is null };
 
         YamlEntry? Get(string key) => fields.GetValueOrDefault(key);
     }
@@ -104,10 +126,12 @@ internal sealed class ComposeNetworkReader
             _values.AddError(entry!.Line, $"driver '{driver}' is not supported. Use ipvland, or remove the key.");
     }
 
-    private void ReadIpam(YamlEntry? entry)
+    /// <param name="usesDhcp">Whether the network leases its addresses, for which Docker needs its null driver.</param>
+    private void ReadIpam(YamlEntry? entry, bool usesDhcp)
     {
         var fields = _values.ReadFields(entry, "driver", "config", "options");
-        CheckDriver(fields.GetValueOrDefault("driver"), "default");
+        if (!usesDhcp || fields.GetValueOrDefault("driver")?.Value is not YamlScalar { Text: "null" })
+            CheckDriver(fields.GetValueOrDefault("driver"), "default");
         foreach (var option in _values.ReadMapping(fields.GetValueOrDefault("options")))
             _values.AddError(option.Line, $"IPAM option '{option.Key}' is not supported. Remove it.");
         foreach (var item in _values.ReadList(fields.GetValueOrDefault("config")))

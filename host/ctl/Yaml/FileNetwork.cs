@@ -28,6 +28,12 @@ internal sealed record FileNetwork(
 
     public bool IsExternal { get; init; }
 
+    /// <summary>Why the network is not applied, or null if it is.</summary>
+    public string? SkipReason { get; init; }
+
+    /// <summary>Whether the entry names no driver, which means a bridge to Compose.</summary>
+    public bool LacksDriver { get; init; }
+
     /// <summary>Whether the entry has errors, so that <see cref="Definition"/> may lack values.</summary>
     public bool IsIncomplete { get; init; }
 

@@ -22,7 +22,11 @@ internal sealed record NetworkFile(
         "models",
     ];
 
-    public static NetworkFile Read(byte[] bytes)
+    /// <summary>Whether the file has services, so that it may also have networks that are not ipvland's.</summary>
+    public bool IsCompose { get; init; }
+
+    /// <param name="skipsDriverless">Whether to skip the networks that name no driver.</param>
+    public static NetworkFile Read(byte[] bytes, bool skipsDriverless = false)
     {
         var errors = new List<FileError>();
         if (YamlText.Decode(bytes, errors) is not { } text || YamlLoader.Load(text, errors) is not { } root)
@@ -31,13 +35,15 @@ internal sealed record NetworkFile(
         var fields = values.ReadFields(new(root.Line, "the file", root), Keys);
         if (fields.TryGetValue("include", out var include))
             values.AddError(include.Line, "include is not supported. Apply each included file separately.");
-        if (!fields.TryGetValue("networks", out var section))
+        var isCompose = fields.GetValueOrDefault("services")?.Value is YamlMapping { Entries.Count: > 0 };
+        if (!fields.TryGetValue("networks", out var section) && !isCompose)
             values.AddError(root.Line, "the file has no 'networks:' section. 'ipvlanctl network export' prints one.");
 
         var networks = new OrderedDictionary<string, FileNetwork>(StringComparer.Ordinal);
         foreach (var entry in values.ReadMapping(section))
         {
-            var network = ComposeNetworkReader.Read(entry, values);
+            var network = (isCompose || skipsDriverless ? ComposeNetworkReader.Skip(entry, skipsDriverless) : null)
+                ?? ComposeNetworkReader.Read(entry, values);
             if (!networks.TryAdd(network.Name, network))
             {
                 values.AddError(
@@ -48,6 +54,9 @@ internal sealed record NetworkFile(
             }
         }
 
-        return new(values.ReadRequiredText(fields.GetValueOrDefault("name")), [.. networks.Values], errors);
+        return new(values.ReadRequiredText(fields.GetValueOrDefault("name")), [.. networks.Values], errors)
+        {
+            IsCompose = isCompose,
+        };
     }
 }
