@@ -52,7 +52,9 @@ internal sealed class MigrationPlanner(MigrationApi docker, MigrationTarget targ
         {
             translator.Notes.Add(
                 $"before the next 'docker compose up', set 'driver' and 'ipam.driver' to {translated.Driver} "
-                    + $"in project {project}. Otherwise Compose can re-create the network with Docker's driver"
+                    + $"in project {project}. Otherwise Compose can re-create the network with Docker's driver. Run "
+                    + "it once with --force-recreate, or Compose reconnects the containers without their "
+                    + "ipv4_address and aliases"
             );
         }
 

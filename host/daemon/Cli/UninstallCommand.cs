@@ -16,6 +16,8 @@ namespace IpvlanActors.Daemon.Cli;
 /// </summary>
 public static class UninstallCommand
 {
+    private const int ShortIdLength = 12;
+
     /// <summary>The directories of named network namespaces created by users and by Docker.</summary>
     private static readonly string[] NamedNamespaces = ["/run/netns", "/run/docker/netns"];
 
@@ -57,7 +59,8 @@ public static class UninstallCommand
             var data = dataOption ?? DaemonSettings.GetConfiguredDataDirectory();
             using var namespaceLock = NamespaceLock.Acquire(NamespaceLock.DefaultTimeout);
             using var kernel = new LinuxKernel();
-            var observed = kernel.Observe(FindSandboxes(data, kernel, error)) with { Nat = kernel.ReadNat() };
+            var view = LoadView(data, error);
+            var observed = kernel.Observe(FindSandboxes(view, kernel)) with { Nat = kernel.ReadNat() };
             var ops = KernelDelta.Between(DesiredKernel.Empty, observed).Ops;
             var remaining = dryRun ? ops.Length : Apply(kernel, ops, error);
             if (json)
@@ -73,6 +76,8 @@ public static class UninstallCommand
             else
             {
                 PrintResult(ops, remaining, dryRun, output);
+                if (GetDockerAdvice(view) is { } advice)
+                    output.WriteLine(advice);
             }
 
             if (!json && !dryRun && File.Exists(Path.Combine(data, JournalCommand.FileName)))
@@ -102,16 +107,26 @@ public static class UninstallCommand
             output.WriteLine($"{ops.Length - remaining} of {ops.Length} removed.");
     }
 
-    /// <summary>
-    /// Returns the network namespaces to clean up: those recorded in the journal, if it is readable, and those in
-    /// /run/netns and /run/docker/netns.
-    /// </summary>
-    private static ImmutableArray<Sandbox> FindSandboxes(string data, LinuxKernel kernel, TextWriter error)
+    /// <summary>Returns how to remove the Docker networks that use ipvland, or null if there are none.</summary>
+    internal static string? GetDockerAdvice(HostView view)
     {
-        var view = HostView.Empty;
+        var ids = view
+            .Networks.Values.Select(n => n.Binding)
+            .Where(binding => binding is { IsRemoved: false })
+            .Select(binding => string.Concat(binding!.Key.Take(ShortIdLength)))
+            .ToList();
+        return ids.Count == 0
+            ? null
+            : "Docker still has networks that use ipvland, and waits 45 s for the driver when it removes one. To avoid "
+                + $"that, start ipvland, remove their containers and run 'docker network rm {string.Join(' ', ids)}'.";
+    }
+
+    /// <summary>Returns the journal's state, or an empty one if the journal is unreadable.</summary>
+    private static HostView LoadView(string data, TextWriter error)
+    {
         try
         {
-            view = HostJournal.LoadView(Path.Combine(data, JournalCommand.FileName));
+            return HostJournal.LoadView(Path.Combine(data, JournalCommand.FileName));
         }
         catch (Exception e) when (e is UnreadableEventException or Microsoft.Data.Sqlite.SqliteException)
         {
@@ -119,16 +134,22 @@ public static class UninstallCommand
                 $"ipvland uninstall: the journal in {data} cannot be read ({e.Message}), so only namespaces under "
                     + $"{string.Join(" and ", NamedNamespaces)} are searched for ipvland's links."
             );
+            return HostView.Empty;
         }
+    }
 
-        return ResolveSandboxes(
+    /// <summary>
+    /// Returns the network namespaces to clean up: those recorded in the journal, and those in /run/netns and
+    /// /run/docker/netns.
+    /// </summary>
+    private static ImmutableArray<Sandbox> FindSandboxes(HostView view, LinuxKernel kernel) =>
+        ResolveSandboxes(
             [
                 .. view.Endpoints.Values.Select(e => e.Sandbox?.Path).OfType<string>(),
                 .. NamedNamespaces.Where(Directory.Exists).SelectMany(Directory.EnumerateFiles),
             ],
             kernel
         );
-    }
 
     /// <summary>
     /// Resolves paths to network namespaces, excluding the host's. For Docker containers, the journal stores only the
