@@ -162,7 +162,9 @@ public sealed partial class IpvlanClient
 
     /// <summary>Matches the labels that record which container runtimes share a network.</summary>
     private static bool IsUsageLabel(string key) =>
-        key == "ipvland.released-by" || key.StartsWith("ipvland.user.", StringComparison.Ordinal);
+        key == "ipvland.released-by"
+        || key.StartsWith("ipvland.user.", StringComparison.Ordinal)
+        || key.StartsWith("ipvland.docker.", StringComparison.Ordinal);
 }
 
 public sealed record NetworkRef(string Id, string Name);

@@ -68,7 +68,11 @@ public sealed record CreateEndpoint(
 /// <param name="Link">The link's name until it is moved.</param>
 /// <param name="HasDefault">Whether the endpoint provides the container's default route.</param>
 public sealed record HandOverEndpoint(Stamp Stamp, Sandbox Sandbox, LinkName Link, bool HasDefault)
-    : EndpointCommand(Stamp);
+    : EndpointCommand(Stamp)
+{
+    /// <summary>If set, the command only replaces the ports of a link that has been handed over.</summary>
+    public PortList? Published { get; init; }
+}
 
 /// <summary>Sets the names of a link that was handed to a container runtime. Other endpoints are unaffected.</summary>
 public sealed record NameEndpoint(Stamp Stamp, EndpointNames Names) : EndpointCommand(Stamp);

@@ -161,6 +161,11 @@ public sealed class EndpointDecider : IDecider<EndpointCommand, EndpointEvent, E
                 $"endpoint {state.Name} (id {state.Endpoint.Short}) is already joined to {state.Sandbox!.Path} as "
                     + $"{state.Interface}. Remove the endpoint first."
             ),
+            (HandOverEndpoint { Published: { } ports } c, EndpointStage.Joined)
+                when (state.Spec.Published ?? PortList.None) != ports => Accept(
+                new EndpointHandedOver(c.Stamp, state.Sandbox!, state.Interface, state.HasDefault) { Published = ports }
+            ),
+            (HandOverEndpoint { Published: not null }, _) => Accept(),
             (HandOverEndpoint c, EndpointStage.Joined) when state.Sandbox == c.Sandbox => Accept(),
             (HandOverEndpoint c, _) => Accept(new EndpointHandedOver(c.Stamp, c.Sandbox, c.Link, c.HasDefault)),
             (NameEndpoint { Names.IsEmpty: false } c, EndpointStage.Joined)
@@ -225,7 +230,11 @@ public sealed class EndpointDecider : IDecider<EndpointCommand, EndpointEvent, E
                 Sandbox = e.Sandbox,
                 Interface = e.Link,
                 Parent = null,
-                Spec = state.Spec with { Bandwidth = null },
+                Spec = state.Spec with
+                {
+                    Bandwidth = null,
+                    Published = e.Published == PortList.None ? null : e.Published ?? state.Spec.Published,
+                },
                 // Only Docker has links handed over.
                 Names = e.Names.IsEmpty ? state.Names with { Runtime = EndpointNames.Docker } : e.Names,
                 Reason = "",

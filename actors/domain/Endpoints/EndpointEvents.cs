@@ -84,6 +84,10 @@ public sealed record EndpointHandedOver(Stamp Stamp, Sandbox Sandbox, LinkName L
 {
     /// <summary>The container's new names, or empty to keep the current ones.</summary>
     public EndpointNames Names { get; init; } = EndpointNames.None;
+
+    /// <summary>The new published ports, or null to keep the current ones.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public PortList? Published { get; init; }
 }
 
 /// <summary>The link's SLAAC addresses changed.</summary>

@@ -8,7 +8,14 @@ public sealed record RuntimeNetwork(
     ImmutableArray<Prefix> Pools,
     ImmutableSortedDictionary<string, string> Options,
     bool Internal
-);
+)
+{
+    /// <summary>Whether the runtime requests its addresses from ipvland.</summary>
+    public bool UsesClusterIpam { get; init; }
+
+    /// <summary>Whether ipvland chose the pools, so that they need not be subnets of the network.</summary>
+    public bool HasDefaultPools { get; init; }
+}
 
 /// <summary>Validates binding a container runtime's network ID to a network on this host.</summary>
 public static class BindRules
@@ -24,8 +31,8 @@ public static class BindRules
         if (view.Networks.GetValueOrDefault(network)?.Spec is not { } spec)
             return null; // The bind command reports the unknown network.
         var link = view.Networks[network].Parent?.Name.Value;
-        var conflicting = requested
-            .Options.Where(o => !OptionMatches(o.Key, requested.Options, spec.Options))
+        var conflicting = (DockerOrigin.HadOptions(spec, requested.Options) ? [] : requested.Options.ToList())
+            .Where(o => !OptionMatches(o.Key, requested.Options, spec.Options))
             .Where(o => o.Key != NetworkOptions.Parent.Key || o.Value != link) // Such as the link of 'auto'.
             .Select(o => $"-o {o.Key}={o.Value}")
             .Concat(requested.Internal && !spec.IsIsolated ? ["--internal"] : [])
@@ -39,7 +46,11 @@ public static class BindRules
             );
         }
 
-        var unknownPools = requested.Pools.Where(p => !spec.Subnets.Any(s => s.Prefix == p)).ToList();
+        var unknownPools = requested
+            .Pools.Where(p =>
+                !spec.Subnets.Any(s => requested.HasDefaultPools ? s.Prefix.Family == p.Family : s.Prefix == p)
+            )
+            .ToList();
         return unknownPools.Count == 0
             ? null
             : new(
@@ -65,6 +76,18 @@ public static class BindRules
         if (NetworkOptions.Find(name) is not { } option || option == NetworkOptions.ParentAt)
             return requested[name] == existing.GetValueOrDefault(name);
         return option.GetValue(requested) == option.GetValue(existing);
+    }
+
+    /// <summary>Finds the network whose runtime network has this pool in place of one of its subnets.</summary>
+    public static NetworkId? FindByPlaceholder(Prefix pool, HostView view)
+    {
+        foreach (var (id, network) in view.Networks)
+        {
+            if (network.Binding?.Pools.Contains(pool) == true && !network.Spec!.Subnets.Any(s => s.Prefix == pool))
+                return id;
+        }
+
+        return null;
     }
 
     /// <summary>Finds the network bound to a runtime's network ID, unless the runtime has removed it.</summary>

@@ -117,7 +117,11 @@ public sealed record ReleaseReservation(Stamp Stamp, Ip Address) : HostNetworkCo
 /// <param name="IsCreator">
 /// Whether the runtime created the network. If so, removing it there removes it cluster-wide.
 /// </param>
-public sealed record BindNetwork(Stamp Stamp, string Key, bool IsCreator) : HostNetworkCommand(Stamp);
+public sealed record BindNetwork(Stamp Stamp, string Key, bool IsCreator) : HostNetworkCommand(Stamp)
+{
+    /// <inheritdoc cref="NetworkBound.Pools"/>
+    public ImmutableArray<Prefix> Pools { get; init; } = [];
+}
 
 /// <summary>Removes the binding after the container runtime has deleted its network.</summary>
 public sealed record UnbindNetwork(Stamp Stamp) : HostNetworkCommand(Stamp)
@@ -126,7 +130,7 @@ public sealed record UnbindNetwork(Stamp Stamp) : HostNetworkCommand(Stamp)
     public bool IsDeferred { get; init; }
 }
 
-/// <summary>Records that the registry lists the bound runtime network in place of those it replaced.</summary>
+/// <summary>Records that the registry lists the bound runtime network as a user, in place of any it replaced.</summary>
 public sealed record ConfirmBinding(Stamp Stamp) : HostNetworkCommand(Stamp);
 
 /// <summary>Releases all addresses of an endpoint.</summary>

@@ -104,6 +104,20 @@ public sealed record NetworkBound(Stamp Stamp, string Key, bool IsMaker) : HostN
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsRemoved { get; init; }
+
+    /// <summary>
+    /// The runtime's address pools if ipvland allocates its addresses. A pool that is not a subnet of the network only
+    /// identifies it in the runtime's requests. Empty for other IPAM drivers, and from version 0.10 or older.
+    /// </summary>
+    [JsonIgnore]
+    public ImmutableArray<Prefix> Pools { get; init; } = [];
+
+    public bool Equals(NetworkBound? other) =>
+        other is not null
+        && (Stamp, Key, IsMaker, IsRemoved) == (other.Stamp, other.Key, other.IsMaker, other.IsRemoved)
+        && Pools.SequenceEqual(other.Pools);
+
+    public override int GetHashCode() => HashCode.Combine(Stamp, Key);
 }
 
 public sealed record NetworkUnbound(Stamp Stamp) : HostNetworkEvent(Stamp);

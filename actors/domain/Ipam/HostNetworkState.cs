@@ -333,6 +333,10 @@ public sealed record RuntimeBinding(string Key, bool IsMaker)
     [JsonIgnore]
     public ImmutableArray<string> Replaced { get; init; } = [];
 
+    /// <inheritdoc cref="NetworkBound.Pools"/>
+    [JsonIgnore]
+    public ImmutableArray<Prefix> Pools { get; init; } = [];
+
     /// <summary>Whether the registry has yet to record a removal or a replacement.</summary>
     [JsonIgnore]
     public bool IsPending => IsRemoved || !Replaced.IsEmpty;
@@ -340,7 +344,8 @@ public sealed record RuntimeBinding(string Key, bool IsMaker)
     public bool Equals(RuntimeBinding? other) =>
         other is not null
         && (Key, IsMaker, IsRemoved) == (other.Key, other.IsMaker, other.IsRemoved)
-        && Replaced.SequenceEqual(other.Replaced);
+        && Replaced.SequenceEqual(other.Replaced)
+        && Pools.SequenceEqual(other.Pools);
 
     public override int GetHashCode() => HashCode.Combine(Key, IsMaker, IsRemoved);
 
@@ -348,6 +353,7 @@ public sealed record RuntimeBinding(string Key, bool IsMaker)
         new(bound.Key, bound.IsMaker)
         {
             IsRemoved = bound.IsRemoved,
+            Pools = bound.Pools,
             Replaced =
                 previous is not null && (previous.IsRemoved || bound.IsRemoved)
                     ? previous.Replaced.Add(previous.Key).Remove(bound.Key)

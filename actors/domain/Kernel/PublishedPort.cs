@@ -91,6 +91,9 @@ public readonly record struct PublishedPort(PortProtocol Protocol, Ip? HostAddre
 /// <summary>An endpoint's published ports, compared by value.</summary>
 public sealed record PortList(ImmutableArray<PublishedPort> All)
 {
+    /// <summary>Stands for the removal of all ports in a change. An endpoint without ports has null instead.</summary>
+    public static PortList None { get; } = new([]);
+
     public bool Equals(PortList? other) => other is not null && All.SequenceEqual(other.All);
 
     public override int GetHashCode() => All.Length;

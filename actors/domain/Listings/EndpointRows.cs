@@ -28,6 +28,9 @@ public sealed record EndpointSummary(
     /// </summary>
     public string Differences { get; init; } = "";
 
+    /// <summary>The published ports, such as <c>8080:80/tcp</c>. Empty in a list of all hosts' endpoints.</summary>
+    public IReadOnlyList<string> Ports { get; init; } = [];
+
     /// <summary>The host's name in a list of all hosts' endpoints, otherwise empty.</summary>
     public string Host { get; init; } = "";
 
@@ -46,6 +49,7 @@ public sealed record EndpointSummary(
             new("ADDRESSES", "addresses"),
             new("STATE", "state", "created", "joined", "degraded", "left", "failed", "detached"),
             new("SANDBOX", "sandbox"),
+            new("PORTS", "ports") { IsOptional = true },
         ];
 
     /// <summary>The table of the endpoints of all hosts.</summary>

@@ -3,6 +3,7 @@ namespace IpvlanActors.Domain.Networks;
 /// <summary>
 /// Decides whether an existing network can stand in for a definition from another host or container runtime. Names and
 /// labels do not matter. An omitted gateway, range or option matches any value, except for the ipvlan mode and flag.
+/// An updated network also stands in for the definition that it had before (<see cref="DockerOrigin"/>).
 /// </summary>
 public static class NetworkEquivalence
 {
@@ -13,9 +14,20 @@ public static class NetworkEquivalence
         NetworkOptions.ParentIn,
     ];
 
-    public static bool HasSameSubnets(NetworkSpec requested, NetworkSpec existing) =>
-        !requested.WantsDefaultSubnet
-        && requested.Subnets.Select(s => s.Prefix).ToHashSet().SetEquals(existing.Subnets.Select(s => s.Prefix));
+    /// <summary>Compares the subnets, except for any that an update may have added.</summary>
+    public static bool HasSameSubnets(NetworkSpec requested, NetworkSpec existing)
+    {
+        var (wanted, actual) = (
+            requested.Subnets.Select(s => s.Prefix).ToHashSet(),
+            existing.Subnets.Select(s => s.Prefix)
+        );
+        return !requested.WantsDefaultSubnet
+            && (
+                wanted.Count > 0 && DockerOrigin.IsUpdated(existing)
+                    ? wanted.IsSubsetOf(actual)
+                    : wanted.SetEquals(actual)
+            );
+    }
 
     /// <summary>Returns whether a network leases its addresses and has no subnet that could identify it.</summary>
     public static bool IsIdentifiedByParent(NetworkSpec spec) => spec is { UsesDhcp: true, Subnets.IsEmpty: true };
@@ -31,6 +43,8 @@ public static class NetworkEquivalence
         (string Requested, string Existing) parents
     )
     {
+        if (DockerOrigin.HadDefinition(existing, requested))
+            yield break;
         var (wanted, actual) = (
             requested.IsIsolated ? "no parent" : $"parent {parents.Requested}",
             existing.IsIsolated ? "no parent" : $"parent {parents.Existing}"

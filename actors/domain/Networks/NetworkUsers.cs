@@ -23,16 +23,22 @@ public static class NetworkUsers
 
     public static bool HasAny(NetworkSpec spec) => HasOthers(spec, user: "");
 
+    public static int CountDocker(NetworkSpec spec) =>
+        spec.Labels.Keys.Count(key => key.StartsWith(UserPrefix + DockerPrefix, StringComparison.Ordinal));
+
     public static NetworkChange Add(string user, string host) => SetLabel(UserPrefix + user, host);
 
-    /// <summary>Returns whether the network should be removed now that this runtime network is gone.</summary>
+    /// <summary>
+    /// Returns whether the network should be removed now that this runtime network is gone. An updated network stays,
+    /// because the runtime would create it again without the update.
+    /// </summary>
     public static bool IsLast(NetworkSpec spec, string user, bool isCreator) =>
-        !HasOthers(spec, user) && (isCreator || (Contains(spec, user) && spec.Labels.ContainsKey(ReleasedLabel)));
+        !IsKept(spec, user) && (isCreator || (Contains(spec, user) && spec.Labels.ContainsKey(ReleasedLabel)));
 
     /// <returns>The change that records the end of a runtime network, or null if there is nothing to record.</returns>
     public static NetworkChange? Remove(NetworkSpec spec, string user, bool isCreator, string host) =>
         Contains(spec, user) ? new() { RemoveLabels = [UserPrefix + user] }
-        : isCreator && HasOthers(spec, user) ? SetLabel(ReleasedLabel, host)
+        : isCreator && IsKept(spec, user) ? SetLabel(ReleasedLabel, host)
         : null;
 
     /// <summary>Returns the change that adds a user and records the end of earlier ones.</summary>
@@ -55,7 +61,11 @@ public static class NetworkUsers
 
     /// <summary>Returns whether a label records the network's use and is not part of its definition.</summary>
     public static bool IsUsageLabel(string key) =>
-        key == ReleasedLabel || key.StartsWith(UserPrefix, StringComparison.Ordinal);
+        key == ReleasedLabel
+        || key.StartsWith(UserPrefix, StringComparison.Ordinal)
+        || key.StartsWith(DockerOrigin.LabelPrefix, StringComparison.Ordinal);
+
+    private static bool IsKept(NetworkSpec spec, string user) => HasOthers(spec, user) || DockerOrigin.IsUpdated(spec);
 
     private static bool HasOthers(NetworkSpec spec, string user) =>
         spec.Labels.Keys.Any(key => key.StartsWith(UserPrefix, StringComparison.Ordinal) && key != UserPrefix + user);

@@ -51,6 +51,35 @@ public static class ContainerRoutes
         ];
 
     /// <summary>
+    /// Returns the routes for Docker before version 28. It chooses among the gateways of a container's networks, but
+    /// always installs a default route without one, which then collides with a bridge's. An L3 default route therefore
+    /// gets a next hop, whose value has no effect because there is no ARP.
+    /// </summary>
+    public static ImmutableArray<Route> ForRuntimeWithGateways(EndpointState endpoint, NetworkSpec spec) =>
+        [
+            .. ForEndpoint(endpoint, spec)
+                .Select(r =>
+                    r is { IsDefault: true, NextHop: null } && spec.Mode != IpvlanMode.L2
+                        ? r with
+                        {
+                            NextHop = FindNominalGateway(r.Destination.Family, endpoint, spec),
+                        }
+                        : r
+                ),
+        ];
+
+    /// <summary>Returns an address of the endpoint's subnet other than its own, or null if there is none.</summary>
+    private static Ip? FindNominalGateway(IpFamily family, EndpointState endpoint, NetworkSpec spec)
+    {
+        var own = endpoint.Addresses.First(a => a.Address.Family == family);
+        return spec.FindSubnet(own.Address) is { } subnet
+            ? new[] { subnet.Gateway, subnet.FirstUsable, subnet.LastUsable }.FirstOrDefault(candidate =>
+                candidate is { } hop && hop != own.Address && own.Prefix.Contains(hop)
+            )
+            : null;
+    }
+
+    /// <summary>
     /// Returns the endpoint's state, adjusted to give up any default route that another endpoint in the same container
     /// has explicitly requested.
     /// </summary>
@@ -237,8 +266,8 @@ public static class ContainerRoutes
 
     /// <summary>
     /// Whether an additional network may provide a container's default route. Several L2 networks may each offer a
-    /// gateway, because the runtime picks one. An L3 default route has no gateway and must be the only one, because the
-    /// kernel would reject a second.
+    /// gateway, because the runtime picks one. An L3 default route must be the only one, because it may lack a
+    /// gateway, and the kernel would then reject a second.
     /// </summary>
     /// <param name="requested">The endpoint's override, or null to use the network's setting.</param>
     /// <param name="others">The networks that already provide the container's default route.</param>

@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Reconciling;
 
@@ -21,14 +22,19 @@ public static class LinkDifferences
             yield return $"address {address} is missing";
         foreach (var route in slave.Routes.Select(r => r with { Device = link.Name }).Except(actual.Routes))
         {
-            yield return actual.Routes.FirstOrDefault(r => r.Key == route.Key) is { } other
-                ? $"route '{route}' was replaced by '{other}'"
-                : $"route '{route}' is missing";
+            if (actual.Routes.FirstOrDefault(r => r.Key == route.Key) is not { } other)
+                yield return $"route '{route}' is missing";
+            else if (!MayHaveAnyNextHop(route, slave))
+                yield return $"route '{route}' was replaced by '{other}'";
         }
 
         if (slave.Spec.Bandwidth is { } limits && !limits.IsEnforcedBy(actual.Bandwidth))
             yield return $"the bandwidth is not limited to {limits}";
     }
+
+    /// <summary>Matches the routes that <see cref="ContainerRoutes.ForRuntimeWithGateways"/> changes.</summary>
+    private static bool MayHaveAnyNextHop(Route route, Slave slave) =>
+        slave.Mode != IpvlanMode.L2 && slave.InheritedRoutes.Any(r => r.Key == route.Key);
 
     /// <summary>
     /// Returns the sandbox without the changes that CNI CHECK must allow later plugins to make: routes that were moved

@@ -32,6 +32,11 @@ internal static class ConflictTexts
             [],
             $"networks {Describe(id, spec)} and {Describe(otherId, other)} {reason}.",
             $"Remove one of them with 'ipvlanctl network rm {id}' or 'ipvlanctl network rm {otherId}'."
+                + (
+                    DockerOrigin.GetProject(spec) is { } project
+                        ? $" 'docker compose down' in project {project} also removes the first."
+                        : ""
+                )
         );
     }
 

@@ -2,7 +2,7 @@ using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Recovery;
 
-/// <summary>Compares two networks of the same name. They are equivalent if they differ at most in labels.</summary>
+/// <summary>Compares two networks. They are equivalent if they differ at most in names and labels.</summary>
 internal static class NetworkDifferences
 {
     /// <summary>Returns the names of the properties that differ. An omitted option equals its default.</summary>

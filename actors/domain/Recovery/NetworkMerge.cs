@@ -104,7 +104,7 @@ internal static class NetworkMerge
     {
         var spec = draft.Registry.Journal(id).State.Spec ?? sources[0].Spec!;
         if (
-            draft.State.FindByName(spec.Name) is { } existingId
+            FindCounterpart(draft.State, spec) is { } existingId
             && existingId != id
             && CanUnify(draft, sources, existingId, all)
         )
@@ -132,7 +132,20 @@ internal static class NetworkMerge
     }
 
     /// <summary>
-    /// Returns whether two networks with the same name can be combined into one that has both IDs. Each host keeps the
+    /// Finds the network of the same name. A generated name identifies nothing, so its subnet counts.
+    /// </summary>
+    private static NetworkId? FindCounterpart(RegistryState state, NetworkSpec spec) =>
+        state.FindByName(spec.Name)
+        ?? (
+            DockerOrigin.IsGenerated(spec.Name)
+            && spec.Subnets is [var first, ..]
+            && state.FindOverlappingSubnet(first.Prefix) is { } overlap
+                ? state.FindByName(overlap.Network.Name)
+                : null
+        );
+
+    /// <summary>
+    /// Returns whether two networks can be combined into one that has both IDs. Each host keeps the
     /// ID it knows, so no host may know both. The networks must therefore come from different clusters and must not
     /// already be recorded as conflicting.
     /// </summary>

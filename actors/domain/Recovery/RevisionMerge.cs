@@ -46,7 +46,12 @@ internal static class RevisionMerge
 
     private static RegistryState AddFreeSubnets(RegistryState state, Candidate network, IEnumerable<SubnetSpec> subnets)
     {
-        var spec = state.Networks.GetValueOrDefault(network.Id) ?? network.Newest with { Subnets = [] };
+        var spec = state.Networks.GetValueOrDefault(network.Id)
+            ?? network.Newest with
+            {
+                Name = network.Own.Name,
+                Subnets = [],
+            };
         state = state.With(network.Id, spec);
         foreach (var subnet in subnets.Where(s => state.FindOverlappingSubnet(s.Prefix) is null))
         {

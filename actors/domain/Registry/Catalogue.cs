@@ -33,6 +33,9 @@ public sealed record Catalogue(
     public bool RegistrySupports(Capability capability) =>
         (RecordsRemovals ? Capability.All : Capability.None).HasFlag(capability);
 
+    /// <summary>Returns whether a merge has combined several networks into this one.</summary>
+    public bool IsUnified(NetworkId network) => GetIds(network).Count(id => !Tombstones.Networks.ContainsKey(id)) > 1;
+
     /// <summary>Compares versions. Catalogues of different clusters have no order.</summary>
     public bool IsOlderThan(Catalogue other) => Cluster == other.Cluster && Version < other.Version;
 

@@ -66,6 +66,11 @@ internal sealed class ApplyNetworksHandler(CommandContext context)
         }
 
         var existing = ClusterNetworks.GetAll(models);
+        desired = desired with
+        {
+            Definitions = [.. desired.Definitions.Select(WithOwnName)],
+            External = [.. desired.External.Select(name => FindByDockerName(name)?.Name ?? name)],
+        };
         var plan = ApplyPlanner.Plan(desired, existing, context.Node.Pools, () => NetworkId.From(Guid.NewGuid()));
         var forbidden = CheckRights(plan).ToList();
         List<Refusal> errors = [.. forbidden, .. plan.Errors, .. CheckRemovals(plan), .. await CheckHost(plan)];
@@ -83,8 +88,37 @@ internal sealed class ApplyNetworksHandler(CommandContext context)
             .ToList();
         if (!command.IsDryRun && await Execute([.. GetChanges(plan)], started, warnings) is { } failure)
             return failure;
-        return plan with { Warnings = [.. warnings.Distinct().Take(MaxErrors)] };
+        return plan with
+        {
+            Warnings = [.. warnings.Distinct().Take(MaxErrors).Select(w => NetworkNames.ReplaceGenerated(w, models))],
+        };
     }
+
+    /// <summary>
+    /// Makes a definition with Docker's name, as an export has, refer to that network. The name alone is not enough,
+    /// because it is free for a new network: the two must also get their addresses from the same place.
+    /// </summary>
+    private NetworkRequest WithOwnName(NetworkRequest definition) =>
+        FindByDockerName(definition.Name) is { } existing
+        && NetworkSpecReader.Read(definition).Spec is { } spec
+        && (
+            spec.Subnets.Any(s => existing.Subnets.Any(other => other.Prefix.Overlaps(s.Prefix)))
+            || (spec.UsesDhcp && existing.UsesDhcp && spec.Parents.Equals(existing.Parents))
+        )
+            ? definition with
+            {
+                Name = existing.Name,
+            }
+            : definition;
+
+    /// <summary>Finds the network with a generated name that only Docker knows by this name.</summary>
+    private NetworkSpec? FindByDockerName(string name) =>
+        context.Models.FindNetworksByName(name).IsEmpty
+        && NetworkNames.FindByDockerName(name, context.Models) is [var id]
+        && context.Models.GetSpec(id) is { } spec
+        && DockerOrigin.IsGenerated(spec.Name)
+            ? spec
+            : null;
 
     private static string FormatWarning(ApplyStep step, string warning) => $"network {step.Spec.Name}: {warning}";
 

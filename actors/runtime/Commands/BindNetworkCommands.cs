@@ -21,7 +21,8 @@ public sealed record BindNetworkCommand(string Network, string Key, bool IsCreat
         var (id, notFound) = ReferenceResolver.ResolveNetwork(Network, context.Models);
         if ((notFound ?? BindRules.Check(id, Key, Requested, context.Models.View.Current)) is { } refusal)
             return refusal;
-        if (await context.Bindings.Bind(new(id, Key, IsCreator)) is { } refused)
+        var pools = Requested.UsesClusterIpam ? Requested.Pools : [];
+        if (await context.Bindings.Bind(new(id, Key, IsCreator) { Pools = pools }) is { } refused)
             return refused;
 
         // A runtime network that repeats the definition shares the network with its creator. Binding by name must also
@@ -82,6 +83,9 @@ public sealed record UnbindNetworkCommand(string Key) : AdminCommand<NetworkRepl
 public sealed record RebindNetworkCommand(NetworkRequest Request, string Key)
     : AdminCommand<NetworkReply>(CommandQueue.Networks)
 {
+    /// <inheritdoc cref="NetworkBound.Pools"/>
+    public ImmutableArray<Prefix> Pools { get; init; } = [];
+
     public override Refusal? CheckLimits() =>
         NetworkSpecReader.CheckLimits(Request) ?? InputLimits.CheckLength(("runtime network ID", Key));
 
@@ -94,7 +98,7 @@ public sealed record RebindNetworkCommand(NetworkRequest Request, string Key)
         var match = context.Bindings.GetRemoved().FirstOrDefault(IsEquivalent);
         if (match is null)
             return new Refusal(RefusalCodes.NetworkUnknown, "no equivalent network is waiting for its removal.");
-        return await context.Bindings.Bind(new(match.Network, Key, IsCreator: false)) is { } refusal
+        return await context.Bindings.Bind(new(match.Network, Key, IsCreator: false) { Pools = Pools }) is { } refusal
             ? refusal
             : new NetworkReply(match.Network, match.Spec!.Name);
 
@@ -110,7 +114,10 @@ public sealed record RebindNetworkCommand(NetworkRequest Request, string Key)
     }
 }
 
-/// <summary>Has the registry record a removal or replacement of a runtime network that happened in an outage.</summary>
+/// <summary>
+/// Has the registry record a removal or replacement of a runtime network that happened in an outage, or the use of a
+/// network that a merge has unified.
+/// </summary>
 public sealed record SynchronizeBindingCommand(NetworkId Network) : AdminCommand<Done>(CommandQueue.Removals)
 {
     public override Refusal? CheckLimits() => null;

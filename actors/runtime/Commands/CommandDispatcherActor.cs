@@ -86,8 +86,11 @@ internal sealed class CommandDispatcherActor(
         var outcome = reply.Refusal?.Code ?? Instruments.Done;
         span?.SetTag(Instruments.OutcomeTag, outcome);
         Instruments.RecordCommand(name, outcome, Stopwatch.GetElapsedTime(started), span);
-        return reply;
+        return reply.Refused is { } refused ? WithDockerNames(refused, context.Models) : reply;
     }
+
+    private static Result<Done> WithDockerNames(Refused refused, ReadModels models) =>
+        new Refused([.. refused.Reasons.Select(r => r with { Text = NetworkNames.ReplaceGenerated(r.Text, models) })]);
 
     private async Task<Result> RunInQueue(INodeCommand command, CommandContext context)
     {

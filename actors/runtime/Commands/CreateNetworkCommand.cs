@@ -113,7 +113,14 @@ internal sealed class CreateNetworkHandler(CommandContext context)
         var kernel = await context.Kernel.GetLinks();
         var (spec, refusals) = await Check(request, id, kernel);
         if (spec is null)
-            return new Refused(refusals);
+        {
+            return
+                command.SharedAs is { } returning
+                && NetworkSpecReader.Read(request).Spec is { } original
+                && context.SharedNetworks.IsOriginalOfUpdated(original)
+                ? await context.SharedNetworks.Join(request, original, parent: "", returning, refusals[0])
+                : new Refused(refusals);
+        }
 
         if (
             command.SharedAs is { } sharedAs

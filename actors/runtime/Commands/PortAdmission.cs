@@ -10,6 +10,7 @@ namespace IpvlanActors.Runtime.Commands;
 internal sealed class PortAdmission(NodeContext node, NetlinkWorkerPool kernel)
 {
     private readonly KeyedLock<bool> _lock = new();
+    private readonly KeyedLock<bool> _choices = new();
 
     /// <inheritdoc cref="PortRules.CheckNetwork"/>
     public Refusal? CheckNetwork(PortList? ports, NetworkId network) =>
@@ -22,6 +23,22 @@ internal sealed class PortAdmission(NodeContext node, NetlinkWorkerPool kernel)
     public Task<Result<T>> Run<T>(Join join, Func<Task<Result<T>>> work)
         where T : notnull =>
         Run(join.Spec.Published, (join.Network, join.Name), join.Sandbox, join.Names.Runtime.Length == 0, work);
+
+    /// <summary>
+    /// Replaces each <see cref="HostPortChoice"/> with a free host port, and runs work that records them.
+    /// </summary>
+    public Task<Result<T>> WithHostPorts<T>(
+        ImmutableArray<string> mappings,
+        Func<ImmutableArray<string>, Task<Result<T>>> work
+    )
+        where T : notnull =>
+        mappings.Any(m => HostPortChoice.GetCandidates(m) is not null)
+            ? _choices.Run(true, async () =>
+                await Choose(mappings) is var chosen && chosen.Refused is { } refused
+                    ? refused
+                    : await work(chosen.Value)
+            )
+            : work(mappings);
 
     /// <summary>Hands over an endpoint's link to Docker if the endpoint's ports are free.</summary>
     public Task<Result<T>> Run<T>(EndpointState endpoint, Sandbox sandbox, Func<Task<Result<T>>> work)
@@ -43,6 +60,43 @@ internal sealed class PortAdmission(NodeContext node, NetlinkWorkerPool kernel)
                     return conflict;
                 return checksSockets && await kernel.FindBoundPort(ports) is { } bound ? InUse(bound) : await work();
             });
+
+    private async Task<Result<ImmutableArray<string>>> Choose(ImmutableArray<string> mappings)
+    {
+        // Docker's endpoints have their ports before they are joined.
+        var taken = node
+            .View.Current.Endpoints.Values.SelectMany(e => e.Spec.Published?.All ?? [])
+            .Concat(mappings.SelectMany(m => PublishedPort.Parse(m) ?? []))
+            .Select(p => (p.Protocol, p.HostPort))
+            .ToHashSet();
+        var chosen = ImmutableArray.CreateBuilder<string>();
+        foreach (var mapping in mappings)
+        {
+            var free = HostPortChoice.GetCandidates(mapping) is { } candidates ? await TakeFree(candidates) : mapping;
+            if (free is null)
+            {
+                return new Refusal(
+                    RefusalCodes.PortInUse,
+                    $"cannot publish port {mapping}: every host port in that range is in use. Specify another one."
+                );
+            }
+
+            chosen.Add(free);
+        }
+
+        return chosen.ToImmutable();
+
+        async Task<string?> TakeFree(IEnumerable<PublishedPort> candidates)
+        {
+            foreach (var port in candidates.Where(p => taken.Add((p.Protocol, p.HostPort))))
+            {
+                if (await kernel.FindBoundPort(new([port])) is null)
+                    return port.ToString();
+            }
+
+            return null;
+        }
+    }
 
     private static Refusal InUse(PublishedPort bound) =>
         new(

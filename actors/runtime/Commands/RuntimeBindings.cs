@@ -42,15 +42,30 @@ internal sealed class RuntimeBindings(CommandContext context)
             return (await context.AskNetwork(new Unbind(id) { IsDeferred = true })).Refusal;
         });
 
-    /// <summary>Has the registry record a deferred removal or a replacement, if the network has one.</summary>
+    /// <summary>Has the registry record a deferred removal, a replacement, or the use of a unified network.</summary>
     /// <returns>The refusal, or null on success.</returns>
     public Task<Refusal?> Synchronize(NetworkId id) => _changes.Run(id, async () => Find(id)?.Binding switch
             {
                 { IsRemoved: true } removed => await End(id, removed),
                 { IsPending: true } successor => await RecordReplacement(id, successor)
                     ?? (await context.AskNetwork(new BindingRecorded(id))).Refusal,
+                { IsMaker: true } creator when Models.Catalogue.Current.IsUnified(id) => await RecordUse(id, creator)
+                    ?? (await context.AskNetwork(new BindingRecorded(id))).Refusal,
                 _ => null,
             });
+
+    /// <summary>
+    /// Turns one of a unified network's creators into a user, so that only the last one removes it. A network that was
+    /// also created without Docker is never removed.
+    /// </summary>
+    private Task<Refusal?> RecordUse(NetworkId id, RuntimeBinding creator) =>
+        context.SharedNetworks.ReplaceUsers(
+            id,
+            [],
+            NetworkUsers.ForDocker(creator.Key),
+            Models.Catalogue.Current.Networks.GetValueOrDefault(id) is { } entry
+                && DockerOrigin.IsCreatedByDocker(entry.Spec)
+        );
 
     private static bool IsOutage(Refusal? refusal) =>
         refusal?.Code

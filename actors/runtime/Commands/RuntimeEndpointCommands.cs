@@ -24,14 +24,19 @@ public sealed record CreateEndpointCommand(
     /// <inheritdoc cref="EndpointCreated.Ports"/>
     public string Ports { get; init; } = "";
 
-    /// <summary>The ports to publish, as <c>[ADDRESS:]HOST_PORT:PORT[/tcp|/udp]</c>.</summary>
+    /// <summary>
+    /// The ports to publish, as <c>[ADDRESS:]HOST_PORT:PORT[/tcp|/udp]</c> or as a <see cref="HostPortChoice"/>.
+    /// </summary>
     public ImmutableArray<string> Publish { get; init; } = [];
 
     public override Refusal? CheckLimits() =>
         InputLimits.CheckLength(("network", Network), ("ip", Ip), ("ip6", Ip6), ("mac", Mac), ("ports", Ports))
         ?? PortRules.CheckLimits(Publish);
 
-    public override async Task<Result<EndpointReply>> Handle(CommandContext context)
+    public override Task<Result<EndpointReply>> Handle(CommandContext context) =>
+        context.Ports.WithHostPorts(Publish, chosen => (this with { Publish = chosen }).Create(context));
+
+    private async Task<Result<EndpointReply>> Create(CommandContext context)
     {
         var (id, notFound) = ReferenceResolver.ResolveNetwork(Network, context.Models);
         if (notFound is not null)
@@ -79,9 +84,60 @@ public sealed record HandOverEndpointCommand(EndpointId Endpoint, string Sandbox
                 handedOver.Interface,
                 PicksDefault
                     ? ContainerRoutes.ForRuntime(handedOver, spec)
-                    : ContainerRoutes.ForEndpoint(handedOver, spec)
+                    : ContainerRoutes.ForRuntimeWithGateways(handedOver, spec)
             )
             : CommandContext.EndpointNotFound(Endpoint);
+    }
+}
+
+/// <summary>
+/// Publishes ports of a handed-over endpoint that has none. Docker gives a container's ports only to its first network,
+/// and moves them when another network becomes its gateway. Idempotent.
+/// </summary>
+/// <param name="Publish">See <see cref="CreateEndpointCommand.Publish"/>.</param>
+public sealed record PublishPortsCommand(EndpointId Endpoint, ImmutableArray<string> Publish)
+    : AdminCommand<Done>(CommandQueue.Endpoints)
+{
+    public override Refusal? CheckLimits() => PortRules.CheckLimits(Publish);
+
+    public override async Task<Result<Done>> Handle(CommandContext context) =>
+        context.FindEndpoint(Endpoint) is { IsJoined: true, IsHandedOver: true, Spec.Published: null } endpoint
+            ? await context.Ports.WithHostPorts(Publish, chosen => Add(endpoint, chosen, context))
+            : Done.Instance;
+
+    private static async Task<Result<Done>> Add(
+        EndpointState endpoint,
+        ImmutableArray<string> mappings,
+        CommandContext context
+    )
+    {
+        var refusals = new List<Refusal>();
+        var ports = PortRules.Read(mappings, refusals);
+        if ((refusals.FirstOrDefault() ?? context.Ports.CheckNetwork(ports, endpoint.Network)) is { } refusal)
+            return refusal;
+        var publishing = endpoint with { Spec = endpoint.Spec with { Published = ports } };
+        var request = new HandOver(endpoint.Network, endpoint.Endpoint, endpoint.Sandbox!) { Published = ports };
+        var result = await context.Ports.Run(publishing, request.Sandbox, () => context.AskNetwork(request));
+        return result.Map(_ => Done.Instance);
+    }
+}
+
+/// <summary>
+/// Closes the ports of a handed-over endpoint that is no longer its container's gateway, because replies would leave
+/// through another network. Idempotent.
+/// </summary>
+public sealed record ClosePortsCommand(EndpointId Endpoint) : AdminCommand<Done>(CommandQueue.Removals)
+{
+    public override Refusal? CheckLimits() => null;
+
+    public override async Task<Result<Done>> Handle(CommandContext context)
+    {
+        if (
+            context.FindEndpoint(Endpoint) is not { IsJoined: true, IsHandedOver: true, Spec.Published: not null } found
+        )
+            return Done.Instance;
+        var request = new HandOver(found.Network, Endpoint, found.Sandbox!) { Published = PortList.None };
+        return (await context.AskNetwork(request)).Map(_ => Done.Instance);
     }
 }
 

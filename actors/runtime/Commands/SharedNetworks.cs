@@ -46,7 +46,12 @@ internal sealed class SharedNetworks(CommandContext context)
                 Text =
                     $"subnet {requested.Subnets[0].Prefix} overlaps network {existing.Name}, which cannot be shared "
                     + $"because it {string.Join(", and ", differences)}. Match its settings, change it with "
-                    + "'ipvlanctl network update' (which accepts '-o parent@HOST=LINK'), or use a different subnet.",
+                    + "'ipvlanctl network update' (which accepts '-o parent@HOST=LINK'), or use a different subnet."
+                    + (
+                        DockerOrigin.IsUpdated(existing)
+                            ? $" To discard its updates, run 'ipvlanctl network rm {id.Short}'."
+                            : ""
+                    ),
             };
         }
 
@@ -100,6 +105,16 @@ internal sealed class SharedNetworks(CommandContext context)
         return null;
     }
 
+    /// <summary>
+    /// Returns whether a network had this definition before it was updated. The definition may no longer pass this
+    /// host's checks, for example because the parent now has another mode.
+    /// </summary>
+    public bool IsOriginalOfUpdated(NetworkSpec requested) =>
+        FindOverlapping(requested) is { } id
+        && GetSpec(id) is { } existing
+        && DockerOrigin.HadDefinition(existing, requested)
+        && NetworkEquivalence.HasSameSubnets(requested, existing);
+
     /// <summary>Adds a user to an equivalent network, and returns that network in place of a new one.</summary>
     public async Task<Result<NetworkReply>> Share(NetworkId id, NetworkSpec existing, string user) =>
         await AddUser(id, user) is { } refusal
@@ -140,7 +155,7 @@ internal sealed class SharedNetworks(CommandContext context)
             return change is null ? null : await Update(id, spec, change);
         });
 
-    private bool IsAttachFinished(NetworkId id) =>
+    public bool IsAttachFinished(NetworkId id) =>
         Models.View.Current.Networks.ContainsKey(id) || Models.AttachFailures.Current.ContainsKey(id);
 
     private async Task<Refusal?> Update(NetworkId id, NetworkSpec basis, NetworkChange change) =>

@@ -103,13 +103,18 @@ internal sealed class UpdateNetworkHandler(CommandContext context)
         var reply = new NetworkUpdatedReply(id, current.Name, SpecChange.Between(current, next))
         {
             Revision = current.Revision,
-            Warnings =
-            [
-                .. ListNetworkHostsCommand.GetWarnings(id, next, context.Node),
-                .. WarnAboutOtherHosts(current, next),
-                .. WarnAboutDocker(id, current, next),
-            ],
         };
+        var docker = new DockerUpdate(
+            current,
+            next,
+            context.Models.View.Current.Networks.GetValueOrDefault(id)?.Binding
+        );
+        var warnings = ListNetworkHostsCommand
+            .GetWarnings(id, next, context.Node)
+            .Concat(WarnAboutOtherHosts(current, next))
+            .Concat(docker.GetWarnings(id, context.Node.Pools));
+        reply = reply with { Warnings = [.. warnings.Select(w => NetworkNames.ReplaceGenerated(w, context.Models))] };
+        next = docker.Record(context.Node.Pools);
         if (reply.Changes.IsEmpty)
             return reply;
         if ((CheckRegistryVersion() ?? await CheckThisHost(id, current, next)) is { } refusal)
@@ -141,15 +146,6 @@ internal sealed class UpdateNetworkHandler(CommandContext context)
         )
             ? [$"other hosts check their new parent when they apply it. See 'ipvlanctl network inspect {next.Name}'."]
             : [];
-
-    private IEnumerable<string> WarnAboutDocker(NetworkId id, NetworkSpec current, NetworkSpec next) =>
-        current
-            .Subnets.Select(s => s.Prefix)
-            .Except(next.Subnets.Select(s => s.Prefix))
-            .Where(_ => context.Models.View.Current.Networks.GetValueOrDefault(id)?.Binding is not null)
-            .Select(subnet =>
-                $"a Docker network that lists subnet {subnet} cannot start containers any more. Re-create it."
-            );
 
     private Refusal? CheckRegistryVersion() =>
         context.Models.Catalogue.Current is { Version: > 0 } catalogue

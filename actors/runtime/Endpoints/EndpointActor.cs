@@ -195,10 +195,15 @@ internal sealed class EndpointActor(NodeContext node, EndpointId endpoint, IActo
                 Ownership.TemporaryName(request.Endpoint),
                 ContainerRoutes.ProvidesDefaultRoute(previous, sandbox, request.PicksDefault, node.View.Current)
             )
+            {
+                Published = request.Published,
+            }
         );
         node.CrashPoint("endpoint-handover.journaled");
         if (refusal is not null)
             return new(refusal);
+        if (request.Published is not null)
+            return new(State.IsJoined ? await CreateLinkForRuntime(isFresh: false, onlyPorts: true) : null);
 
         var failure = await CreateLinkForRuntime(isFresh);
         if (failure is not null && isFresh)
@@ -281,11 +286,13 @@ internal sealed class EndpointActor(NodeContext node, EndpointId endpoint, IActo
         return fault is null ? null : KernelRefusal.FromFault(fault);
     }
 
-    private async ActorTask<Refusal?> CreateLinkForRuntime(bool isFresh)
+    private async ActorTask<Refusal?> CreateLinkForRuntime(bool isFresh, bool onlyPorts = false)
     {
         if (DesiredKernel.GetRuntimeLink(State, node.View.Current) is not { } runtimeLink)
             return NetworkDetached;
-        var fault = await AskKernel(new PrepareRuntimeLink(runtimeLink, State.Sandbox!, isFresh));
+        var fault = await AskKernel(
+            new PrepareRuntimeLink(runtimeLink, State.Sandbox!, isFresh) { OnlyPorts = onlyPorts }
+        );
         node.CrashPoint("endpoint-handover.made");
         return fault is null ? null : KernelRefusal.FromFault(fault);
     }

@@ -38,7 +38,11 @@ public sealed record Remove(NetworkId Network, EndpointId Endpoint)
 /// <param name="PicksDefault">See <see cref="Commands.HandOverEndpointCommand.PicksDefault"/>.</param>
 public sealed record HandOver(NetworkId Network, EndpointId Endpoint, Sandbox Sandbox, bool PicksDefault = false)
     : AuditedNetworkRequest<EndpointState>(Network),
-        IEndpointMessage;
+        IEndpointMessage
+{
+    /// <inheritdoc cref="HandOverEndpoint.Published"/>
+    public PortList? Published { get; init; }
+}
 
 /// <summary>Records the names that a container runtime has for the endpoint.</summary>
 public sealed record SetNames(NetworkId Network, EndpointId Endpoint, EndpointNames Names)

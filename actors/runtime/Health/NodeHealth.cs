@@ -14,6 +14,7 @@ public static class NodeHealth
             .Concat(LanConditions.Evaluate(models))
             .Concat(LeaseOverlapConditions.Evaluate(models))
             .Concat(RouteConditions.Evaluate(models))
+            .Select(c => WithDockerNames(c, models))
             .OrderByDescending(c => c.Severity)
             .ThenByDescending(c => c.Code is HealthCodes.Fenced or HealthCodes.Cluster);
 
@@ -22,6 +23,14 @@ public static class NodeHealth
         conditions.Any(c => c.Code == HealthCodes.Fenced) ? "fenced"
         : conditions.Any(c => c.IsError) ? "degraded"
         : "ready";
+
+    /// <inheritdoc cref="NetworkNames.ReplaceGenerated"/>
+    public static HealthCondition WithDockerNames(HealthCondition condition, ReadModels models) =>
+        condition with
+        {
+            Text = NetworkNames.ReplaceGenerated(condition.Text, models),
+            Advice = NetworkNames.ReplaceGenerated(condition.Advice, models),
+        };
 
     private static IEnumerable<HealthCondition> CheckFence(ReadModels models)
     {

@@ -42,7 +42,8 @@ internal sealed class LinkRequests(NodeContext node, NetlinkWorkerPool netlink, 
     public void Create(PrepareRuntimeLink request, IActorRef replyTo)
     {
         _leaving.Remove(request.Slave.Endpoint);
-        Track(request.Slave.Endpoint, replyTo, Publish(request.Slave.Endpoint, () => CreateForRuntime(request)));
+        var work = request.OnlyPorts ? SetTable() : Publish(request.Slave.Endpoint, () => CreateForRuntime(request));
+        Track(request.Slave.Endpoint, replyTo, work);
     }
 
     public void Delete(UnplugEndpoint unplug, IActorRef replyTo)

@@ -32,7 +32,11 @@ public sealed record CancelUnplug(EndpointId Endpoint) : IKernelRequest;
 /// reply is <see cref="SlaveHandled"/>.
 /// </summary>
 /// <param name="Fresh">True if the link cannot exist yet. Otherwise both namespaces are checked first.</param>
-public sealed record PrepareRuntimeLink(RuntimeLink Slave, Sandbox Sandbox, bool Fresh) : IKernelRequest;
+public sealed record PrepareRuntimeLink(RuntimeLink Slave, Sandbox Sandbox, bool Fresh) : IKernelRequest
+{
+    /// <summary>Whether only the published ports have changed, so that the link is left alone.</summary>
+    public bool OnlyPorts { get; init; }
+}
 
 /// <summary>
 /// Removes a lost lease's address from a joined endpoint's link, or adds a valid lease's address and routes. The reply

@@ -489,7 +489,9 @@ internal sealed class HostNetworkActor
 
     private async ActorTask<Refusal?> Bind(Bind bind)
     {
-        var refusal = await Execute(new BindNetwork(_node.Now(bind.Caller), bind.Key, bind.IsCreator));
+        var refusal = await Execute(
+            new BindNetwork(_node.Now(bind.Caller), bind.Key, bind.IsCreator) { Pools = bind.Pools }
+        );
         _node.CrashPoint("network-bind.journaled");
         return refusal;
     }

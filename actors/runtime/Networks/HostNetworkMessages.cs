@@ -75,7 +75,11 @@ public sealed record Adopt(OrphanedLink Link) : INetworkMessage, IRequest<Endpoi
 }
 
 /// <summary>Records the ID by which a local container runtime, such as Docker, knows the network.</summary>
-public sealed record Bind(NetworkId Network, string Key, bool IsCreator) : AuditedNetworkRequest<Done>(Network);
+public sealed record Bind(NetworkId Network, string Key, bool IsCreator) : AuditedNetworkRequest<Done>(Network)
+{
+    /// <inheritdoc cref="Domain.Ipam.NetworkBound.Pools"/>
+    public ImmutableArray<Prefix> Pools { get; init; } = [];
+}
 
 /// <summary>Removes the container runtime's binding.</summary>
 public sealed record Unbind(NetworkId Network) : AuditedNetworkRequest<Done>(Network)

@@ -207,9 +207,20 @@ internal sealed class NetworkLifecycle(
                 text = text[..start] + name + text[(start + endpoint.Name.Length)..];
         }
 
-        var ownName = network.State.Spec?.Name;
-        if (node.ReadModels.DockerNetworkNames.Current.GetValueOrDefault(network.Id) is { } docker && docker != ownName)
+        // The dispatcher replaces a generated network name.
+        if (
+            network.State.Spec?.Name is { } ownName
+            && !DockerOrigin.IsGenerated(ownName)
+            && node.ReadModels.DockerNetworkNames.Current.GetValueOrDefault(network.Id) is { } docker
+            && docker != ownName
+        )
+        {
             text = text.Replace($"network {ownName} ", $"network {docker} ({ownName}) ", StringComparison.Ordinal);
-        return refusal with { Text = text };
+        }
+
+        return refusal with
+        {
+            Text = text,
+        };
     }
 }

@@ -1,31 +1,51 @@
+using System.Text.RegularExpressions;
+
 namespace IpvlanActors.Runtime.State;
 
 /// <summary>
 /// Relates networks to their names in Docker. Docker does not pass a network's name to its driver, so a network that
-/// was created through Docker has a generated name of its own, which never changes.
+/// was created through Docker can have a generated name of its own.
 /// </summary>
-public static class NetworkNames
+public static partial class NetworkNames
 {
-    /// <summary>Precedes the first 12 digits of Docker's network ID in a generated name.</summary>
-    public const string GeneratedPrefix = "docker-";
-
-    private const int GeneratedDigits = 12;
-
     /// <summary>
     /// Returns Docker's name for a network with a generated name, if known, and otherwise its own name.
     /// </summary>
     public static string GetDisplayName(NetworkId network, string name, ReadModels models) =>
-        IsGenerated(name)
-            ? models.Directory.Current.FindNetworkName(network, models.View.Current.Host.Id ?? default) ?? name
+        DockerOrigin.IsGenerated(name)
+            ? models.Directory.Current.FindNetworkName(network, models.View.Current.Host.Id ?? default)
+                ?? (models.GetSpec(network) is { } spec ? DockerOrigin.GetName(spec) : null)
+                ?? name
             : name;
 
-    public static bool IsGenerated(string name) =>
-        name.Length == GeneratedPrefix.Length + GeneratedDigits
-        && name.StartsWith(GeneratedPrefix, StringComparison.Ordinal)
-        && name[GeneratedPrefix.Length..].All(char.IsAsciiHexDigitLower);
+    /// <summary>Like <see cref="GetDisplayName"/>, unless that name refers to another network on this host.</summary>
+    public static string GetUniqueName(NetworkId network, string name, ReadModels models) =>
+        GetDisplayName(network, name, models) is var display
+        && display != name
+        && ReferenceResolver.ResolveNetwork(display, models) is (var found, null)
+        && found == network
+            ? display
+            : name;
 
     /// <summary>
-    /// Returns the network that the local Docker knows by this name, or else all that Docker on other hosts does.
+    /// Replaces the generated names in a message with Docker's names. A command or option that does not accept those
+    /// gets the network's ID.
+    /// </summary>
+    public static string ReplaceGenerated(string text, ReadModels models) =>
+        GeneratedName()
+            .Replace(text, match =>
+            {
+                var (name, command) = (match.Groups["name"].Value, match.Groups["command"].Value);
+                if (models.FindNetworksByName(name) is not [var id] || GetDisplayName(id, name, models) == name)
+                    return match.Value;
+                return command.Length > 0 ? command + id.Short
+                    : GetUniqueName(id, name, models) is var unique && unique != name ? unique
+                    : $"{GetDisplayName(id, name, models)} ({id.Short})";
+            });
+
+    /// <summary>
+    /// Returns the network that the local Docker knows by this name, or else all that Docker on other hosts does, or
+    /// else all that a Docker network of this name has created.
     /// </summary>
     public static ImmutableArray<NetworkId> FindByDockerName(string name, ReadModels models)
     {
@@ -34,6 +54,17 @@ public static class NetworkNames
             .Where(n => n.Name == name && models.GetSpec(n.Network) is not null)
             .ToList();
         var local = found.FindAll(n => n.Host == models.View.Current.Host.Id);
-        return [.. (local.Count > 0 ? local : found).Select(n => n.Network).Distinct()];
+        return found.Count > 0
+            ? [.. (local.Count > 0 ? local : found).Select(n => n.Network).Distinct()]
+            :
+            [
+                .. models
+                    .Catalogue.Current.Networks.Where(n => DockerOrigin.GetName(n.Value.Spec) == name)
+                    .Select(n => n.Key),
+            ];
     }
+
+    /// <summary>Matches a whole word, but not the end of a label's key.</summary>
+    [GeneratedRegex(@"(?<command>network=|network rm )?(?<![\w.-])(?<name>docker-[0-9a-f]{12})(?![\w-])")]
+    private static partial Regex GeneratedName();
 }

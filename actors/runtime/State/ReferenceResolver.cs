@@ -34,7 +34,12 @@ public static class ReferenceResolver
         if (found.IsEmpty)
             found = FindByIdPrefix(text, models);
         if (found.IsEmpty)
-            found = FindByAlias(text, models.Catalogue.Current);
+        {
+            // A merge can replace a generated name, which Docker may have stored in its options.
+            var id = DockerOrigin.IsGenerated(text) ? text[DockerOrigin.GeneratedPrefix.Length..] : text;
+            found = FindByAlias(id, models.Catalogue.Current);
+        }
+
         return found.Length switch
         {
             1 => found[0],

@@ -49,6 +49,7 @@ public sealed class EndpointListBuilder(ReadModels models)
             DisplayName = endpoint.Names.GetDisplayName(endpoint.Name),
             NetworkDisplayName = GetNetworkDisplayName(network, endpoint.Names),
             Names = RowMapper.ToRow(endpoint.Names),
+            Ports = new ValueList<string>(endpoint.Spec.Published?.All.Select(p => p.ToString()) ?? []),
         };
     }
 
@@ -96,7 +97,7 @@ public sealed class EndpointListBuilder(ReadModels models)
 
     /// <summary>Returns Docker's name for a network with a generated name, if known, or else its own name.</summary>
     private static string GetNetworkDisplayName(string network, EndpointNames names) =>
-        NetworkNames.IsGenerated(network) && names is { Runtime: EndpointNames.Docker, Network.Length: > 0 }
+        DockerOrigin.IsGenerated(network) && names is { Runtime: EndpointNames.Docker, Network.Length: > 0 }
             ? names.Network
             : network;
 }

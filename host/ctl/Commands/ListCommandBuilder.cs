@@ -69,7 +69,7 @@ internal sealed class ListCommandBuilder<T>(
 
     /// <summary>Writes only the table, for embedding in other output.</summary>
     public void Render(IEnumerable<T> items, OutputTarget page) =>
-        Render(items.Select(i => JsonSerializer.SerializeToElement(i, Type)), page);
+        Render(items.Select(i => JsonSerializer.SerializeToElement(i, Type)).ToList(), page);
 
     private async Task<int> RunOnce(Session session, ListCommandOptions options)
     {
@@ -171,13 +171,17 @@ internal sealed class ListCommandBuilder<T>(
     private static void WriteKeys(IEnumerable<string> values, bool json, TextWriter output) =>
         output.Write(json ? JsonText.FormatArray(values) : string.Concat(values.Select(k => $"{Table.Sanitize(k)}\n")));
 
-    private void Render(IEnumerable<JsonElement> rows, OutputTarget page)
+    private void Render(List<JsonElement> rows, OutputTarget page)
     {
-        var table = new Table([.. columns.Select(c => c.Header)]);
+        var shown = columns.Where(c => !c.IsOptional || rows.Exists(row => HasItems(row, c.Field))).ToList();
+        var table = new Table([.. shown.Select(c => c.Header)]);
         foreach (var row in rows)
-            table.Add([.. columns.Select(c => FormatCell(c, row, page))]);
+            table.Add([.. shown.Select(c => FormatCell(c, row, page))]);
         table.Write(page);
     }
+
+    private static bool HasItems(JsonElement row, string field) =>
+        JsonFields.GetValue(row, field) is { ValueKind: JsonValueKind.Array } list && list.GetArrayLength() > 0;
 
     private string FormatCell(Column column, JsonElement row, OutputTarget page) =>
         Formatters.TryGetValue(column.Field, out var format)

@@ -1,11 +1,27 @@
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Daemon.Health;
 
 /// <summary>Warns about Docker features that ipvland networks do not implement.</summary>
 internal static class DockerChecks
 {
+    /// <summary>Finds Docker networks without a subnet that did not join the network of the same name.</summary>
+    public static IEnumerable<HealthCondition> CheckNamesakes(ReadModels models) =>
+        from network in models.View.Current.Networks.Values
+        where network.Binding is { IsRemoved: false } && DockerOrigin.IsGenerated(network.Spec!.Name)
+        let name = DockerOrigin.GetName(network.Spec!)
+        where name is not null
+        from other in models.Catalogue.Current.Networks
+        where other.Key != network.Network && (DockerOrigin.GetName(other.Value.Spec) ?? other.Value.Spec.Name) == name
+        select CheckResult.Warning(
+            "docker",
+            $"Docker network {name} on this host is separate from network {other.Key.Short}, which has the same name",
+            "If they should be one network, give both the same options and, in Compose, the same 'name'. Then "
+                + "re-create them."
+        );
+
     public static IEnumerable<HealthCondition> CheckPublishedPorts(HostView view) =>
         from endpoint in view.Endpoints.Values
         let note = PublishedPorts.GetNotice(endpoint)

@@ -44,6 +44,7 @@ internal static class Doctor
             .. LinkChecks.Check(view, observed, new("/"), FindObstacles),
             .. NatChecks.CheckHostAddresses(view, observed),
             .. NatChecks.CheckConflicts(view),
+            .. DockerChecks.CheckNamesakes(models),
             .. await seeds,
             .. await database,
             .. await paths,
@@ -51,7 +52,9 @@ internal static class Doctor
             .. await routers,
             .. await firewall,
         ];
-        return CreateReport([.. findings.Union(NodeHealth.Evaluate(models))]);
+        return CreateReport([
+            .. findings.Select(f => NodeHealth.WithDockerNames(f, models)).Union(NodeHealth.Evaluate(models)),
+        ]);
     }
 
     /// <summary>Runs the checks that do not need a running node.</summary>

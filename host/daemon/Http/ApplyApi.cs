@@ -12,7 +12,7 @@ internal static class ApplyApi
     {
         var models = node.Context.ReadModels;
         app.MapPost("/v1/apply", (ApplyRequest request, CancellationToken aborted) =>
-                node.Send(ToCommand(request), aborted).ToJson(plan => ToReply(request, plan))
+                node.Send(ToCommand(request), aborted).ToJson(plan => ToReply(request, plan, models))
             )
             .WithCommand<ApplyNetworksCommand>(
                 "Create, update and optionally remove networks to match a list of definitions",
@@ -23,7 +23,7 @@ internal static class ApplyApi
                     ? Problems.From(new Refused(unavailable))
                     : Paging.List(
                         http,
-                        ClusterNetworks.GetAll(models).Values,
+                        ClusterNetworks.GetAll(models).Select(n => WithDockerName(n.Key, n.Value, models)).ToList(),
                         spec => spec.Name,
                         all => all.OrderBy(spec => spec.Name, StringComparer.Ordinal),
                         ToDefinition,
@@ -37,7 +37,10 @@ internal static class ApplyApi
                 if (refusal is not null)
                     return Problems.From(new Refused(refusal));
                 return ClusterNetworks.GetAll(models).GetValueOrDefault(models.Catalogue.Current.GetKey(id)) is { } spec
-                    ? Results.Json(ToDefinition(spec), ContractJson.Default.CreateNetworkRequest)
+                    ? Results.Json(
+                        ToDefinition(WithDockerName(id, spec, models)),
+                        ContractJson.Default.CreateNetworkRequest
+                    )
                     : Problems.From(RefusalCodes.NetworkUnknown, $"network {name} has been removed.");
             })
             .WithOperation("Get a network's definition by name, ID or unique ID prefix", typeof(CreateNetworkRequest));
@@ -56,13 +59,13 @@ internal static class ApplyApi
         return new(desired, request.DryRun);
     }
 
-    private static ApplyReply ToReply(ApplyRequest request, ApplyPlan plan) =>
+    private static ApplyReply ToReply(ApplyRequest request, ApplyPlan plan, ReadModels models) =>
         new(
             request.Project ?? DesiredNetworks.DefaultProject,
             request.DryRun,
             [
                 .. plan.Steps.Select(step => new AppliedNetwork(
-                    step.Spec.Name,
+                    NetworkNames.GetUniqueName(step.Network, step.Spec.Name, models),
                     request.DryRun && step.Action == ApplyAction.Create ? null : step.Network.Value,
                     StateItems.FormatEnum(step.Action),
                     [.. step.Changes.Select(NetworkApi.MapChange)]
@@ -71,6 +74,12 @@ internal static class ApplyApi
             plan.Kept,
             plan.Warnings
         );
+
+    private static NetworkSpec WithDockerName(NetworkId id, NetworkSpec spec, ReadModels models) =>
+        spec with
+        {
+            Name = NetworkNames.GetUniqueName(id, spec.Name, models),
+        };
 
     private static CreateNetworkRequest ToDefinition(NetworkSpec spec)
     {

@@ -170,6 +170,8 @@ public static class JournalText
                 )
                 + (e.Names.IsEmpty ? "" : $", {e.Names}"),
             EndpointHandedOver { Names.IsEmpty: false } e => $"names reported: {e.Names}",
+            EndpointHandedOver { Published.All.IsEmpty: true } => "ports closed",
+            EndpointHandedOver { Published: { } ports } => $"publishing {ports}",
             EndpointHandedOver e => $"link {e.Link} handed to the container runtime for "
                 + $"{e.Sandbox.Path}{(e.HasDefault ? ", with the default route" : "")} (kernel boot "
                 + $"{e.Sandbox.BootId})",

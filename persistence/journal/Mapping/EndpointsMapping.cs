@@ -115,6 +115,8 @@ internal static class EndpointsMapping
             },
             Link = e.Link.Value,
             HasDefault = e.HasDefault,
+            Unpublished = e.Published == PortList.None,
+            Published = { FormatPorts(e.Published) },
             Names = ToProto(e.Names),
         };
 
@@ -128,6 +130,7 @@ internal static class EndpointsMapping
             p.HasDefault
         )
         {
+            Published = p.Unpublished ? PortList.None : ParsePorts(p.Published),
             Names = ToDomain(p.Names),
         };
     }

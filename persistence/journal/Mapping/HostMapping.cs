@@ -201,10 +201,15 @@ internal static class HostMapping
             Key = e.Key,
             IsMaker = e.IsMaker,
             IsRemoved = e.IsRemoved,
+            Pools = { e.Pools.Select(p => p.ToProto()) },
         };
 
     public static NetworkBound ToDomain(this Schema.NetworkBound p) =>
-        new(p.Stamp.ToDomain(), p.Key, p.IsMaker) { IsRemoved = p.IsRemoved };
+        new(p.Stamp.ToDomain(), p.Key, p.IsMaker)
+        {
+            IsRemoved = p.IsRemoved,
+            Pools = [.. p.Pools.Select(pool => pool.ToDomain("pools"))],
+        };
 
     public static Schema.NetworkUnbound ToProto(this NetworkUnbound e) => new() { Stamp = e.Stamp.ToProto() };
 

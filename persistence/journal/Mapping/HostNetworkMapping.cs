@@ -58,10 +58,16 @@ internal static class HostNetworkMapping
             IsMaker = binding.IsMaker,
             IsRemoved = binding.IsRemoved,
             Replaced = { binding.Replaced },
+            Pools = { binding.Pools.Select(p => p.ToProto()) },
         };
 
     private static RuntimeBinding ToDomain(Schema.RuntimeBinding proto) =>
-        new(proto.Key, proto.IsMaker) { IsRemoved = proto.IsRemoved, Replaced = [.. proto.Replaced] };
+        new(proto.Key, proto.IsMaker)
+        {
+            IsRemoved = proto.IsRemoved,
+            Replaced = [.. proto.Replaced],
+            Pools = [.. proto.Pools.Select(p => p.ToDomain("pools"))],
+        };
 
     private static Schema.HeldBlock ToProto(Prefix prefix, OwnBlock block) =>
         new()

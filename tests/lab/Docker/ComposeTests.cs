@@ -31,7 +31,34 @@ public sealed partial class ComposeTests() : TwoDockerHostsTestBase(autoCreate: 
             await Eventually.Holds(() => Compose(1, "exec -T worker ping -c 1 -W 5 db"), 20, [.. Hosts]);
         await Compose(0, "down --timeout 0");
         await Compose(1, "down --timeout 0");
+        await AssertNamedNetworkWithoutASubnetIsShared(manual);
         await AssertProjectRestartsWithoutTheRegistry();
+    }
+
+    /// <summary>The second host's service is also in a bridge network.</summary>
+    private async Task AssertNamedNetworkWithoutASubnetIsShared(string manual)
+    {
+        var file = ComposeFilePattern("every host").Match(manual).Groups["file"].Value;
+        if (NatFactAttribute.SkipReason is not null)
+            file = file.Replace("nat: \"on\"", "ipvlan_mode: l3", StringComparison.Ordinal);
+        file = file.Replace("image:", "container_name: app, image:", StringComparison.Ordinal);
+        var withBridge = file.Replace("[store]", "[default, store]", StringComparison.Ordinal);
+        foreach (var host in Hosts)
+            (await host.Namespace.Run("ip", "route", "add", "default", "via", "10.0.0.254")).EnsureSuccess();
+        foreach (var (n, text) in new[] { file, withBridge }.Index())
+        {
+            await File.WriteAllTextAsync(
+                Path.Combine(Path.GetTempPath(), $"compose-h{n + 1}.yaml"),
+                text.Replace("ipvland", Drivers[n], StringComparison.Ordinal)
+            );
+            await Compose(n, "up -d");
+        }
+
+        var remote = (await Dockers[1].Get("/containers/app/json"))!["NetworkSettings"]!["Networks"]!["store"]!;
+        Assert.Equal(["shop", "store"], (await Hosts[1].Ctl.Networks()).Select(n => n.Name).Order());
+        Assert.True(await Dockers[0].CanPing("app", $"{remote["IPAddress"]}", seconds: 20));
+        await Compose(0, "down --timeout 0");
+        await Compose(1, "down --timeout 0");
     }
 
     /// <summary>The project owns two networks, which Compose removes and creates again. One has no subnet.</summary>

@@ -22,8 +22,8 @@ public partial class DockerTests
             [
                 "10.5.0.0/16 dev eth0 proto kernel scope link src 10.5.3.3",
                 "2001:db8:5::/64 dev eth0 proto kernel metric 256",
-                "default dev eth0 metric 1024",
-                "default dev eth0 scope link",
+                "default via 2001:db8:5::1 dev eth0 metric 1024",
+                "default via 10.5.0.1 dev eth0",
             ],
             "l3"
         );
@@ -65,7 +65,7 @@ public partial class DockerTests
                     + $"proto kernel scope link src {view.Link("eth1").GlobalAddresses[0].Split('/')[0]}",
                 $"{secondSubnet} dev eth1 scope link",
                 "10.4.0.0/24 dev eth2 proto kernel scope link src 10.4.0.2",
-                "default dev eth0 scope link",
+                "default via 10.1.0.1 dev eth0",
             ],
             view.RouteTexts
         );

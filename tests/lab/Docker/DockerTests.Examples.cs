@@ -83,8 +83,8 @@ public partial class DockerTests(DockerHostFixture fixture) : DockerHostTestBase
             [
                 "192.168.112.0/24 dev eth0 proto kernel scope link src 192.168.112.50",
                 "2001:db8:abc6::/64 dev eth0 proto kernel metric 256",
-                "default dev eth0 metric 1024",
-                "default dev eth0 scope link",
+                "default via 2001:db8:abc6::1 dev eth0 metric 1024",
+                "default via 192.168.112.1 dev eth0",
             ],
             "l3"
         );

@@ -66,7 +66,7 @@ public partial class DockerTests
         await Docker.RunChecked("start web");
         Assert.Single(await Host.Ctl.Endpoints());
         Assert.Equal(
-            ["default dev eth0 scope link"],
+            ["default via 10.6.0.1 dev eth0"],
             (await Docker.Snapshot("web")).RouteTexts.Where(r => r.StartsWith("default", StringComparison.Ordinal))
         );
 

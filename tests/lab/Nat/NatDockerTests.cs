@@ -28,6 +28,36 @@ public sealed class NatDockerTests(NatHostFixture fixture) : IClassFixture<NatHo
         Assert.Contains("already publishes 8081:80/tcp", second.Err, StringComparison.Ordinal);
         await docker.RunChecked("rm -f shop");
         Assert.Equal("ConnectionRefused", await QueryPort());
+
+        await docker.RunChecked("run -d --name any --network shop -p 80 alpine sleep 1000");
+        Assert.Contains(" 61000:80/tcp", await fixture.Host.Ctl.RunChecked("endpoint ls"), StringComparison.Ordinal);
+        using (new AddressEcho($"/proc/{await docker.GetPid("any")}/ns/net"))
+            Assert.Equal("192.168.1.1", await QueryPort(61000));
+        await docker.RunChecked("rm -f any");
+    }
+
+    /// <summary>Docker passes the ports to the first network, and makes the first by name the gateway.</summary>
+    [NatFact]
+    [Trait("run", "full")]
+    public async Task Published_port_works_with_a_bridge_in_any_order()
+    {
+        var docker = fixture.Docker;
+        await docker.RunChecked("network create -d ipvland --subnet 10.5.0.0/24 -o parent=eth0 -o nat=on nat");
+        await docker.RunChecked("network create a");
+        await docker.RunChecked("network create z");
+        foreach (var (first, second) in new[] { ("a", "nat"), ("z", "nat"), ("nat", "a"), ("nat", "z") })
+        {
+            var name = $"{first}-{second}";
+            await docker.RunChecked($"run -d --name {name} --network {first} -p 8084:80 alpine sleep 1000");
+            await docker.RunChecked($"network connect {second} {name}");
+            var container = $"/proc/{await docker.GetPid(name)}/ns/net";
+            await AssertSeenAs("192.168.1.250", container, "192.168.1.1:80");
+            using (new AddressEcho(container))
+                Assert.Equal((name, "192.168.1.1"), (name, await QueryPort(8084)));
+            await docker.RunChecked($"rm -f {name}");
+        }
+
+        await docker.RunChecked("network rm a z nat");
     }
 
     [NatFact]
@@ -67,9 +97,9 @@ public sealed class NatDockerTests(NatHostFixture fixture) : IClassFixture<NatHo
         await docker.RunChecked("rm -f bridged");
     }
 
-    private async Task<string> QueryPort()
+    private async Task<string> QueryPort(int port = 8081)
     {
         using var client = Open(fixture.Router.Path, ProtocolType.Tcp);
-        return await Query(client, "192.168.1.250:8081");
+        return await Query(client, $"192.168.1.250:{port}");
     }
 }

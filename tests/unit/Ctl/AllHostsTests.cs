@@ -75,6 +75,7 @@ public sealed class AllHostsTests
         Assert.Matches(" db_net ", await Run("network ls"));
         Assert.Matches("postgres +db_net", await Run("endpoint ls --network db_net"));
         Assert.Matches("postgres +db_net", await Run("endpoint ls --all-hosts --network docker-d0ffb595faa9"));
+        await AssertMessagesAndExportsUseDockerName();
         foreach (var name in new[] { "postgres", id.Short })
         {
             Assert.Equal(
@@ -84,6 +85,16 @@ public sealed class AllHostsTests
         }
 
         async Task<string> Run(string line) => (await Tool.Run(line, node.Socket)).Out;
+
+        async Task AssertMessagesAndExportsUseDockerName()
+        {
+            var overlap = await Tool.Run("network create --subnet 10.1.0.0/24 other", node.Socket);
+            Assert.Matches($"of network db_net.* '-o network={network.Short}'", overlap.Error);
+            var file = Path.Combine(Path.GetDirectoryName(node.Socket)!, "export.yaml");
+            await File.WriteAllTextAsync(file, await Run("network export"));
+            Assert.Contains("  db_net:", await File.ReadAllTextAsync(file), StringComparison.Ordinal);
+            Assert.Equal("0 created, 0 updated, 0 removed, 1 unchanged.\n", await Run($"apply -f {file}"));
+        }
     }
 
     [Fact]

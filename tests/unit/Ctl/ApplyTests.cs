@@ -79,7 +79,7 @@ public sealed class ApplyTests : IAsyncLifetime
         Assert.Equal(0, (await Apply(Web)).Code);
 
         Assert.Equal(
-            ["ipvland.cni", "ipvland.released-by", "ipvland.user.docker-1"],
+            ["ipvland.cni", "ipvland.docker.definition", "ipvland.released-by", "ipvland.user.docker-1"],
             Assert.Single(Node.View.Networks).Value.Spec!.Labels.Keys
         );
         var exported = await Export();
@@ -240,6 +240,51 @@ public sealed class ApplyTests : IAsyncLifetime
         await Run("endpoint rm c1");
         Assert.Equal("", (await Apply(renamed, "--prune")).Error);
         Assert.Equal(["shop"], Names);
+    }
+
+    [Theory]
+    [InlineData(
+        "back: {driver: bridge, ipam: {config: [subnet: $NET]}}",
+        "",
+        "skipping network back: it has the",
+        "lan"
+    )]
+    [InlineData("proxy: {external: true}", "", "skipping network proxy: it is external", "lan")]
+    [InlineData("default:", "", "network default has no driver", "default lan")]
+    [InlineData("default:", "--skip-driverless", "skipping network default: it has no driver", "lan")]
+    [InlineData(
+        """dhcp: {driver: ipvland, driver_opts: {parent: eth0, addresses: dhcp}, ipam: {driver: "null"}}""",
+        "",
+        "",
+        "dhcp lan"
+    )]
+    public async Task Compose_file_is_applied_without_the_networks_of_other_drivers(
+        string other,
+        string flags,
+        string note,
+        string created
+    )
+    {
+        var result = await Apply($"services: {{web: }}\nnetworks:\n  lan: {{driver: ipvland}}\n  {other}\n", flags);
+
+        Assert.Contains(note, result.Error, StringComparison.Ordinal);
+        Assert.Equal((0, created), (result.Code, string.Join(' ', Names)));
+    }
+
+    [Fact]
+    public async Task Skipped_network_is_not_pruned()
+    {
+        await Apply("networks: {a: , b: }");
+        await Apply("services: {web: }\nnetworks: {a: {driver: ipvlnad}, c: {driver: ipvland}}", "--prune");
+        Assert.Equal(["a", "c"], Names);
+    }
+
+    [Fact]
+    public async Task Compose_file_without_networks_changes_nothing()
+    {
+        var result = await Apply("services: {web: }");
+        Assert.Equal(0, result.Code);
+        Assert.Contains("defines no networks", result.Error, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -103,6 +103,15 @@ public sealed class DnsZoneTests
     }
 
     [Fact]
+    public void Reverse_record_has_the_name_in_Docker_instead_of_a_generated_one()
+    {
+        var network = _zone.AddNetwork("docker-a863b4a271ab", "10.8.0.0/22");
+        _zone.Add("db", "10.8.0.2", entry => entry with { Network = network });
+        _zone.Publish(HostB, DirectoryItems.SetNetworkName(network, "db_net"));
+        Assert.Equal(["PTR db.db_net.ipvland.internal."], _zone.Ask("2.0.8.10.in-addr.arpa", RecordType.Ptr).Answers);
+    }
+
+    [Fact]
     public void Record_goes_when_the_endpoint_leaves_or_its_network_is_removed()
     {
         var entry = _zone.Add("db", "10.7.0.2");

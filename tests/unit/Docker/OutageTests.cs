@@ -56,7 +56,7 @@ public sealed class OutageTests : DockerPluginTestBase
         Assert.Equal(Attached.Binding, HostNetworkMapping.ToProto(Attached).ToDomain().Binding);
 
         await SetRegistry(isUp: true);
-        Assert.Equal(new(Id('c'), IsMaker: false), Attached.Binding);
+        Assert.Equal(new(Id('c'), IsMaker: false) { Pools = [Attached.Spec!.Subnets[0].Prefix] }, Attached.Binding);
         Assert.True(NetworkUsers.Contains(Attached.Spec!, NetworkUsers.ForDocker(Id('c'))));
         await Delete('c');
         Assert.Empty(Node.View.Networks);

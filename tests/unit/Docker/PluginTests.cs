@@ -15,11 +15,8 @@ public sealed class PluginTests : DockerPluginTestBase
         await CallOk("NetworkDriver.CreateNetwork", Network('a', "10.1.0.0/24", ("network", "blue")));
 
         var endpoint = await StartContainer(pool, 'a', 'b', "10.1.0.2/24");
-        Assert.Equal(
-            """[{"Destination":"0.0.0.0/0","RouteType":1,"NextHop":""}]""",
-            endpoint["StaticRoutes"]!.ToJsonString()
-        );
-        Assert.Null(endpoint["Gateway"]);
+        Assert.Empty(endpoint["StaticRoutes"]!.AsArray());
+        Assert.Equal("10.1.0.1", Text(endpoint, "Gateway"));
         await StopContainer(pool, 'a', 'b', "10.1.0.2");
 
         await CallOk("NetworkDriver.DeleteNetwork", IdRequest('a'));
@@ -187,7 +184,7 @@ public sealed class PluginTests : DockerPluginTestBase
         );
         var first = await StartContainer(firstPool, 'a', 'b', "10.1.0.2/24");
         var second = await StartContainer(secondPool, 'c', 'd', "10.2.0.2/24");
-        Assert.Single(first["StaticRoutes"]!.AsArray());
+        Assert.Equal("10.1.0.1", Text(first, "Gateway"));
         Assert.Empty(second["StaticRoutes"]!.AsArray());
         Assert.Null(second["Gateway"]);
     }
@@ -225,7 +222,7 @@ public sealed class PluginTests : DockerPluginTestBase
         await CallOk("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.2/24"));
         await CallOk("NetworkDriver.CreateEndpoint", Endpoint('c', 'd', "10.2.0.2/24"));
         Assert.Null((await CallOk("NetworkDriver.Join", Join('a', 'b')))["Gateway"]);
-        Assert.Single((await CallOk("NetworkDriver.Join", Join('c', 'd')))["StaticRoutes"]!.AsArray());
+        Assert.Equal("10.2.0.1", Text(await CallOk("NetworkDriver.Join", Join('c', 'd')), "Gateway"));
     }
 
     [Fact]
@@ -251,7 +248,9 @@ public sealed class PluginTests : DockerPluginTestBase
             "NetworkDriver.CreateEndpoint",
             Endpoint('a', 'b', "10.1.0.2/24", options: """{"default_route":"no"}""")
         );
-        Assert.Empty((await CallOk("NetworkDriver.Join", Join('a', 'b')))["StaticRoutes"]!.AsArray());
+        var joined = await CallOk("NetworkDriver.Join", Join('a', 'b'));
+        Assert.Empty(joined["StaticRoutes"]!.AsArray());
+        Assert.Null(joined["Gateway"]);
         Assert.False(Node.View.Endpoints.Values.Single().HasDefault);
     }
 

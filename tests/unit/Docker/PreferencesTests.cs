@@ -29,8 +29,18 @@ public sealed class PreferencesTests : DockerPluginTestBase
             await CreateNetwork('a', "10.1.0.0/24", ("ipvlan_mode", "l3"), ("parent", "eth0")),
             await CreateNetwork('c', "10.2.0.0/24", ("ipvlan_mode", "l3"), ("parent", "eth1"))
         );
-        Assert.Equal([DefaultByDevice], Routes(await StartContainer(firstPool, 'a', 'b', "10.1.0.2/24")));
-        Assert.Equal(isNew ? [DefaultByDevice] : [], Routes(await StartContainer(secondPool, 'c', 'd', "10.2.0.2/24")));
+        var first = await StartContainer(firstPool, 'a', 'b', "10.1.0.2/24");
+        var second = await StartContainer(secondPool, 'c', 'd', "10.2.0.2/24");
+        Assert.All([first, second], joined => Assert.Equal(isNew ? [DefaultByDevice] : [], Routes(joined)));
+        Assert.Equal((isNew ? null : "10.1.0.1", null), ((string?)first["Gateway"], (string?)second["Gateway"]));
+    }
+
+    [Fact]
+    public async Task L3_network_without_a_gateway_offers_another_address_as_one_before_Docker_28()
+    {
+        await CreateNetwork('a', "10.1.0.0/24", ("ipvlan_mode", "l3"), ("parent", "eth0"), ("gateway", "none"));
+        await CallOk("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.1/24"));
+        Assert.Equal("10.1.0.254", Text(await CallOk("NetworkDriver.Join", Join('a', 'b')), "Gateway"));
     }
 
     /// <summary>

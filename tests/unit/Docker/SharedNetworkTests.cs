@@ -156,6 +156,39 @@ public sealed class SharedNetworkTests : DockerPluginTestBase
         Assert.Equal<NetworkId?>(web, BindRules.Find(Id('a'), Node.View));
     }
 
+    [Theory]
+    [InlineData("ipvland", false)]
+    [InlineData("LocalDefault", true)]
+    public async Task New_range_is_reported_as_ineffective_only_with_the_IPAM_driver_of_Docker(string space, bool warns)
+    {
+        await CallOk("IpamDriver.RequestPool", Pool(Subnet));
+        await CallOk("NetworkDriver.CreateNetwork", Network('a', Subnet, space, Parent));
+        var change = new NetworkChange
+        {
+            Add = new() { Name = "", Ranges = ["10.1.0.64/27"] },
+        };
+
+        var reply = await Node.AssertSuccess<NetworkUpdatedReply>(new UpdateNetworkCommand("aaaa", change));
+
+        Assert.Equal(warns, reply.Warnings.Any(w => w.Contains("own IPAM driver", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public async Task Update_of_a_network_that_Docker_cannot_find_again_warns_that_a_removal_discards_it()
+    {
+        await CreateNetwork('a', "10.64.0.0/18");
+        var change = new NetworkChange
+        {
+            Add = new() { Name = "", Ranges = ["10.64.1.0/24"] },
+        };
+
+        var reply = await Node.AssertSuccess<NetworkUpdatedReply>(new UpdateNetworkCommand("aaaa", change));
+        await CallOk("NetworkDriver.DeleteNetwork", IdRequest('a'));
+
+        Assert.Contains("discard this update", Assert.Single(reply.Warnings), StringComparison.Ordinal);
+        Assert.Empty(Node.View.Networks);
+    }
+
     [Fact]
     public async Task Driver_starts_when_Docker_is_installed_after_ipvland()
     {

@@ -22,14 +22,57 @@ public sealed class DockerPortTests : DockerPluginTestBase
     }
 
     [Theory]
-    [InlineData(0, 0)]
-    [InlineData(8080, 8090)]
-    public async Task Docker_port_without_one_fixed_host_port_is_refused(int first, int last)
+    [InlineData(0, 0, 61000)]
+    [InlineData(8080, 8090, 8080)]
+    public async Task Host_port_is_chosen_among_those_without_a_socket_or_an_endpoint(int first, int last, int lowest)
     {
         await CreateNetwork('a', "10.1.0.0/24", ("parent", "eth0"), ("nat", "on"));
-        var request = Endpoint('a', 'b', "10.1.0.2/24", options: Ports(first, last));
+        Machine.Kernel.BoundPorts.Add((ushort)lowest);
+
+        await Task.WhenAll(
+            "23".Select(n =>
+                CallOk("NetworkDriver.CreateEndpoint", Endpoint('a', n, $"10.1.0.{n}/24", options: Ports(first, last)))
+            )
+        );
+
+        Assert.Equal(
+            [$"127.0.0.1:{lowest + 1}:53/udp", $"127.0.0.1:{lowest + 2}:53/udp"],
+            Node.View.Endpoints.Values.Select(e => $"{e.Spec.Published}").Order(StringComparer.Ordinal)
+        );
+    }
+
+    [Fact]
+    public async Task Range_without_a_free_host_port_is_refused()
+    {
+        await CreateNetwork('a', "10.1.0.0/24", ("parent", "eth0"), ("nat", "on"));
+        Machine.Kernel.BoundPorts.Add(8080);
+        Machine.Kernel.BoundPorts.Add(8081);
+        var request = Endpoint('a', 'b', "10.1.0.2/24", options: Ports(8080, 8081));
         var error = await CallForError("NetworkDriver.CreateEndpoint", request);
-        Assert.Contains("The host port is required", error, StringComparison.Ordinal);
+        Assert.Contains("every host port in that range is in use", error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Ports_are_published_while_the_network_is_the_gateway_also_across_restarts()
+    {
+        await CreateNetwork('a', "10.1.0.0/24", ("parent", "eth0"), ("nat", "on"));
+        await CallOk("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.2/24"));
+        await CallOk("NetworkDriver.Join", Join('a', 'b'));
+        var request = Endpoint('a', 'b', "", options: Ports(0, 0));
+
+        await CallOk("NetworkDriver.ProgramExternalConnectivity", request);
+        await CallOk("NetworkDriver.ProgramExternalConnectivity", request);
+
+        Assert.Equal("127.0.0.1:61000:53/udp", Assert.Single(Machine.Kernel.Nat!.Forwards).Port.ToString());
+        await Machine.Stop();
+        await Restart();
+        Assert.Single(Machine.Kernel.Nat.Forwards);
+
+        await CallOk("NetworkDriver.RevokeExternalConnectivity", IdRequest('a', 'b'));
+        Assert.Empty(Machine.Kernel.Nat.Forwards);
+        await Machine.Stop();
+        await Restart();
+        Assert.Null(Assert.Single(Node.View.Endpoints).Value.Spec.Published);
     }
 
     private static string Ports(int first, int last) =>

@@ -238,9 +238,10 @@ internal sealed class DnsZone(ReadModels models)
         {
             if (FindVisibleNetwork(encoded, scope) is not { } network || encoded.Parse() is not { } entry)
                 continue;
+            var networkName = NetworkNames.GetUniqueName(network.Id, network.Spec.Name, models);
             foreach (var name in (string[])[entry.Names.Pod, entry.Names.Container, entry.Name])
             {
-                if (name.Length > 0 && $"{name}.{network.Spec.Name}{Suffix}" is var fullName && IsValidName(fullName))
+                if (name.Length > 0 && $"{name}.{networkName}{Suffix}" is var fullName && IsValidName(fullName))
                     return fullName;
             }
         }

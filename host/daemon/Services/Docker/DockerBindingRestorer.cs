@@ -39,7 +39,12 @@ internal sealed class DockerBindingRestorer(
                 continue;
             if (Identify(docker, view) is not { } id || !_unbound.Contains(id))
                 continue;
-            var requested = new RuntimeNetwork([.. docker.Subnets], DockerJson.DriverOptions(null), Internal: false);
+            var usesClusterIpam = DockerApi.GetPluginName(docker.IPAM?.Driver ?? "") == driver;
+            var requested = new RuntimeNetwork([.. docker.Subnets], DockerJson.DriverOptions(null), Internal: false)
+            {
+                UsesClusterIpam = usesClusterIpam,
+                HasDefaultPools = usesClusterIpam && IsRecordedAs(id, docker, view),
+            };
             if (BindRules.Check(id, docker.Id!, requested, view) is not null)
                 continue;
             var isCreator = id == NetworkDriver.ToNetworkId(docker.Id!);
@@ -56,6 +61,11 @@ internal sealed class DockerBindingRestorer(
         return isComplete;
     }
 
+    /// <summary>Returns whether an ID proves the match, so that the subnets need not confirm it.</summary>
+    private static bool IsRecordedAs(NetworkId id, DockerNetwork docker, HostView view) =>
+        id == NetworkDriver.ToNetworkId(docker.Id!)
+        || NetworkUsers.Contains(view.Networks[id].Spec!, NetworkUsers.ForDocker(docker.Id!));
+
     /// <summary>
     /// Returns whether the network owned its name at the given time. A deleted network may have had the name earlier.
     /// </summary>
@@ -67,7 +77,7 @@ internal sealed class DockerBindingRestorer(
         if (removed.Values.Where(n => n.Name == entry.Spec.Name && n.At >= time).MinBy(n => n.At) is { } holder)
             return catalogue.GetKey(holder.Network) == id;
         // A network merged from several keeps only one creation time, so skip the time check for it.
-        return entry.Created <= time || catalogue.GetIds(id).Count(part => !removed.ContainsKey(part)) > 1;
+        return entry.Created <= time || catalogue.IsUnified(id);
     }
 
     /// <summary>

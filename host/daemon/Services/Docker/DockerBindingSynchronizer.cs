@@ -1,6 +1,10 @@
+using IpvlanActors.Domain.Ipam;
+
 namespace IpvlanActors.Daemon.Services.Docker;
 
-/// <summary>Reports the Docker networks that were removed or re-created during an outage to the registry.</summary>
+/// <summary>
+/// Reports Docker networks to the registry that were removed or re-created during an outage, or unified by a merge.
+/// </summary>
 internal sealed class DockerBindingSynchronizer(DockerCommands commands, ReadModels models, ILoggingAdapter log)
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(3);
@@ -15,7 +19,7 @@ internal sealed class DockerBindingSynchronizer(DockerCommands commands, ReadMod
         if (models.IsRegistryDown || models.Registration.Current.IsPending)
             return;
         var errors = new Dictionary<NetworkId, string>();
-        foreach (var (id, network) in models.View.Current.Networks.Where(n => n.Value.Binding is { IsPending: true }))
+        foreach (var (id, network) in models.View.Current.Networks.Where(n => IsUnrecorded(n.Value)))
         {
             if ((await commands.Send(new SynchronizeBindingCommand(id))).Refusal is not { } refusal)
                 continue;
@@ -32,4 +36,8 @@ internal sealed class DockerBindingSynchronizer(DockerCommands commands, ReadMod
 
         _errors = errors;
     }
+
+    private bool IsUnrecorded(HostNetworkState network) =>
+        network.Binding is { } binding
+        && (binding.IsPending || (binding.IsMaker && models.Catalogue.Current.IsUnified(network.Network)));
 }

@@ -71,6 +71,7 @@ internal sealed class DockerIntegration(DockerSettings settings, string data) : 
         services.Start(new DockerBindingSynchronizer(commands, models, log).Service);
         DockerReconciler? reconciler = null;
         DockerNameWatcher? names = null;
+        DeferredNetworks? deferred = null;
         if (settings.Api.Length > 0)
         {
             var api = services.Own(new DockerApi(settings.Api));
@@ -78,11 +79,13 @@ internal sealed class DockerIntegration(DockerSettings settings, string data) : 
             var networks = settings.AutoCreate ? new DockerNetworkMirror(models, api, name, log) : null;
             reconciler = new(commands, models, api, name, version, networks, log);
             names = new(commands, models, new(settings.Api), starting, log);
+            var listing = services.Own(new DockerApi(settings.Api, DeferredNetworks.RequestTimeout));
+            deferred = new(commands, models, listing, name, log);
             services.Start(names.Service);
             services.Start(reconciler.Service);
         }
 
-        var plugin = new DockerPlugin(commands, models, version, starting, () => reconciler?.RequestResync())
+        var plugin = new DockerPlugin(commands, models, version, starting, () => reconciler?.RequestResync(), deferred)
         {
             OnCall = () => names?.OnPluginCalled(),
         };

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
+using IpvlanActors.Domain.Endpoints;
 
 namespace IpvlanActors.Daemon.Services.Docker;
 
@@ -37,7 +38,12 @@ internal sealed record InterfaceData(string? Address, string? AddressIPv6, strin
 /// <param name="HostPort">The host port, or 0 for any.</param>
 internal sealed record PortBinding(int Proto, int Port, string? HostIP, int HostPort, int HostPortEnd);
 
-internal sealed record EndpointCall(string NetworkID, string EndpointID, string? SandboxKey);
+internal sealed record EndpointCall(
+    string NetworkID,
+    string EndpointID,
+    string? SandboxKey,
+    IReadOnlyDictionary<string, JsonElement>? Options
+);
 
 internal sealed record RequestPoolCall(
     string? Pool,
@@ -84,20 +90,25 @@ internal sealed partial class DockerJson : JsonSerializerContext
         if (options?.GetValueOrDefault(PortMap) is not { ValueKind: JsonValueKind.Array } map)
             return "";
         var ports = map.Deserialize(Default.IReadOnlyListPortBinding)!;
-        var formatted = ports.Take(MaxListedPorts).Select(Format);
+        var formatted = ports.Take(MaxListedPorts).Select(p => Format(p, anyPort: ""));
         return string.Join(
             ' ',
             ports.Count > MaxListedPorts ? formatted.Append($"and {ports.Count - MaxListedPorts} more") : formatted
         );
     }
 
-    /// <summary>Returns every -p option in the syntax of <c>endpoint join --publish</c>, which validates it.</summary>
+    /// <summary>Returns every -p option in the syntax of <see cref="CreateEndpointCommand.Publish"/>.</summary>
     public static ImmutableArray<string> PortsToPublish(IReadOnlyDictionary<string, JsonElement>? options) =>
         options?.GetValueOrDefault(PortMap) is { ValueKind: JsonValueKind.Array } map
-            ? [.. map.Deserialize(Default.IReadOnlyListPortBinding)!.Select(Format)]
+            ?
+            [
+                .. map.Deserialize(Default.IReadOnlyListPortBinding)!
+                    .Select(p => Format(p, $"{HostPortChoice.DefaultRange}:")),
+            ]
             : [];
 
-    private static string Format(PortBinding port)
+    /// <param name="anyPort">The text that stands for an omitted host port, including its colon.</param>
+    private static string Format(PortBinding port, string anyPort)
     {
         var address = port.HostIP switch
         {
@@ -105,7 +116,7 @@ internal sealed partial class DockerJson : JsonSerializerContext
             var ip => ip.Contains(':', StringComparison.Ordinal) ? $"[{ip}]:" : $"{ip}:",
         };
         var hostPort = port.HostPortEnd > port.HostPort ? $"{port.HostPort}-{port.HostPortEnd}" : $"{port.HostPort}";
-        return $"{address}{(port.HostPort > 0 ? $"{hostPort}:" : "")}{port.Port}/{GetProtocolName(port.Proto)}";
+        return $"{address}{(port.HostPort > 0 ? $"{hostPort}:" : anyPort)}{port.Port}/{GetProtocolName(port.Proto)}";
     }
 
     private static string GetProtocolName(int number) =>

@@ -37,6 +37,7 @@ internal sealed class DockerNetworkMirror(ReadModels models, DockerApi api, stri
         var unbound = view
             .Networks.Where(n =>
                 n.Value is { Binding: null, Spec.Parents.InContainer: false }
+                && DockerOrigin.GetProject(n.Value.Spec) is null // Compose refuses a network that it did not create.
                 && !mirrored.Any(t => GetLabelledId(t, catalogue) == n.Key)
             )
             .Select(n => n.Key)

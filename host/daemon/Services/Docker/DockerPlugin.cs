@@ -20,17 +20,19 @@ internal sealed class DockerPlugin
     /// Schedules a comparison with dockerd's state. Called when dockerd restarts, releases an address that is still in
     /// use, or uses a Docker network that is not mapped to an ipvland network.
     /// </param>
+    /// <param name="deferred">Null without access to dockerd's API.</param>
     public DockerPlugin(
         DockerCommands commands,
         ReadModels models,
         DockerVersion version,
         StartingContainers starting,
-        Action requestResync
+        Action requestResync,
+        DeferredNetworks? deferred = null
     )
     {
         _requestResync = requestResync;
-        _networks = new(commands, models, _pools, version, new(commands, starting), requestResync);
-        _ipam = new(commands, models, _pools, starting, requestResync);
+        _networks = new(commands, models, _pools, version, new(commands, starting), deferred, requestResync);
+        _ipam = new(commands, models, _pools, starting, deferred, requestResync);
     }
 
     /// <summary>Runs at the start of every call. It must not block.</summary>

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Daemon.Services.Docker;
@@ -14,6 +15,7 @@ internal sealed class IpamDriver(
     ReadModels models,
     PendingPools pools,
     StartingContainers starting,
+    DeferredNetworks? deferred,
     Action requestResync
 )
 {
@@ -53,12 +55,18 @@ internal sealed class IpamDriver(
     private async Task<JsonObject> RequestPool(RequestPoolCall call)
     {
         var name = call.Options?.GetValueOrDefault(NetworkKey, "") ?? "";
+        var isChosenHere = name.Length == 0 && string.IsNullOrEmpty(call.Pool);
+        var dockerPools = isChosenHere && deferred is not null ? await deferred.ListPools() : null;
         var subnet =
             name.Length > 0 ? SelectExistingSubnet(name, call)
             : !string.IsNullOrEmpty(call.Pool) ? ParsePrefix(call.Pool)
-            : (await commands.SendOrThrow(new ChooseSubnetCommand(GetFamily(call), [.. pools.Subnets]))).Subnet;
+            : (
+                await commands.SendOrThrow(
+                    new ChooseSubnetCommand(GetFamily(call), [.. pools.Subnets, .. dockerPools ?? []])
+                )
+            ).Subnet;
         Prefix? range = string.IsNullOrEmpty(call.SubPool) ? null : ParsePrefix(call.SubPool);
-        var id = new PoolId(subnet, range, name);
+        var id = new PoolId(subnet, range, name) { IsDefault = dockerPools is not null && range is null };
         if (name.Length == 0 || string.IsNullOrEmpty(call.Pool))
             pools.Add(id);
         if (FindNetwork(id) is { } network)
@@ -132,14 +140,16 @@ internal sealed class IpamDriver(
             : Ip.TryParse(call.Address, out var ip) ? ip
             : throw Refuse(RefusalCodes.AddressInvalid, $"{call.Address} is not an IP address.");
         var isGateway = call.Options?.GetValueOrDefault(TypeKey) == Gateway;
-        if (
-            FindNetwork(pool) is { } network
-            && FindSpec(network)?.Subnets.FirstOrDefault(s => s.Prefix == pool.Subnet) is { } subnet
-        )
+        var found = !isGateway && NeedsBinding(pool) ? await deferred!.Bind(pool.Subnet) : FindNetwork(pool);
+        var spec = found is { } id ? FindSpec(id) : null;
+        var subnet = spec?.Subnets.FirstOrDefault(s => s.Prefix == pool.Subnet);
+        if (isGateway && requested is not null)
+            pools.MarkGatewaySpecified(pool.Subnet);
+        if (isGateway && subnet is not null && !pool.IsDefault)
+            return CreateAddressResponse(ResolveGateway(subnet, requested, spec!), pool.Subnet);
+        if (!isGateway && found is { } network && (subnet is not null || pool.Network.Length == 0))
         {
-            if (isGateway)
-                return CreateAddressResponse(ResolveGateway(subnet, requested), pool.Subnet);
-            if (requested is { } aux && subnet.Reserved.ContainsValue(aux))
+            if (requested is { } aux && subnet?.Reserved.ContainsValue(aux) == true)
                 return CreateAddressResponse(aux, pool.Subnet);
             if (requested is { } replayed && _replayed.TryConsume(replayed))
                 return CreateAddressResponse(replayed, pool.Subnet);
@@ -164,10 +174,20 @@ internal sealed class IpamDriver(
             );
         }
 
-        if (isGateway && requested is not null)
-            pools.MarkGatewaySpecified(pool.Subnet);
         return CreateAddressResponse(requested ?? GetFirstUsable(pool.Subnet), pool.Subnet);
     }
+
+    private bool NeedsBinding(PoolId pool) =>
+        deferred is not null
+        && pool.Network.Length == 0
+        && (
+            deferred.IsPending(pool.Subnet)
+            || (
+                pool.IsDefault
+                && pools.Find(pool.Subnet) is null
+                && !models.View.Current.Networks.Values.Any(n => n.Binding?.Pools.Contains(pool.Subnet) == true)
+            )
+        );
 
     /// <summary>Returns the container that Docker 29 and later name, or else a guess if one is needed.</summary>
     private string? Identify(AddressCall call, NetworkId network, IpFamily family, bool isFixed)
@@ -179,8 +199,9 @@ internal sealed class IpamDriver(
             : null;
     }
 
-    private static Ip ResolveGateway(SubnetSpec subnet, Ip? requested) =>
-        requested is null || requested == subnet.Gateway || subnet.Gateway is null
+    /// <summary>An updated network may have had another gateway, which its creation in Docker then checks.</summary>
+    private static Ip ResolveGateway(SubnetSpec subnet, Ip? requested, NetworkSpec network) =>
+        requested is null || requested == subnet.Gateway || subnet.Gateway is null || DockerOrigin.IsUpdated(network)
             ? requested ?? subnet.Gateway ?? subnet.FirstUsable
             : throw Refuse(
                 RefusalCodes.GatewayInvalid,
@@ -216,6 +237,9 @@ internal sealed class IpamDriver(
         {
             return ReferenceResolver.ResolveOwnName(pool.Network, models) is (var found, null) ? found : null;
         }
+
+        if (BindRules.FindByPlaceholder(pool.Subnet, models.View.Current) is { } bound)
+            return bound;
         foreach (var (id, network) in models.View.Current.Networks)
         {
             if (network.Spec!.Subnets.Any(s => s.Prefix == pool.Subnet))

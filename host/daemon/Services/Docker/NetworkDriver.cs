@@ -18,6 +18,7 @@ internal sealed class NetworkDriver(
     PendingPools pools,
     DockerVersion version,
     DockerLeases leases,
+    DeferredNetworks? deferred,
     Action requestResync
 )
 {
@@ -43,10 +44,13 @@ internal sealed class NetworkDriver(
             "CreateEndpoint" => await CreateEndpoint(Read(body, DockerJson.Default.CreateEndpointCall)),
             "DeleteEndpoint" => await DeleteEndpoint(Read(body, DockerJson.Default.EndpointCall)),
             "Join" => await Join(Read(body, DockerJson.Default.EndpointCall)),
+            "ProgramExternalConnectivity" => await PublishPorts(Read(body, DockerJson.Default.EndpointCall)),
+            "RevokeExternalConnectivity" => await ClosePorts(Read(body, DockerJson.Default.EndpointCall)),
+            // dockerd accepts ports only as Go values here, so a plugin cannot make 'docker ps' list them.
             "EndpointOperInfo" => new() { ["Value"] = new JsonObject() },
             // Nothing to do: at Leave the link is still in the container, and Docker moves it back to the host before
-            // DeleteEndpoint. Ports are published from Join until DeleteEndpoint.
-            "Leave" or "ProgramExternalConnectivity" or "RevokeExternalConnectivity" => [],
+            // DeleteEndpoint.
+            "Leave" => [],
             "AllocateNetwork" or "FreeNetwork" or "DiscoverNew" or "DiscoverDelete" => [],
             _ => null,
         };
@@ -86,10 +90,7 @@ internal sealed class NetworkDriver(
         if (BindRules.Find(call.NetworkID, models.View.Current) is not null)
             return []; // A retry after a lost response.
         var options = DockerJson.DriverOptions(call.Options);
-        var name = options.GetValueOrDefault(
-            NetworkKey,
-            NetworkNames.GeneratedPrefix + ShortenId(call.NetworkID)[..12]
-        );
+        var name = options.GetValueOrDefault(NetworkKey, DockerOrigin.GenerateName(ToNetworkId(call.NetworkID)));
         var (existing, notFound) = ReferenceResolver.ResolveOwnName(name, models);
         var exists = notFound is null;
         var usesDhcp =
@@ -99,7 +100,11 @@ internal sealed class NetworkDriver(
             [.. data.Select(ParsePool)],
             options.Remove(NetworkKey),
             DockerJson.IsInternal(call.Options)
-        );
+        )
+        {
+            UsesClusterIpam = data.All(d => d.AddressSpace == IpamDriver.AddressSpace),
+            HasDefaultPools = data.Length > 0 && data.All(d => pools.Find(ParsePool(d)) is { IsDefault: true }),
+        };
 
         if (IsSwarmId(call.NetworkID) && requested is { Options.IsEmpty: true, Internal: false })
         {
@@ -124,10 +129,13 @@ internal sealed class NetworkDriver(
 
         if (!exists && BindRules.Check(name, requested) is { } refusal)
             throw Refuse(refusal.Code, refusal.Text);
+        CheckPlaceholders(requested, name);
         var id = ToNetworkId(call.NetworkID);
         var bind = new BindNetworkCommand(name, call.NetworkID, IsCreator: !exists || existing == id, requested);
         if (exists)
             await commands.SendOrThrow(bind);
+        else if (!options.ContainsKey(NetworkKey) && !IsSwarmId(call.NetworkID) && IsIdentifiedByName(requested))
+            await Defer(call.NetworkID, requested);
         else
             await CreateAndBind(BuildRequest(name, requested, data), bind, isNamed: options.ContainsKey(NetworkKey));
         foreach (var pool in requested.Pools)
@@ -135,13 +143,52 @@ internal sealed class NetworkDriver(
         return [];
     }
 
+    /// <summary>Refuses a subnet by which dockerd already refers to another network on this host.</summary>
+    private void CheckPlaceholders(RuntimeNetwork requested, string name)
+    {
+        foreach (var pool in requested.Pools.Where(p => requested.UsesClusterIpam && pools.Find(p)?.Network == ""))
+        {
+            var view = models.View.Current;
+            if (BindRules.FindByPlaceholder(pool, view) is { } id && view.Networks[id].Spec!.Name != name)
+            {
+                throw Refuse(
+                    RefusalCodes.SubnetTaken,
+                    $"Docker on this host lists subnet {pool} for another network. Use a different subnet, or remove "
+                        + "that network with 'docker network rm'."
+                );
+            }
+        }
+    }
+
+    /// <summary>
+    /// Returns whether the network has neither a subnet that could identify it, nor an isolated parent. In an outage,
+    /// it may also replace a removed network whose name was never recorded.
+    /// </summary>
+    private bool IsIdentifiedByName(RuntimeNetwork requested) =>
+        requested is { HasDefaultPools: true, Internal: false }
+        && NetworkOptions.Parent.GetValue(requested.Options).Length > 0
+        && !models.View.Current.Networks.Values.Any(n =>
+            n.Binding is { IsRemoved: true }
+            && DockerOrigin.IsGenerated(n.Spec!.Name)
+            && DockerOrigin.GetName(n.Spec) is null
+            && n.Spec.Subnets.Any(s => requested.Pools.Contains(s.Prefix))
+        );
+
+    private async Task Defer(string id, RuntimeNetwork requested)
+    {
+        await commands.SendOrThrow(DeferredNetworks.CreateCommand(id, requested.Pools, requested.Options));
+        deferred!.Add(id, requested.Pools);
+    }
+
     /// <param name="isNamed">Whether the user chose the name, which rules out an equivalent network.</param>
     private async Task CreateAndBind(NetworkRequest request, BindNetworkCommand bind, bool isNamed)
     {
+        var ownPools = bind.Requested.UsesClusterIpam ? bind.Requested.Pools : [];
         if (
             !isNamed
             && models.View.Current.Networks.Values.Any(n => n.Binding is { IsRemoved: true })
-            && await commands.Send(new RebindNetworkCommand(request, bind.Key)) is { Refused: null }
+            && await commands.Send(new RebindNetworkCommand(request, bind.Key) { Pools = ownPools })
+                is { Refused: null }
         )
         {
             return;
@@ -231,6 +278,7 @@ internal sealed class NetworkDriver(
 
     private async Task<JsonObject> Delete(CreateNetworkCall call)
     {
+        deferred?.Remove(call.NetworkID);
         await commands.SendOrThrow(new UnbindNetworkCommand(call.NetworkID));
         return [];
     }
@@ -350,6 +398,29 @@ internal sealed class NetworkDriver(
         }
 
         return response;
+    }
+
+    /// <summary>Takes over the container's ports from a bridge that has just ceased to be its gateway.</summary>
+    private async Task<JsonObject> PublishPorts(EndpointCall call)
+    {
+        if (
+            BindRules.Find(call.NetworkID, models.View.Current) is { } network
+            && models.GetSpec(network) is { HasNat: true }
+            && DockerJson.PortsToPublish(call.Options) is { IsEmpty: false } ports
+        )
+        {
+            await commands.SendOrThrow(new PublishPortsCommand(ToEndpointId(call.EndpointID), ports));
+        }
+
+        return [];
+    }
+
+    private async Task<JsonObject> ClosePorts(EndpointCall call)
+    {
+        var id = ToEndpointId(call.EndpointID);
+        if (models.View.Current.Endpoints.GetValueOrDefault(id) is { Spec.Published: not null })
+            await commands.SendOrThrow(new ClosePortsCommand(id));
+        return [];
     }
 
     /// <summary>

@@ -12,6 +12,15 @@ internal sealed record PoolId(Prefix Subnet, Prefix? Range, string Network)
 {
     private const char Separator = '|';
 
+    /// <summary>Takes the place of the range. Version 0.10 reads it as no range.</summary>
+    private const string DefaultMark = "default";
+
+    /// <summary>
+    /// Whether ipvland chose the subnet and can read the network's name from dockerd. dockerd loses this mark when it
+    /// restarts, because it then requests the subnet explicitly.
+    /// </summary>
+    public bool IsDefault { get; init; }
+
     public static bool TryParse(string? text, [NotNullWhen(true)] out PoolId? pool)
     {
         pool = null;
@@ -23,11 +32,15 @@ internal sealed record PoolId(Prefix Subnet, Prefix? Range, string Network)
             return false;
         }
 
-        pool = new(prefix, Prefix.TryParse(range, out var limit) ? limit : null, network);
+        pool = new(prefix, Prefix.TryParse(range, out var limit) ? limit : null, network)
+        {
+            IsDefault = range == DefaultMark,
+        };
         return true;
     }
 
-    public override string ToString() => $"{Subnet}{Separator}{Range}{Separator}{Network}";
+    public override string ToString() =>
+        $"{Subnet}{Separator}{(IsDefault ? DefaultMark : Range?.ToString())}{Separator}{Network}";
 }
 
 /// <summary>
@@ -42,7 +55,10 @@ internal sealed class PendingPools
     public void Add(PoolId pool)
     {
         lock (_lock)
-            _pools[pool.Subnet] = new(pool.Range, pool.Network, IsGatewaySpecified: false);
+            _pools[pool.Subnet] = new(pool.Range, pool.Network, IsGatewaySpecified: false)
+            {
+                IsDefault = pool.IsDefault,
+            };
     }
 
     public void MarkGatewaySpecified(Prefix subnet)
@@ -83,4 +99,8 @@ internal sealed class PendingPools
     }
 }
 
-internal sealed record PendingPool(Prefix? Range, string Network, bool IsGatewaySpecified);
+internal sealed record PendingPool(Prefix? Range, string Network, bool IsGatewaySpecified)
+{
+    /// <inheritdoc cref="PoolId.IsDefault"/>
+    public bool IsDefault { get; init; }
+}

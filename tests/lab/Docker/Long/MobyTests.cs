@@ -183,7 +183,7 @@ public class MobyTests(DockerHostFixture fixture) : DockerHostTestBase(fixture),
         );
         await Connect("dm-l3");
         Assert.Equal(
-            ["default dev eth1 metric 1024", "default dev eth1 scope link"],
+            ["default via 172.28.160.254 dev eth1", "default via 2001:db8:abcd::254 dev eth1 metric 1024"],
             (await Docker.Snapshot("c1")).RouteTexts.Where(r => r.StartsWith("default", StringComparison.Ordinal))
         );
     }

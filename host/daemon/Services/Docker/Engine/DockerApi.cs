@@ -6,8 +6,8 @@ using System.Text.Json.Serialization.Metadata;
 namespace IpvlanActors.Daemon.Services.Docker.Engine;
 
 /// <summary>
-/// A minimal Docker Engine API client, which ipvlanctl also compiles. Never use it while handling a plugin call,
-/// because dockerd then holds locks that the request would wait for.
+/// A minimal Docker Engine API client, which ipvlanctl also compiles. While handling a plugin call, use it only to
+/// list networks, because dockerd then holds locks that other requests would wait for.
 /// </summary>
 /// <remarks>
 /// A request throws <see cref="HttpRequestException"/> if dockerd is unreachable. If dockerd rejects the request, the

@@ -1,0 +1,212 @@
+using System.Collections.Immutable;
+using IpvlanActors.Daemon.Cli;
+using IpvlanActors.Daemon.Health;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Networks;
+using IpvlanActors.Runtime.State;
+using IpvlanActors.Tests.Unit.Runtime;
+using Xunit;
+
+namespace IpvlanActors.Tests.Unit.Docker;
+
+/// <summary>Tests Compose's up and down on several hosts, with real actors, journals and connections.</summary>
+public sealed class ComposeLifeCycleTests : MergeScenario
+{
+    private const string Subnet = "10.8.0.0/24";
+    private static readonly ComposeNetwork Shop = new("shop");
+
+    [Fact]
+    public async Task Named_network_without_a_subnet_is_shared_until_its_last_user_is_down()
+    {
+        await StartCluster(H1, H2);
+        await using var first = await ComposeHost.Start(H1);
+        await using var second = await ComposeHost.Start(H2);
+        var shop = await first.Up(Shop);
+        Assert.Equal("shop", H1.View.Networks[shop].Spec!.Name);
+        await Eventually.True(() => H2.View.Networks.ContainsKey(shop), "the network is attached");
+
+        var joined = await second.Create(Shop with { Project = "other" });
+        Assert.Equal(shop, await second.Run(joined));
+        var placeholder = Assert.Single(H2.View.Networks[shop].Binding!.Pools);
+        await AssertRefused(second.Create(new("x", Subnet: $"{placeholder}")), "lists subnet");
+        Assert.Contains($"rm {joined[..12]}'", UninstallCommand.GetDockerAdvice(H2.View), StringComparison.Ordinal);
+
+        // Another network may get the subnet by which Docker refers to the shared one.
+        var unrelated = await first.Up(new("unrelated", Subnet: $"{placeholder}"));
+        await Restart(H2, H1);
+        await WaitForCluster(H1, H2);
+        await Eventually.True(() => H2.View.Networks.ContainsKey(unrelated), "the network is attached");
+        second.Reconnect();
+        await second.ReplayPools();
+        Assert.Equal(shop, await second.Run(joined));
+
+        await H2.Kill();
+        H2.LoseJournal();
+        await H2.Start();
+        await Eventually.True(
+            () => H2.ReadModels.Catalogue.Current.Networks.ContainsKey(shop) && H2.View.Networks.ContainsKey(shop),
+            "the network is attached"
+        );
+        second.Reconnect();
+        await second.RestoreBindings();
+        Assert.Equal(shop, await second.Run(joined));
+
+        await first.Down();
+        Assert.Equal(shop, await second.Run(joined));
+        await second.Down();
+        await Eventually.True(() => H1.View.Networks.IsEmpty, "the networks are removed");
+    }
+
+    [Fact]
+    public async Task Concurrent_creations_with_one_subnet_are_shared_only_by_explicit_name_and_equal_options()
+    {
+        await StartCluster(H1, H2);
+        await using var first = await ComposeHost.Start(H1);
+        await using var second = await ComposeHost.Start(H2);
+
+        Assert.Equal(1, await CountNetworks(Shop, Shop));
+        Assert.Empty(DockerChecks.CheckNamesakes(H2.ReadModels));
+        Assert.Equal(2, await CountNetworks(new(Name: null), new(Name: null)));
+        await Eventually.True(() => DockerChecks.CheckNamesakes(H2.ReadModels).Any(), "doctor reports the namesake");
+        Assert.Equal(2, await CountNetworks(new("db", Options: "mtu=1300"), new("db", Options: "mtu=1400")));
+
+        async Task<int> CountNetworks(ComposeNetwork onFirst, ComposeNetwork onSecond)
+        {
+            var other = "";
+            var id = await first.Create(onFirst, async () => other = await second.Create(onSecond));
+            return (await Task.WhenAll(first.Run(id), second.Run(other))).Distinct().Count();
+        }
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData(Subnet)]
+    public async Task Networks_that_two_standalone_hosts_created_are_unified_and_removed_by_their_last_user(
+        string subnet
+    )
+    {
+        await StartCluster(H1);
+        await StartCluster(H2);
+        await using var first = await ComposeHost.Start(H1);
+        await using var second = await ComposeHost.Start(H2);
+        var (one, two) = (
+            await first.Create(Shop with { Subnet = subnet }),
+            await second.Create(Shop with { Subnet = subnet })
+        );
+        var (kept, replaced) = (await first.Run(one), await second.Run(two));
+        var names = (H1.View.Networks[kept].Spec!.Name, H2.View.Networks[replaced].Spec!.Name);
+        await Update(
+            H2,
+            replaced,
+            new()
+            {
+                Add = new() { Name = "", Labels = Pair("ipvland.user.podman", "h2") },
+            }
+        );
+        await Update(H2, replaced, new() { RemoveLabels = ["ipvland.user.podman"] });
+
+        await Restart(H2, H1);
+        await WaitForCluster(H1, H2);
+        second.Reconnect();
+        await Eventually.True(() => H1.ReadModels.Catalogue.Current.IsUnified(kept), "the networks are unified");
+        await first.Synchronize();
+        await second.Synchronize();
+
+        Assert.Equal(names.Item1, Assert.Single(H1.ReadModels.Catalogue.Current.Networks).Value.Spec.Name);
+        Assert.Equal(replaced, ReferenceResolver.ResolveOwnName(names.Item2, H2.ReadModels).Value);
+        await second.Down();
+        await first.Run(one);
+        await first.Down();
+        await Eventually.True(() => H2.View.Networks.IsEmpty, "the network is removed");
+    }
+
+    [Theory]
+    [InlineData("shop", "", "")]
+    [InlineData(null, "", "")]
+    [InlineData(null, Subnet, "")]
+    [InlineData(null, Subnet, "network=shop")]
+    public async Task Update_survives_down_and_up_with_the_unchanged_file(string? name, string subnet, string option)
+    {
+        await StartCluster(H1);
+        await using var compose = await ComposeHost.Start(H1);
+        var file = new ComposeNetwork(name, Subnet: subnet, Options: $"mtu=1400 {option}");
+        var id = await compose.Up(file);
+        var change = new NetworkRequest
+        {
+            Name = "",
+            Subnets = ["10.9.0.0/24"],
+            Options = Pair("mtu", "1300").Add("nat", "off"),
+        };
+        var warning = Assert.Single((await Update(H1, id, new() { Add = change })).Warnings);
+        Assert.Contains("now keep this network", warning, StringComparison.Ordinal);
+
+        await compose.Down();
+        Assert.Equal(id, await compose.Up(file));
+        Assert.Equal(1300, H1.View.Networks[id].Spec!.Settings.Mtu);
+
+        await compose.Down();
+        await Assert.ThrowsAsync<InvalidOperationException>(() =>
+            compose.Up(file with { Options = $"mtu=1200 {option}" })
+        );
+        Assert.Equal([id], H1.View.Networks.Keys);
+    }
+
+    [Fact]
+    public async Task Network_is_bound_by_its_first_container_if_ipvland_restarted_after_its_creation()
+    {
+        await StartCluster(H1);
+        await using var compose = await ComposeHost.Start(H1);
+        var id = await compose.Create(Shop, async () =>
+        {
+            await Restart(H1);
+            await WaitForCluster(H1);
+            compose.Reconnect();
+        });
+
+        var network = await compose.Run(id);
+
+        Assert.Equal("shop", H1.View.Networks[network].Spec!.Name);
+    }
+
+    [Fact]
+    public async Task Network_without_a_subnet_survives_down_and_up_without_the_registry()
+    {
+        await StartCluster(H1, H2);
+        await using var compose = await ComposeHost.Start(H2);
+        var id = await compose.Up(new(Name: null));
+        await H1.Stop();
+        await Eventually.True(
+            () => H2.ReadModels.Registration.Current.IsUnanswered,
+            "the outage is detected",
+            seconds: 60
+        );
+
+        await compose.Down();
+
+        Assert.Equal(id, await compose.Up(new(Name: null)));
+    }
+
+    private static async Task StartCluster(params ClusterHost[] hosts)
+    {
+        foreach (var host in hosts)
+        {
+            host.Seeds = hosts.Length > 1 ? [hosts[0].Port] : [];
+            await host.Start();
+        }
+
+        await WaitForCluster(hosts);
+    }
+
+    private static async Task<NetworkUpdatedReply> Update(ClusterHost host, NetworkId id, NetworkChange change) =>
+        Assert.IsType<NetworkUpdatedReply>(await host.Ask(new UpdateNetworkCommand(id.Value, change)));
+
+    private static ImmutableSortedDictionary<string, string> Pair(string key, string value) =>
+        ImmutableSortedDictionary<string, string>.Empty.Add(key, value);
+
+    private static async Task AssertRefused(Task call, string text) =>
+        Assert.Contains(
+            text,
+            (await Assert.ThrowsAsync<InvalidOperationException>(() => call)).Message,
+            StringComparison.Ordinal
+        );
+}
