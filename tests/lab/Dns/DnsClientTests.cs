@@ -86,6 +86,7 @@ public sealed class DnsClientTests
           server { location / { proxy_pass http://$arg_name:1; add_header X-Upstream $upstream_addr always; } }
         }
         END
+        mkdir /var/lib/nginx
         in_web nginx -e /trial/nginx.log -c /trial/nginx.conf
         for client in glibc musl go c-ares nginx; do
           [ "$(in_web $CLIENTS/$client db)" = 10.9.0.10 ]
