@@ -32,7 +32,9 @@ public sealed class DnsCapture : IDisposable
             if (
                 Conntrack.FindByReply(socket, protocol, listener, listener, out _) is { Errno: not Errno.ENOENT } lookup
             )
+            {
                 throw new NetlinkException(lookup.ToFault("conntrack -G (module nf_conntrack_netlink)"));
+            }
             if (CreateTable(socket, rules) is { } failure)
                 throw new NetlinkException(failure.ToFault($"nft create table inet {CaptureTable.Name}"));
             return new(socket);
@@ -63,7 +65,9 @@ public sealed class DnsCapture : IDisposable
                 _socket is null
                 || Conntrack.FindByReply(_socket, protocol, listener, client, out var found) is not null
             )
+            {
                 return null;
+            }
             return found.Port == Port ? found.Address : null;
         }
     }

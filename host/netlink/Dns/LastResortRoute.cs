@@ -27,7 +27,9 @@ public sealed class LastResortRoute : IDisposable
         if (
             Array.Find(route.Apply(IpFamily.V4, isAdding: true), f => f is { Errno: not Errno.EEXIST }) is not { } error
         )
+        {
             return route;
+        }
         route.Dispose();
         throw new NetlinkException(error.ToFault($"ip rule add dport {DnsCapture.Port} table {Table}"));
     }

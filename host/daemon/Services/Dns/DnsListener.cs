@@ -172,7 +172,9 @@ internal sealed class DnsListener : IDisposable
                 Interlocked.Increment(ref _connections)
                 > (_container is null ? MaxHostConnections : MaxContainerConnections)
             )
+            {
                 return;
+            }
             using var connection = new DnsConnection(this, _container, socket, stop);
             await connection.Run();
         }

@@ -103,7 +103,9 @@ internal sealed class ResolvConfReader(ulong inode)
             && ContainerFiles.IsInNamespace(known, inode)
             && ContainerFiles.Read(known, FileName) is { } own
         )
+        {
             return own;
+        }
         var (host, found) = (ContainerFiles.Read("/", FileName), "");
         _root = null;
         foreach (var root in ContainerFiles.FindRoots(inode).Take(MaxProcesses))
