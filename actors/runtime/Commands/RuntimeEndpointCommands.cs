@@ -135,7 +135,10 @@ public sealed record ClosePortsCommand(EndpointId Endpoint) : AdminCommand<Done>
         if (
             context.FindEndpoint(Endpoint) is not { IsJoined: true, IsHandedOver: true, Spec.Published: not null } found
         )
+        {
             return Done.Instance;
+        }
+
         var request = new HandOver(found.Network, Endpoint, found.Sandbox!) { Published = PortList.None };
         return (await context.AskNetwork(request)).Map(_ => Done.Instance);
     }
