@@ -114,6 +114,14 @@ public abstract class EnrolmentTestBase : IAsyncLifetime
             host
         );
 
+    protected static Task WaitForProblem(LabHost host, string text) =>
+        Eventually.Holds(
+            async () =>
+                Assert.Contains((await host.Ctl.Status()).Problems, p => p.Contains(text, StringComparison.Ordinal)),
+            40,
+            host
+        );
+
     protected static Task WaitForRoute(LabHost host, string nextHop) =>
         Eventually.Holds(
             async () =>

@@ -48,15 +48,7 @@ public sealed class JoinTests : EnrolmentTestBase
         await H2.Daemon.Stop();
         await Eventually.Holds(() => H1.Ctl.RunChecked("cluster forget h2"), 30, H1);
         await H2.Daemon.Start();
-        await Eventually.Holds(
-            async () =>
-                Assert.Contains((await H2.Ctl.Status()).Problems, p =>
-                    p.Contains("'ipvlanctl cluster token create'", StringComparison.Ordinal)
-                ),
-            40,
-            H1,
-            H2
-        );
+        await WaitForProblem(H2, "'ipvlanctl cluster token create'");
         await AssertRefused(H2, "cluster token create", "not-enrolled");
 
         await H2.Ctl.RunChecked(join);
@@ -97,15 +89,7 @@ public sealed class JoinTests : EnrolmentTestBase
 
         await H2.Daemon.Start();
 
-        await Eventually.Holds(
-            async () =>
-                Assert.Contains((await H2.Ctl.Status()).Problems, p =>
-                    p.Contains("was forgotten or replaced", StringComparison.Ordinal)
-                ),
-            40,
-            H1,
-            H2
-        );
+        await WaitForProblem(H2, "was forgotten or replaced");
         await H2.Ctl.RunChecked("cluster leave --force");
         await H2.Ctl.RunChecked(await GetJoinCommand(H1));
         await WaitForCluster(H1, H2);

@@ -61,7 +61,7 @@ public sealed class ReplacementTests : EnrolmentTestBase
         await H1.Ctl.RunChecked("network update --label a=1 web");
         await H1.Ctl.RunChecked("network update --label b=2 web");
         await SetLink(H1, "up");
-        await WaitForCondition(H1, "fenced");
+        await WaitForProblem(H1, "'ipvlanctl cluster token create'");
         await H1.Ctl.RunChecked(await GetJoinCommand(H2));
 
         await WaitForCluster(H1, H2);
