@@ -53,6 +53,35 @@ public sealed class PluginTests : DockerPluginTestBase
         Assert.Empty(Node.View.Endpoints);
     }
 
+    /// <summary>A starting dockerd repeats these requests, and crashes if one fails.</summary>
+    [Fact]
+    public async Task Invalid_pool_or_gateway_is_refused_only_when_its_network_is_created()
+    {
+        var create = Network('a', "10.1.0.0/24", "ipvland", ("network", "blue"));
+        var pool = await CallOk("IpamDriver.RequestPool", Pool("10.1.0.0/24", "blue"));
+        await CallOk("IpamDriver.RequestAddress", Gateway(pool));
+        Assert.Contains(
+            "network blue not found",
+            await CallForError("NetworkDriver.CreateNetwork", create),
+            StringComparison.Ordinal
+        );
+
+        await Node.Create("blue", "10.1.0.0/24", ("parent", "eth0"));
+        await CallOk("IpamDriver.RequestPool", Pool("10.1.0.0/24", "blue"));
+        await CallOk(
+            "IpamDriver.RequestAddress",
+            Gateway(pool).Replace("\"\"", "\"10.1.0.9\"", StringComparison.Ordinal)
+        );
+        Assert.Contains(
+            "Omit --gateway",
+            await CallForError("NetworkDriver.CreateNetwork", create),
+            StringComparison.Ordinal
+        );
+
+        await CallOk("IpamDriver.RequestPool", Pool("10.1.0.0/24", "blue"));
+        await CallOk("NetworkDriver.CreateNetwork", create);
+    }
+
     [Fact]
     public async Task Docker_network_that_conflicts_with_its_cluster_network_is_rejected_with_the_reason()
     {
@@ -62,9 +91,10 @@ public sealed class PluginTests : DockerPluginTestBase
             await CallForError("IpamDriver.RequestPool", Pool("", "green")),
             StringComparison.Ordinal
         );
+        await CallOk("IpamDriver.RequestPool", Pool("10.9.0.0/24", "blue"));
         Assert.Contains(
-            "not a subnet of network blue",
-            await CallForError("IpamDriver.RequestPool", Pool("10.9.0.0/24", "blue")),
+            "--subnet 10.9.0.0/24 is not a subnet of network blue",
+            await CallForError("NetworkDriver.CreateNetwork", Network('a', "10.9.0.0/24", "ipvland")),
             StringComparison.Ordinal
         );
         Assert.Contains(

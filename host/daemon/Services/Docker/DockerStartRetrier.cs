@@ -6,8 +6,8 @@ namespace IpvlanActors.Daemon.Services.Docker;
 
 /// <summary>
 /// Starts the containers that have a restart policy but got no address: for lack of a DHCP lease, because the
-/// host was fenced, or because the registry was needed and down. dockerd applies the policy when a container exits and
-/// once at boot, and never retries a start that failed.
+/// host was fenced or had lost the network, or because the registry was needed and down. dockerd applies the policy
+/// when a container exits and once at boot, and never retries a start that failed.
 /// </summary>
 /// <remarks>
 /// dockerd stores the error of a failed start with the container until the next start. That record identifies the
@@ -67,6 +67,7 @@ internal sealed class DockerStartRetrier(ReadModels models, DockerApi api, ILogg
         !models.IsFenced
         && (
             HasFailedWith(container, $"[{RefusalCodes.Fenced}]")
+            || HasFailedWith(container, $"[{RefusalCodes.NetworkUnknown}]")
             || (!models.IsRegistryDown && HasFailedWith(container, $"[{RefusalCodes.RegistryUnreachable}]"))
         );
 

@@ -58,8 +58,8 @@ internal sealed class IpamDriver(
         var isChosenHere = name.Length == 0 && string.IsNullOrEmpty(call.Pool);
         var dockerPools = isChosenHere && deferred is not null ? await deferred.ListPools() : null;
         var subnet =
-            name.Length > 0 ? SelectExistingSubnet(name, call)
-            : !string.IsNullOrEmpty(call.Pool) ? ParsePrefix(call.Pool)
+            !string.IsNullOrEmpty(call.Pool) ? ParsePrefix(call.Pool)
+            : name.Length > 0 ? SelectExistingSubnet(name, GetFamily(call))
             : (
                 await commands.SendOrThrow(
                     new ChooseSubnetCommand(GetFamily(call), [.. pools.Subnets, .. dockerPools ?? []])
@@ -67,6 +67,7 @@ internal sealed class IpamDriver(
             ).Subnet;
         Prefix? range = string.IsNullOrEmpty(call.SubPool) ? null : ParsePrefix(call.SubPool);
         var id = new PoolId(subnet, range, name) { IsDefault = dockerPools is not null && range is null };
+        pools.DeferRefusal(subnet, name.Length > 0 ? CheckSubnet(name, subnet) : null);
         if (name.Length == 0 || string.IsNullOrEmpty(call.Pool))
             pools.Add(id);
         if (FindNetwork(id) is { } network)
@@ -90,27 +91,12 @@ internal sealed class IpamDriver(
     /// Returns a subnet of an existing network. If the subnet overlaps a host route, as in L3 mode, dockerd keeps
     /// asking for another. To end that loop, a repeated request fails and tells the user to pass --subnet.
     /// </summary>
-    private Prefix SelectExistingSubnet(string name, RequestPoolCall call)
+    private Prefix SelectExistingSubnet(string name, IpFamily family)
     {
-        var (id, refusal) = ReferenceResolver.ResolveOwnName(name, models);
-        if (refusal is not null)
-            throw new RefusedException(new(refusal));
-        var family = GetFamily(call);
-        if (family == IpFamily.V4 && FindSpec(id)!.UsesDhcp)
-            throw DockerLeases.CreateIpamError();
-        var subnets = FindSpec(id)!.GetSubnets(family).Select(s => s.Prefix).ToList();
-        if (!string.IsNullOrEmpty(call.Pool))
-        {
-            var requested = ParsePrefix(call.Pool);
-            return subnets.Contains(requested)
-                ? requested
-                : throw Refuse(
-                    RefusalCodes.SubnetInvalid,
-                    $"--subnet {requested} is not a subnet of network {name}. Use one of its subnets: "
-                        + $"{string.Join(", ", subnets)}."
-                );
-        }
-
+        var subnets =
+            GetSubnets(name, family) is var found && found.Refused is { } refused
+                ? throw new RefusedException(refused)
+                : found.Value;
         if (subnets.Count == 0)
             throw Refuse(RefusalCodes.NoFamily, $"network {name} has no {family.Name()} subnet.");
         var offered = pools.Subnets;
@@ -122,6 +108,30 @@ internal sealed class IpamDriver(
                 $"Docker cannot select a subnet of network {name} automatically, because this host already has routes "
                     + $"to it. Add '--subnet {subnets[0]}'."
             );
+    }
+
+    private Refused? CheckSubnet(string name, Prefix requested)
+    {
+        var subnets = GetSubnets(name, requested.Family);
+        return subnets.Refused is not null || subnets.Value.Contains(requested)
+            ? subnets.Refused
+            : new(
+                new Refusal(
+                    RefusalCodes.SubnetInvalid,
+                    $"--subnet {requested} is not a subnet of network {name}. Use one of its subnets: "
+                        + $"{string.Join(", ", subnets.Value)}."
+                )
+            );
+    }
+
+    private Result<List<Prefix>> GetSubnets(string name, IpFamily family)
+    {
+        var (id, refusal) = ReferenceResolver.ResolveOwnName(name, models);
+        if (refusal is not null)
+            return refusal;
+        if (family == IpFamily.V4 && FindSpec(id)!.UsesDhcp)
+            return DockerLeases.CreateIpamError().Refused;
+        return FindSpec(id)!.GetSubnets(family).Select(s => s.Prefix).ToList();
     }
 
     private JsonObject ReleasePool(AddressCall call)
@@ -200,14 +210,22 @@ internal sealed class IpamDriver(
     }
 
     /// <summary>An updated network may have had another gateway, which its creation in Docker then checks.</summary>
-    private static Ip ResolveGateway(SubnetSpec subnet, Ip? requested, NetworkSpec network) =>
-        requested is null || requested == subnet.Gateway || subnet.Gateway is null || DockerOrigin.IsUpdated(network)
-            ? requested ?? subnet.Gateway ?? subnet.FirstUsable
-            : throw Refuse(
-                RefusalCodes.GatewayInvalid,
-                $"--gateway {requested} conflicts with the existing gateway {subnet.Gateway} of subnet "
-                    + $"{subnet.Prefix}. Omit --gateway."
-            );
+    private Ip ResolveGateway(SubnetSpec subnet, Ip? requested, NetworkSpec network)
+    {
+        if (
+            requested is not null
+            && subnet.Gateway is { } gateway
+            && requested != gateway
+            && !DockerOrigin.IsUpdated(network)
+        )
+        {
+            var text =
+                $"--gateway {requested} conflicts with the existing gateway {gateway} of subnet {subnet.Prefix}.";
+            pools.DeferRefusal(subnet.Prefix, new(new Refusal(RefusalCodes.GatewayInvalid, $"{text} Omit --gateway.")));
+        }
+
+        return requested ?? subnet.Gateway ?? subnet.FirstUsable;
+    }
 
     private static Ip GetFirstUsable(Prefix subnet) =>
         new SubnetSpec(subnet, null, null, ImmutableSortedDictionary<string, Ip>.Empty, IsDefault: false).FirstUsable;

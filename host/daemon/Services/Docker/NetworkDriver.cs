@@ -89,6 +89,12 @@ internal sealed class NetworkDriver(
     {
         if (BindRules.Find(call.NetworkID, models.View.Current) is not null)
             return []; // A retry after a lost response.
+        foreach (var pool in (call.IPv4Data ?? []).Concat(call.IPv6Data ?? []))
+        {
+            if (pool.AddressSpace == IpamDriver.AddressSpace && pools.FindRefusal(ParsePool(pool)) is { } refused)
+                throw new RefusedException(refused);
+        }
+
         var options = DockerJson.DriverOptions(call.Options);
         var name = options.GetValueOrDefault(NetworkKey, DockerOrigin.GenerateName(ToNetworkId(call.NetworkID)));
         var (existing, notFound) = ReferenceResolver.ResolveOwnName(name, models);

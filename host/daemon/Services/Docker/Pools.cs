@@ -51,6 +51,29 @@ internal sealed class PendingPools
 {
     private readonly Lock _lock = new();
     private readonly Dictionary<Prefix, PendingPool> _pools = [];
+    private readonly Dictionary<Prefix, Refused> _refusals = [];
+
+    /// <summary>
+    /// Accepts an invalid request for now, and refuses the creation of its network instead. A starting dockerd repeats
+    /// the requests of its existing networks, and crashes if one fails.
+    /// </summary>
+    /// <param name="refused">Null for a valid request.</param>
+    public void DeferRefusal(Prefix subnet, Refused? refused)
+    {
+        lock (_lock)
+        {
+            if (refused is null)
+                _refusals.Remove(subnet);
+            else
+                _refusals[subnet] = refused;
+        }
+    }
+
+    public Refused? FindRefusal(Prefix subnet)
+    {
+        lock (_lock)
+            return _refusals.GetValueOrDefault(subnet);
+    }
 
     public void Add(PoolId pool)
     {
