@@ -13,7 +13,7 @@ public static class Fence
         if (cluster.Members.FirstOrDefault(m => m.IsSelf)?.OlderDuplicate is { } olderMember)
         {
             return CreateRefusal(
-                $"an older cluster member at {olderMember} has the same host ID {host.Id} as this host. After an "
+                $"an older cluster member at {olderMember} has the same host ID as this host. After an "
                     + "address change, this clears within seconds. Otherwise, this data directory is a copy of that "
                     + "host's. Stop one of the two hosts. To run the copy as a separate host, give it a new directory "
                     + "with '--data'."

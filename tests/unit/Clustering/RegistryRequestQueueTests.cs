@@ -68,9 +68,9 @@ public sealed class RegistryRequestQueueTests : TestKit
         _caller.ExpectNoMsg(Silence);
 
         Advance(ClusterNodeActor.RequestTimeout);
-        ExpectRefusal("has not joined the cluster yet");
+        ExpectRefusal("still searching for its cluster");
         _queue.Send(Removal('b'), _caller);
-        ExpectRefusal("has not joined the cluster yet");
+        ExpectRefusal("still searching for its cluster");
         ExpectNoMsg(Silence);
     }
 
@@ -80,7 +80,7 @@ public sealed class RegistryRequestQueueTests : TestKit
         Open();
         _queue.Send(Removal('a'), _caller);
         _queue.Stop();
-        ExpectRefusal("has not joined the cluster yet");
+        ExpectRefusal("still searching for its cluster");
     }
 
     [Fact]

@@ -10,8 +10,8 @@ internal static class DisconnectedReplies
 
     public static RegistryRefused NotJoined { get; } =
         Refuse(
-            "cannot contact the registry because this host has not joined the cluster yet. Check "
-                + "'ipvlanctl cluster status', then retry."
+            "cannot contact the registry because this host is still searching for its cluster. Check "
+                + "'ipvlanctl status', then retry."
         );
 
     /// <summary>The request never left this host, so it can be retried until another registry takes over.</summary>

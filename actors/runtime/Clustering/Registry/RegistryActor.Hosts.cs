@@ -186,7 +186,8 @@ internal sealed partial class RegistryActor
                 Refuse(
                     RefusalCodes.HostAlive,
                     $"cannot forget host {host} because it is a reachable cluster member. Run "
-                        + "'ipvlanctl cluster leave' on that host, or stop it first."
+                        + "'ipvlanctl cluster leave' on that host, or stop it first. If it has just failed, retry in "
+                        + "15 seconds."
                 )
             );
         }
