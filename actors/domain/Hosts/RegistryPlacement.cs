@@ -56,7 +56,9 @@ public static class RegistryPlacement
                 && promotion.Supersedes(newest)
                 && (isShared || !HasEnded(host, promotion))
             )
+            {
                 (successor, newest) = (holder, promotion);
+            }
         }
 
         if (isShared)

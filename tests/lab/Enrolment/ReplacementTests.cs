@@ -49,11 +49,13 @@ public sealed class ReplacementTests : EnrolmentTestBase
         await Eventually.Holds(() => H2.Ctl.ReadyNetwork("web"), 20, H2);
         await SetLink(H1, "down");
         foreach (var host in Hosts)
+        {
             await Eventually.Holds(
                 async () => Assert.Contains((await host.Ctl.Cluster()).Members, m => !m.Reachable),
                 40,
                 host
             );
+        }
 
         await H2.Ctl.RunChecked("cluster promote");
         await H2.Ctl.RunChecked("cluster forget h1");

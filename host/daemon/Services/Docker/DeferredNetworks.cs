@@ -80,7 +80,10 @@ internal sealed class DeferredNetworks(
             networks.Find(n => n.Subnets.Contains(pool) && n.GetOption(NetworkDriver.NetworkKey).Length == 0)
             is not { } docker
         )
+        {
             return null;
+        }
+
         lock (_lock)
             _pending[docker.Id!] = [.. docker.Subnets];
         return await Attempt(docker) is { } refused
@@ -100,11 +103,14 @@ internal sealed class DeferredNetworks(
                 if ((await List())?.Find(n => n.Id == id) is not { } docker)
                     continue;
                 if (await Attempt(docker) is { } refused)
+                {
                     log.Warning(
                         "Docker network {Name} is not usable yet: {Cause}",
                         docker.Name,
                         refused.Reasons[0].Text
                     );
+                }
+
                 return;
             }
         }

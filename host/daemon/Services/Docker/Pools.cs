@@ -78,10 +78,12 @@ internal sealed class PendingPools
     public void Add(PoolId pool)
     {
         lock (_lock)
+        {
             _pools[pool.Subnet] = new(pool.Range, pool.Network, IsGatewaySpecified: false)
             {
                 IsDefault = pool.IsDefault,
             };
+        }
     }
 
     public void MarkGatewaySpecified(Prefix subnet)
