@@ -132,7 +132,7 @@ public class CommandLimitsTests
     private static object Empty(Type type)
     {
         var command = RuntimeHelpers.GetUninitializedObject(type);
-        if (command is CreateNetworkCommand or RebindNetworkCommand)
+        if (command is CreateNetworkCommand or RebindNetworkCommand or BindDefaultSubnetCommand)
             type.GetProperty(nameof(CreateNetworkCommand.Request))!.SetValue(command, Domains.Request());
         foreach (var list in type.GetProperties().Where(p => GetElementType(p) == typeof(string)))
             list.SetValue(command, ImmutableArray<string>.Empty);

@@ -74,9 +74,10 @@ public sealed class RaftGuardTests
     {
         await using var rig = await RaftRig.Start(3);
         var (leader, resumed) = (await RaftRig.Write("first", rig.All), new TaskCompletionSource());
+        await RaftRig.WaitForEvents("before first", rig.All); // Both followers now know their seats.
         var (tenure, questions) = (leader.Replica.Tenure, 0);
-        rig.Slow = (leader, resumed.Task);
         rig.Delivers = (_, _, request) => request?.PreVote is null || Interlocked.Increment(ref questions) > 0;
+        rig.Slow = (leader, resumed.Task);
         await Eventually.True(() => Volatile.Read(ref questions) >= 2, "both followers have timed out");
         resumed.SetResult();
 
