@@ -11,9 +11,12 @@ public static class LeaseConditions
     public static bool IsFailing(NetworkId network, ReadModels models) =>
         !models.Reported.Get(GetFailureSource(network)).IsEmpty;
 
-    /// <summary>Returns the start of every error that reports a failed request for a new lease.</summary>
+    /// <summary>
+    /// Returns the start of every error that reports a failed request for a new lease. It omits the network's name,
+    /// which may be replaced with Docker's.
+    /// </summary>
     public static string GetFailurePrefix(HostNetworkState network) =>
-        $"cannot get a DHCP lease on {network.Parent?.Name} for network {network.Spec?.Name}: ";
+        $"cannot get a DHCP lease on {network.Parent?.Name} for network ";
 
     internal static string GetFailureSource(NetworkId network) => $"{HealthCodes.LeaseFailed} {network}";
 

@@ -3,7 +3,6 @@ using System.Text.Json.Nodes;
 using IpvlanActors.Daemon.Services.Docker;
 using IpvlanActors.Daemon.Services.Docker.Engine;
 using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Runtime.Health;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Docker;
@@ -24,7 +23,7 @@ public class DockerStartRetrierTests
     )
     {
         var network = HostNetworkDecider.Initial;
-        var cause = lackedLease ? LeaseConditions.GetFailurePrefix(network) : "";
+        var cause = lackedLease ? $"cannot get a DHCP lease on {network.Parent?.Name} for network lan: " : "";
         var container = new JsonObject
         {
             ["HostConfig"] = new JsonObject { ["RestartPolicy"] = new JsonObject { ["Name"] = policy } },

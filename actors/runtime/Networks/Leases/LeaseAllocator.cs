@@ -86,7 +86,7 @@ internal sealed class LeaseAllocator(HostNetworkActor network, NodeContext node,
         if (!network.PendingState.IsAttached)
             return AddressAllocator.NotAttached;
         var (command, waited) = (createCommand(), node.Clock.GetElapsedTime(requestedAt));
-        var prefix = LeaseConditions.GetFailurePrefix(network.PendingState);
+        var prefix = $"{LeaseConditions.GetFailurePrefix(network.PendingState)}{network.PendingState.Spec!.Name}: ";
         if (waited > MaxWait)
             return new Refusal(RefusalCodes.Busy, $"{prefix}too many joins are waiting for a lease. Retry shortly.");
 
