@@ -137,20 +137,7 @@ public sealed class OutageTests : DockerPluginTestBase
         var pool = await CreateNetwork('a', Subnet, Routed);
         await SetRegistry(isUp: false);
         Models.Registration.Current = new(new(RefusalCodes.RegistryUnreachable, "timed out"), 0);
-        var container = new JsonObject
-        {
-            ["Name"] = "/web",
-            ["HostConfig"] = new JsonObject { ["RestartPolicy"] = new JsonObject { ["Name"] = "always" } },
-            ["State"] = new JsonObject
-            {
-                ["Status"] = "exited",
-                ["Error"] = await CallForError("IpamDriver.RequestAddress", Address(pool, "")),
-            },
-        };
-        await using var engine = await FakeNode.Start();
-        engine.On("GET /containers/c1/json", container.ToJsonString()).OnNoContent("POST /containers/c1/start");
-        engine.Fallback = (http, _) =>
-            http.Response.WriteAsync(http.Request.Path == "/containers/json" ? """[{"Id":"c1"}]""" : "{}");
+        await using var engine = await StartEngine(await CallForError("IpamDriver.RequestAddress", Address(pool, "")));
         using var api = new DockerApi(engine.Socket);
         var retrier = new DockerStartRetrier(Models, api, Node.System.Log);
 
@@ -162,6 +149,38 @@ public sealed class OutageTests : DockerPluginTestBase
         Assert.True(retrier.DetectChange());
         await retrier.Retry(CancellationToken.None);
         Assert.Single(engine.Requests, r => r.Request == "POST /containers/c1/start");
+    }
+
+    [Fact]
+    public async Task Container_whose_network_was_missing_is_started_once_it_is_bound_again()
+    {
+        var pool = await CallOk("IpamDriver.RequestPool", Pool(Subnet, "web"));
+        await using var engine = await StartEngine(await CallForError("IpamDriver.RequestAddress", Address(pool, "")));
+        using var api = new DockerApi(engine.Socket);
+        var retrier = new DockerStartRetrier(Models, api, Node.System.Log);
+        await retrier.Retry(CancellationToken.None);
+        Assert.DoesNotContain(engine.Requests, r => r.Request == "POST /containers/c1/start");
+
+        await CreateNetwork('a', Subnet, Routed);
+
+        await retrier.Retry(CancellationToken.None);
+        Assert.Single(engine.Requests, r => r.Request == "POST /containers/c1/start");
+    }
+
+    /// <summary>Simulates a dockerd whose only container has a restart policy, and has failed to start.</summary>
+    private static async Task<FakeNode> StartEngine(string error)
+    {
+        var container = new JsonObject
+        {
+            ["Name"] = "/web",
+            ["HostConfig"] = new JsonObject { ["RestartPolicy"] = new JsonObject { ["Name"] = "always" } },
+            ["State"] = new JsonObject { ["Status"] = "exited", ["Error"] = error },
+        };
+        var engine = await FakeNode.Start();
+        engine.On("GET /containers/c1/json", container.ToJsonString()).OnNoContent("POST /containers/c1/start");
+        engine.Fallback = (http, _) =>
+            http.Response.WriteAsync(http.Request.Path == "/containers/json" ? """[{"Id":"c1"}]""" : "{}");
+        return engine;
     }
 
     private async Task SetRegistry(bool isUp)

@@ -136,9 +136,7 @@ internal sealed partial class DockerJson : JsonSerializerContext
         Failure(
             string.Join(
                 " ",
-                reasons.Select(r =>
-                    r.Code is RefusalCodes.Fenced or RefusalCodes.RegistryUnreachable ? r.ToString() : r.Text
-                )
+                reasons.Select(r => DockerStartRetrier.ResumableCodes.Contains(r.Code) ? r.ToString() : r.Text)
             )
         );
 }

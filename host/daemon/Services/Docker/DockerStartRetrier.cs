@@ -17,6 +17,14 @@ internal sealed class DockerStartRetrier(ReadModels models, DockerApi api, ILogg
 {
     private const string Source = "docker starts";
 
+    /// <summary>The refusals after which a start is retried. Their errors for Docker include the code.</summary>
+    public static readonly ImmutableArray<string> ResumableCodes =
+    [
+        RefusalCodes.Fenced,
+        RefusalCodes.NetworkUnknown,
+        RefusalCodes.RegistryUnreachable,
+    ];
+
     private HashSet<NetworkId> _failing = [];
     private (bool IsFenced, bool IsRegistryDown) _host;
 
@@ -65,10 +73,9 @@ internal sealed class DockerStartRetrier(ReadModels models, DockerApi api, ILogg
 
     private bool CanResume(DockerContainer container) =>
         !models.IsFenced
-        && (
-            HasFailedWith(container, $"[{RefusalCodes.Fenced}]")
-            || HasFailedWith(container, $"[{RefusalCodes.NetworkUnknown}]")
-            || (!models.IsRegistryDown && HasFailedWith(container, $"[{RefusalCodes.RegistryUnreachable}]"))
+        && ResumableCodes.Any(code =>
+            HasFailedWith(container, $"[{code}]")
+            && !(code == RefusalCodes.RegistryUnreachable && models.IsRegistryDown)
         );
 
     private static bool HasFailedWith(DockerContainer container, string cause) =>

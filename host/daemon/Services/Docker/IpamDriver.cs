@@ -178,9 +178,10 @@ internal sealed class IpamDriver(
         {
             throw Refuse(
                 RefusalCodes.NetworkUnknown,
-                $"no ipvland network has subnet {pool.Subnet}, and the ipvland IPAM driver does not support other "
-                    + "network drivers. Add '-d ipvland', or use another --ipam-driver. If the network was removed or "
-                    + "this host has left its cluster, re-create the Docker network."
+                $"no ipvland network has subnet {pool.Subnet}. If this host was forgotten or has lost its data, run "
+                    + "'ipvlanctl cluster join'. If the network was removed, re-create the Docker network. The ipvland "
+                    + "IPAM driver does not support other network drivers. Add '-d ipvland', or use another "
+                    + "--ipam-driver."
             );
         }
 
