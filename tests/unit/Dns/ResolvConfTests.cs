@@ -53,6 +53,12 @@ public sealed class ResolvConfTests : IDisposable
         Assert.Equal(expected, ContainerFiles.Read(Root, "/etc/resolv.conf"));
     }
 
+    [Fact]
+    public void Search_domains_of_the_kubelet_are_left_to_the_cluster() =>
+        Assert.Empty(
+            Parse("search shop.svc.cluster.local svc.cluster.local cluster.local|options ndots:5").SearchDomains
+        );
+
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     private static ResolvConf Parse(string lines) =>

@@ -26,9 +26,12 @@ internal sealed record ResolvConf(ImmutableArray<string> SearchDomains, Ip? Upst
         if (servers.Count > 0 && servers.TrueForAll(s => s == ContainerResolver.Address))
             servers = [.. readHostFiles().SelectMany(ParseServers)];
 
+        // The kubelet lists svc.DOMAIN. Names in its search domains belong to Services, which a pod must not hide.
+        var isKubelets = domains.Any(d => d.StartsWith("svc.", StringComparison.Ordinal));
+
         // A server on the container's loopback interface may itself forward to 127.0.0.153, which would be a loop.
         return new(
-            ndots == "ndots:0" ? [] : [.. domains.Skip(1).Select(d => d.TrimEnd('.').ToLowerInvariant())],
+            ndots == "ndots:0" || isKubelets ? [] : [.. domains.Skip(1).Select(d => d.TrimEnd('.').ToLowerInvariant())],
             servers.Where(s => s is { IsLoopback: false, IsUnspecified: false }).Cast<Ip?>().FirstOrDefault()
         );
     }

@@ -29,12 +29,13 @@ public class ManagedPluginTests
 
         await docker.RunChecked(
             "network create -d ipvland:latest --ipam-driver ipvland:latest --subnet=192.168.1.0/24 "
-                + "--gateway=192.168.1.1 -o parent=eth0 pub"
+                + "--gateway=192.168.1.1 -o parent=eth0 -o dns=on pub"
         );
-        await docker.RunChecked("run --net=pub --name=c1 -id alpine /bin/sh");
+        await docker.RunChecked("run --net=pub --name=c1 --dns=192.168.1.1 -id alpine /bin/sh");
         await docker.RunChecked("run --net=pub --name=c2 --ip=192.168.1.99 -id alpine /bin/sh");
         Assert.Equal("ipvlan", (await docker.Snapshot("c1")).Link("eth0").Kind);
         Assert.True(await docker.CanPing("c1", "192.168.1.99", seconds: 20));
+        Assert.True(await docker.CanPing("c1", "c2.pub.ipvland.internal", seconds: 20));
         await docker.RunChecked("rm -f c1 c2");
         await docker.RunChecked("network rm pub");
         Assert.Equal(before.Links.Select(l => l.Name), (await underlay.Hosts[0].Snapshot()).Links.Select(l => l.Name));
