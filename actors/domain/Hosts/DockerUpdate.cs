@@ -7,7 +7,7 @@ namespace IpvlanActors.Domain.Hosts;
 /// <summary>
 /// Evaluates a network update for Docker, which keeps its own definition and presents it again later.
 /// </summary>
-/// <param name="Binding">The Docker network on this host, or null if there is none.</param>
+/// <param name="Binding">The Docker network on this host, or null.</param>
 public sealed record DockerUpdate(NetworkSpec Current, NetworkSpec Next, RuntimeBinding? Binding)
 {
     private bool IsOwnedByDocker => DockerOrigin.IsCreatedByDocker(Current) || Binding is { IsMaker: true };

@@ -33,7 +33,7 @@ public static class DockerOrigin
 
     public static bool IsCreatedByDocker(NetworkSpec spec) => IsGenerated(spec.Name) || GetName(spec) is not null;
 
-    /// <param name="project">The Compose project, or null if there is none.</param>
+    /// <param name="project">The Compose project, or null.</param>
     public static ImmutableSortedDictionary<string, string> CreateLabels(string name, string host, string? project)
     {
         var labels = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
@@ -48,7 +48,7 @@ public static class DockerOrigin
             ? origin[..end]
             : null;
 
-    /// <summary>Returns the Compose project that created the network, or null if there is none.</summary>
+    /// <summary>Returns the Compose project that created the network, or null.</summary>
     public static string? GetProject(NetworkSpec spec) => spec.Labels.GetValueOrDefault(ProjectLabel);
 
     public static bool IsFrom(NetworkSpec spec, string name, string host) =>

@@ -68,7 +68,7 @@ public static class ContainerRoutes
                 ),
         ];
 
-    /// <summary>Returns an address of the endpoint's subnet other than its own, or null if there is none.</summary>
+    /// <summary>Returns an address of the endpoint's subnet other than its own, or null.</summary>
     private static Ip? FindNominalGateway(IpFamily family, EndpointState endpoint, NetworkSpec spec)
     {
         var own = endpoint.Addresses.First(a => a.Address.Family == family);

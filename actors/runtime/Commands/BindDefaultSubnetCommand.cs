@@ -20,7 +20,7 @@ public sealed record BindDefaultSubnetCommand(NetworkRequest Request, NetworkId 
     /// <summary>Docker's name for the network, or null to only check the definition.</summary>
     public string? Name { get; init; }
 
-    /// <summary>The Compose project, or null if there is none.</summary>
+    /// <summary>The Compose project, or null.</summary>
     public string? Project { get; init; }
 
     /// <summary>
