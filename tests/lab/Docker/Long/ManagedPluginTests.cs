@@ -19,6 +19,9 @@ public class ManagedPluginTests
         Directory.CreateDirectory("/var/lib/ipvland");
         Directory.CreateDirectory("/run/ipvland");
         Directory.CreateDirectory("/etc/ipvland");
+
+        // As under systemd, the plugin must see the namespaces that dockerd mounts later.
+        (await Shell.Run("mount", ["--make-rshared", "/run"])).EnsureSuccess();
         await using var underlay = await Underlay.Create(("host", ["192.168.1.250/24"]));
         await using var docker = new Dockerd(underlay.Hosts[0]);
         await docker.Start();
@@ -35,7 +38,7 @@ public class ManagedPluginTests
         await docker.RunChecked("run --net=pub --name=c2 --ip=192.168.1.99 -id alpine /bin/sh");
         Assert.Equal("ipvlan", (await docker.Snapshot("c1")).Link("eth0").Kind);
         Assert.True(await docker.CanPing("c1", "192.168.1.99", seconds: 20));
-        Assert.True(await docker.CanPing("c1", "c2.pub.ipvland.internal", seconds: 20));
+        await Eventually.Holds(() => docker.RunChecked("exec c1 ping -c 1 -W 5 c2.pub.ipvland.internal"), 10);
         await docker.RunChecked("rm -f c1 c2");
         await docker.RunChecked("network rm pub");
         Assert.Equal(before.Links.Select(l => l.Name), (await underlay.Hosts[0].Snapshot()).Links.Select(l => l.Name));
