@@ -86,7 +86,7 @@ public sealed class DnsService(ReadModels models, DnsSettings settings, ILogging
             yield return HealthCondition.Warning(
                 HealthCodes.ListenerFailed,
                 $"failed to serve DNS on {ContainerResolver.Address} for {Summarize(unserved)}",
-                "If a container runs a DNS server, bind that server to the container's own address instead of 0.0.0.0."
+                "If the address is in use, bind the container's DNS server to its own address instead of 0.0.0.0."
             );
         }
     }
