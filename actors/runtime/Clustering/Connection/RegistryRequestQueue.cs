@@ -1,4 +1,5 @@
 using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Clustering.Registry;
 
 namespace IpvlanActors.Runtime.Clustering.Connection;
 
@@ -95,7 +96,12 @@ internal sealed class RegistryRequestQueue(
         if (entry.Session is null && connection.IsOpen && _session.HasTriedToRegister)
             Assign(entry);
         if (entry.Session?.Registry is not { } registry)
+        {
+            if (entry.Request is not RegisterHostRequest)
+                connection.Cluster?.Locator.Tell(new RegistryNeeded());
             return false;
+        }
+
         var isRepeatable = ResendRules.IsRepeatable(entry.Request, registry.Deduplicates);
         if (entry.Interruptions > 0 && !isRepeatable)
             entry.ReplyTo.Tell(RegistryRefused.From(FailureReplies.Interrupted));

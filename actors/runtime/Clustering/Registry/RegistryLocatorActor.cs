@@ -6,6 +6,9 @@ namespace IpvlanActors.Runtime.Clustering.Registry;
 /// <param name="Registry">The running registry, or null if it has stopped or its host has gone.</param>
 internal sealed record RegistryLocated(IActorRef? Registry);
 
+/// <summary>Tells the locator that a command, and not only the periodic registration, waits for the registry.</summary>
+internal sealed record RegistryNeeded;
+
 /// <summary>
 /// Finds the registry whenever it starts or moves, and notifies <paramref name="subscriber"/>. Akka's singleton proxy
 /// is not used because it buffers indefinitely, so a request that had timed out could be executed hours later.
@@ -14,11 +17,14 @@ internal sealed class RegistryLocatorActor(TimeProvider clock, IActorRef subscri
 {
     private static readonly TimeSpan DiscoveryInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan MaxDiscoveryDelay = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan IdleDelayPerHost = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan MaxIdleDelay = TimeSpan.FromSeconds(7);
 
     private readonly Cluster _cluster = Cluster.Get(Context.System);
     private readonly ClusterRoster _roster = ClusterRoster.Get(Context.System);
     private IActorRef? _registry;
     private Discovery? _discovery;
+    private bool _isNeeded = true;
 
     /// <summary>The UID of the member on which the registry was found.</summary>
     private int _instance;
@@ -58,6 +64,9 @@ internal sealed class RegistryLocatorActor(TimeProvider clock, IActorRef subscri
                 OnRegistryFound(registry);
                 break;
             case ActorIdentity:
+                break;
+            case RegistryNeeded:
+                _isNeeded |= _registry is null;
                 break;
             case RosterChanged:
                 if (_registry is null)
@@ -99,20 +108,32 @@ internal sealed class RegistryLocatorActor(TimeProvider clock, IActorRef subscri
         Timers.StartPeriodicTimer(new Tick(), new Tick(), TimeSpan.Zero, DiscoveryInterval);
     }
 
-    /// <summary>Agents back off, because all of them turn to a restarted registry at the same time.</summary>
+    /// <summary>
+    /// All agents learn of a new registry at the same time. Idle ones spread their first attempt, so that a command
+    /// does not wait behind their TLS handshakes, and all of them back off.
+    /// </summary>
     private void Discover(Peer member)
     {
-        var attempts = _discovery is { } last && last.Member == member.Id ? last.Attempts : 0;
-        if (!_roster.Current.IsSelfMember && attempts > 0 && clock.GetTimestamp() < _discovery!.RetryAt)
+        var roster = _roster.Current;
+        if (_discovery?.Member != member.Id)
+            _discovery = new(member.Id, 0, After(GetIdleDelay(roster.Peers.Length, Random.Shared.NextDouble())));
+        var attempts = _discovery.Attempts;
+        if (!roster.IsSelfMember && (attempts > 0 || !_isNeeded) && clock.GetTimestamp() < _discovery.RetryAt)
             return;
-        var delay = Backoff.GetDelay(attempts, DiscoveryInterval, MaxDiscoveryDelay);
         _discovery = new(
             member.Id,
             attempts + 1,
-            clock.GetTimestamp() + (long)(delay.TotalSeconds * clock.TimestampFrequency)
+            After(Backoff.GetDelay(attempts, DiscoveryInterval, MaxDiscoveryDelay))
         );
         Context.ActorSelection(member.Address + ClusterPaths.Registry).Tell(new Identify(member.Address.ToString()));
     }
+
+    /// <summary>Returns how long an idle agent waits. Its pending registration must not time out meanwhile.</summary>
+    /// <param name="random">A value from 0 to 1.</param>
+    internal static TimeSpan GetIdleDelay(int hosts, double random) =>
+        TimeSpan.FromTicks(Math.Min(hosts * IdleDelayPerHost.Ticks, MaxIdleDelay.Ticks)) * (0.2 + (0.8 * random));
+
+    private long After(TimeSpan delay) => clock.GetTimestamp() + (long)(delay.TotalSeconds * clock.TimestampFrequency);
 
     private void OnRegistryFound(IActorRef registry)
     {
@@ -125,7 +146,7 @@ internal sealed class RegistryLocatorActor(TimeProvider clock, IActorRef subscri
             _unwatched = member.Id;
 
         Timers.Cancel(new Tick());
-        (_registry, _instance) = (registry, member.Id.Uid);
+        (_registry, _instance, _isNeeded) = (registry, member.Id.Uid, false);
         subscriber.Tell(new RegistryLocated(registry));
     }
 
