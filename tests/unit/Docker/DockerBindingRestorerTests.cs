@@ -4,6 +4,7 @@ using IpvlanActors.Daemon.Services.Docker.Engine;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Registry;
+using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.State;
 using IpvlanActors.Tests.Unit.Ctl;
 using IpvlanActors.Tests.Unit.Runtime;
@@ -51,6 +52,28 @@ public sealed class DockerBindingRestorerTests : DockerPluginTestBase
 
         await Eventually.True(() => Bound == id, "the binding is rebuilt");
         Assert.True(Node.View.Networks[id].Binding is { IsMaker: true });
+    }
+
+    [Theory]
+    [InlineData("ipvland", true)]
+    [InlineData("ipvlan", false)]
+    public async Task Docker_network_without_an_ipvland_network_is_reported_until_it_has_one(string driver, bool isOurs)
+    {
+        await using var engine = await StartEngine(driver);
+        using var api = new DockerApi(engine.Socket);
+        var reporter = new UnboundNetworkReporter(Models, api, "ipvland", TimeSpan.Zero);
+
+        await reporter.Update();
+        Assert.Equal(isOurs, IsReported());
+
+        var id = NetworkDriver.ToNetworkId(Id('a'));
+        await Node.AssertSuccess<NetworkReply>(TestNode.BuildCreate("web", Subnet) with { Id = id });
+        await Rebuild(engine, id);
+        await reporter.Update();
+        Assert.False(IsReported());
+
+        bool IsReported() =>
+            NodeHealth.Evaluate(Models).Any(c => c.Text.StartsWith("Docker network web ", StringComparison.Ordinal));
     }
 
     [Theory]

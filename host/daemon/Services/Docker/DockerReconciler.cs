@@ -24,8 +24,8 @@ internal sealed class DockerReconciler(
     private static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The polling interval while dockerd and ipvland disagree: dockerd lacks one of our endpoints or networks, or has
-    /// released an address that is still in use.
+    /// The polling interval while dockerd and ipvland disagree: one lacks an endpoint or network of the other, or
+    /// dockerd has released an address that is still in use.
     /// </summary>
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(3);
 
@@ -36,6 +36,7 @@ internal sealed class DockerReconciler(
     private static readonly TimeSpan MissingGracePeriod = TimeSpan.FromSeconds(5);
 
     private readonly DockerBindingRestorer _bindingRestorer = new(commands, models, api, driver, log);
+    private readonly UnboundNetworkReporter _unbound = new(models, api, driver, MissingGracePeriod);
     private readonly DockerStartRetrier _starts = new(models, api, log);
     private readonly MissingItemTracker<EndpointId> _endpoints = new(MissingGracePeriod);
     private readonly MissingItemTracker<string> _bindings = new(MissingGracePeriod);
@@ -75,6 +76,7 @@ internal sealed class DockerReconciler(
             if (networks is not null)
                 await networks.Synchronize();
             await _starts.Retry(stop);
+            await _unbound.Update();
             _lastError = "";
         }
         catch (Exception e)
@@ -94,7 +96,8 @@ internal sealed class DockerReconciler(
             _lastError = e.Message;
         }
 
-        if (!_endpoints.IsEmpty || !_bindings.IsEmpty || (networks is not null && _lastError.Length > 0))
+        var disagrees = !_endpoints.IsEmpty || !_bindings.IsEmpty || !_unbound.IsEmpty;
+        if (disagrees || (networks is not null && _lastError.Length > 0))
             SchedulePoll(RetryInterval);
     }
 
