@@ -78,6 +78,7 @@ public static class Composition
                     : parts.Fence(state, cluster, registration) ?? EnrolmentMonitor.GetFence(current()),
             Reported = { Log = system.Log },
         };
+        StderrLogger.Models = models;
         var context = new NodeContext(
             host,
             settings.HostName,

@@ -112,7 +112,7 @@ internal sealed class EndpointActor(NodeContext node, EndpointId endpoint, IActo
                 Log.Error(
                     "disconnecting endpoint {Endpoint} ({Name}): this host may no longer use {Addresses}",
                     endpoint,
-                    State.Name,
+                    State.Names.GetDisplayName(State.Name),
                     string.Join(", ", State.Addresses)
                 );
                 Start(Leave(LeaveReason.Fenced, Stamp.Node));
@@ -337,7 +337,7 @@ internal sealed class EndpointActor(NodeContext node, EndpointId endpoint, IActo
     }
 
     private void Warn(string message) =>
-        Log.Warning("endpoint {Endpoint} ({Name}): {What}", endpoint, State.Name, message);
+        Log.Warning("endpoint {Endpoint} ({Name}): {What}", endpoint, State.Names.GetDisplayName(State.Name), message);
 
     internal sealed record Passivate(EndpointId Endpoint);
 

@@ -29,7 +29,7 @@ internal static class DockerChecks
         let network = view.Networks.GetValueOrDefault(endpoint.Network)?.Spec?.Name
         select CheckResult.Warning(
             "docker",
-            $"endpoint {endpoint.Name} of network {network}: {note}",
+            $"endpoint {endpoint.Names.GetDisplayName(endpoint.Name)} of network {network}: {note}",
             "Omit -p, or use a network that was created with '-o nat=on'. If only the host must reach its containers, "
                 + $"run 'ipvlanctl network update -o host_access=true {network}'."
         );

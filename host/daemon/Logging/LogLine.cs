@@ -18,19 +18,22 @@ public static partial class LogLine
     private const string Remoting = "remoting";
     private const string TimeFormat = "yyyy-MM-ddTHH:mm:ss.fffZ";
 
-    public static string AsText(LogEvent e)
+    /// <param name="models">The source of Docker's names for networks, or null to keep the generated names.</param>
+    public static string AsText(LogEvent e, ReadModels? models = null)
     {
-        var cause = e.Cause is null ? "" : $" | {e.Cause.GetType().Name}: {ToSingleLine(e.Cause.Message)}";
+        var cause = e.Cause is null ? "" : $" | {e.Cause.GetType().Name}: {e.Cause.Message}";
         var detail =
             e.Cause?.StackTrace is { } stack && e.LogLevel() == LogLevel.ErrorLevel ? " | " + ToSingleLine(stack) : "";
         return string.Create(
             CultureInfo.InvariantCulture,
             $"{e.Timestamp.ToString(TimeFormat, CultureInfo.InvariantCulture)} {GetLevelName(e), -5} {GetSource(e)}: "
-                + $"{ToSingleLine(GetMessage(e))}{cause}{detail}"
+                + $"{ToSingleLine(WithDockerNames(GetMessage(e) + cause, models))}{detail}"
         );
     }
 
-    public static string AsJson(LogEvent e)
+    /// <summary>Formats an event as JSON. Its fields keep the generated names, as in the API.</summary>
+    /// <inheritdoc cref="AsText" path="/param"/>
+    public static string AsJson(LogEvent e, ReadModels? models = null)
     {
         using var bytes = new MemoryStream();
         using (var json = new Utf8JsonWriter(bytes))
@@ -39,7 +42,7 @@ public static partial class LogLine
             json.WriteString("time", e.Timestamp.ToString(TimeFormat, CultureInfo.InvariantCulture));
             json.WriteString("level", GetLevelName(e));
             json.WriteString("actor", GetSource(e));
-            json.WriteString("message", e.Message?.ToString());
+            json.WriteString("message", e.Message?.ToString() is { } text ? WithDockerNames(text, models) : null);
             if (e.Message is LogMessage message)
                 WriteValues(json, message);
             if (e.Cause is not null)
@@ -136,6 +139,9 @@ public static partial class LogLine
             ? text[..stack].TrimEnd()
             : text;
     }
+
+    private static string WithDockerNames(string text, ReadModels? models) =>
+        models is null ? text : NetworkNames.ReplaceGenerated(text, models);
 
     private static string ToSingleLine(string text) => PrintableText.Sanitize(text.ReplaceLineEndings(" | "));
 

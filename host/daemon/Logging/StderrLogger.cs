@@ -18,6 +18,9 @@ public sealed class StderrLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
     /// <summary>The minimum log level for the whole process.</summary>
     public static LogLevel MinLevel { get; set; } = LogLevel.DebugLevel;
 
+    /// <summary>The node's state, for Docker's names of networks. Null until the journal has been read.</summary>
+    public static ReadModels? Models { get; set; }
+
     public StderrLogger()
     {
         _isJson = Context.System.Settings.Config.GetString(FormatKey, LogLine.Text) == LogLine.Json;
@@ -32,7 +35,7 @@ public sealed class StderrLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
         lock (FilterLock)
         {
             if (!RepeatFilter.ShouldSuppress(e))
-                Stderr.WriteLine(e.LogLevel(), _isJson ? LogLine.AsJson(e) : LogLine.AsText(e));
+                Stderr.WriteLine(e.LogLevel(), _isJson ? LogLine.AsJson(e, Models) : LogLine.AsText(e, Models));
         }
     }
 

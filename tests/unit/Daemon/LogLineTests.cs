@@ -2,6 +2,9 @@ using System.Text.Json;
 using Akka.Event;
 using Akka.TestKit.Xunit2;
 using IpvlanActors.Daemon.Logging;
+using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Tests.Unit.Dns;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Daemon;
@@ -44,6 +47,22 @@ public class LogLineTests()
         var json = JsonDocument.Parse(LogLine.AsJson(new Info("x", typeof(LogLineTests), "a \"word\""))).RootElement;
         Assert.Equal("a \"word\"", json.GetProperty("message").GetString());
         Assert.False(json.TryGetProperty("template", out _));
+    }
+
+    [Fact]
+    public void Message_has_the_name_in_Docker_while_the_JSON_field_keeps_the_generated_one()
+    {
+        const string Generated = "docker-a863b4a271ab";
+        var zone = new TestZone();
+        zone.Publish(Domains.HostB, DirectoryItems.SetNetworkName(zone.AddNetwork(Generated, "10.8.0.0/22"), "db_net"));
+        Sys.EventStream.Subscribe(TestActor, typeof(Error));
+        Logging.GetLogger(Sys, "/user/node").Error("network {Network} is full", Generated);
+        var e = ExpectMsg<Error>();
+
+        Assert.EndsWith(": network db_net is full", LogLine.AsText(e, zone.Models), StringComparison.Ordinal);
+        var json = JsonDocument.Parse(LogLine.AsJson(e, zone.Models)).RootElement;
+        Assert.Equal("network db_net is full", json.GetProperty("message").GetString());
+        Assert.Equal(Generated, json.GetProperty("network").GetString());
     }
 
     /// <summary>Logs an error as the daemon's actors do and returns the log event.</summary>
