@@ -100,8 +100,9 @@ public sealed partial class IpvlanClient
     /// <param name="network">A network name, ID or unique ID prefix.</param>
     public async Task<CreateNetwork> ExportNetwork(string network, CancellationToken cancel = default)
     {
-        var detail = await Network(network, cancel);
-        return new(detail.Network.Name)
+        var reply = await QueryNetwork(network, cancel);
+        var detail = FromWire.Detail(reply);
+        return new(reply.ExportName.Length > 0 ? reply.ExportName : detail.Network.Name)
         {
             Subnets = [.. detail.Subnets.Select(s => s.Prefix)],
             Gateways = [.. detail.Subnets.Select(s => s.Gateway).Where(g => g.Length > 0).Distinct()],
@@ -157,6 +158,9 @@ public sealed partial class IpvlanClient
             Steps = [.. reply.Steps.Select(FromWire.TraceStep)],
         };
     }
+
+    private async Task<Wire.NetworkDetail> QueryNetwork(string network, CancellationToken cancel) =>
+        Require((await SendQuery(new() { Network = new() { Network = network } }, cancel)).Network);
 
     private static string GetOrCreateKey(string key) => key.Length > 0 ? key : Guid.NewGuid().ToString("N");
 

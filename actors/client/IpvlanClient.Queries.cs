@@ -7,7 +7,7 @@ namespace IpvlanActors.Client;
 public sealed partial class IpvlanClient
 {
     public async Task<NetworkDetail> Network(string network, CancellationToken cancel = default) =>
-        FromWire.Detail(Require((await SendQuery(new() { Network = new() { Network = network } }, cancel)).Network));
+        FromWire.Detail(await QueryNetwork(network, cancel));
 
     public async Task<EndpointInfo> Endpoint(string endpoint, CancellationToken cancel = default) =>
         Endpoint(await SendQuery(new() { Endpoint = new() { Endpoint = endpoint } }, cancel));

@@ -133,6 +133,7 @@ internal static class ClientQueryHandler
         var entry = models.Catalogue.Current.Networks.GetValueOrDefault(id);
         var spec = local?.Spec ?? entry!.Spec;
         var (_, kind, parentCreated) = StateItems.GetParent(id, spec, models);
+        var exportName = NetworkNames.GetUniqueName(id, spec.Name, models);
         return new()
         {
             Network = ClientMapper.ToProto(view),
@@ -145,6 +146,7 @@ internal static class ClientQueryHandler
             Subnets = { spec.Subnets.Select(ClientReplies.ToProto) },
             Options = { ClientReplies.ToPairs(spec.Options) },
             Labels = { ClientReplies.ToPairs(spec.Labels) },
+            ExportName = exportName == spec.Name ? "" : exportName,
         };
     }
 }

@@ -1,4 +1,5 @@
 using IpvlanActors.Client;
+using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
 
@@ -7,6 +8,24 @@ namespace IpvlanActors.Tests.Unit.Services;
 /// <summary>Tests the client's apply and export on a host that does not run the registry.</summary>
 public sealed class ClientApplyTests : ClientClusterTestBase
 {
+    [Fact]
+    [Trait("run", "full")]
+    public async Task Export_has_the_name_in_Docker_unless_another_network_has_that_name()
+    {
+        const string Generated = "docker-a863b4a271ab";
+        var (client, models) = (Client.On("h2"), HostNamed("h2").ReadModels);
+        var id = NetworkId.Parse((await client.CreateNetwork(new(Generated))).Id);
+        models.DockerNetworkNames.Update(names => names.SetItem(id, "db_net"));
+        await Eventually.True(() => models.Directory.Current.FindNetworks("db_net").Any(), "the name is published");
+
+        var exported = await client.ExportNetwork(Generated);
+        Assert.Equal("db_net", exported.Name);
+        Assert.Equal("none", Assert.Single((await client.ApplyNetworks(new([exported]))).Networks).Action);
+
+        await client.CreateNetwork(new("db_net"));
+        Assert.Equal(Generated, (await client.ExportNetwork(Generated)).Name);
+    }
+
     [Fact]
     [Trait("run", "full")]
     public async Task Client_exports_updates_creates_and_prunes_networks()
