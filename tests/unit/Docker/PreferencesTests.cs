@@ -1,8 +1,10 @@
+using System.Diagnostics;
 using System.Text.Json.Nodes;
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Services.Docker;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
 
@@ -58,6 +60,20 @@ public sealed class PreferencesTests : DockerPluginTestBase
         var response = await CallOk("NetworkDriver.Join", Join('a', 'b'));
         Assert.Equal("10.1.0.1", Text(response, "Gateway"));
         Assert.Equal(["""{"Destination":"10.2.0.0/24","RouteType":0,"NextHop":"10.1.0.1"}"""], Routes(response));
+    }
+
+    /// <summary>Since Docker 28 the namespace exists at the join, so the first lookup is already captured.</summary>
+    [Fact]
+    public async Task Join_waits_for_the_DNS_service_but_succeeds_if_it_hangs()
+    {
+        await CreateNetwork('a', "10.1.0.0/24", ("parent", "eth0"), ("dns", "on"));
+        await CallOk("NetworkDriver.CreateEndpoint", Endpoint('a', 'b', "10.1.0.2/24"));
+        Node.Context.ReadModels.Dns.Report(HostView.Empty);
+        var started = Stopwatch.GetTimestamp();
+
+        await CallOk("NetworkDriver.Join", Join('a', 'b'));
+
+        Assert.InRange(Stopwatch.GetElapsedTime(started).TotalSeconds, 2.5, double.MaxValue);
     }
 
     [Fact]
