@@ -141,7 +141,7 @@ internal static class PodmanNetwork
         if (
             network.ReadObject("ipam_options")?.ReadString("driver")
             is { } driver
-                and not ("" or "host-local" or "dhcp")
+                and not ("" or "host-local" or "dhcp" or "ipvland")
         )
         {
             throw new CniException(

@@ -87,6 +87,16 @@ public sealed partial class PodmanTests
         Assert.Equal("10.1.0.50/24", (string)(await Connect(network))["ipnet"]!);
     }
 
+    /// <summary>podman-compose passes on the IPAM driver that a Compose file needs for Docker.</summary>
+    [Fact]
+    public async Task IPAM_driver_ipvland_is_accepted()
+    {
+        var request = Network("""{"subnet":"10.1.0.0/24"}""");
+        request["ipam_options"]!["driver"] = "ipvland";
+        var network = (await Run(request, "create")).Result();
+        Assert.Equal("10.1.0.2/24", (string)(await Connect(network))["ipnet"]!);
+    }
+
     [Theory]
     [InlineData("""{"ipam_options":{"driver":"dhcp"}}""", "Remove --subnet")]
     [InlineData("""{"ipam_options":{"driver":"dhcp"},"options":{"addresses":"static"}}""", "contradicts --ipam-driver")]
