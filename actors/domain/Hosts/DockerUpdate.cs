@@ -24,9 +24,10 @@ public sealed record DockerUpdate(NetworkSpec Current, NetworkSpec Next, Runtime
             : Binding.Pools.IsEmpty || NetworkUsers.CountDocker(Current) > (Binding.IsMaker ? 0 : 1);
 
     /// <summary>Returns the revision to store, which lets the network outlive its Docker networks.</summary>
-    public NetworkSpec Record(DefaultPools pools) =>
+    /// <param name="displayName">Docker's name for the network if its own is generated, and otherwise its own.</param>
+    public NetworkSpec Record(DefaultPools pools, string displayName) =>
         IsDefinedInDocker && ChangesDefinition && IsRecognisable(pools)
-            ? DockerOrigin.RecordUpdate(Current, Next)
+            ? DockerOrigin.RecordName(DockerOrigin.RecordUpdate(Current, Next), displayName)
             : Next;
 
     public IEnumerable<string> GetWarnings(NetworkId id, DefaultPools pools)

@@ -20,6 +20,9 @@ public static class DockerOrigin
     /// <summary>The label with Docker's name for the network and the creating host, as NAME@HOST.</summary>
     private const string OriginLabel = LabelPrefix + "origin";
 
+    /// <summary>The label with Docker's name at the last update. It is for users, and identifies nothing.</summary>
+    private const string LastNameLabel = LabelPrefix + "name";
+
     private const string ProjectLabel = LabelPrefix + "project";
     private const int GeneratedDigits = 12;
     private const int FingerprintBytes = 6;
@@ -47,6 +50,19 @@ public static class DockerOrigin
         spec.Labels.GetValueOrDefault(OriginLabel) is { } origin && origin.LastIndexOf('@') is > 0 and var end
             ? origin[..end]
             : null;
+
+    /// <summary>Returns a name that the network has or had in Docker, or null if none is recorded.</summary>
+    public static string? GetLastName(NetworkSpec spec) =>
+        GetName(spec) ?? spec.Labels.GetValueOrDefault(LastNameLabel);
+
+    /// <summary>Records Docker's name for a network that will outlive its Docker network.</summary>
+    public static NetworkSpec RecordName(NetworkSpec spec, string name) =>
+        name == spec.Name || GetName(spec) is not null
+            ? spec
+            : spec with
+            {
+                Labels = spec.Labels.SetItem(LastNameLabel, name),
+            };
 
     /// <summary>Returns the Compose project that created the network, or null.</summary>
     public static string? GetProject(NetworkSpec spec) => spec.Labels.GetValueOrDefault(ProjectLabel);

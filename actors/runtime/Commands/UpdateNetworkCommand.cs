@@ -114,7 +114,7 @@ internal sealed class UpdateNetworkHandler(CommandContext context)
             .Concat(WarnAboutOtherHosts(current, next))
             .Concat(docker.GetWarnings(id, context.Node.Pools));
         reply = reply with { Warnings = [.. warnings.Select(w => NetworkNames.ReplaceGenerated(w, context.Models))] };
-        next = docker.Record(context.Node.Pools);
+        next = docker.Record(context.Node.Pools, NetworkNames.GetDisplayName(id, current.Name, context.Models));
         if (reply.Changes.IsEmpty)
             return reply;
         if ((CheckRegistryVersion() ?? await CheckThisHost(id, current, next)) is { } refusal)

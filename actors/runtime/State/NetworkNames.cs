@@ -14,7 +14,7 @@ public static partial class NetworkNames
     public static string GetDisplayName(NetworkId network, string name, ReadModels models) =>
         DockerOrigin.IsGenerated(name)
             ? models.Directory.Current.FindNetworkName(network, models.View.Current.Host.Id ?? default)
-                ?? (models.GetSpec(network) is { } spec ? DockerOrigin.GetName(spec) : null)
+                ?? (models.GetSpec(network) is { } spec ? DockerOrigin.GetLastName(spec) : null)
                 ?? name
             : name;
 
@@ -59,7 +59,7 @@ public static partial class NetworkNames
             :
             [
                 .. models
-                    .Catalogue.Current.Networks.Where(n => DockerOrigin.GetName(n.Value.Spec) == name)
+                    .Catalogue.Current.Networks.Where(n => DockerOrigin.GetLastName(n.Value.Spec) == name)
                     .Select(n => n.Key),
             ];
     }

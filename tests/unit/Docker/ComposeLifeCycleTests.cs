@@ -152,6 +152,41 @@ public sealed class ComposeLifeCycleTests : MergeScenario
     }
 
     [Fact]
+    public async Task Updated_network_that_two_hosts_share_is_joined_again_and_keeps_its_name_while_both_are_down()
+    {
+        await StartCluster(H1, H2);
+        await using var first = await ComposeHost.Start(H1);
+        await using var second = await ComposeHost.Start(H2);
+        var file = new ComposeNetwork(Name: null, Subnet: Subnet);
+        var id = await first.Up(file);
+        await Eventually.True(() => H2.View.Networks.ContainsKey(id), "the network is attached");
+        Assert.Equal(id, await second.Up(file));
+        await Eventually.True(() => H1.View.Networks[id].Spec!.Labels.Count > 0, "the second user is recorded");
+        await PublishName("app_back");
+        var change = new NetworkRequest { Name = "", Subnets = ["10.9.0.0/24"] };
+        await Update(H1, id, new() { Add = change });
+        await Eventually.True(() => H2.View.Networks[id].Spec!.Subnets.Length == 2, "the update is applied");
+
+        await second.Down();
+        Assert.Equal(id, await second.Up(file));
+
+        await second.Down();
+        await first.Down();
+        await PublishName(null);
+        await AssertRefused(first.Create(file with { Options = "mtu=1200" }), "overlaps network app_back,");
+
+        Task PublishName(string? name)
+        {
+            var models = H1.ReadModels;
+            models.DockerNetworkNames.Update(names => name is null ? names.Remove(id) : names.SetItem(id, name));
+            return Eventually.True(
+                () => models.Directory.Current.FindNetworkName(id, default) == name,
+                "it is published"
+            );
+        }
+    }
+
+    [Fact]
     public async Task Network_is_bound_by_its_first_container_if_ipvland_restarted_after_its_creation()
     {
         await StartCluster(H1);
