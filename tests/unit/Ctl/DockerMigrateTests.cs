@@ -265,6 +265,15 @@ public sealed class DockerMigrateTests : IAsyncLifetime
         AssertUses("ipvland");
     }
 
+    /// <summary>Without the flag, Compose 5 reconnects the containers without their ipv4_address.</summary>
+    [Fact]
+    public async Task Compose_project_is_advised_to_re_create_its_containers()
+    {
+        _docker.Lan["Labels"]!["com.docker.compose.project"] = "home";
+
+        Assert.Matches("in project home.* --force-recreate", (await Migrate()).Error);
+    }
+
     [Fact]
     public async Task Options_that_Docker_ignores_are_reported()
     {
