@@ -31,6 +31,9 @@ public sealed record RouteRejection(string Code, string Reason, Ip? NextHop)
     /// <summary>Not an error: the host has no endpoint on the network or has not sent an update yet.</summary>
     public static RouteRejection NotAdvertised { get; } =
         new("untold", "the owner has not advertised a next hop", null);
+
+    /// <summary>Whether it counts only if it persists, because the network may still be attaching.</summary>
+    public bool HasGracePeriod { get; init; }
 }
 
 /// <summary>Codes by which rejected routes and route messages are counted.</summary>
@@ -44,11 +47,6 @@ public static class RejectCodes
 
     /// <summary>Not an error: the network or host is configured to send these packets to the router.</summary>
     public const string Routed = "routed";
-
-    /// <summary>
-    /// Whether the rejection gets a grace period, because this host may still be attaching the network.
-    /// </summary>
-    public static bool HasGracePeriod(string code) => code is NotAttached;
 }
 
 /// <summary>The result of validating a peer's next hop, shared by all routes through it.</summary>
@@ -78,11 +76,11 @@ public static class RouteVerifier
             || network is not { Spec: { IsRouted: true } spec, Parent: { } parent }
         )
         {
-            return Reject(ad, RejectCodes.NotAttached, "the network is not attached on this host");
+            return RejectForNow(ad, RejectCodes.NotAttached, "the network is not attached on this host");
         }
 
         if (basis.Kernel.Link(parent.Name) is not { Up: true } link)
-            return Reject(ad, RejectCodes.NextHop, $"the parent link {parent.Name} is missing or down");
+            return RejectForNow(ad, RejectCodes.NextHop, $"the parent link {parent.Name} is missing or down");
         var mode = basis.Fabric.GetMode(spec);
         var tunnel = mode == BetweenRacks.Tunnel && NeedsTunnel(ad, link, basis, offSegment) ? ad.Tunnel : null;
         if (
@@ -152,6 +150,9 @@ public static class RouteVerifier
 
     private static HopVerdict Reject(HopAdvertisement ad, string code, string reason) =>
         new(null, [], new(code, reason, ad.NextHop));
+
+    private static HopVerdict RejectForNow(HopAdvertisement ad, string code, string reason) =>
+        new(null, [], new(code, reason, ad.NextHop) { HasGracePeriod = true });
 
     /// <summary>Whether the advertising host is on another segment and accepts tunnels.</summary>
     private static bool NeedsTunnel(

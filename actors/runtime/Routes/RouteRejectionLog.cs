@@ -31,7 +31,7 @@ internal sealed class RouteRejectionLog(EventStream events, ILoggingAdapter log)
     {
         foreach (var (owner, block, rejection) in rejected)
         {
-            if (RejectCodes.HasGracePeriod(rejection.Code))
+            if (rejection.HasGracePeriod)
                 _pending[(owner, block)] = (rejection, 0);
             else
                 Add(owner, block, rejection);

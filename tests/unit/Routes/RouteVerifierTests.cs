@@ -84,7 +84,7 @@ public class RouteVerifierTests
     {
         _scene.ApplyEvents(new NetworkDetached(At()));
         AssertRejected(RejectCodes.NotAttached, "the network is not attached on this host", RouteScene.Ad);
-        Assert.True(RejectCodes.HasGracePeriod(RejectCodes.NotAttached));
+        Assert.True(_scene.GetVerdicts(RouteScene.Ad)[RouteScene.PeerBlock].Rejection!.HasGracePeriod);
     }
 
     [Theory]
@@ -142,6 +142,7 @@ public class RouteVerifierTests
         AssertRejected(RejectCodes.NextHop, "the parent link eth0 is missing or down", RouteScene.Ad);
         _scene.Kernel.RemoveLink("eth0");
         AssertRejected(RejectCodes.NextHop, "the parent link eth0 is missing or down", RouteScene.Ad);
+        Assert.True(_scene.GetVerdicts(RouteScene.Ad)[RouteScene.PeerBlock].Rejection!.HasGracePeriod);
     }
 
     private void AssertRejected(string code, string reason, HopAdvertisement ad)

@@ -216,6 +216,11 @@ internal sealed class FeedsActor(
         {
             DeliverUpdate(part.Feed, update);
         }
+        else if (part.Feed == FeedId.Catalogue && outcome is FeedOutcome.Broken or FeedOutcome.Unproven)
+        {
+            // An upgraded registry encodes the same version differently. No route is rejected.
+            _log.Info("catalogue {Version} from {From} does not match this host's copy", part.Digest.Mark, from);
+        }
         else if (
             !part.Feed.IsEndpoints && outcome is FeedOutcome.Broken or FeedOutcome.TooLarge or FeedOutcome.Unproven
         )
