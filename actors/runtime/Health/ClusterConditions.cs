@@ -155,7 +155,13 @@ internal static class ClusterConditions
             : Error(
                 HealthCodes.RegistryMissing,
                 $"the registry's voters ({string.Join(", ", voters.Names)}) have not elected a leader yet",
-                "An election takes a few seconds. If this persists, run 'ipvlanctl doctor' on the voters."
+                "An election takes a few seconds. If this persists, "
+                    + (
+                        voters.Missing.IsEmpty
+                            ? "run 'ipvlanctl doctor' on the voters."
+                            : $"start or reconnect {string.Join(" or ", voters.Missing)}: a voter whose journal was "
+                                + "copied or restored may have to catch up before it votes."
+                    )
             );
     }
 

@@ -40,6 +40,7 @@ public sealed class VoterSummaryTests
 
         Assert.Equal([HealthCodes.RegistryMissing, HealthCodes.VoterMissing], conditions.Select(c => c.Code));
         Assert.All(conditions, c => Assert.DoesNotContain("promote", c.Message, StringComparison.Ordinal));
+        Assert.Contains("If this persists, start or reconnect h2:", conditions[0].Advice, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -154,6 +154,7 @@ public sealed class OneClusterTests : IAsyncLifetime
         Assert.True(Problems(_hosts[0]).Contains("h2 at 127.0.0.1:", StringComparison.Ordinal), Problems(_hosts[0]));
         _clock.MonotonicOffset += 2 * ClusterSearch.ResponseTimeout;
         await SearchRounds.AssertKeepsSearching(_hosts[0].ReadModels);
+        Assert.Contains("Start the missing hosts", Problems(_hosts[0]), StringComparison.Ordinal);
 
         var refused = Assert.IsType<Refused>(await _hosts[0].Ask(new ForgetHostCommand("h2")));
         Assert.Equal(RefusalCodes.RegistryUnreachable, Assert.Single(refused.Reasons).Code);

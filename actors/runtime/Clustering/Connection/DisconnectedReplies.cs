@@ -35,8 +35,8 @@ internal static class DisconnectedReplies
         Refuse(
             $"the registry request timed out after {timeout.TotalSeconds} s. If the registry is running, the request "
                 + "may have taken effect. Check 'ipvlanctl cluster status', bring the registry's hosts online, then "
-                + "retry. With three voters, the registry fails over automatically while two are connected. Run "
-                + "'ipvlanctl cluster promote' only if most voters, or the only one, are permanently lost."
+                + "retry. With three voters, the registry fails over automatically while two are connected and up to "
+                + "date. Run 'ipvlanctl cluster promote' only if most voters, or the only one, are permanently lost."
         );
 
     private static RegistryRefused Refuse(string text) => new(new Refusal(RefusalCodes.RegistryUnreachable, text));

@@ -78,11 +78,17 @@ internal static class SearchStatusFormatter
                 + "address of another host, or update ipvland.cluster.seeds if it is set.";
         }
 
+        var allocation = node.ReadModels.IsFenced
+            ? ""
+            : ", and this host still allocates addresses from its own blocks";
+        var advice =
+            now - search.StartedAt < ClusterSearch.ResponseTimeout
+                ? "After a restart, this takes a few seconds."
+                : "Start the missing hosts: re-forming the cluster requires a quorum (more than half of its hosts). If "
+                    + "they are permanently gone, run 'ipvlanctl cluster forget HOST' here for each one, or 'ipvlanctl "
+                    + "cluster form' to continue without them.";
         return $"this host is waiting to rejoin its cluster (since {since:yyyy-MM-dd HH:mm:ss}Z).{peerSummary} "
-            + "Containers keep running, and this host still allocates addresses from its own blocks. Start the missing "
-            + "hosts: re-forming the cluster requires a quorum (more than half of its hosts). If they are permanently "
-            + "gone, run 'ipvlanctl cluster forget HOST' here for each one, or 'ipvlanctl cluster form' to continue "
-            + "without them.";
+            + $"Containers keep running{allocation}. {advice}";
     }
 
     /// <summary>Explains why a host that is configured to run the registry is waiting to join.</summary>
