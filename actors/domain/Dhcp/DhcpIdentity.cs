@@ -23,9 +23,12 @@ public sealed record DhcpIdentity(string ClientId, string HostName)
         uuid[6] = (byte)((uuid[6] & 0x0F) | 0x80); // version 8
         uuid[8] = (byte)((uuid[8] & 0x3F) | 0x80); // variant
         byte[] id = [0xFF, 0, 0, 0, 1, 0, 4, .. uuid]; // type 255, IAID 1, DUID type 4
-        var label = string.Concat(name.Take(MaxLabelLength).Select(c => char.IsAsciiLetterOrDigit(c) ? c : '-'));
-        return new(string.Join(':', id.Select(b => Convert.ToHexStringLower([b]))), label.Trim('-'));
+        return new(string.Join(':', id.Select(b => Convert.ToHexStringLower([b]))), ToLabel(name));
     }
+
+    /// <summary>Converts a name to a host name, in which unsuitable characters become hyphens.</summary>
+    internal static string ToLabel(string name) =>
+        string.Concat(name.Take(MaxLabelLength).Select(c => char.IsAsciiLetterOrDigit(c) ? c : '-')).Trim('-');
 
     /// <summary>Compares two MAC addresses in hexadecimal, with or without colons.</summary>
     public static bool IsSameMac(string a, string b) => ParseHex(a).SequenceEqual(ParseHex(b));

@@ -27,6 +27,7 @@ public static class EndpointNameRules
             ("container name", names.Container),
             ("container ID", names.ContainerId),
             ("network name", names.Network),
+            ("host name", names.HostName ?? ""),
             ("service", names.Service),
             ("project", names.Project),
             ("pod", names.Pod),

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace IpvlanActors.Domain.Endpoints;
 
 /// <summary>
@@ -30,6 +32,10 @@ public sealed record EndpointNames
 
     /// <summary>Further names, which several endpoints may share.</summary>
     public ImmutableArray<string> Aliases { get; init; } = [];
+
+    /// <summary>The container's host name for DHCP servers, or null unless the user has set one.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? HostName { get; init; }
 
     /// <summary>The Compose service.</summary>
     public string Service { get; init; } = "";
@@ -86,6 +92,7 @@ public sealed record EndpointNames
         && (Runtime, Container, ContainerId, Network)
             == (other.Runtime, other.Container, other.ContainerId, other.Network)
         && (Service, Project, Pod, Namespace) == (other.Service, other.Project, other.Pod, other.Namespace)
+        && HostName == other.HostName
         && Aliases.SequenceEqual(other.Aliases);
 
     public override int GetHashCode() => HashCode.Combine(Runtime, Container, ContainerId, Pod);
@@ -99,6 +106,7 @@ public sealed record EndpointNames
             ("container ID", ContainerId),
             ("network", Network),
             ("aliases", string.Join(' ', Aliases)),
+            ("host name", HostName ?? ""),
             ("service", Service),
             ("project", Project),
             ("pod", QualifiedPod),

@@ -11,6 +11,9 @@ public static class NameSyntax
 
     public const int MaxAliases = 32;
 
+    /// <summary>The number of digits of a container's ID that Docker and Podman use as its host name.</summary>
+    private const int DefaultHostNameLength = 12;
+
     public static bool IsValid(string name) =>
         name.Length is > 0 and <= MaxLength
         && char.IsAsciiLetterOrDigit(name[0])
@@ -25,4 +28,13 @@ public static class NameSyntax
     /// </summary>
     public static IReadOnlyList<string> SelectAliases(IEnumerable<string> reported, string container, string id) =>
         [.. reported.Where(IsValid).Except([container, id], StringComparer.OrdinalIgnoreCase).Take(MaxAliases)];
+
+    /// <summary>Returns a container's host name, or null if it is invalid, its name, or the default: its ID.</summary>
+    public static string? SelectHostName(string? reported, string container, string id) =>
+        reported is not null
+        && IsValid(reported)
+        && reported != container
+        && reported != string.Concat(id.Take(DefaultHostNameLength))
+            ? reported
+            : null;
 }

@@ -74,6 +74,9 @@ public sealed record AllocateAddresses(
     /// <summary>The container whose previous addresses are preferred, or null if it is unknown.</summary>
     public string? Identity { get; init; }
 
+    /// <summary>The host name for a DHCP server, or null to derive it from <see cref="Identity"/>.</summary>
+    public string? HostName { get; init; }
+
     /// <summary>The lease obtained for this command on a network with <c>addresses=dhcp</c>.</summary>
     public Lease? Lease { get; init; }
 
@@ -101,7 +104,11 @@ public sealed record AllocateAddresses(
 }
 
 /// <summary>Records a lease's new term. Has no effect if the lease has changed in the meantime.</summary>
-public sealed record RenewLease(Stamp Stamp, Lease Lease, LeaseTerm Term) : HostNetworkCommand(Stamp);
+public sealed record RenewLease(Stamp Stamp, Lease Lease, LeaseTerm Term) : HostNetworkCommand(Stamp)
+{
+    /// <inheritdoc cref="LeaseRenewed.HostName"/>
+    public string? HostName { get; init; }
+}
 
 /// <summary>Records that a lease has ended. Has no effect if the lease has changed in the meantime.</summary>
 public sealed record LoseLease(Stamp Stamp, Lease Lease, string Reason) : HostNetworkCommand(Stamp);

@@ -148,7 +148,7 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
             AddressCameBack e => ApplyAddressReturned(state, e),
             AddressAllocated e => ApplyAllocated(state, e).Remember(e.Address, e.Identity, e.Endpoint, e.Stamp.At),
             AddressReleased e => ApplyReleased(state, e).Remember(e.Address, e.Identity, e.Endpoint, e.Stamp.At),
-            LeaseRenewed e => LeaseRules.Evolve(state, e.Endpoint, lease => lease with { Term = e.Term }),
+            LeaseRenewed e => LeaseRules.Evolve(state, e.Endpoint, lease => LeaseRules.ApplyRenewal(lease, e)),
             LeaseLost e => LeaseRules.Evolve(state, e.Endpoint, lease => lease with { Loss = e.Reason }),
             LeaseRegained e => LeaseRules.Evolve(state, e.Endpoint, _ => e.Lease),
             BlockSurrendered e => AdvanceEpoch(state, e.Epoch).WithoutBlock(e.Block),

@@ -59,7 +59,12 @@ public sealed record AddressAllocated(
 
 /// <summary>A DHCP server extended an endpoint's lease, or its times were moved back with the system clock.</summary>
 public sealed record LeaseRenewed(Stamp Stamp, Ip Address, EndpointId Endpoint, LeaseTerm Term)
-    : HostNetworkEvent(Stamp);
+    : HostNetworkEvent(Stamp)
+{
+    /// <summary>The host name that the server accepted with this renewal, or null if it is unchanged.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? HostName { get; init; }
+}
 
 /// <summary>An endpoint's DHCP lease expired or was refused, so its address may no longer be used.</summary>
 public sealed record LeaseLost(Stamp Stamp, Ip Address, EndpointId Endpoint, string Reason) : HostNetworkEvent(Stamp);

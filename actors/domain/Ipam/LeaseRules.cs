@@ -25,12 +25,13 @@ public static class LeaseRules
         IEnumerable<HostNetworkState> networks
     )
     {
-        var name = c.Identity?.Split('/') switch // See ContainerIdentity.
-        {
-            ["pod", .., var pod, _] => pod,
-            [_, not AddressHolder.HostName and var container] => container,
-            _ => "",
-        };
+        var name = c.HostName
+            ?? c.Identity?.Split('/') switch // See ContainerIdentity.
+            {
+                ["pod", .., var pod, _] => pod,
+                [_, not AddressHolder.HostName and var container] => container,
+                _ => "",
+            };
         var stable = c.Identity is null ? null : DhcpIdentity.Create(parent, c.Identity, name);
         return
             stable is null
@@ -38,6 +39,27 @@ public static class LeaseRules
             ? DhcpIdentity.Create(parent, c.Endpoint.Value, name)
             : stable;
     }
+
+    /// <summary>
+    /// Returns the first label of a container's host name, or null if it has none. This host's own name is never sent,
+    /// because the server would apply the host's reservation and DNS record to the container.
+    /// </summary>
+    public static string? SelectHostName(string? hostName, string thisHost) =>
+        hostName?.Split('.')[0] is { } label && !HostNames.Match(label, thisHost) ? label : null;
+
+    /// <summary>
+    /// Adds the host name to the identity of a lease that was obtained for an unknown Docker container. Returns null if
+    /// the lease has a host name, or if the container is still unknown.
+    /// </summary>
+    public static DhcpIdentity? FindLateIdentity(Lease lease, EndpointState endpoint, string thisHost) =>
+        lease.Client.HostName.Length == 0
+        && endpoint is { IsHandedOver: true, Names: var names }
+        && DhcpIdentity.ToLabel(SelectHostName(names.HostName, thisHost) ?? names.Container) is { Length: > 0 } label
+            ? lease.Client with
+            {
+                HostName = label,
+            }
+            : null;
 
     /// <summary>
     /// Returns whether a new lease may have another address. Docker, Kubernetes and other CNI runtimes keep directing
@@ -104,8 +126,10 @@ public static class LeaseRules
 
     /// <summary>Ignores a late result for a lease that has been lost, released or replaced.</summary>
     internal static Decision<HostNetworkEvent> Renew(RenewLease c, HostNetworkState state) =>
-        FindCurrent(c.Lease, state) is { } endpoint && c.Term != c.Lease.Term
-            ? Outcome.Accept<HostNetworkEvent>([new LeaseRenewed(c.Stamp, c.Lease.Address.Address, endpoint, c.Term)])
+        FindCurrent(c.Lease, state) is { } endpoint && (c.Term != c.Lease.Term || c.HostName is not null)
+            ? Outcome.Accept<HostNetworkEvent>([
+                new LeaseRenewed(c.Stamp, c.Lease.Address.Address, endpoint, c.Term) { HostName = c.HostName },
+            ])
             : Outcome.Accept<HostNetworkEvent>([]);
 
     /// <inheritdoc cref="Renew"/>
@@ -118,6 +142,13 @@ public static class LeaseRules
         state.GetLease(c.Endpoint) is { Loss: not null } && state.FindHolder(c.Lease.Address.Address) is null
             ? Outcome.Accept<HostNetworkEvent>([new LeaseRegained(c.Stamp, c.Endpoint, c.Lease)])
             : Outcome.Accept<HostNetworkEvent>([]);
+
+    internal static Lease ApplyRenewal(Lease lease, LeaseRenewed e) =>
+        lease with
+        {
+            Term = e.Term,
+            Client = lease.Client with { HostName = e.HostName ?? lease.Client.HostName },
+        };
 
     internal static HostNetworkState Evolve(HostNetworkState state, EndpointId endpoint, Func<Lease, Lease> change) =>
         state.Holders.GetValueOrDefault(endpoint) is { Lease: { } lease } holder

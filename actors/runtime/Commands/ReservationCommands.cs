@@ -55,8 +55,11 @@ public sealed record ReserveAddressCommand(string Network, IpFamily Family, Ip? 
     /// <inheritdoc cref="Domain.Ipam.AllocateAddresses.Identity"/>
     public string? Identity { get; init; }
 
+    /// <inheritdoc cref="Domain.Ipam.AllocateAddresses.HostName"/>
+    public string? HostName { get; init; }
+
     public override Refusal? CheckLimits() =>
-        InputLimits.CheckLength(("network", Network), ("container name", Identity));
+        InputLimits.CheckLength(("network", Network), ("container name", Identity), ("host name", HostName));
 
     public override async Task<Result<AddressReply>> Handle(CommandContext context)
     {
@@ -64,7 +67,9 @@ public sealed record ReserveAddressCommand(string Network, IpFamily Family, Ip? 
         if (notFound is not null)
             return notFound;
         await context.AddedAddresses.Search(id);
-        var reserved = await context.AskNetwork(new Reserve(id, Family, RequestedAddress) { Identity = Identity });
+        var reserved = await context.AskNetwork(
+            new Reserve(id, Family, RequestedAddress) { Identity = Identity, HostName = HostName }
+        );
         return reserved.Map(address => new AddressReply(address));
     }
 }

@@ -50,6 +50,7 @@ public static class HealthCodes
     public const string LeaseLost = "lease-lost";
     public const string LeaseUnrenewed = "lease-unrenewed";
     public const string LeaseOverlap = "lease-overlap";
+    public const string ReservationUnused = "reservation-unused";
     public const string BlockLost = "block-lost";
     public const string AddressInUse = "address-in-use";
     public const string AddressConflict = "address-conflict";

@@ -42,6 +42,16 @@ public static class LeaseConditions
                 + "when its lease expires."
         );
 
+    /// <param name="lease">The container's lease, with the host name that the server refused.</param>
+    internal static HealthCondition ReservationUnused(string container, Lease lease, string refusal) =>
+        HealthCondition.Warning(
+            HealthCodes.ReservationUnused,
+            $"container {container} leased {lease.Address.Address} before Docker revealed its name, and the server "
+                + $"seems to reserve another address for {lease.Client.HostName}. With that name, {refusal}",
+            $"Run 'docker restart {container}'. To prevent this, give the container the network driver option "
+                + $"dhcp_name={lease.Client.HostName}."
+        );
+
     /// <param name="failure">Why the last request for a new lease failed, or null if none has failed.</param>
     internal static HealthCondition Lost(string holder, Lease lease, string? failure) =>
         Lost(

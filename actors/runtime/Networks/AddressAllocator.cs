@@ -93,7 +93,7 @@ internal sealed class AddressAllocator(
             if (await blocks.Claim(need) is { } refusal)
             {
                 if (retry.NextAttempt(need, refusal, GetLendableAddresses) is not { } next)
-                    return refusal;
+                    return HoldForCooldown(command, refusal);
                 retry = next;
             }
         }
@@ -120,6 +120,7 @@ internal sealed class AddressAllocator(
             {
                 IsReservation = true,
                 Identity = reserve.Identity,
+                HostName = LeaseRules.SelectHostName(reserve.HostName, node.HostName),
             }
         );
         if (allocated.Refusal is { } refusal)
@@ -148,6 +149,18 @@ internal sealed class AddressAllocator(
         );
         _ = network.Execute(new ReleaseAddresses(node.Now(), reservation));
     }
+
+    /// <summary>
+    /// Makes a refusal temporary if an unknown Docker container needs the registry only because the free addresses are
+    /// in cooldown. That happens after a power cut, when all containers start together.
+    /// </summary>
+    private Refusal HoldForCooldown(AllocateAddresses command, Refusal refusal) =>
+        refusal.Code == RefusalCodes.RegistryUnreachable
+        && command is { IsReservation: true, Identity: null, RequestedAddresses: [{ IsSingle: false } requested] }
+        && network.PendingState.IsAttached
+        && AddressSelector.Choose(requested, command, network.PendingState).Address is not null
+            ? new TemporaryRefusal(refusal.Code, refusal.Text)
+            : refusal;
 
     private AllocateAddresses Prepare(Func<AllocateAddresses> createCommand, AllocationRetryState retry)
     {

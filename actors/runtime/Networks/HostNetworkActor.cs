@@ -23,6 +23,9 @@ internal sealed class HostNetworkActor
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan CooldownMargin = TimeSpan.FromMilliseconds(50);
 
+    /// <summary>The usual time to journal an endpoint's names. A later one is found by the next lease check.</summary>
+    private static readonly TimeSpan NamingDelay = TimeSpan.FromMilliseconds(500);
+
     private readonly NodeContext _node;
     private readonly NetworkServices _services;
     private readonly NetworkLifecycle _lifecycle;
@@ -31,6 +34,7 @@ internal sealed class HostNetworkActor
     private readonly AddressProbe _probe;
     private readonly LanAddressCheck _lan;
     private readonly LeaseKeeper _leases;
+    private readonly LeaseNamer _leaseNames;
 
     /// <summary>The endpoint actors that are stopping, each with the messages for its next instance.</summary>
     private readonly Dictionary<EndpointId, List<(object Message, IActorRef Sender)>> _stopping = [];
@@ -49,6 +53,7 @@ internal sealed class HostNetworkActor
 
         var dhcp = new DhcpClient(services.Netlink, node.Clock);
         _leases = new(this, node, services, dhcp);
+        _leaseNames = new(this, node, dhcp);
         LeaseAllocator = new(this, node, dhcp, _leases);
         Addresses = new(this, node, _blocks, _hostAccess, _lan);
     }
@@ -123,6 +128,7 @@ internal sealed class HostNetworkActor
                 break;
             case LeaseKeeper.CheckDue:
                 _leases.Check();
+                _leaseNames.Check();
                 LeaseAllocator.CheckFailure();
                 break;
 
@@ -187,6 +193,10 @@ internal sealed class HostNetworkActor
                 Admit(Create(create), static command => command.Endpoint);
                 break;
 
+            case SetNames names when State.Spec is { UsesDhcp: true }:
+                TellEndpoint(names.Endpoint, names, Sender);
+                Timers.StartSingleTimer(nameof(SetNames), new LeaseKeeper.CheckDue(), NamingDelay);
+                break;
             case IEndpointMessage request:
                 TellEndpoint(request.Endpoint, request, Sender);
                 break;
@@ -233,6 +243,7 @@ internal sealed class HostNetworkActor
             {
                 MustBeNew = join.MustBeNew,
                 Identity = ContainerIdentity.Of(join.Endpoint, join.Name, join.Names, join.Interface),
+                HostName = LeaseRules.SelectHostName(join.Names.HostName, _node.HostName),
             }
         );
         if (holder.Refusal is { } refusal)

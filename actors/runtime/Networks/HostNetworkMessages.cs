@@ -97,6 +97,9 @@ public sealed record Reserve(NetworkId Network, IpFamily Family, Ip? RequestedAd
 {
     /// <inheritdoc cref="Domain.Ipam.AllocateAddresses.Identity"/>
     public string? Identity { get; init; }
+
+    /// <inheritdoc cref="Domain.Ipam.AllocateAddresses.HostName"/>
+    public string? HostName { get; init; }
 }
 
 /// <summary>Releases a reserved address.</summary>

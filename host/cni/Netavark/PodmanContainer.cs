@@ -24,6 +24,7 @@ internal sealed class PodmanContainer
     private readonly JsonElement _options;
     private readonly string _id;
     private readonly string _name;
+    private readonly string? _hostName;
     private readonly List<JsonElement> _ports;
 
     public PodmanContainer(JsonElement call)
@@ -35,6 +36,7 @@ internal sealed class PodmanContainer
             throw CreateMissingFieldError("container_id");
         _id = _id[..ShortIdLength];
         _name = call.ReadString("container_name");
+        _hostName = NameSyntax.SelectHostName(call.ReadString("container_hostname"), _name, _id);
         Endpoint = $"{(_name.Length > MaxNameLength ? _name[..MaxNameLength] : _name)}.{_id}".TrimStart('.');
         _ports = [.. call.ReadObjects("port_mappings")];
         PortMappings = string.Join(
@@ -95,6 +97,7 @@ internal sealed class PodmanContainer
                 ContainerId = _id,
                 Network = NameSyntax.KeepIfValid(_network.ReadString("name")),
                 Aliases = NameSyntax.SelectAliases(_options.ReadStrings("aliases"), _name, _id),
+                HostName = _hostName,
             },
         };
     }

@@ -19,14 +19,14 @@ internal sealed class NodeApi(NodeSocket socket)
 
     /// <summary>
     /// Joins a container. Version 0.9, which may still be running during an upgrade, rejects the names as an unknown
-    /// field. An invalid request changes nothing, so it is repeated without them.
+    /// field, and 0.10 rejects the host name. An invalid request changes nothing, so it is repeated without them.
     /// </summary>
     public EndpointDetail Join(JoinEndpointRequest request)
     {
         const int BadRequest = 400;
         var (status, body) = SendWithRetry("POST", "/v1/endpoints", NodeJson.Write(request), holds: true);
-        return status == BadRequest && request.Names is not null
-            ? Join(request with { Names = null })
+        return status == BadRequest && request.Names is { } names
+            ? Join(request with { Names = names.HostName is null ? null : names with { HostName = null } })
             : Read(Body(status, body), NodeJson.ReadEndpoint);
     }
 

@@ -13,10 +13,14 @@ internal static class LeasesMapping
             Address = e.Address.ToBytes(),
             Endpoint = e.Endpoint.ToBytes(),
             Term = ToProto(e.Term),
+            HostName = e.HostName ?? "",
         };
 
     public static LeaseRenewed ToDomain(this Schema.LeaseRenewed p) =>
-        new(p.Stamp.ToDomain(), p.Address.ToIp(), p.Endpoint.ToEndpointId(), ToDomain(Require(p.Term, "term")));
+        new(p.Stamp.ToDomain(), p.Address.ToIp(), p.Endpoint.ToEndpointId(), ToDomain(Require(p.Term, "term")))
+        {
+            HostName = p.HostName.Length > 0 ? p.HostName : null,
+        };
 
     public static Schema.LeaseLost ToProto(this LeaseLost e) =>
         new()

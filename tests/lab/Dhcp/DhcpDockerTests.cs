@@ -20,9 +20,8 @@ public sealed class DhcpDockerTests(DockerHostFixture fixture) : DockerHostTestB
             await Docker.RunChecked("inspect -f {{.NetworkSettings.Networks.lan.IPAddress}} db")
         );
 
-        // Whether the first start was identified depends on when its event arrived, so compare two restarts.
-        await RestartOnceNamed("web");
         DhcpRuntimeExamples.AssertConfigured(await Docker.Snapshot("web"), "192.168.1.50/24");
+        await Eventually.Holds(() => Host.Ctl.Endpoint("web"), 20, Host);
         var clientId = (await Host.Ctl.Endpoint("web")).Lease!.ClientId;
         await Host.Daemon.Kill();
         await Host.Daemon.Start();
@@ -33,6 +32,33 @@ public sealed class DhcpDockerTests(DockerHostFixture fixture) : DockerHostTestB
         await Eventually.IsTrue(() => server.Leases.Length == 0, "the leases were not released", 10, Host);
         await Docker.RunChecked("start db");
         DhcpRuntimeExamples.AssertConfigured(await Docker.Snapshot("db"), "192.168.1.51/24");
+
+        // A new container is not mistaken for the stopped one, and is known to the server by its host name.
+        await Docker.RunChecked("run -dit --name app-1 --hostname cache --network lan alpine sh");
+        Assert.Contains(" cache ", server.Leases, StringComparison.Ordinal);
+        Assert.DoesNotContain(" web ", server.Leases, StringComparison.Ordinal);
+    }
+
+    [DhcpDockerFact]
+    [Trait("run", "full")]
+    public async Task Containers_that_start_together_are_named_afterwards_and_an_unused_reservation_is_reported()
+    {
+        await using var server = new DhcpLan(Router);
+        await server.StartDnsmasq(DhcpRuntimeExamples.ServerOptions);
+        await Docker.RunChecked("network create -d ipvland --ipam-driver null -o parent=eth0 -o addresses=dhcp lan");
+        const string Run = "run -d --restart=always --stop-signal KILL --network lan";
+        await Docker.RunChecked($"{Run} --name web alpine sleep 1000");
+        await Docker.RunChecked($"{Run} --name app-1 --hostname cache alpine sleep 1000");
+
+        await Docker.Stop();
+        await Docker.Start();
+
+        await Host.WaitForStatus("reservation-unused: container web leased .*'docker restart web'");
+        await Eventually.IsTrue(() => server.Leases.Contains(" cache ", StringComparison.Ordinal), "no name", 20, Host);
+        Assert.True(await Docker.CanPing("web", "192.168.1.1"));
+        await Docker.RunChecked("restart web");
+        DhcpRuntimeExamples.AssertConfigured(await Docker.Snapshot("web"), "192.168.1.50/24");
+        await Host.WaitForStatus("(?s)^(?!.*reservation-unused)");
     }
 
     [DhcpDockerFact]

@@ -32,6 +32,11 @@ public sealed class DhcpPluginTests(SingleHostFixture fixture) : DhcpTestBase(fi
                 DhcpRuntimeExamples.AssertConfigured(web, "192.168.1.50/24");
             }
 
+            await podman.RunChecked("rm -f -t 0 db");
+            await podman.RunChecked("run -d --name systemd-db --hostname db --network lan alpine sleep 1000");
+            var quadlet = await Netns.SnapshotProcess(await podman.GetPid("systemd-db"));
+            DhcpRuntimeExamples.AssertConfigured(quadlet, "192.168.1.51/24");
+
             var fixedAddress = await podman.Run("run -d --network lan --ip 192.168.1.9 alpine sleep 1000");
             Assert.Contains("reserve it on the server", fixedAddress.Err, StringComparison.Ordinal);
         }

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Docker;
 
-public sealed class RestartAddressTests(DockerHostFixture fixture) : DockerHostTestBase(fixture)
+public sealed partial class RestartAddressTests(DockerHostFixture fixture) : DockerHostTestBase(fixture)
 {
     [DockerFact]
     public async Task Container_keeps_its_address_when_it_is_restarted_or_recreated()
@@ -22,11 +22,9 @@ public sealed class RestartAddressTests(DockerHostFixture fixture) : DockerHostT
         Assert.Equal(first, await Run("first"));
         Assert.Equal(web, await Run("web"));
 
-        // Starting separately gives ipvland time to receive the event by which it recognises the container.
         async Task<string> Run(string name)
         {
-            await Docker.RunChecked($"create --net=net --name={name} -i alpine /bin/sh");
-            await Docker.RunChecked($"start {name}");
+            await Docker.RunChecked($"run -d --net=net --name={name} -i alpine /bin/sh");
             await Eventually.Holds(
                 async () => (await Host.Ctl.Run($"endpoint inspect {name}")).EnsureSuccess(),
                 20,

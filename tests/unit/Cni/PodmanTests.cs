@@ -48,6 +48,23 @@ public sealed partial class PodmanTests : IAsyncLifetime
         Assert.Equal(before, _cni.Host.Kernel.ToString());
     }
 
+    [Theory]
+    [InlineData("mqtt", "mqtt")]
+    [InlineData("mqtt.example.com", "mqtt")]
+    [InlineData("752947ff91f9", "systemd-mqtt")]
+    [InlineData("", "systemd-mqtt")]
+    public async Task DHCP_server_gets_the_host_name_that_a_quadlet_sets(string hostName, string expected)
+    {
+        var network = (await Run(Network("", """{"parent":"eth0","addresses":"dhcp"}"""), "create")).Result();
+        _cni.Host.Container("c1");
+        var container = Container(network, ("container_name", "systemd-mqtt"), ("container_hostname", hostName));
+
+        (await Run(container, "setup", "/run/netns/c1")).Result();
+
+        var (_, lease) = Assert.Single(Assert.Single(_cni.Node.View.Networks).Value.GetLeases());
+        Assert.Equal(expected, lease.Client.HostName);
+    }
+
     [Fact]
     public async Task Enabling_IPv6_without_subnets_allocates_one_subnet_per_family()
     {

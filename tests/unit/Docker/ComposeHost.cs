@@ -50,7 +50,7 @@ internal sealed class ComposeHost : IAsyncDisposable
     {
         var commands = new DockerCommands(_host.Node);
         var deferred = new DeferredNetworks(commands, _host.ReadModels, _api, "ipvland", NoLogger.Instance);
-        _plugin = new(commands, _host.ReadModels, new(null), new(TimeProvider.System), static () => { }, deferred);
+        _plugin = new(commands, _host.ReadModels, new(null), starting: null, static () => { }, deferred);
     }
 
     /// <summary>Requests every pool again by its subnet, as a restarted dockerd does.</summary>

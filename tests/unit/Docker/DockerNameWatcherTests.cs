@@ -48,11 +48,12 @@ public sealed class DockerNameWatcherTests : DockerPluginTestBase
             new(Node.DaemonNode),
             Node.Context.ReadModels,
             api,
-            new(Node.Context.Clock),
+            new("/nonexistent"),
             Node.System.Log
         );
         services.Start(watcher.Service);
         await Eventually.True(() => Node.View.Endpoints.Values.Any(e => e.Names.Container == "db"), "db is named");
         Assert.Equal<string>(["primary"], Assert.Single(Node.View.Endpoints.Values).Names.Aliases);
+        Assert.Equal("primary", Assert.Single(Node.View.Endpoints.Values).Names.HostName);
     }
 }

@@ -12,7 +12,7 @@ public abstract class DockerPluginTestBase : IAsyncLifetime
 
     private protected TestNode Node { get; private set; } = null!;
 
-    private protected Dockerd Docker { get; private set; } = null!;
+    private protected Dockerd Docker { get; set; } = null!;
 
     public async Task InitializeAsync() => await Restart();
 

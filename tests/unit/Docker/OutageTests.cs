@@ -9,6 +9,7 @@ using IpvlanActors.Journal.Mapping;
 using IpvlanActors.Runtime.State;
 using IpvlanActors.Tests.Unit.Ctl;
 using IpvlanActors.Tests.Unit.Runtime;
+using IpvlanActors.Tests.Unit.Support;
 using Microsoft.AspNetCore.Http;
 using Xunit;
 
@@ -36,6 +37,29 @@ public sealed class OutageTests : DockerPluginTestBase
         var response = await boot.AssertHeld(Docker.Call("IpamDriver.RequestAddress", Address(pool, "")));
 
         Assert.True(response.ContainsKey("Address"), response.ToJsonString());
+    }
+
+    [Fact]
+    public async Task Unknown_container_waits_for_a_cooldown_instead_of_failing_without_the_registry()
+    {
+        var clock = new OffsetClock();
+        Machine.Clock = clock;
+        var pool = await CreateNetwork('a', Subnet, [.. Routed, ("block_size", "29")]);
+        await RunContainer(pool, 'a');
+        await SetRegistry(isUp: false);
+        Models.Registration.Current = new(new(RefusalCodes.RegistryUnreachable, "timed out"), 0);
+        while (Attached.Blocks.Any(b => b.Value.FreeSince == 0)) // Until every free address is in cooldown.
+        {
+            var address = Text(await CallOk("IpamDriver.RequestAddress", Address(pool, "")), "Address");
+            await CallOk("IpamDriver.ReleaseAddress", Address(pool, address.Split('/')[0]));
+        }
+
+        clock.WallOffset = -TimeSpan.FromHours(1); // No cooldown ends before the clock is set forward.
+        var request = CallOk("IpamDriver.RequestAddress", Address(pool, ""));
+        await Assert.ThrowsAsync<TimeoutException>(() => request.WaitAsync(TimeSpan.FromMilliseconds(300)));
+        clock.WallOffset = Node.Context.AddressCooldown;
+
+        Assert.Equal("10.1.0.2/24", Text(await request, "Address"));
     }
 
     [Theory]

@@ -76,13 +76,7 @@ public sealed class PluginRecoveryTests : DockerPluginTestBase
         Assert.False(response.IsCompleted);
         ready.SetResult(
             new(
-                new(
-                    new(Node.DaemonNode),
-                    Node.Context.ReadModels,
-                    new(null),
-                    new(Node.Context.Clock),
-                    static () => { }
-                ),
+                new(new(Node.DaemonNode), Node.Context.ReadModels, new(null), starting: null, static () => { }),
                 Node.System.Log
             )
         );

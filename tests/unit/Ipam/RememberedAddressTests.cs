@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using IpvlanActors.Daemon.Services.Docker;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Journal.Mapping;
@@ -83,61 +82,6 @@ public class RememberedAddressTests
         Assert.Equal(I("10.0.0.1"), Assert.Single(remembered.GetAddresses("c1")));
     }
 
-    [Fact]
-    public void Unnamed_Docker_request_is_attributed_to_the_container_that_was_last_stopped_or_created()
-    {
-        var starting = new StartingContainers(new SceneClock(_scene));
-        Start('1', "web");
-        Start('2', "job");
-        Assert.Null(Guess());
-
-        Stop('1', "web");
-        Stop('2', "job");
-        Assert.Equal("docker/job", Guess());
-        starting.OnEvent("destroy", "id2", "job");
-        Assert.Equal("docker/web", Guess());
-
-        starting.OnEvent("create", "id3", "temporary");
-        starting.OnEvent("rename", "id3", "job");
-        Assert.Equal("docker/job", Guess());
-        Assert.Equal("docker/job", starting.Guess(_scene.State, IpFamily.V6));
-        Start('3', "job");
-        starting.OnEvent("start", "id3", "job");
-        Assert.Equal("docker/web", Guess());
-
-        starting.OnEvent("create", "id4", "never-started");
-        _scene.Now += 31;
-        Assert.Equal("docker/web", Guess());
-
-        string? Guess() => starting.Guess(_scene.State, IpFamily.V4);
-    }
-
-    [Fact]
-    public void DHCP_request_is_attributed_to_a_Docker_container_only_if_no_other_is_as_likely()
-    {
-        var starting = new StartingContainers(new SceneClock(_scene));
-        Start('1', "web");
-        Start('2', "job");
-        Stop('1', "web");
-        _scene.Now += 60;
-        Assert.Equal("docker/web", Find());
-
-        Stop('2', "job");
-        Assert.Equal("docker/job", Find());
-        _scene.Now += 4;
-        Assert.Null(Find());
-
-        starting.OnEvent("create", "id3", "new");
-        Assert.Equal("docker/new", Find());
-        Assert.Null(Find());
-        starting.OnEvent("start", "id3", "new");
-        starting.OnEvent("create", "id4", "first");
-        starting.OnEvent("create", "id5", "second");
-        Assert.Null(Find());
-
-        string? Find() => starting.FindSoleCandidate(_scene.State);
-    }
-
     private string Start(char endpoint, string container)
     {
         _scene.Execute(_scene.CreateRequest(endpoint) with { Identity = "docker/" + container });
@@ -146,9 +90,4 @@ public class RememberedAddressTests
 
     private void Stop(char endpoint, string container) =>
         _scene.Execute(new ReleaseAddresses(At(++_scene.Now), Endpoint(endpoint)) { Identity = "docker/" + container });
-
-    private sealed class SceneClock(HostNetworkScene scene) : TimeProvider
-    {
-        public override DateTimeOffset GetUtcNow() => At(scene.Now).At;
-    }
 }

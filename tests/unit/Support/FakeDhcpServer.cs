@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Collections.Concurrent;
+using System.Text;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Dhcp;
 
@@ -31,6 +32,9 @@ internal sealed class FakeDhcpServer
     /// <summary>The address to offer to a client whose renewal was refused, or null to treat it like others.</summary>
     public string? Substitute { get; set; }
 
+    /// <summary>A host name for which renewals are refused, as if another address were reserved for it.</summary>
+    public string? ReservedName { get; set; }
+
     public bool IsSilent { get; set; }
 
     /// <summary>The addresses that were acknowledged, including renewals.</summary>
@@ -57,6 +61,8 @@ internal sealed class FakeDhcpServer
             case DhcpMessageType.Request when address == Refused && !isRequested:
                 _refusedClient = client;
                 return Reply(DhcpMessageType.Nak, address);
+            case DhcpMessageType.Request when !isRequested && HasReservedName(frame):
+                return Reply(DhcpMessageType.Nak, address);
             case DhcpMessageType.Request:
                 Granted.Enqueue(address);
                 return Reply(DhcpMessageType.Ack, address);
@@ -69,6 +75,12 @@ internal sealed class FakeDhcpServer
 
         byte[] Reply(DhcpMessageType type, string given) => FakeDhcpFrames.Frame(type, Options, given, transaction);
     }
+
+    private bool HasReservedName(byte[] frame) =>
+        ReservedName is { } name
+        && frame
+            .AsSpan(ThirdOptionOffset)
+            .IndexOf([(byte)DhcpOption.HostName, (byte)name.Length, .. Encoding.ASCII.GetBytes(name)]) >= 0;
 
     private string ChooseAddress(uint transaction)
     {

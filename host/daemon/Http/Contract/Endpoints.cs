@@ -93,6 +93,9 @@ public sealed record RequestedNames
     /// <summary>Further names, which several endpoints may share.</summary>
     public IReadOnlyList<string>? Aliases { get; init; }
 
+    /// <summary>The host name to send to a DHCP server instead of the container's name.</summary>
+    public string? HostName { get; init; }
+
     /// <summary>The Compose service.</summary>
     public string? Service { get; init; }
 

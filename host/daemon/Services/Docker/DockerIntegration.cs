@@ -66,21 +66,23 @@ internal sealed class DockerIntegration(DockerSettings settings, string data) : 
         var (models, log) = (node.Context.ReadModels, node.System.Log);
         var announcer = services.Own(new DockerAnnouncer(models, log));
         var commands = new DockerCommands(node) { OnHandedOver = announcer.OnJoined };
-        var starting = new StartingContainers(node.Context.Clock);
         var version = new DockerVersion(Path.Combine(data, "docker-version"));
         services.Start(new DockerBindingSynchronizer(commands, models, log).Service);
         DockerReconciler? reconciler = null;
         DockerNameWatcher? names = null;
         DeferredNetworks? deferred = null;
+        StartingContainers? starting = null;
         if (settings.Api.Length > 0)
         {
             var api = services.Own(new DockerApi(settings.Api));
             var name = Path.GetFileNameWithoutExtension(settings.Socket);
             var networks = settings.AutoCreate ? new DockerNetworkMirror(models, api, name, log) : null;
             reconciler = new(commands, models, api, name, version, networks, log);
-            names = new(commands, models, new(settings.Api), starting, log);
+            var files = new DockerContainerFiles(Path.Combine(data, "docker-root"));
+            names = new(commands, models, new(settings.Api), files, log);
             var listing = services.Own(new DockerApi(settings.Api, DeferredNetworks.RequestTimeout));
             deferred = new(commands, models, listing, name, log);
+            starting = new(listing, files, log);
             services.Start(names.Service);
             services.Start(reconciler.Service);
         }

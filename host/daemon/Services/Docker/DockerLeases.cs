@@ -1,3 +1,4 @@
+using IpvlanActors.Daemon.Services.Docker.Engine;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
 
@@ -7,7 +8,7 @@ namespace IpvlanActors.Daemon.Services.Docker;
 /// Supplies the addresses on networks with <c>addresses=dhcp</c>. An IPAM driver would have to name the subnet before
 /// any lease exists. Such networks therefore use Docker's null IPAM driver, and CreateEndpoint returns the addresses.
 /// </summary>
-internal sealed class DockerLeases(DockerCommands commands, StartingContainers starting)
+internal sealed class DockerLeases(DockerCommands commands, StartingContainers? starting)
 {
     public const string NullIpamDriver = "null";
 
@@ -41,7 +42,7 @@ internal sealed class DockerLeases(DockerCommands commands, StartingContainers s
         if (network.GetAddresses(command.Endpoint) is { IsEmpty: false } existing) // A retry after a lost response.
             return existing.RemoveAll(a => !a.Address.IsV4 && !needsIpv6);
 
-        var identity = Identify(call, network);
+        var (identity, hostName) = await Identify(call);
         var reserved = new List<InterfaceAddress>();
         try
         {
@@ -59,19 +60,29 @@ internal sealed class DockerLeases(DockerCommands commands, StartingContainers s
         async Task<string> Reserve(IpFamily family)
         {
             var reply = await commands.SendOrThrow(
-                new ReserveAddressCommand(command.Network, family, null) { Identity = identity }
+                new ReserveAddressCommand(command.Network, family, null) { Identity = identity, HostName = hostName }
             );
             reserved.Add(reply.Address);
             return reply.Address.Address.ToString();
         }
     }
 
-    private string? Identify(CreateEndpointCall call, HostNetworkState network) =>
+    private async Task<(string? Identity, string? HostName)> Identify(CreateEndpointCall call)
+    {
+        if (ReadName(call) is { } name)
+            return (ContainerIdentity.OfDocker(name), null);
+        return starting is not null && await starting.Identify(call.NetworkID, HasNoName, _ => true) is { } container
+            ? (ContainerIdentity.OfDocker(container.Name), starting.FindHostName(container))
+            : default;
+
+        static bool HasNoName(DockerEndpoint e) => string.IsNullOrEmpty(e.DriverOpts?.GetValueOrDefault(NameKey));
+    }
+
+    private static string? ReadName(CreateEndpointCall call) =>
         call.Options?.GetValueOrDefault(NameKey).ToString() switch
         {
-            null or "" => starting.FindSoleCandidate(network),
-            var name when NameSyntax.IsValid(name) && !name.Contains('/', StringComparison.Ordinal) =>
-                ContainerIdentity.OfDocker(name),
+            null or "" => null,
+            var name when NameSyntax.IsValid(name) && !name.Contains('/', StringComparison.Ordinal) => name,
             var name => throw Refuse(
                 $"--driver-opt {NameKey}={name} is not a valid name. Use letters, digits, '_', '.' and '-', starting "
                     + $"with a letter or digit, and at most {NameSyntax.MaxLength} characters."

@@ -13,12 +13,12 @@ internal sealed class DockerNameWatcher(
     DockerCommands commands,
     ReadModels models,
     DockerApi api,
-    StartingContainers starting,
+    DockerContainerFiles files,
     ILoggingAdapter log
 )
 {
     private const string EventFilters =
-        """{"type":["network","container"],"event":["connect","create","destroy","rename","start"]}""";
+        """{"type":["network","container"],"event":["connect","create","destroy","rename"]}""";
 
     /// <summary>With the doubling delays, the attempts to name a container span at least three minutes.</summary>
     private const int MaxNamingAttempts = 11;
@@ -73,6 +73,7 @@ internal sealed class DockerNameWatcher(
             _networks[network.Id!] = network.Name;
         PublishNetworkNames();
         using var subscription = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        _ = Retry(() => files.Locate(api), subscription.Token);
         foreach (var binding in models.View.Current.Networks.Values.Select(n => n.Binding?.Key).OfType<string>())
             _ = Retry(() => NameContainersOf(binding), subscription.Token);
         try
@@ -95,8 +96,6 @@ internal sealed class DockerNameWatcher(
     private void OnEvent(JsonNode? @event, CancellationToken subscription)
     {
         var (id, attributes) = (GetString(@event?["Actor"], "ID"), @event?["Actor"]?["Attributes"]);
-        if (GetString(@event, "Type") == "container")
-            starting.OnEvent(GetString(@event, "Action"), id, GetString(attributes, "name"));
         switch (GetString(@event, "Type"), GetString(@event, "Action"))
         {
             // An inspection waits until the container has started, so it must not hold up other events.
@@ -179,6 +178,7 @@ internal sealed class DockerNameWatcher(
             [
                 .. NameSyntax.SelectAliases([.. settings.Aliases ?? [], container.Config?.Hostname ?? ""], name, id),
             ],
+            HostName = NameSyntax.SelectHostName(container.Config?.Hostname, name, id),
             Service = NameSyntax.KeepIfValid(labels.GetValueOrDefault("com.docker.compose.service", "")),
             Project = NameSyntax.KeepIfValid(labels.GetValueOrDefault("com.docker.compose.project", "")),
         };

@@ -14,8 +14,10 @@ internal sealed class DockerPlugin
     private readonly NetworkDriver _networks;
     private readonly IpamDriver _ipam;
     private readonly PendingPools _pools = new();
+    private readonly StartingContainers? _starting;
     private readonly Action _requestResync;
 
+    /// <param name="starting">Null without access to dockerd's API.</param>
     /// <param name="requestResync">
     /// Schedules a comparison with dockerd's state. Called when dockerd restarts, releases an address that is still in
     /// use, or uses a Docker network that is not mapped to an ipvland network.
@@ -25,12 +27,12 @@ internal sealed class DockerPlugin
         DockerCommands commands,
         ReadModels models,
         DockerVersion version,
-        StartingContainers starting,
+        StartingContainers? starting,
         Action requestResync,
         DeferredNetworks? deferred = null
     )
     {
-        _requestResync = requestResync;
+        (_starting, _requestResync) = (starting, requestResync);
         _networks = new(commands, models, _pools, version, new(commands, starting), deferred, requestResync);
         _ipam = new(commands, models, _pools, starting, deferred, requestResync);
     }
@@ -80,6 +82,7 @@ internal sealed class DockerPlugin
     private JsonObject Activate()
     {
         _pools.Clear();
+        _starting?.OnActivated();
         _requestResync();
         return new() { ["Implements"] = new JsonArray("NetworkDriver", "IpamDriver") };
     }

@@ -27,6 +27,7 @@ internal sealed class DockerStartRetrier(ReadModels models, DockerApi api, ILogg
 
     private HashSet<NetworkId> _failing = [];
     private (bool IsFenced, bool IsRegistryDown) _host;
+    private Task<bool> _lastStart = Task.FromResult(false);
 
     /// <summary>Returns whether a cause of failed starts has begun or ended since the last call.</summary>
     public bool DetectChange()
@@ -86,9 +87,13 @@ internal sealed class DockerStartRetrier(ReadModels models, DockerApi api, ILogg
     private IEnumerable<HostNetworkState> GetNetworks() =>
         models.View.Current.Networks.Values.Where(n => n.Binding is { IsRemoved: false });
 
-    /// <summary>Returns whether the container was started.</summary>
-    private async Task<bool> Start(string id, string name)
+    /// <summary>Starts containers one at a time, so that <see cref="StartingContainers"/> can identify each.</summary>
+    /// <returns>Whether the container was started.</returns>
+    private Task<bool> Start(string id, string name) => _lastStart = StartAfter(_lastStart, id, name);
+
+    private async Task<bool> StartAfter(Task previous, string id, string name)
     {
+        await previous.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         try
         {
             await api.StartContainer(id);

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using IpvlanActors.Daemon.Services.Docker.Engine;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Networks;
@@ -14,7 +15,7 @@ internal sealed class IpamDriver(
     DockerCommands commands,
     ReadModels models,
     PendingPools pools,
-    StartingContainers starting,
+    StartingContainers? starting,
     DeferredNetworks? deferred,
     Action requestResync
 )
@@ -166,7 +167,7 @@ internal sealed class IpamDriver(
             var reserved = await commands.SendOrThrow(
                 new ReserveAddressCommand(network.Value, pool.Subnet.Family, requested)
                 {
-                    Identity = Identify(call, network, pool.Subnet.Family, isFixed: requested is not null),
+                    Identity = await Identify(call, network, pool.Subnet.Family, isFixed: requested is not null),
                 }
             );
             return new() { ["Address"] = reserved.Address.ToString(), ["Data"] = new JsonObject() };
@@ -200,14 +201,32 @@ internal sealed class IpamDriver(
             )
         );
 
-    /// <summary>Returns the container that Docker 29 and later name, or else a guess if one is needed.</summary>
-    private string? Identify(AddressCall call, NetworkId network, IpFamily family, bool isFixed)
+    /// <summary>
+    /// Returns the requesting container, or null if it is unknown. Only Docker 29 and later name it. Older versions are
+    /// queried if a container may have an address to get back.
+    /// </summary>
+    private async Task<string?> Identify(AddressCall call, NetworkId network, IpFamily family, bool isFixed)
     {
         if (call.Options?.GetValueOrDefault(ContainerKey) is { } name && NameSyntax.IsValid(name))
             return ContainerIdentity.OfDocker(name);
-        return !isFixed && models.View.Current.Networks.GetValueOrDefault(network) is { } state
-            ? starting.Guess(state, family)
-            : null;
+        if (
+            isFixed
+            || starting is null
+            || models.View.Current.Networks.GetValueOrDefault(network) is not { Binding: { } binding } state
+            || !state.Remembered.NewestFirst.Any(r => ContainerIdentity.IsDocker(r.Identity))
+        )
+        {
+            return null;
+        }
+
+        var container = await starting.Identify(binding.Key, IsDynamic, IsRemembered);
+        return container is null ? null : ContainerIdentity.OfDocker(container.Name);
+
+        bool IsDynamic(DockerEndpoint e) =>
+            string.IsNullOrEmpty(family == IpFamily.V4 ? e.IPAMConfig?.IPv4Address : e.IPAMConfig?.IPv6Address);
+
+        bool IsRemembered(string candidate) =>
+            !state.Remembered.GetAddresses(ContainerIdentity.OfDocker(candidate)).IsEmpty;
     }
 
     /// <summary>An updated network may have had another gateway, which its creation in Docker then checks.</summary>

@@ -1,96 +1,185 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Text.Json;
+using IpvlanActors.Daemon.Services.Docker.Engine;
 using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Ipam;
 
 namespace IpvlanActors.Daemon.Services.Docker;
 
+/// <param name="Name">The name without Docker's leading slash.</param>
+internal sealed record StartingContainer(string Id, string Name);
+
 /// <summary>
-/// Infers which container requests an address from dockerd's events, because only Docker 29 and later name it. The
-/// container is the one that was most recently created or stopped. A wrong guess only selects another free address.
+/// Identifies the container on whose behalf dockerd requests an address, by ruling out every other container. If two
+/// or more remain, as when they start concurrently, the container is unknown.
 /// </summary>
-internal sealed class StartingContainers(TimeProvider clock)
+/// <remarks>
+/// dockerd locks a container while it connects it, and an inspection needs the same lock. A container that can be
+/// inspected during the plugin call is therefore not its subject. Lists of containers and networks take no such lock.
+/// A timeout never rules out a container, so a slow dockerd can only make the result unknown.
+/// </remarks>
+internal sealed class StartingContainers(DockerApi api, DockerContainerFiles files, ILoggingAdapter log)
 {
-    /// <summary>A container that has not started this long after its creation is not about to start.</summary>
-    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
+    /// <summary>The inspections that outlasted an earlier call, by container ID.</summary>
+    private readonly ConcurrentDictionary<string, Task> _blocked = [];
 
-    /// <summary>The longest time for which a restarting container has no address.</summary>
-    private static readonly TimeSpan RestartGap = TimeSpan.FromSeconds(3);
+    /// <summary>Completes when dockerd has started its containers and serves its API.</summary>
+    private volatile Task _startup = Task.CompletedTask;
 
-    private readonly Lock _lock = new();
-    private readonly List<CreatedContainer> _created = [];
+    /// <summary>How long an idle dockerd may take to respond to a request that waits for no lock.</summary>
+    public TimeSpan ResponseTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>The identities of removed containers, oldest first.</summary>
-    private readonly OrderedDictionary<string, bool> _removed = [];
+    /// <summary>Reports that a new dockerd process has loaded the plugin.</summary>
+    public void OnActivated() => _startup = WaitForApi();
 
-    public void OnEvent(string action, string id, string name)
+    /// <summary>Returns the container that the current plugin call is for, or null if that is not certain.</summary>
+    /// <param name="network">Docker's ID for the network.</param>
+    /// <param name="fitsRequest">Whether a container with these settings would cause this call.</param>
+    /// <param name="isRelevant">Whether a name affects the result. If no candidate's does, none is inspected.</param>
+    public async Task<StartingContainer?> Identify(
+        string network,
+        Func<DockerEndpoint, bool> fitsRequest,
+        Func<string, bool> isRelevant
+    )
     {
-        var identity = ContainerIdentity.OfDocker(name.TrimStart('/'));
-        lock (_lock)
+        try
         {
-            _created.RemoveAll(c => IsExpired(c) || (c.Id == id && action is "start" or "destroy"));
-            if (action == "create")
-                _created.Add(new(id, clock.GetUtcNow()));
-            if (_created.Find(c => c.Id == id) is { } created)
-                created.Identity = identity; // Compose renames a container between creating and starting it.
-            if (action == "destroy")
-                _removed[identity] = true;
-            else
-                _removed.Remove(identity);
-            if (_removed.Count > RememberedAddresses.Capacity)
-                _removed.RemoveAt(0);
+            var container = await FindAtStartup(network, fitsRequest) is (true, var restarting)
+                ? restarting
+                : await FindByElimination(network, fitsRequest, isRelevant);
+            return container is not null && NameSyntax.IsValid(container.Name) ? container : null;
+        }
+        catch (Exception e) when (IsQueryFailure(e))
+        {
+            log.Info("failed to identify the container that requests an address: {Cause}", e.Message);
+            return null;
         }
     }
 
-    /// <summary>Returns the identity of the container that probably requests an address, or null.</summary>
-    public string? Guess(HostNetworkState network, IpFamily family)
+    /// <summary>Returns the container's <c>--hostname</c>, or null if it has none or that cannot be read.</summary>
+    public string? FindHostName(StartingContainer container)
     {
-        lock (_lock)
+        try
         {
-            var stopped = GetStopped(network, family).FirstOrDefault(r => network.FindBlock(r.Address) is not null);
-            foreach (var created in _created.Where(c => !IsExpired(c) && !(c.At < stopped?.Since)))
-            {
-                if (created.Served.Add((network.Network, family)))
-                    return created.Identity;
-            }
-
-            return stopped?.Identity;
+            return NameSyntax.SelectHostName(files.ReadHostName(container.Id), container.Name, container.Id);
+        }
+        catch (Exception e) when (IsQueryFailure(e))
+        {
+            log.Info("failed to read the host name of container {Container}: {Cause}", container.Name, e.Message);
+            return null;
         }
     }
 
-    /// <summary>
-    /// Returns the identity of the container that requests a DHCP lease, or null if several might. A wrong guess would
-    /// register another container's host name with the server.
-    /// </summary>
-    public string? FindSoleCandidate(HostNetworkState network)
+    private static bool IsQueryFailure(Exception e) =>
+        e
+            is HttpRequestException
+                or TaskCanceledException
+                or JsonException
+                or IOException
+                or UnauthorizedAccessException;
+
+    /// <summary>Until dockerd serves its API, only a restart policy can start a container.</summary>
+    private async Task<(bool IsStartup, StartingContainer? Container)> FindAtStartup(
+        string network,
+        Func<DockerEndpoint, bool> fitsRequest
+    )
     {
-        lock (_lock)
-        {
-            var stopped = GetStopped(network, IpFamily.V4).Take(2).ToList();
-            var lastStop = stopped.FirstOrDefault()?.Since;
-            var created = _created.FindAll(c => !IsExpired(c) && !(c.At < lastStop));
-            if (created.Count > 0)
-                return created is [var one] && one.Served.Add((network.Network, IpFamily.V4)) ? one.Identity : null;
-            if (stopped.Count > 1)
-                stopped.RemoveAll(r => clock.GetUtcNow() - r.Since > RestartGap);
-            return stopped is [var only] ? only.Identity : null;
-        }
+        var startup = _startup;
+        if (startup.IsCompleted)
+            return (false, null);
+        if (files.ListAwaitingRestart(network, fitsRequest).Take(2).ToList() is not [var only])
+            return (true, null);
+
+        // If the API has just started, this call may come from a user's request that was queued along with the ping.
+        await startup.WaitAsync(ResponseTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return (!startup.IsCompleted, only);
     }
 
-    /// <summary>Returns the free addresses of stopped containers, newest first.</summary>
-    private IEnumerable<RememberedAddress> GetStopped(HostNetworkState network, IpFamily family) =>
-        network.Remembered.NewestFirst.Where(r =>
-            r.Address.Family == family
-            && ContainerIdentity.IsDocker(r.Identity)
-            && !_removed.ContainsKey(r.Identity)
-            && network.FindHolder(r.Address) is null
+    private async Task<StartingContainer?> FindByElimination(
+        string networkId,
+        Func<DockerEndpoint, bool> fitsRequest,
+        Func<string, bool> isRelevant
+    )
+    {
+        var started = Stopwatch.GetTimestamp();
+        if (await api.InspectNetwork(networkId) is not { } network)
+            return null;
+
+        // dockerd refuses a second endpoint with the same name before it calls a plugin.
+        var connected = (network.Containers ?? []).Values.Select(e => e.Name).ToHashSet();
+        var candidates = (await api.ListContainers())
+            .Where(c => c.Name is not null && !connected.Contains(c.Name) && MayConnect(c, network, fitsRequest))
+            .Select(c => new StartingContainer(c.Id, c.Name!))
+            .ToList();
+        if (candidates is [var only])
+            return only;
+
+        // Containers that start together would otherwise each wait for the timeout.
+        if (!candidates.Exists(c => isRelevant(c.Name)) || candidates.Count(c => _blocked.ContainsKey(c.Id)) > 1)
+            return null;
+        return await FindLocked(candidates, ResponseTimeout + (4 * Stopwatch.GetElapsedTime(started)));
+    }
+
+    /// <summary>A running container can be connected to any network. Others join only their own.</summary>
+    private static bool MayConnect(
+        DockerContainerSummary container,
+        DockerNetwork network,
+        Func<DockerEndpoint, bool> fitsRequest
+    ) =>
+        container.State is not ("created" or "exited" or "restarting")
+        || (container.NetworkSettings?.Networks ?? []).Any(n =>
+            (n.Key == network.Name || network.Id!.StartsWith(n.Key, StringComparison.Ordinal))
+            && (n.Value is null || fitsRequest(n.Value))
         );
 
-    private bool IsExpired(CreatedContainer container) => clock.GetUtcNow() - container.At > StartTimeout;
-
-    private sealed record CreatedContainer(string Id, DateTimeOffset At)
+    /// <summary>Inspects all candidates, and returns the last one once all others have responded.</summary>
+    /// <param name="timeout">The longest wait for the next response.</param>
+    private async Task<StartingContainer?> FindLocked(List<StartingContainer> candidates, TimeSpan timeout)
     {
-        public string Identity { get; set; } = "";
+        var remaining = candidates.ToDictionary(c => (Task)api.InspectContainer(c.Id));
+        using var silence = new CancellationTokenSource(timeout);
+        try
+        {
+            await foreach (var inspection in Task.WhenEach([.. remaining.Keys]).WithCancellation(silence.Token))
+            {
+                await inspection;
+                remaining.Remove(inspection);
+                if (remaining.Count == 1)
+                    return remaining.Values.Single();
+                silence.CancelAfter(timeout);
+            }
+        }
+        catch (OperationCanceledException) when (silence.IsCancellationRequested)
+        {
+            log.Info(
+                "cannot tell which container requests an address, because dockerd is busy with {Containers}",
+                string.Join(", ", remaining.Values.Select(c => c.Name))
+            );
+        }
+        finally
+        {
+            foreach (var (inspection, container) in remaining)
+                _ = TrackBlocked(container.Id, inspection);
+        }
 
-        /// <summary>The requests already attributed to the container. It sends one per network and family.</summary>
-        public HashSet<(NetworkId, IpFamily)> Served { get; } = [];
+        return null;
+    }
+
+    private async Task TrackBlocked(string id, Task inspection)
+    {
+        _blocked[id] = inspection;
+        await inspection.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _blocked.TryRemove(KeyValuePair.Create(id, inspection));
+    }
+
+    /// <summary>A starting dockerd accepts the connection, but responds only after its containers' starts.</summary>
+    private async Task WaitForApi()
+    {
+        Task ping;
+        do
+        {
+            ping = api.GetVersion();
+            await ping.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        } while (ping.IsCanceled); // A timeout.
     }
 }

@@ -7,7 +7,7 @@ namespace IpvlanActors.Daemon.Services.Docker.Engine;
 
 /// <summary>
 /// A minimal Docker Engine API client, which ipvlanctl also compiles. While handling a plugin call, use it only to
-/// list networks, because dockerd then holds locks that other requests would wait for.
+/// read networks and list containers, because dockerd then holds locks that other requests would wait for.
 /// </summary>
 /// <remarks>
 /// A request throws <see cref="HttpRequestException"/> if dockerd is unreachable. If dockerd rejects the request, the

@@ -92,7 +92,17 @@ internal sealed record DockerConfigReference(string? Network);
 
 internal sealed record DockerActiveEndpoint(string Name, string EndpointID);
 
-internal sealed record DockerContainerSummary(string Id, DockerNetworkSettings? NetworkSettings);
+internal sealed record DockerContainerSummary(string Id, DockerNetworkSettings? NetworkSettings)
+{
+    /// <summary>The container's name as <c>/NAME</c>, and its legacy links as <c>/PARENT/ALIAS</c>.</summary>
+    public List<string>? Names { get; init; }
+
+    public string? State { get; init; }
+
+    /// <summary>The name without its slash, or null for a container that is being removed.</summary>
+    [JsonIgnore]
+    public string? Name => Names?.Find(n => n.LastIndexOf('/') == 0)?[1..];
+}
 
 internal sealed record DockerContainer(
     string Id,
@@ -133,7 +143,8 @@ internal sealed record DockerEndpoint(
     string? IPAddress = null,
     string? GlobalIPv6Address = null,
     string? Gateway = null,
-    string? IPv6Gateway = null
+    string? IPv6Gateway = null,
+    string? NetworkID = null
 )
 {
     /// <summary>The current addresses, or the configured ones if the container is stopped.</summary>
@@ -162,7 +173,7 @@ internal sealed record DockerAddresses(string? IPv4Address, string? IPv6Address,
 
 internal sealed record DockerConnection(string Container, DockerEndpoint? EndpointConfig);
 
-internal sealed record DockerInfo(string ServerVersion, DockerPlugins? Plugins);
+internal sealed record DockerInfo(string ServerVersion, DockerPlugins? Plugins, string? DockerRootDir = null);
 
 internal sealed record DockerPlugins(List<string>? Network);
 
