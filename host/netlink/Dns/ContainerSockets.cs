@@ -1,5 +1,4 @@
 using System.Net.Sockets;
-using System.Runtime.InteropServices;
 using IpvlanActors.Netlink.Icmp;
 using IpvlanActors.Netlink.Namespaces;
 using static Tmds.Linux.LibC;
@@ -64,13 +63,23 @@ public sealed class ContainerSockets : IDisposable
     public Socket CreateTcpRelay(IpFamily family) => Mark(Create(family, SOCK_STREAM));
 
     /// <summary>Creates a UDP socket whose queries are not captured. Call it on a dedicated thread only.</summary>
-    public Socket CreateUdpRelay(IpFamily family) => Mark(CreateOnThisThread(family, SOCK_DGRAM, 0));
+    public unsafe RelaySocket CreateUdpRelay(IpFamily family)
+    {
+        var (descriptor, mark) = (CreateOnThisThread(family, SOCK_DGRAM, 0), RelayMark);
+        if (setsockopt(descriptor, SOL_SOCKET, SO_MARK, &mark, sizeof(uint)) == 0)
+            return new(descriptor, family);
+        var failure = NetlinkException.FromErrno("setsockopt(SO_MARK)");
+        _ = close(descriptor);
+        throw failure;
+    }
 
     /// <summary>Tells a UDP client that a listener's port is closed. Call it on a dedicated thread only.</summary>
     public void SendPortUnreachable(SocketEnd listener, SocketEnd client)
     {
         var family = listener.Address.Family;
-        using var raw = CreateOnThisThread(family, SOCK_RAW, family == IpFamily.V4 ? IPPROTO_ICMP : IPPROTO_ICMPV6);
+        using var raw = Wrap(
+            CreateOnThisThread(family, SOCK_RAW, family == IpFamily.V4 ? IPPROTO_ICMP : IPPROTO_ICMPV6)
+        );
         raw.Bind((listener with { Port = 0 }).ToEndPoint());
         raw.SendTo(PortUnreachable.Create(client, listener), (client with { Port = 0 }).ToEndPoint());
     }
@@ -98,23 +107,23 @@ public sealed class ContainerSockets : IDisposable
     }
 
     /// <summary>Wraps a descriptor outside the namespace, because the Socket class may start threads.</summary>
-    private static Socket Wrap(int descriptor, int error) =>
-        descriptor >= 0
-            ? new(new SafeSocketHandle(descriptor, ownsHandle: true))
-            : throw new NetlinkException(Errno.Fault(error, "socket"));
+    private static Socket Wrap(int descriptor) => new(new SafeSocketHandle(descriptor, ownsHandle: true));
+
+    private static int CheckCreated(int descriptor, int error) =>
+        descriptor >= 0 ? descriptor : throw new NetlinkException(Errno.Fault(error, "socket"));
 
     private Socket Create(IpFamily family, int type)
     {
         using var container = new HandleReference(_container);
         var (descriptor, error) = _thread.Run(_container, () => (socket((int)family, type | SOCK_CLOEXEC, 0), errno));
-        return Wrap(descriptor, error);
+        return Wrap(CheckCreated(descriptor, error));
     }
 
     /// <summary>
-    /// Enters the namespace for one system call, which saves each query two thread switches. A pool thread must not do
+    /// Enters the namespace for one system call, which saves a query two thread switches. A pool thread must not do
     /// this, because it would run unrelated work in the container if it failed to switch back.
     /// </summary>
-    private Socket CreateOnThisThread(IpFamily family, int type, int protocol)
+    private int CreateOnThisThread(IpFamily family, int type, int protocol)
     {
         using var container = new HandleReference(_container);
         using var host = new HandleReference(_host);
@@ -122,24 +131,9 @@ public sealed class ContainerSockets : IDisposable
             throw NetlinkException.FromErrno($"setns {_container.Path}");
         var (descriptor, error) = (socket((int)family, type | SOCK_CLOEXEC, protocol), errno);
         if (setns(_host.Fd, CLONE_NEWNET) == 0)
-            return Wrap(descriptor, error);
+            return CheckCreated(descriptor, error);
         var failure = NetlinkException.FromErrno("setns to the host namespace");
         _ = close(descriptor);
         throw failure;
-    }
-
-    /// <summary>Prevents a descriptor from being closed and reassigned while it is in use.</summary>
-    private readonly struct HandleReference : IDisposable
-    {
-        private readonly SafeHandle _handle;
-
-        public HandleReference(SafeHandle handle)
-        {
-            var isAdded = false;
-            handle.DangerousAddRef(ref isAdded);
-            _handle = handle;
-        }
-
-        public void Dispose() => _handle.DangerousRelease();
     }
 }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net.Sockets;
+using System.Runtime.InteropServices;
 using Tmds.Linux;
 using static Tmds.Linux.LibC;
 
@@ -60,7 +61,8 @@ public sealed class DatagramServer : IDisposable
     /// <summary>Calls an action on the server's thread while a socket has a datagram or an error.</summary>
     /// <param name="onReady">It may dispose the result.</param>
     /// <exception cref="IOException">The limit on watched descriptors has been reached.</exception>
-    public IDisposable Watch(Socket socket, Action onReady) => Register((int)socket.Handle, _ => onReady());
+    public IDisposable Watch(SafeHandle socket, Action onReady) =>
+        Register((int)socket.DangerousGetHandle(), _ => onReady());
 
     /// <summary>Runs an action on the server's thread, unless the server has been disposed.</summary>
     public unsafe void Post(Action action)

@@ -16,6 +16,8 @@ public sealed class DnsCaptureTests(SingleHostFixture fixture) : SingleHostTestB
     /// <summary>An address of the router on which no server listens.</summary>
     private const string ClosedServer = "192.168.30.1";
 
+    private static readonly byte[] DbQuery = [0, 1, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0, 2, .. "db"u8, 0, 0, 1, 0, 1];
+
     [DnsCaptureFact]
     public async Task Container_resolves_containers_and_external_names_and_the_latter_also_while_ipvland_hangs()
     {
@@ -41,6 +43,22 @@ public sealed class DnsCaptureTests(SingleHostFixture fixture) : SingleHostTestB
         );
         await Host.Daemon.WhileSuspended(() => AssertDig(web, "+search db", "203.0.113.8"));
         await AssertDig(web, "+search db", DbAddress);
+    }
+
+    /// <summary>The relay reuses its sockets, which must neither repeat a port nor keep a namespace alive.</summary>
+    [DnsCaptureFact]
+    public async Task Each_relayed_query_has_a_new_source_port_and_gets_only_its_own_response()
+    {
+        await Host.CreateNetwork("--subnet 192.168.20.0/24 -o parent=eth0.20 -o dns=on shop");
+        var container = await Host.RunContainer("shop --ip 192.168.20.11");
+        await Eventually.Holds(() => AssertQueriesAreRelayedSeparately(container.Namespace), 30, Host);
+        await container.Namespace.Ip($"link add witness type veth peer name witness netns {Router.Name}");
+        await Host.DeleteNamespace(container);
+        await Eventually.Holds(
+            async () => Assert.DoesNotContain((await Router.Snapshot()).Links, l => l.Name == "witness"),
+            10,
+            Host
+        );
     }
 
     [DnsCaptureFact]
@@ -125,7 +143,17 @@ public sealed class DnsCaptureTests(SingleHostFixture fixture) : SingleHostTestB
         var container = await Host.NewContainer();
         var web = container.Namespace;
         (await web.Run("nft", "add table inet ipvland_dns")).EnsureSuccess();
-        await Host.Join(container, $"shop --alias db --ip {DbAddress}");
+        using (await web.StartDnsmasq(Local))
+        {
+            await Host.Join(container, $"shop --alias db --ip {DbAddress}");
+            await Eventually.Holds(
+                async () => Assert.Matches("already in use", Assert.Single(await GetWarnings("listener-failed"))),
+                5,
+                Host
+            );
+        }
+
+        await Eventually.Holds(async () => Assert.Empty(await GetWarnings("listener-failed")), 10, Host);
         await AssertDig(
             web,
             $"@{Local} db {ExternalName} {ExternalName} +tcp",
@@ -144,8 +172,8 @@ public sealed class DnsCaptureTests(SingleHostFixture fixture) : SingleHostTestB
         await AssertDig(web, "db", DbAddress);
         Assert.DoesNotContain(":53 ", (await web.Run("ss", "-Hltun")).Out, StringComparison.Ordinal);
 
-        async Task<string[]> GetWarnings() =>
-            [.. (await Host.Ctl.Status()).Conditions.Where(c => c.Code == "dns-capture-failed").Select(c => c.Text)];
+        async Task<string[]> GetWarnings(string code = "dns-capture-failed") =>
+            [.. (await Host.Ctl.Status()).Conditions.Where(c => c.Code == code).Select(c => c.Text)];
     }
 
     /// <summary>nginx keeps one socket for all queries, so its conntrack entry outlives the daemon.</summary>
@@ -169,17 +197,40 @@ public sealed class DnsCaptureTests(SingleHostFixture fixture) : SingleHostTestB
     /// <summary>Returns the last address in the response to a query for <c>db</c>, or the error.</summary>
     private static async Task<string> QueryDb(UdpClient client)
     {
-        byte[] query = [0, 1, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0, 2, (byte)'d', (byte)'b', 0, 0, 1, 0, 1];
         using var timeout = new CancellationTokenSource(Machine.ScaleTimeout(1));
         try
         {
-            await client.SendAsync(query, timeout.Token);
+            await client.SendAsync(DbQuery, timeout.Token);
             return new IPAddress((await client.ReceiveAsync(timeout.Token)).Buffer[^4..]).ToString();
         }
         catch (Exception e) when (e is SocketException or OperationCanceledException)
         {
             return e.Message;
         }
+    }
+
+    /// <summary>Plays a server that precedes each response with one for another ID, and then repeats it.</summary>
+    private async Task AssertQueriesAreRelayedSeparately(Netns container)
+    {
+        const int Count = 20;
+        var sources = new HashSet<IPEndPoint>();
+        using var server = Router.Enter(() => new UdpClient(new IPEndPoint(IPAddress.Parse(Server), 53)));
+        using var client = container.Enter(() => new UdpClient(Server, 53));
+        using var timeout = new CancellationTokenSource(Machine.ScaleTimeout(10));
+        for (byte n = 0; n < Count; n++)
+        {
+            await client.SendAsync(DbQuery, timeout.Token);
+            var source = (await server.ReceiveAsync(timeout.Token)).RemoteEndPoint;
+            sources.Add(source);
+            byte[] response = [.. DbQuery, n];
+            await server.SendAsync(new byte[] { 9, 9 }, source, timeout.Token);
+            await server.SendAsync(response, source, timeout.Token);
+            await server.SendAsync(response, source, timeout.Token);
+            Assert.Equal(response, (await client.ReceiveAsync(timeout.Token)).Buffer);
+        }
+
+        Assert.InRange(sources.Count, Count - 2, Count);
+        Assert.All(sources, source => Assert.Equal("192.168.20.11", source.Address.ToString()));
     }
 
     /// <summary>Creates the containers <c>db</c> and <c>web</c>, and returns the latter.</summary>

@@ -8,9 +8,9 @@ using IpvlanActors.Netlink.Sockets;
 namespace IpvlanActors.Daemon.Services.Dns;
 
 /// <summary>
-/// Relays a listener's UDP queries unchanged, from inside the container. Each query has a socket of its own, and
-/// therefore a random source port. Clients have their own timeouts and retries, so this class never retries. All state
-/// belongs to the thread of the <see cref="DatagramServer"/>.
+/// Relays a listener's UDP queries unchanged, from inside the container. Each query has a random source port of its
+/// own. Clients have their own timeouts and retries, so this class never retries. All state belongs to the thread of
+/// the <see cref="DatagramServer"/>.
 /// </summary>
 internal sealed class UdpRelay(
     DatagramServer datagrams,
@@ -21,11 +21,15 @@ internal sealed class UdpRelay(
 {
     public const int MaxPending = 256;
 
+    /// <summary>The number of sockets that are kept for reuse. Clients ask for A and AAAA concurrently.</summary>
+    private const int MaxIdle = 2;
+
     private const int IdSize = 2;
 
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(10);
 
-    private readonly LinkedList<PendingQuery> _pending = [];
+    private readonly LinkedList<Channel> _pending = [];
+    private readonly List<Channel> _idle = new(MaxIdle);
     private bool _isDisposed;
 
     /// <summary>Sends a query to a server. Call it on the server's thread.</summary>
@@ -35,25 +39,19 @@ internal sealed class UdpRelay(
         if (_isDisposed)
             return;
         if (_pending.Count >= MaxPending)
-            Close(_pending.First!); // A dead server must not block the queries to the client's next one.
-        Socket? socket = null;
-        try
+            Release(_pending.First!.Value); // A dead server must not block the queries to the client's next one.
+        if ((TakeIdle(server.Family) ?? Open(server.Family)) is not { } channel)
         {
-            socket = sockets.CreateUdpRelay(server.Family);
-            if (keepsSource)
-                socket.Bind((client with { Port = 0 }).ToEndPoint());
-            socket.Connect(new SocketEnd(server, DnsCapture.Port).ToEndPoint());
-            socket.Send(query);
-            socket.Blocking = false;
-            var node = new LinkedListNode<PendingQuery>(new(client, BitConverter.ToUInt16(query), socket));
-            node.Value.Registration = datagrams.Watch(socket, () => Receive(node));
-            _pending.AddLast(node);
-        }
-        catch (Exception e) when (IsSocketFailure(e))
-        {
-            socket?.Dispose();
             Reject(client);
+            return;
         }
+
+        (channel.Client, channel.Id, channel.Sent) = (client, BitConverter.ToUInt16(query), Stopwatch.GetTimestamp());
+        _pending.AddLast(channel.Node);
+        if (channel.Socket.TrySend(keepsSource ? client.Address : null, new(server, DnsCapture.Port), query))
+            return;
+        Reject(client);
+        Release(channel);
     }
 
     /// <summary>Sends a response to a client. If that fails, the client retries.</summary>
@@ -61,11 +59,11 @@ internal sealed class UdpRelay(
     {
         try
         {
-            listener.SendTo(response, client.ToEndPoint());
+            RelaySocket.Respond(listener, client, response);
         }
-        catch (Exception e) when (IsSocketFailure(e))
+        catch (ObjectDisposedException)
         {
-            // The listener was closed, or the client's address is gone.
+            // The listener was closed.
         }
     }
 
@@ -73,7 +71,7 @@ internal sealed class UdpRelay(
     public void Expire()
     {
         if (_pending.Count > 0)
-            datagrams.Post(() => CloseOlderThan(ResponseTimeout));
+            datagrams.Post(() => ReleaseOlderThan(ResponseTimeout));
     }
 
     /// <summary>Closes all sockets soon. Any thread may call it.</summary>
@@ -81,24 +79,58 @@ internal sealed class UdpRelay(
         datagrams.Post(() =>
         {
             _isDisposed = true;
-            CloseOlderThan(TimeSpan.Zero);
+            ReleaseOlderThan(TimeSpan.Zero);
+            _idle.ForEach(channel => channel.Close());
+            _idle.Clear();
         });
 
     private static bool IsSocketFailure(Exception e) => e is IOException or SocketException or ObjectDisposedException;
 
-    private void Receive(LinkedListNode<PendingQuery> node)
+    private Channel? TakeIdle(IpFamily family)
     {
-        var query = node.Value;
+        for (var i = _idle.Count - 1; i >= 0; i--)
+        {
+            var channel = _idle[i];
+            if (channel.Socket.Family != family)
+                continue;
+            _idle.RemoveAt(i);
+            return channel;
+        }
+
+        return null;
+    }
+
+    /// <summary>Opens and watches a socket, or returns null if that fails.</summary>
+    private Channel? Open(IpFamily family)
+    {
+        RelaySocket? socket = null;
+        try
+        {
+            var channel = new Channel(socket = sockets.CreateUdpRelay(family));
+            channel.Registration = datagrams.Watch(socket, () => Receive(channel));
+            return channel;
+        }
+        catch (Exception e) when (IsSocketFailure(e))
+        {
+            socket?.Dispose();
+            return null;
+        }
+    }
+
+    private void Receive(Channel channel)
+    {
         var buffer = ArrayPool<byte>.Shared.Rent(ushort.MaxValue);
-        var length = query.Socket.Receive(buffer, SocketFlags.None, out var error);
-        var isResponse = error == SocketError.Success && length >= IdSize && BitConverter.ToUInt16(buffer) == query.Id;
-        var hasFailed = error is not (SocketError.Success or SocketError.WouldBlock);
-        if (isResponse)
-            Respond(query.Client, buffer.AsSpan(0, length));
-        if (hasFailed)
-            Reject(query.Client);
-        if (isResponse || hasFailed)
-            Close(node);
+        var length = channel.Socket.Receive(buffer);
+        var isResponse = length >= IdSize && BitConverter.ToUInt16(buffer) == channel.Id;
+        if (channel.IsPending && (isResponse || length is null))
+        {
+            if (length is null)
+                Reject(channel.Client);
+            else
+                Respond(channel.Client, buffer.AsSpan(0, length.Value));
+            Release(channel);
+        }
+
         ArrayPool<byte>.Shared.Return(buffer);
     }
 
@@ -115,23 +147,54 @@ internal sealed class UdpRelay(
         }
     }
 
-    private void CloseOlderThan(TimeSpan age)
+    private void ReleaseOlderThan(TimeSpan age)
     {
-        while (_pending.First is { } oldest && Stopwatch.GetElapsedTime(oldest.Value.Sent) >= age)
-            Close(oldest);
+        while (_pending.First?.Value is { } oldest && Stopwatch.GetElapsedTime(oldest.Sent) >= age)
+            Release(oldest);
     }
 
-    private void Close(LinkedListNode<PendingQuery> node)
+    /// <summary>Ends a pending query, and keeps its socket in place of the oldest idle one.</summary>
+    private void Release(Channel channel)
     {
-        _pending.Remove(node);
-        node.Value.Registration!.Dispose();
-        node.Value.Socket.Dispose();
+        _pending.Remove(channel.Node);
+        if (!channel.Socket.TryReset())
+        {
+            channel.Close();
+            return;
+        }
+
+        if (_idle.Count == MaxIdle)
+        {
+            _idle[0].Close();
+            _idle.RemoveAt(0);
+        }
+
+        _idle.Add(channel);
     }
 
-    private sealed record PendingQuery(SocketEnd Client, ushort Id, Socket Socket)
+    /// <summary>A watched socket, and its current or last query.</summary>
+    private sealed class Channel
     {
-        public long Sent { get; } = Stopwatch.GetTimestamp();
+        public Channel(RelaySocket socket) => (Socket, Node) = (socket, new(this));
+
+        public RelaySocket Socket { get; }
+
+        public LinkedListNode<Channel> Node { get; }
+
+        public bool IsPending => Node.List is not null;
 
         public IDisposable? Registration { get; set; }
+
+        public SocketEnd Client { get; set; }
+
+        public ushort Id { get; set; }
+
+        public long Sent { get; set; }
+
+        public void Close()
+        {
+            Registration!.Dispose();
+            Socket.Dispose();
+        }
     }
 }
