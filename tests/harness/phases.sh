@@ -10,7 +10,7 @@ FULL_PHASES=(
   {format,lint,lint-selftest,unit,web}:none
   {native,missing-modules,lab,docker-20,nat,e2e,upgrade,upgrade-oldest,upgrade-first,soak,rounds,load-soak}:faults
   {robustness,guards}:faults
-  {runtimes,docker-long,package,power-cut,image,kubernetes,services,arm64}:shipped
+  {runtimes,docker-long,package,power-cut,compose,image,kubernetes,services,arm64}:shipped
 )
 
 run_managed() {
@@ -77,6 +77,15 @@ phase_missing-modules() {
     skip_suite missing-modules "the running kernel lacks no module"
   else
     run_suite missing-modules 1 dotnet "$LAB_PROGRAM" Probe_suggests_modprobe
+  fi
+}
+
+phase_compose() {
+  need_lab_kernel
+  if tests/lab/uml/install.sh --nat > /dev/null; then
+    run_suite compose 1 single_test tests/package/hosts --built tests/package/compose
+  else
+    skip_suite compose "the lab kernel's NAT modules could not be built"
   fi
 }
 

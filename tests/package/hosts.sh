@@ -75,13 +75,14 @@ power_off() {
   eventually find "/sys/fs/cgroup/$1" -type d -delete
 }
 
-# power_on HOST: boots it, and starts ipvland if the unit is enabled.
+# power_on HOST: boots it, and starts ipvland if the unit is enabled. It gets a default route if GATEWAY is set.
 power_on() {
   ip link add "port-$1" up master switch type veth peer name "$1"
   SYSTEM=$1 setsid --fork unshare --uts tests/lab/uml/systemd.sh -r "/run/hosts/$1/root" /run/hosts/{idle,image.tar} \
     > "$LOGS/$1-boot.txt" 2>&1
   eventually on "$1" ip link set eth0 up
   on "$1" ip address add "10.0.0.${1#h}/24" dev eth0
+  [ -z "${GATEWAY:-}" ] || on "$1" ip route add default via "$GATEWAY"
   on "$1" sh -ec 'systemctl start dbus.socket; ! systemctl -q is-enabled ipvland || systemctl start ipvland'
 }
 

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Docker;
 
-/// <summary>Runs the manual's two-host Compose example verbatim.</summary>
+/// <summary>Runs the Compose examples of the manual and the README on two hosts.</summary>
 public sealed partial class ComposeTests() : TwoDockerHostsTestBase(autoCreate: true)
 {
     [DockerFact]
@@ -35,30 +35,55 @@ public sealed partial class ComposeTests() : TwoDockerHostsTestBase(autoCreate: 
         await AssertProjectRestartsWithoutTheRegistry();
     }
 
-    /// <summary>The second host's service is also in a bridge network.</summary>
+    /// <summary>
+    /// Runs the README's example, which the manual repeats under another name. The second host's service is also in a
+    /// bridge network. tests/package/compose adds Podman, the internet and a reboot.
+    /// </summary>
     private async Task AssertNamedNetworkWithoutASubnetIsShared(string manual)
     {
-        var file = ComposeFilePattern("every host").Match(manual).Groups["file"].Value;
-        if (NatFactAttribute.SkipReason is not null)
-            file = file.Replace("nat: \"on\"", "ipvlan_mode: l3", StringComparison.Ordinal);
-        file = file.Replace("image:", "container_name: app, image:", StringComparison.Ordinal);
-        var withBridge = file.Replace("[store]", "[default, store]", StringComparison.Ordinal);
+        var file = ReadmeFilePattern().Match(await File.ReadAllTextAsync("README.md")).Groups["file"].Value;
+        Replace("shop", "store");
+        Assert.Equal(file, ReadmeFilePattern().Match(manual).Groups["file"].Value);
+        Replace("image: nginx", "container_name: web, image: alpine, command: busybox httpd -f -h /etc");
+        Replace(
+            "image: redis, networks: [",
+            "container_name: db, image: alpine, command: sleep 1d, networks: [default, "
+        );
+        var hasNat = NatFactAttribute.SkipReason is null;
+        if (!hasNat)
+            Replace("nat: \"on\"", "ipvlan_mode: l3");
         foreach (var host in Hosts)
             (await host.Namespace.Run("ip", "route", "add", "default", "via", "10.0.0.254")).EnsureSuccess();
-        foreach (var (n, text) in new[] { file, withBridge }.Index())
+        foreach (var (n, service) in new[] { "web", "db" }.Index())
         {
             await File.WriteAllTextAsync(
                 Path.Combine(Path.GetTempPath(), $"compose-h{n + 1}.yaml"),
-                text.Replace("ipvland", Drivers[n], StringComparison.Ordinal)
+                file.Replace("ipvland", Drivers[n], StringComparison.Ordinal)
             );
-            await Compose(n, "up -d");
+            await Compose(n, $"up -d {service}");
         }
 
-        var remote = (await Dockers[1].Get("/containers/app/json"))!["NetworkSettings"]!["Networks"]!["store"]!;
+        var remote = (await Dockers[1].Get("/containers/db/json"))!["NetworkSettings"]!["Networks"]!["store"]!;
         Assert.Equal(["shop", "store"], (await Hosts[1].Ctl.Networks()).Select(n => n.Name).Order());
-        Assert.True(await Dockers[0].CanPing("app", $"{remote["IPAddress"]}", seconds: 20));
+        Assert.True(await Dockers[0].CanPing("web", $"{remote["IPAddress"]}", seconds: 20));
+        if (hasNat)
+        {
+            await Eventually.Holds(() => Dockers[0].RunChecked("exec web ping -c 1 -W 5 db"), 20, [.. Hosts]);
+            await Eventually.Holds(
+                async () =>
+                    (
+                        await Hosts[1].Namespace.Run("busybox", "wget", "-O-", "http://10.0.0.1:8080/hosts")
+                    ).EnsureSuccess(),
+                20,
+                [.. Hosts]
+            );
+        }
+
         await Compose(0, "down --timeout 0");
         await Compose(1, "down --timeout 0");
+
+        void Replace(string text, string replacement) =>
+            file = file.Replace(text, replacement, StringComparison.Ordinal);
     }
 
     /// <summary>The project owns two networks, which Compose removes and creates again. One has no subnet.</summary>
@@ -112,6 +137,9 @@ public sealed partial class ComposeTests() : TwoDockerHostsTestBase(autoCreate: 
 
     [GeneratedRegex("^ipvlanctl (?<words>network create .* shop)$", RegexOptions.Multiline)]
     private static partial Regex CreateCommandPattern();
+
+    [GeneratedRegex("^```yaml\n(?<file>services:\n.*?)^```", RegexOptions.Multiline | RegexOptions.Singleline)]
+    private static partial Regex ReadmeFilePattern();
 
     private static Regex ComposeFilePattern(string host) =>
         new($"^```yaml\n(?<file># compose.yaml on {host}\n.*?)^```", RegexOptions.Multiline | RegexOptions.Singleline);
