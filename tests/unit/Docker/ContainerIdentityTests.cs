@@ -105,6 +105,20 @@ public sealed class ContainerIdentityTests : DockerPluginTestBase
     }
 
     [Fact]
+    public async Task Container_that_dockerd_restarts_first_leaves_a_fixed_address_to_its_owner()
+    {
+        await using var engine = await StartWithStoppedContainers(ShortTimeout);
+        engine.Set(
+            new("db") { RestartPolicy = "always", FixedAddress = Db.Split('/')[0] },
+            new("new") { RestartPolicy = "always" }
+        );
+        engine.IsStarting = true;
+        await CallOk("Plugin.Activate", "");
+
+        Assert.Equal(Unused, await RequestAddress());
+    }
+
+    [Fact]
     public async Task Restart_policy_identifies_no_container_once_dockerd_serves_its_API()
     {
         await using var engine = await StartWithStoppedContainers(LongTimeout);

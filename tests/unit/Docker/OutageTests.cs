@@ -6,6 +6,7 @@ using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Journal.Mapping;
+using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.State;
 using IpvlanActors.Tests.Unit.Ctl;
 using IpvlanActors.Tests.Unit.Runtime;
@@ -189,6 +190,31 @@ public sealed class OutageTests : DockerPluginTestBase
 
         await retrier.Retry(CancellationToken.None);
         Assert.Single(engine.Requests, r => r.Request == "POST /containers/c1/start");
+    }
+
+    [Theory]
+    [InlineData("remote: Address already in use.", true)]
+    [InlineData("remote: the host is fenced [fenced]", false)]
+    [InlineData("exec: no such file", false)]
+    public async Task Container_that_was_refused_for_good_is_reported_until_it_runs(string error, bool isReported)
+    {
+        await CreateNetwork('a', Subnet, Routed);
+        await using var engine = await StartEngine(error);
+        using var api = new DockerApi(engine.Socket);
+        var retrier = new DockerStartRetrier(Models, api, Node.System.Log);
+
+        await retrier.Retry(CancellationToken.None);
+        Assert.Equal(
+            isReported ? ["container web is stopped despite its restart policy: Address already in use"] : [],
+            GetReports()
+        );
+
+        engine.Fallback = (http, _) => http.Response.WriteAsync("[]");
+        await retrier.Retry(CancellationToken.None);
+        Assert.Empty(GetReports());
+
+        IEnumerable<string> GetReports() =>
+            NodeHealth.Evaluate(Models).Where(c => c.Code == HealthCodes.ContainerStopped).Select(c => c.Text);
     }
 
     /// <summary>Simulates a dockerd whose only container has a restart policy, and has failed to start.</summary>

@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Journal.Mapping;
 using IpvlanActors.Tests.Unit.Networks;

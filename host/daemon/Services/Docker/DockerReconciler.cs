@@ -24,8 +24,8 @@ internal sealed class DockerReconciler(
     private static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The polling interval while dockerd and ipvland disagree: one lacks an endpoint or network of the other, or
-    /// dockerd has released an address that is still in use.
+    /// The polling interval while dockerd and ipvland disagree: one lacks an endpoint or network of the other,
+    /// dockerd has released an address that is still in use, or a container is reported as stopped.
     /// </summary>
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(3);
 
@@ -96,7 +96,7 @@ internal sealed class DockerReconciler(
             _lastError = e.Message;
         }
 
-        var disagrees = !_endpoints.IsEmpty || !_bindings.IsEmpty || !_unbound.IsEmpty;
+        var disagrees = !_endpoints.IsEmpty || !_bindings.IsEmpty || !_unbound.IsEmpty || _starts.HasRefused;
         if (disagrees || (networks is not null && _lastError.Length > 0))
             SchedulePoll(RetryInterval);
     }

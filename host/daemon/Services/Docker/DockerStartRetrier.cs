@@ -7,7 +7,8 @@ namespace IpvlanActors.Daemon.Services.Docker;
 /// <summary>
 /// Starts the containers that have a restart policy but got no address: for lack of a DHCP lease, because the
 /// host was fenced or had lost the network, or because the registry was needed and down. dockerd applies the policy
-/// when a container exits and once at boot, and never retries a start that failed.
+/// when a container exits and once at boot, and never retries a start that failed. Containers that a
+/// plugin refused for any other reason are reported.
 /// </summary>
 /// <remarks>
 /// dockerd stores the error of a failed start with the container until the next start. That record identifies the
@@ -16,6 +17,9 @@ namespace IpvlanActors.Daemon.Services.Docker;
 internal sealed class DockerStartRetrier(ReadModels models, DockerApi api, ILoggingAdapter log)
 {
     private const string Source = "docker starts";
+
+    /// <summary>dockerd's prefix for the error of a plugin.</summary>
+    private const string PluginError = "remote: ";
 
     /// <summary>The refusals after which a start is retried. Their errors for Docker include the code.</summary>
     public static readonly ImmutableArray<string> ResumableCodes =
@@ -28,6 +32,9 @@ internal sealed class DockerStartRetrier(ReadModels models, DockerApi api, ILogg
     private HashSet<NetworkId> _failing = [];
     private (bool IsFenced, bool IsRegistryDown) _host;
     private Task<bool> _lastStart = Task.FromResult(false);
+
+    /// <summary>Whether the last pass reported a container that only a user can start.</summary>
+    public bool HasRefused { get; private set; }
 
     /// <summary>Returns whether a cause of failed starts has begun or ended since the last call.</summary>
     public bool DetectChange()
@@ -46,6 +53,7 @@ internal sealed class DockerStartRetrier(ReadModels models, DockerApi api, ILogg
     {
         var waiting = new Dictionary<string, Task<bool>>();
         var resumed = new Dictionary<string, Task<bool>>();
+        var refused = new Dictionary<string, HealthCondition>();
         foreach (var network in GetNetworks())
         {
             var isFailing = LeaseConditions.IsFailing(network.Network, models);
@@ -59,14 +67,18 @@ internal sealed class DockerStartRetrier(ReadModels models, DockerApi api, ILogg
                     waiting[name] = isFailing ? Task.FromResult(false) : Start(id, name);
                 else if (CanResume(container) && !resumed.ContainsKey(name))
                     resumed[name] = Start(id, name);
+                else if (IsRefused(container))
+                    refused[name] = CreateRefusedCondition(name, container.State!.Error!);
             }
         }
 
-        models.Reported.Set(Source, [.. waiting.Keys.Select(CreateCondition)]);
+        var reports = refused.Where(r => !waiting.ContainsKey(r.Key)).Select(r => r.Value).ToList();
+        HasRefused = reports.Count > 0;
+        models.Reported.Set(Source, [.. reports, .. waiting.Keys.Select(CreateCondition)]);
         Task starts = Task.WhenAll(waiting.Values.Concat(resumed.Values));
         await starts.WaitAsync(stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var stopped = waiting.Where(w => w.Value is not { IsCompletedSuccessfully: true, Result: true });
-        models.Reported.Set(Source, [.. stopped.Select(w => CreateCondition(w.Key))]);
+        models.Reported.Set(Source, [.. reports, .. stopped.Select(w => CreateCondition(w.Key))]);
     }
 
     internal static bool IsWaiting(DockerContainer container, HostNetworkState network) =>
@@ -78,6 +90,9 @@ internal sealed class DockerStartRetrier(ReadModels models, DockerApi api, ILogg
             HasFailedWith(container, $"[{code}]")
             && !(code == RefusalCodes.RegistryUnreachable && models.IsRegistryDown)
         );
+
+    private static bool IsRefused(DockerContainer container) =>
+        HasFailedWith(container, PluginError) && !ResumableCodes.Any(code => HasFailedWith(container, $"[{code}]"));
 
     private static bool HasFailedWith(DockerContainer container, string cause) =>
         container.HostConfig.RestartPolicy?.Name is not (null or "" or "no")
@@ -106,6 +121,13 @@ internal sealed class DockerStartRetrier(ReadModels models, DockerApi api, ILogg
             return false;
         }
     }
+
+    private static HealthCondition CreateRefusedCondition(string name, string error) =>
+        HealthCondition.Warning(
+            HealthCodes.ContainerStopped,
+            $"container {name} is stopped despite its restart policy: {error.Split(PluginError, 2)[1].TrimEnd('.')}",
+            $"Fix the cause and run 'docker start {name}', or run 'docker update --restart=no {name}'."
+        );
 
     private static HealthCondition CreateCondition(string name) =>
         HealthCondition.Warning(
