@@ -179,8 +179,7 @@ internal sealed class SharedNetworks(CommandContext context)
         return new(RefusalCodes.NetworkUnknown, $"network {id.Short} has been removed.");
     }
 
-    private NetworkSpec? GetSpec(NetworkId id) =>
-        Models.Catalogue.Current.Networks.GetValueOrDefault(id)?.Spec ?? Models.GetSpec(id);
+    private NetworkSpec? GetSpec(NetworkId id) => Models.GetNewestSpec(id);
 
     private NetworkId? FindOverlapping(NetworkSpec requested)
     {

@@ -86,8 +86,7 @@ internal sealed class UpdateNetworkHandler(CommandContext context)
 
     private async Task<Result<NetworkUpdatedReply>> Update(NetworkId id, UpdateNetworkCommand command)
     {
-        var catalogue = context.Models.Catalogue.Current;
-        if ((catalogue.Networks.GetValueOrDefault(id)?.Spec ?? context.Models.GetSpec(id)) is not { } current)
+        if (context.Models.GetNewestSpec(id) is not { } current)
             return new Refusal(RefusalCodes.NetworkUnknown, $"network {command.Network} has been removed.");
         if (command.ExpectedRevision is { } expected && expected != current.Revision)
         {

@@ -33,6 +33,17 @@ public sealed record ReadModels(HostViewStore View)
         View.Current.Networks.GetValueOrDefault(network)?.Spec
         ?? Catalogue.Current.Networks.GetValueOrDefault(network)?.Spec;
 
+    /// <summary>
+    /// Returns the specification that an update must build on, or null. It is the catalogue's, unless that is a cached
+    /// one from before this host's last update.
+    /// </summary>
+    public NetworkSpec? GetNewestSpec(NetworkId network)
+    {
+        var local = View.Current.Networks.GetValueOrDefault(network)?.Spec;
+        var listed = Catalogue.Current.Networks.GetValueOrDefault(network)?.Spec;
+        return listed is null || local?.IsNewerThan(listed) == true ? local : listed;
+    }
+
     /// <summary>Returns whether a token or its holder is revoked. See <see cref="AccessRevoked"/>.</summary>
     /// <param name="hash">SHA-256 of the token, in hex.</param>
     public bool IsRevoked(string name, string hash) =>
