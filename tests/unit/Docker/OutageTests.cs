@@ -53,9 +53,9 @@ public sealed class OutageTests : DockerPluginTestBase
         {
             var address = Text(await CallOk("IpamDriver.RequestAddress", Address(pool, "")), "Address");
             await CallOk("IpamDriver.ReleaseAddress", Address(pool, address.Split('/')[0]));
+            clock.WallOffset -= TimeSpan.FromHours(1); // No cooldown ends before the clock is set forward.
         }
 
-        clock.WallOffset = -TimeSpan.FromHours(1); // No cooldown ends before the clock is set forward.
         var request = CallOk("IpamDriver.RequestAddress", Address(pool, ""));
         await Assert.ThrowsAsync<TimeoutException>(() => request.WaitAsync(TimeSpan.FromMilliseconds(300)));
         clock.WallOffset = Node.Context.AddressCooldown;
@@ -112,8 +112,10 @@ public sealed class OutageTests : DockerPluginTestBase
     public async Task Shared_network_is_joined_again_without_the_registry_and_keeps_only_the_new_user()
     {
         await Node.Create("web", Subnet, Routed);
+        var cached = await Node.Catalogue();
         await RunContainer(await CreateNetwork('a', Subnet, Routed), 'a');
         await SetRegistry(isUp: false);
+        Models.Catalogue.Current = cached; // The cache is written lazily, so it may lack the first user.
         await Delete('a');
         await RunContainer(await CreateNetwork('b', Subnet, Routed), 'b');
 
