@@ -35,10 +35,8 @@ public sealed partial class IpvlanClient : IAsyncDisposable
     /// <exception cref="ArgumentException">The options are invalid.</exception>
     public static IpvlanClient Connect(IpvlanClientOptions options)
     {
-        var contacts = ReceptionistConnection.ParseContacts(options.Contacts, options.Credentials is not null);
-        var system = ClientSystem.Start(options);
         return new(
-            ReceptionistConnection.Open(system, contacts, ownsSystem: true),
+            ReceptionistConnection.Open(options),
             options.Timeout,
             "",
             ownsConnection: true
@@ -55,9 +53,8 @@ public sealed partial class IpvlanClient : IAsyncDisposable
     public static IpvlanClient Connect(ActorSystem system, IEnumerable<string> contacts, TimeSpan? timeout = null)
     {
         CheckConfig(system);
-        var tls = system.Settings.Config.GetBoolean("akka.remote.dot-netty.tcp.enable-ssl");
         return new(
-            ReceptionistConnection.Open(system, ReceptionistConnection.ParseContacts(contacts, tls), ownsSystem: false),
+            ReceptionistConnection.Open(system, contacts),
             timeout ?? new IpvlanClientOptions().Timeout,
             "",
             ownsConnection: true
@@ -115,6 +112,7 @@ public sealed partial class IpvlanClient : IAsyncDisposable
 /// <summary>Options for a client that creates its own actor system.</summary>
 public sealed record IpvlanClientOptions
 {
+    public string? Profile { get; init; }
     /// <summary>
     /// Addresses of cluster hosts, such as <c>10.0.0.1:4053</c>. One running host is enough to discover the others.
     /// </summary>

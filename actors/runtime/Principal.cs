@@ -47,7 +47,8 @@ public sealed record Principal(string Name)
         return new(
             RefusalCodes.Forbidden,
             $"{Name} {rights}, and this request requires the {name} role. Use a credential from "
-                + $"'ipvland token --role {name}' or 'ipvland certs --role {name}'."
+                + $"'ipvlanctl access issue --role {name}', 'ipvland token --role {name}' or "
+                + $"'ipvland certs --role {name}'."
         );
     }
 

@@ -42,13 +42,19 @@ internal sealed class Session : IDisposable
             string.IsNullOrEmpty(socketPath) ? GlobalOptions.DefaultSocket : socketPath,
             Parsed.CommandResult.Command is Verb { HasTimeout: false }
                 ? Timeout.InfiniteTimeSpan
-                : Environment.RequestTimeout
+                : Environment.RequestTimeout,
+            globals.GetProfile(parsed) is { } profile
+                ? new ProfileConnector(profile, parsed.GetValue(globals.Contact), WriteNote)
+                : null
         );
     }
 
     public CliEnvironment Environment { get; }
 
     public ParseResult Parsed { get; }
+
+    /// <summary>Whether the node is reached through a profile, and so may be on another machine.</summary>
+    public bool IsRemote => _node.IsRemote;
 
     public TextWriter Out => Environment.Out;
 
@@ -249,6 +255,15 @@ internal sealed class Session : IDisposable
         Out.Write(PrintableText.Escape(text));
         return ExitCode.Success;
     }
+
+    /// <summary>Refuses a command that would act on this machine instead of the profile's cluster.</summary>
+    public int RefuseRemote() =>
+        ReportError(
+            "this command works only on the host itself. Run it there, without --profile or "
+                + GlobalOptions.ProfileVariable,
+            "usage",
+            ExitCode.Usage
+        );
 
     public void WriteNote(string text) =>
         Environment.Error.WriteLine($"ipvlanctl: note: {PrintableText.Sanitize(text)}");

@@ -192,7 +192,7 @@ public static class Composition
                 ? ActorSystemSetup.Create(monitor, CreateTlsSetup(HostCredentials.Load(files), current(), daemon))
                 : ActorSystemSetup.Create(monitor);
 
-    /// <summary>Lets an enrolled host serve enrolment and use a renewed certificate without reconnecting.</summary>
+    /// <summary>Lets an enrolled host serve enrolment and profiles, and use a renewed certificate right away.</summary>
     private static TlsSetup CreateTlsSetup(
         HostCredentials initial,
         DaemonSettings settings,
@@ -204,6 +204,7 @@ public static class Composition
             {
                 Enrolment = (stream, remote, peer, cancel) =>
                     daemon()?.Enrolment.Server.Serve(stream, remote, peer, cancel) ?? Task.CompletedTask,
+                Http = (stream, remote, cancel) => daemon()?.ClusterPort.Serve(stream, remote, cancel) ?? Task.CompletedTask,
             };
 
     private static string FormatUriHost(string address) =>

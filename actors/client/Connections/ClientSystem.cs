@@ -7,6 +7,7 @@ using Akka.Cluster.Tools.PublishSubscribe;
 using Akka.Configuration;
 using IpvlanActors.Client.Messages;
 using IpvlanActors.Client.Remoting;
+using IpvlanActors.Client.Security;
 
 namespace IpvlanActors.Client.Connections;
 
@@ -69,13 +70,14 @@ internal static class ClientSystem
     /// <exception cref="ArgumentException">
     /// The options are invalid, or would send plaintext to another machine.
     /// </exception>
-    public static ActorSystem Start(IpvlanClientOptions options)
+    public static ActorSystem Start(IpvlanClientOptions options, Func<MeshCredentials>? getCredentials)
     {
         var local = options.Bind is { } bind ? bind : GetLocalAddress(options.Contacts is [var first, ..] ? first : "");
-        if (options.Credentials is null && !options.InsecureRemoting && !IPAddress.IsLoopback(local))
+        if (getCredentials is null && !options.InsecureRemoting && !IPAddress.IsLoopback(local))
         {
             throw new ArgumentException(
-                $"TLS is required to connect to other machines. Set {nameof(options.Credentials)}, or set "
+                $"TLS is required to connect to other machines. Set {nameof(options.Profile)} to a file from "
+                    + $"'ipvlanctl access issue NAME', set {nameof(options.Credentials)}, or set "
                     + $"{nameof(options.InsecureRemoting)} to allow plaintext on a trusted network.",
                 nameof(options)
             );
@@ -87,15 +89,15 @@ internal static class ClientSystem
                 akka.remote.dot-netty.tcp {
                   hostname = "{{local}}"
                   port = {{options.Port}}
-                  enable-ssl = {{(options.Credentials is null ? "off" : "on")}}
+                  enable-ssl = {{(getCredentials is null ? "off" : "on")}}
                 }
                 """
             )
             .WithFallback(StandaloneConfig)
             .WithFallback(Config);
-        var setup = options.Credentials is { } credentials
-            ? ActorSystemSetup.Create(new TlsSetup(() => credentials))
-            : ActorSystemSetup.Empty;
+        var setup = getCredentials is null
+            ? ActorSystemSetup.Empty
+            : ActorSystemSetup.Create(new TlsSetup(getCredentials));
         return ActorSystem.Create("ipvland-client", setup.And(BootstrapSetup.Create().WithConfig(config)));
     }
 
@@ -135,6 +137,9 @@ internal static class ClientSystem
 /// <summary>A connection to any available host.</summary>
 internal interface IConnection : IAsyncDisposable
 {
+    /// <summary>Why no host replies, in complete sentences, or null if no problem is known.</summary>
+    string? Problem => null;
+
     /// <returns>The reply, not yet validated.</returns>
     /// <exception cref="Akka.Actor.AskTimeoutException">No reply arrived in time.</exception>
     Task<object> Ask(Wire.Request request, TimeSpan timeout, CancellationToken cancel);

@@ -59,7 +59,15 @@ internal sealed class ConnectionAcceptor(Address local, IAssociationEventListene
             PeerCertificate? certificate = null;
             if (stream is SslStream tls)
             {
-                certificate = await context.Tls!.Accept(tls, timeout.Token).ConfigureAwait(false);
+                var caller = await context.Tls!.Accept(tls, timeout.Token).ConfigureAwait(false);
+                if (tls.NegotiatedApplicationProtocol == ContactDialer.Api)
+                {
+                    slot.Dispose();
+                    await ServeApi(tls, remote, caller, timeout.Token).ConfigureAwait(false);
+                    return;
+                }
+
+                certificate = caller.Peer;
                 if (context.Tls.FindHandler(tls) is { } enrol)
                 {
                     timeout.CancelAfter(context.HandshakeTimeout);
@@ -91,6 +99,22 @@ internal sealed class ConnectionAcceptor(Address local, IAssociationEventListene
             slot.Dispose();
             socket.Dispose();
         }
+    }
+
+    /// <summary>Tells an API caller whether it is admitted and why not, then hands it to the HTTP server.</summary>
+    private async Task ServeApi(
+        SslStream stream,
+        IPEndPoint remote,
+        TlsHandshaker.Validation caller,
+        CancellationToken handshake
+    )
+    {
+        if (caller.Rejection is { } reason)
+            context.ReportRejection(Tcp.FormatHost(remote.Address.ToString()), reason);
+        var admission = context.Tls!.Admit(caller);
+        await stream.WriteAsync(new[] { (byte)admission }, handshake).ConfigureAwait(false);
+        if (admission == Admission.ServesHttp)
+            await context.Tls.Http!(stream, remote, context.Stopping).ConfigureAwait(false);
     }
 
     private async Task Receive(Connection connection, Address origin)

@@ -8,14 +8,14 @@ namespace IpvlanActors.Client.Remoting;
 /// <summary>Performs mutual TLS handshakes with the current credentials.</summary>
 internal sealed class TlsHandshaker(TlsSetup setup, AccessSetup access)
 {
-    private static readonly SslApplicationProtocol EnrolmentProtocol = new(TlsSetup.EnrolmentProtocol);
-
     private readonly Lock _lock = new();
     private (X509Certificate2 Certificate, SslStreamCertificateContext Context)? _cached;
 
     /// <returns>The handler for the connection, or null if the connection belongs to Akka.</returns>
     public EnrolmentHandler? FindHandler(SslStream stream) =>
-        stream.NegotiatedApplicationProtocol == EnrolmentProtocol ? setup.Enrolment : null;
+        stream.NegotiatedApplicationProtocol == ContactDialer.Enrolment ? setup.Enrolment : null;
+
+    public HttpHandler? Http => setup.Http;
 
     /// <exception cref="CredentialsException">The peer has no valid host certificate.</exception>
     public async Task<PeerCertificate> Connect(SslStream stream, string host, CancellationToken cancel)
@@ -43,9 +43,9 @@ internal sealed class TlsHandshaker(TlsSetup setup, AccessSetup access)
         return result.Require();
     }
 
-    /// <returns>The peer's certificate. Only an enrolment connection can have none.</returns>
+    /// <returns>The peer's certificate, which is valid unless the connection has negotiated a protocol.</returns>
     /// <exception cref="CredentialsException">The peer's certificate was rejected.</exception>
-    public async Task<PeerCertificate?> Accept(SslStream stream, CancellationToken cancel)
+    public async Task<Validation> Accept(SslStream stream, CancellationToken cancel)
     {
         var credentials = setup.Credentials;
         var result = default(Validation);
@@ -55,10 +55,13 @@ internal sealed class TlsHandshaker(TlsSetup setup, AccessSetup access)
             CertificateChainPolicy = credentials.CreateChainPolicy(),
             ClientCertificateRequired = true,
             AllowTlsResume = false, // A resumed session lacks the peer's intermediate certificates.
-            ApplicationProtocols = setup.Enrolment is null ? null : [EnrolmentProtocol],
+            ApplicationProtocols = setup.Enrolment is null
+                ? [ContactDialer.Api]
+                : [ContactDialer.Api, ContactDialer.Enrolment],
             RemoteCertificateValidationCallback = (_, certificate, chain, _) =>
                 (result = Validate(credentials, certificate, chain, mustBeHost: false)).Peer is not null
-                || setup.Enrolment is not null,
+                || setup.Enrolment is not null
+                || stream.NegotiatedApplicationProtocol == ContactDialer.Api,
         };
         try
         {
@@ -69,8 +72,20 @@ internal sealed class TlsHandshaker(TlsSetup setup, AccessSetup access)
             throw new CredentialsException(reason);
         }
 
-        return FindHandler(stream) is null ? result.Require() : result.Peer;
+        return stream.NegotiatedApplicationProtocol == default ? new(result.Require(), null) : result;
     }
+
+    /// <summary>Decides what to tell an API caller. Hosts' certificates get no HTTP API on the cluster port.</summary>
+    public Admission Admit(Validation caller) =>
+        caller.Peer switch
+        {
+            null => caller.Cause ?? Admission.Untrusted,
+            { } peer when access.Clock.GetUtcNow() > peer.NotAfter => Admission.Expired,
+            _ when !access.ServesClients => Admission.ApiDisabled,
+            _ when !access.HasRevocationList() => Admission.NoRevocationList,
+            { MayBeHost: false } when setup.Http is not null => Admission.ServesHttp,
+            _ => Admission.Accepted,
+        };
 
     /// <summary>Evaluates the chain that SslStream has built, which saves verifying the signatures twice.</summary>
     private Validation Validate(
@@ -83,10 +98,18 @@ internal sealed class TlsHandshaker(TlsSetup setup, AccessSetup access)
         if (presented is not X509Certificate2 certificate || chain is null)
             return default;
         if (credentials.ValidateChain(certificate, chain, mustBeHost) is { } reason)
-            return new(null, reason);
+        {
+            var errors = CertificateChains.GetErrors(chain, credentials.Authorities);
+            return new(null, reason, errors is [X509ChainStatusFlags.NotTimeValid] ? Admission.Expired : null);
+        }
+
         var peer = PeerCertificate.Of(certificate);
         return access.IsRevoked(peer)
-            ? new(null, $"certificate {peer.Name} was revoked. Run 'ipvlanctl access ls' to see who revoked it.")
+            ? new(
+                null,
+                $"certificate {peer.Name} was revoked. Run 'ipvlanctl access ls' to see who revoked it.",
+                Admission.Revoked
+            )
             : new(peer, null);
     }
 
@@ -96,18 +119,14 @@ internal sealed class TlsHandshaker(TlsSetup setup, AccessSetup access)
         {
             if (_cached is { } cached && ReferenceEquals(cached.Certificate, credentials.Certificate))
                 return cached.Context;
-            var context = SslStreamCertificateContext.Create(
-                credentials.Certificate,
-                [.. credentials.Intermediates, .. credentials.Authorities],
-                offline: true,
-                SslCertificateTrust.CreateForX509Collection(credentials.Authorities)
-            );
+            var context = credentials.CreateContext();
             _cached = (credentials.Certificate, context);
             return context;
         }
     }
 
-    private readonly record struct Validation(PeerCertificate? Peer, string? Rejection)
+    /// <param name="Cause">The kind of rejection, or null if the certificate is simply not trusted.</param>
+    internal readonly record struct Validation(PeerCertificate? Peer, string? Rejection, Admission? Cause = null)
     {
         public PeerCertificate Require() =>
             Rejection is null

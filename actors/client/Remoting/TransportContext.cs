@@ -88,5 +88,7 @@ internal sealed class AccessSetup : Setup
     /// <summary>Whether the list of revoked certificates is available. Until it is, API clients are ignored.</summary>
     public Func<bool> HasRevocationList { get; init; } = static () => true;
 
+    public bool ServesClients { get; init; } = true;
+
     public TimeProvider Clock { get; init; } = TimeProvider.System;
 }

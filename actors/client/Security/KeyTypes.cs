@@ -13,7 +13,7 @@ internal static class KeyTypes
     /// <exception cref="CredentialsException">The key is not supported.</exception>
     public static void Check(X509Certificate2 certificate, string file)
     {
-        if (DescribeUnsupported(certificate) is { } type)
+        if (DescribeUnsupported(certificate.PublicKey) is { } type)
         {
             throw new CredentialsException(
                 $"{file} has an unsupported key type: {type}. Reissue it with an ECDSA key (P-256, P-384 or P-521) "
@@ -22,19 +22,20 @@ internal static class KeyTypes
         }
     }
 
-    private static string? DescribeUnsupported(X509Certificate2 certificate)
+    /// <returns>The key's type, or null if it is supported.</returns>
+    public static string? DescribeUnsupported(PublicKey key)
     {
-        using var rsa = certificate.GetRSAPublicKey();
+        using var rsa = key.GetRSAPublicKey();
         if (rsa is not null)
             return rsa.KeySize < MinRsaBits ? $"RSA with {rsa.KeySize} bits" : null;
-        return certificate.GetKeyAlgorithm() switch
+        return key.Oid.Value switch
         {
-            "1.2.840.10045.2.1" => Curves.Contains(certificate.GetKeyAlgorithmParametersString())
+            "1.2.840.10045.2.1" => Curves.Contains(Convert.ToHexString(key.EncodedParameters?.RawData ?? []))
                 ? null
                 : "ECDSA on another curve",
             "1.3.101.112" => "Ed25519",
             "1.3.101.113" => "Ed448",
-            var oid => certificate.PublicKey.Oid.FriendlyName ?? oid,
+            var oid => key.Oid.FriendlyName ?? oid ?? "unknown",
         };
     }
 }

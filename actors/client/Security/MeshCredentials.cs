@@ -2,8 +2,6 @@ using System.Globalization;
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Akka.Event;
-using Akka.Remote.Transport.DotNetty;
 
 namespace IpvlanActors.Client.Security;
 
@@ -15,7 +13,7 @@ namespace IpvlanActors.Client.Security;
 /// <param name="authorities">
 /// The cluster's CAs. No others are trusted, including those in the system trust store.
 /// </param>
-public sealed class MeshCredentials(X509Certificate2 certificate, X509Certificate2Collection authorities)
+public sealed partial class MeshCredentials(X509Certificate2 certificate, X509Certificate2Collection authorities)
 {
     public X509Certificate2 Certificate => certificate;
 
@@ -51,15 +49,17 @@ public sealed class MeshCredentials(X509Certificate2 certificate, X509Certificat
             : credentials;
     }
 
-    /// <summary>
-    /// Creates the TLS setup for Akka.Remote. It accepts connections from hosts and API clients, but connects only to
-    /// peers with a host certificate.
-    /// </summary>
-    public DotNettySslSetup ForRemoting() =>
-        new(Certificate, suppressValidation: false, requireMutualAuthentication: true, customValidator: ValidatePeer);
-
     /// <returns>The reason the certificate is invalid for this cluster, or null if it is valid.</returns>
     public string? Judge(X509Certificate2? certificate) => Validate(certificate, null, mustBeHost: false);
+
+    /// <summary>Builds the chain to present in a TLS handshake.</summary>
+    internal SslStreamCertificateContext CreateContext() =>
+        SslStreamCertificateContext.Create(
+            Certificate,
+            [.. Intermediates, .. Authorities],
+            offline: true,
+            SslCertificateTrust.CreateForX509Collection(Authorities)
+        );
 
     internal X509ChainPolicy CreateChainPolicy()
     {
@@ -110,21 +110,6 @@ public sealed class MeshCredentials(X509Certificate2 certificate, X509Certificat
         {
             return e.Message;
         }
-    }
-
-    /// <param name="peer">A URI if the connection is outbound, or a socket address if it is inbound.</param>
-    private bool ValidatePeer(
-        X509Certificate2? certificate,
-        X509Chain? chain,
-        string peer,
-        SslPolicyErrors errors,
-        ILoggingAdapter log
-    )
-    {
-        if (Validate(certificate, chain, mustBeHost: peer.Contains("://", StringComparison.Ordinal)) is not { } reason)
-            return true;
-        log.Warning("rejected the certificate of {0}: {1}", peer, reason);
-        return false;
     }
 
     private string DescribeChainError(X509ChainStatusFlags status, X509Certificate2 certificate) =>

@@ -103,6 +103,12 @@ public static class RefusalCodes
     /// <summary>Another host of the cluster has this name.</summary>
     public const string HostExists = "host-exists";
 
+    /// <summary>The name already has a valid certificate. Renew that, or use another name.</summary>
+    public const string CredentialExists = "credential-exists";
+
+    /// <summary>The cluster has issued no certificate to this name, or it expired long ago.</summary>
+    public const string CredentialUnknown = "credential-unknown";
+
     /// <summary>The joining host was cloned or retired, and is taking a new ID. ipvlanctl then joins again.</summary>
     public const string IdentityChanged = "identity-changed";
 

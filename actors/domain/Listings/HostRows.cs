@@ -26,6 +26,9 @@ public sealed record MemberDetail(
     string Why = ""
 )
 {
+    /// <summary>Whether the host is attached to members instead of being one, as in a large cluster.</summary>
+    public bool Agent { get; init; }
+
     /// <summary>The table of 'ipvlanctl cluster ls' and 'cluster status'.</summary>
     public static Column[] Columns =>
         [
@@ -34,6 +37,7 @@ public sealed record MemberDetail(
             new("STATUS", "status"),
             new("REACHABLE", "reachable"),
             new("REGISTRY", "registry"),
+            new("AGENT", "agent") { IsOptional = true },
             new("BLOCKS", "blocks"),
             new("ROUTES", "routes"),
             new("STATE", "state", "live", "suspect", "stale", "withdrawn"),

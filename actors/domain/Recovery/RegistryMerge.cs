@@ -36,6 +36,7 @@ public static class RegistryMerge
 
         HostMerge.FindSuccessors(draft, context);
         MergeRevocations(draft);
+        MergeCredentials(draft);
         NetworkMerge.Run(draft);
         foreach (var lost in draft.Successors.Keys)
             draft.Emit(new HostForgotten(now, lost));
@@ -91,6 +92,20 @@ public static class RegistryMerge
             if (!isLifted && !draft.State.Revoked.ContainsKey(holder))
                 draft.Emit(new AccessRevoked(since, holder));
         }
+    }
+
+    /// <summary>Skips the credentials of other clusters, whose CA may differ.</summary>
+    private static void MergeCredentials(MergeDraft draft)
+    {
+        var lost = draft
+            .Reports.Values.Where(r => !draft.IsForeign(r))
+            .SelectMany(r => r.Catalogue.Credentials.Values)
+            .Where(c =>
+                !draft.State.Credentials.ContainsKey(c.Fingerprint) && !CredentialRules.IsObsolete(c, draft.Now.At)
+            )
+            .DistinctBy(c => c.Fingerprint);
+        foreach (var credential in lost.OrderBy(c => c.Fingerprint, StringComparer.Ordinal))
+            draft.Emit(credential);
     }
 
     private static void RecordMergedClusters(MergeDraft draft)

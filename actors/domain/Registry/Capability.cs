@@ -44,6 +44,9 @@ public enum Capability
 
     /// <summary>Can replicate the registry's journal, and finds a registry that voters have placed.</summary>
     Voting = 1 << 10,
+
+    /// <summary>Can read a registry journal that has <see cref="CredentialIssued"/> events.</summary>
+    Credentials = 1 << 11,
 }
 
 /// <summary>The messages for operations that a host's version does not support.</summary>
@@ -67,6 +70,9 @@ public static class UpgradeAdvice
         $"cannot update a network: {string.Join(", ", hosts)} would not apply the change, because no ipvland 0.10 or "
         + "later has registered from there. Upgrade and start every host, or remove a lost one with "
         + "'ipvlanctl cluster forget HOST'.";
+
+    public static string Credentials(IEnumerable<string> hosts) =>
+        $"cannot issue credentials while a host runs ipvland 0.10 or older. Upgrade {string.Join(", ", hosts)}.";
 
     public static string Queries(string host) =>
         $"host {host} runs ipvland 0.9 or older, which cannot be queried. Upgrade that host.";

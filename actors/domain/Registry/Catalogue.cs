@@ -16,6 +16,9 @@ public sealed record Catalogue(
     /// <summary>Revoked credentials and when they were revoked. See <see cref="AccessRevoked"/>.</summary>
     public ImmutableDictionary<string, Stamp> Revoked { get; init; } = [];
 
+    /// <summary>The issued client certificates by fingerprint, including recently expired ones.</summary>
+    public ImmutableDictionary<string, CredentialIssued> Credentials { get; init; } = [];
+
     /// <summary>The ID of the cluster whose registry published this state, or default if it is unknown.</summary>
     public Guid Cluster { get; init; }
 
@@ -70,6 +73,8 @@ public sealed record Catalogue(
         && Conflicts.SequenceEqual(other.Conflicts)
         && Revoked.Count == other.Revoked.Count
         && Revoked.All(r => other.Revoked.TryGetValue(r.Key, out var since) && since == r.Value)
+        && Credentials.Count == other.Credentials.Count
+        && Credentials.All(other.Credentials.Contains)
         && Hosts.ChangedSince(other.Hosts).IsEmpty
         && Networks.ChangedSince(other.Networks).IsEmpty;
 

@@ -99,3 +99,6 @@ public sealed record EnrolHost(Stamp Stamp, string Name, string KeyHash, string 
     /// <summary>The last published state, with the hosts and revocations that a recovering registry may lack.</summary>
     public Catalogue Published { get; init; } = Catalogue.Empty;
 }
+
+/// <param name="IsRenewal">Whether the name may already have a valid certificate for another key.</param>
+public sealed record RecordCredential(CredentialIssued Credential, bool IsRenewal) : RegistryCommand(Credential.Stamp);

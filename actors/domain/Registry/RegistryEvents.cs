@@ -111,3 +111,18 @@ public sealed record HostEnrolled(Stamp Stamp, string Name, string KeyHash, stri
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public HostId? NewHost { get; init; }
 }
+
+/// <summary>The cluster signed a client certificate. Persisted before the certificate is handed out.</summary>
+/// <param name="Role"><c>reader</c>, <c>client</c> or <c>admin</c>.</param>
+/// <param name="Networks">Comma-separated patterns of the networks that it may change, or empty for all.</param>
+/// <param name="Fingerprint">The certificate's SHA-256 in hex.</param>
+/// <param name="KeyHash">The SHA-256 of its public key, in hex.</param>
+public sealed record CredentialIssued(
+    Stamp Stamp,
+    string Name,
+    string Role,
+    string Networks,
+    string Fingerprint,
+    string KeyHash,
+    DateTimeOffset Expires
+) : RegistryEvent(Stamp);

@@ -26,6 +26,10 @@ public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long Reti
     /// <inheritdoc cref="Catalogue.Revoked"/>
     public ImmutableDictionary<string, Stamp> Revoked { get; init; } = [];
 
+    /// <inheritdoc cref="Catalogue.Credentials"/>
+    [JsonIgnore]
+    public ImmutableDictionary<string, CredentialIssued> Credentials { get; init; } = [];
+
     /// <summary>An index of <see cref="Networks"/> by their unique names.</summary>
     private ImmutableDictionary<string, NetworkId> Names { get; init; } = [];
 
@@ -77,6 +81,7 @@ public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long Reti
             Term = Term,
             RecordsRemovals = true,
             Revoked = Revoked,
+            Credentials = Credentials,
             Tombstones = Tombstones,
             Conflicts = Conflicts,
         };

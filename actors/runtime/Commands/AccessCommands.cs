@@ -81,3 +81,12 @@ public sealed record EnrolmentCommand(IEnrolmentRequest Request) : AdminCommand<
 
     public override Task<Result<JoinTokenList>> Handle(CommandContext context) => context.AskRegistry(Request);
 }
+
+/// <summary>Records a client certificate in the registry.</summary>
+public sealed record RecordCredentialCommand(RecordCredentialRequest Request)
+    : AdminCommand<AccessChanged>(CommandQueue.None)
+{
+    public override Refusal? CheckLimits() => null;
+
+    public override Task<Result<AccessChanged>> Handle(CommandContext context) => context.AskRegistry(Request);
+}

@@ -47,7 +47,10 @@ public sealed class HostListBuilder
             member.Host is { } id ? _blocks.GetValueOrDefault(id) : 0,
             member.IsSelf ? _models.OwnRoutes.Count() : GetRoutes(member.Host).Count(),
             member.OlderDuplicate ?? ""
-        );
+        )
+        {
+            Agent = member.IsAgent,
+        };
         return member is { IsSelf: false, Host: { } host, OlderDuplicate: null } ? WithHealth(item, host) : item;
     }
 

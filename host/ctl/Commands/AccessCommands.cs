@@ -1,6 +1,6 @@
 namespace IpvlanActors.Ctl.Commands;
 
-/// <summary>The <c>access</c> commands, which revoke and restore certificates and tokens across the cluster.</summary>
+/// <summary>The <c>access</c> commands, which issue, revoke and restore credentials across the cluster.</summary>
 internal static class AccessCommands
 {
     private const string Path = "v1/access/revoked";
@@ -8,9 +8,17 @@ internal static class AccessCommands
     public static Verb Build(GlobalOptions globals) =>
         new Verb(
             "access",
-            "Revoke and restore certificates and tokens across the cluster",
+            "Issue profiles, and revoke and restore certificates and tokens across the cluster",
+            "ipvlanctl access issue billing --role client",
             "ipvlanctl access revoke ops"
-        ).With(List(globals), Revoke(globals), Allow(globals));
+        ).With(
+            CredentialCommands.Issue(globals),
+            CredentialCommands.Renew(globals),
+            CredentialCommands.List(globals),
+            List(globals),
+            Revoke(globals),
+            Allow(globals)
+        );
 
     private static Verb List(GlobalOptions globals) =>
         new ListCommandBuilder<RevokedAccess>(

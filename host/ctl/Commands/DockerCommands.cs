@@ -40,6 +40,8 @@ internal static class DockerCommands
         return verb.With(network, dryRun, rollback, driver, socket)
             .WithAction(globals, s => s.CatchInvalidResponse(async () =>
                 {
+                    if (s.IsRemote)
+                        return s.RefuseRemote();
                     try
                     {
                         var path = ResolveSocket(s.Get(socket), s.Environment.GetVariable("DOCKER_HOST"));

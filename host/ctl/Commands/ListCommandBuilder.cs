@@ -173,15 +173,19 @@ internal sealed class ListCommandBuilder<T>(
 
     private void Render(List<JsonElement> rows, OutputTarget page)
     {
-        var shown = columns.Where(c => !c.IsOptional || rows.Exists(row => HasItems(row, c.Field))).ToList();
+        var shown = columns.Where(c => !c.IsOptional || rows.Exists(row => HasContent(row, c.Field))).ToList();
         var table = new Table([.. shown.Select(c => c.Header)]);
         foreach (var row in rows)
             table.Add([.. shown.Select(c => FormatCell(c, row, page))]);
         table.Write(page);
     }
 
-    private static bool HasItems(JsonElement row, string field) =>
-        JsonFields.GetValue(row, field) is { ValueKind: JsonValueKind.Array } list && list.GetArrayLength() > 0;
+    private static bool HasContent(JsonElement row, string field) =>
+        JsonFields.GetValue(row, field) is var value
+        && (
+            value.ValueKind == JsonValueKind.True
+            || (value.ValueKind == JsonValueKind.Array && value.GetArrayLength() > 0)
+        );
 
     private string FormatCell(Column column, JsonElement row, OutputTarget page) =>
         Formatters.TryGetValue(column.Field, out var format)

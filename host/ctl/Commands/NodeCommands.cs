@@ -108,9 +108,8 @@ internal static class NodeCommands
                 session.Render(body, session.Json, c => c.DoctorReport, WriteText);
                 return Session.Read(body, c => c.DoctorReport).Healthy ? ExitCode.Success : ExitCode.Refused;
             }),
-            NodeCallUnreachable response when !DaemonCommandForwarder.IsDaemonInstalled(session) => session.ReportError(
-                response
-            ),
+            NodeCallUnreachable response when session.IsRemote || !DaemonCommandForwarder.IsDaemonInstalled(session) =>
+                session.ReportError(response),
             NodeCallUnreachable => DaemonCommandForwarder.Exec(session),
             var response => session.ReportError(response),
         };

@@ -5,6 +5,8 @@ namespace IpvlanActors.Ctl.Commands;
 /// <summary>Reads and writes files that hold tokens and keys.</summary>
 internal static class SecretFiles
 {
+    public const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+
     private const int MaxLength = 16_384;
 
     /// <summary>Passes the text of a file, or of standard input for <c>-</c>, to an action.</summary>
@@ -29,6 +31,18 @@ internal static class SecretFiles
         return await action(Encoding.UTF8.GetString(buffer, 0, length));
     }
 
+    /// <summary>Creates a new file that only its owner can read.</summary>
+    public static FileStream Create(string path) =>
+        new(
+            path,
+            new FileStreamOptions
+            {
+                Mode = FileMode.CreateNew,
+                Access = FileAccess.Write,
+                UnixCreateMode = OwnerOnly,
+            }
+        );
+
     /// <summary>Creates files that only their owner can read. Never replaces a file with different content.</summary>
     public static int Write(Session session, string folder, params (string Name, string Text)[] contents)
     {
@@ -40,15 +54,7 @@ internal static class SecretFiles
             Directory.CreateDirectory(folder);
             foreach (var (path, text) in files.Where(f => !File.Exists(f.Path)))
             {
-                using var file = new FileStream(
-                    path,
-                    new FileStreamOptions
-                    {
-                        Mode = FileMode.CreateNew,
-                        Access = FileAccess.Write,
-                        UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
-                    }
-                );
+                using var file = Create(path);
                 file.Write(Encoding.UTF8.GetBytes(text));
                 file.Flush(flushToDisk: true);
             }

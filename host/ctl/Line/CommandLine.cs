@@ -45,7 +45,7 @@ internal static class CommandLine
             "ipvlanctl endpoint join db_net --netns web",
             "ipvlanctl status"
         );
-        root.With(globals.Socket, globals.Format, HelpWithExamples.Option());
+        root.With(globals.Socket, globals.Profile, globals.Contact, globals.Format, HelpWithExamples.Option());
         root.With(NetworkCommands.Build(globals), EndpointCommands.Build(globals), RouteCommands.Build(globals));
         root.With(ApplyCommand.Build(globals), BgpCommands.Build(globals), DockerCommands.Build(globals));
         root.With(ClusterCommands.Build(globals), AccessCommands.Build(globals), JournalCommands.Build(globals));

@@ -60,6 +60,7 @@ internal sealed class Verb(string name, string description, params IReadOnlyList
             if (result.GetResult(globals.Format) is { Tokens: [{ Value: { Length: > 0 } format }] })
                 ValidateFormat(format, result.AddError);
         });
+        Validators.Add(globals.ValidateConnection);
         SetAction(
             async (parsed, cancel) =>
             {

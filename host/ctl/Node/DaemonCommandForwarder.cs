@@ -12,6 +12,8 @@ internal static class DaemonCommandForwarder
     /// <param name="options">Passed in addition to the options that the user typed.</param>
     public static int Exec(Session session, params string[] options)
     {
+        if (session.IsRemote)
+            return session.RefuseRemote();
         if (FindDaemon(session) is not { } daemon)
         {
             return session.ReportError(

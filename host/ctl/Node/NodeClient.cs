@@ -7,7 +7,7 @@ using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl.Node;
 
-/// <summary>An HTTP client for the node's Unix socket. Expected failures are returned rather than thrown.</summary>
+/// <summary>An HTTP client for a node's Unix socket or cluster port. Expected failures are not thrown.</summary>
 internal sealed class NodeClient : IDisposable
 {
     /// <summary>The maximum total retry delay when the node is overloaded.</summary>
@@ -16,18 +16,20 @@ internal sealed class NodeClient : IDisposable
     private static readonly TimeSpan ConnectRetryInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly string _socket;
+    private readonly IRemoteConnector? _remote;
     private readonly HttpClient _http;
 
-    public NodeClient(string socket, TimeSpan timeout)
+    /// <param name="remote">The connector to use instead of the socket, or null.</param>
+    public NodeClient(string socket, TimeSpan timeout, IRemoteConnector? remote = null)
     {
-        _socket = socket;
+        (_socket, _remote) = (socket, remote);
         _http = new HttpClient(
             new SocketsHttpHandler
             {
-                // The http_proxy environment variable must not apply to a local socket.
+                // The http_proxy environment variable must not apply to these connections.
                 UseProxy = false,
                 UseCookies = false,
-                ConnectCallback = async (_, cancel) => await Connect(socket, cancel),
+                ConnectCallback = async (_, cancel) => await (remote?.Connect(cancel) ?? Connect(socket, cancel)),
             }
         )
         {
@@ -35,6 +37,8 @@ internal sealed class NodeClient : IDisposable
             Timeout = timeout,
         };
     }
+
+    public bool IsRemote => _remote is not null;
 
     /// <summary>Whether the client is waiting to retry after a Retry-After response.</summary>
     public bool IsWaitingToRetry { get; private set; }
@@ -70,7 +74,7 @@ internal sealed class NodeClient : IDisposable
         }
         catch (Exception error) when (IsUnreachable(error))
         {
-            return new NodeCallUnreachable(ConnectionErrorFormatter.Format(_socket, error.InnerException));
+            return DescribeFailure(error.InnerException);
         }
     }
 
@@ -116,9 +120,7 @@ internal sealed class NodeClient : IDisposable
                 var (more, readError) = await ReadNext(items);
                 if (!more)
                 {
-                    return readError is null
-                        ? new NodeCallSuccess([])
-                        : new NodeCallUnreachable(ConnectionErrorFormatter.Format(_socket, readError.InnerException));
+                    return readError is null ? new NodeCallSuccess([]) : DescribeFailure(readError.InnerException);
                 }
 
                 onEvent(items.Current);
@@ -126,9 +128,12 @@ internal sealed class NodeClient : IDisposable
         }
         catch (Exception error) when (IsUnreachable(error))
         {
-            return new NodeCallUnreachable(ConnectionErrorFormatter.Format(_socket, error.InnerException));
+            return DescribeFailure(error.InnerException);
         }
     }
+
+    private NodeCallUnreachable DescribeFailure(Exception? cause) =>
+        new(_remote?.DescribeFailure(cause) ?? ConnectionErrorFormatter.Format(_socket, cause));
 
     private static bool IsUnreachable(Exception error) =>
         error is HttpRequestException or OperationCanceledException { InnerException: TimeoutException };
@@ -201,6 +206,15 @@ internal sealed class NodeClient : IDisposable
             return null;
         }
     }
+}
+
+/// <summary>Opens connections to a node on another machine.</summary>
+internal interface IRemoteConnector
+{
+    Task<Stream> Connect(CancellationToken cancel);
+
+    /// <summary>Explains why a connection could not be opened or has failed.</summary>
+    string DescribeFailure(Exception? cause);
 }
 
 /// <summary>The outcome of a request to the node.</summary>

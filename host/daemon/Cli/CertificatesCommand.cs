@@ -24,7 +24,10 @@ public static class CertificatesCommand
 
     /// <param name="args">The arguments after <c>ipvland certs</c>.</param>
     /// <returns>0 on success, 1 if refused, or 2 for a usage error.</returns>
-    public static int Run(string[] args, TextWriter output, TextWriter error)
+    public static int Run(string[] args, TextWriter output, TextWriter error) =>
+        Run(args, output, error, AuthorityCheck.ForThisHost());
+
+    internal static int Run(string[] args, TextWriter output, TextWriter error, AuthorityCheck check)
     {
         var folder = new Option<string>("--out")
         {
@@ -57,6 +60,7 @@ public static class CertificatesCommand
         var root = new RootCommand(
             """
             Create a CA and the TLS certificates that authenticate cluster hosts and API clients.
+            A cluster from 'ipvlanctl cluster init' has its own CA. Use 'ipvlanctl access issue' there instead.
 
             Examples:
               ipvland certs --out /root/certs h1 h2 h3
@@ -83,7 +87,12 @@ public static class CertificatesCommand
                         : null,
                     parsed.GetValue(networks) is { } patterns ? NetworkPatterns.Parse(patterns) : null
                 ),
-                output
+                output,
+                (authority, isForClients) =>
+                {
+                    if (check.Check(authority, isForClients) is { } warning)
+                        error.WriteLine($"ipvland certs: warning: {warning}");
+                }
             )
         );
         try
@@ -98,7 +107,13 @@ public static class CertificatesCommand
         }
     }
 
-    private static int CreateCertificates(string folder, string[] hosts, IssueOptions options, TextWriter output)
+    private static int CreateCertificates(
+        string folder,
+        string[] hosts,
+        IssueOptions options,
+        TextWriter output,
+        Action<string, bool> checkAuthority
+    )
     {
         foreach (
             var host in hosts.Where(h =>
@@ -119,6 +134,7 @@ public static class CertificatesCommand
         if (options is { Networks: not null, Role: CertificateRole.Admin })
             throw new ArgumentException("--networks cannot restrict --role admin. Use '--role client' instead.");
 
+        checkAuthority(CertificatePath(folder, AuthorityName), options.Role is not (null or CertificateRole.Host));
         var now = DateTimeOffset.UtcNow;
         Directory.CreateDirectory(folder);
         using var authority = LoadOrCreateAuthority(folder, now, output);

@@ -145,7 +145,9 @@ public static class NodeCommand
         var api = await ApiServer.Start(daemon);
         services.OnShutdown(() => api.DisposeAsync().AsTask());
         var tcp = await TcpApi.Open(daemon, services);
-        services.OnShutdown(() => ServerShutdown.Drain(api, tcp?.App, docker?.Server));
+        services.OnShutdown(() =>
+            Task.WhenAll(ServerShutdown.Drain(api, tcp?.App, docker?.Server), daemon.ClusterPort.Close())
+        );
         await Console.Out.WriteLineAsync(
             string.Create(
                 CultureInfo.InvariantCulture,

@@ -98,7 +98,7 @@ internal static class ApiKeys
             SettingTypes.BooleanOrAuto(),
             defaultText: "auto",
             """
-            Whether applications that use the IpvlanActors.Client package can connect on `cluster.port`. `auto`
+            Whether the IpvlanActors.Client package and `ipvlanctl --profile` can connect on `cluster.port`. `auto`
             enables this only with TLS, where the client certificate sets the permissions. `true` also enables it
             without TLS, which gives control of the daemon to any local user or, with insecure-remoting, to anyone
             who can reach the port. Must be the same on every host.

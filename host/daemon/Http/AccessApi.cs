@@ -1,6 +1,8 @@
+using IpvlanActors.Daemon.Services.Enrolment;
+
 namespace IpvlanActors.Daemon.Http;
 
-/// <summary>Serves /v1/access, which revokes and restores certificates and tokens.</summary>
+/// <summary>Serves /v1/access, which lists, revokes and restores certificates and tokens.</summary>
 internal static class AccessApi
 {
     private const string Path = "/v1/access/revoked";
@@ -18,6 +20,17 @@ internal static class AccessApi
                 )
             )
             .WithList<RevokedAccess>("List revoked certificates and tokens, keyed by holder");
+        app.MapGet("/v1/access/credentials", (HttpContext http) =>
+                Paging.List(
+                    http,
+                    node.Context.ReadModels.Catalogue.Current.Credentials.Values,
+                    c => c.Fingerprint,
+                    all => all.OrderBy(c => c.Name, StringComparer.Ordinal).ThenBy(c => c.Stamp.At),
+                    c => CredentialIssuer.Summarize(c, node.Context),
+                    ContractJson.Default.CredentialSummary
+                )
+            )
+            .WithList<CredentialSummary>("List the client certificates that the cluster issued, keyed by fingerprint");
         app.MapPut(Path + "/{holder}", (string holder) =>
                 node.Send(new ChangeAccessCommand(holder, IsRevoked: true)).ToNoContent()
             )

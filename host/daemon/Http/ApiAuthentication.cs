@@ -29,9 +29,10 @@ internal sealed class ApiAuthentication(RequestDelegate next, DaemonContext daem
         await _remote.Serve(context, Authenticate, next);
 
         Authentication Authenticate() =>
-            certificate is null
-                ? _credentials.Validate(header)
-                : _credentials.Validate(certificate, daemon.Settings.ApiTcp?.Clients?.Authorities ?? []);
+            context.Features.Get<ClusterPortCaller>() is { } caller
+                ? _credentials.Validate(caller.Certificate, daemon.Credentials?.Authorities ?? [])
+            : certificate is null ? _credentials.Validate(header)
+            : _credentials.Validate(certificate, daemon.Settings.ApiTcp?.Clients?.Authorities ?? []);
     }
 
     /// <summary>Marks connections as trusted, for a socket that only administrators can open.</summary>

@@ -1,12 +1,14 @@
 using System.Text.Json.Serialization.Metadata;
 using IpvlanActors.Daemon.Machine;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 
 namespace IpvlanActors.Daemon.Http;
 
 /// <summary>
-/// Serves the API on a Unix socket restricted to root and <c>ipvland.api.group</c>. <see cref="TcpApi"/> serves the
-/// same API to other callers.
+/// Serves the API on a Unix socket restricted to root and <c>ipvland.api.group</c>. <see cref="TcpApi"/> and
+/// <see cref="ClusterPortApi"/> serve the same API to other callers.
 /// </summary>
 internal static class ApiServer
 {
@@ -31,9 +33,16 @@ internal static class ApiServer
     /// Configures the listener. Callers must authenticate unless it uses
     /// <see cref="ApiAuthentication.TrustSocketUsers"/>.
     /// </param>
-    public static WebApplication Build(DaemonContext daemon, Action<KestrelServerOptions> listen)
+    /// <param name="transport">The source of connections, or null for sockets.</param>
+    public static WebApplication Build(
+        DaemonContext daemon,
+        Action<KestrelServerOptions> listen,
+        IConnectionListenerFactory? transport = null
+    )
     {
         var builder = MinimalWebHost.CreateBuilder();
+        if (transport is not null)
+            builder.Services.RemoveAll<IConnectionListenerFactory>().AddSingleton(transport);
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
             kestrel.Limits.MaxRequestBodySize = MaxBodyBytes;

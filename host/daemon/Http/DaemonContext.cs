@@ -34,6 +34,8 @@ internal sealed class DaemonContext(Node node, DaemonSettings settings, long sta
 
     public EnrolmentService Enrolment => LazyInitializer.EnsureInitialized(ref field, () => new(this));
 
+    public ClusterPortApi ClusterPort => LazyInitializer.EnsureInitialized(ref field, () => new(this));
+
     /// <summary>When the check of the registry's database began to fail, or null if it passes.</summary>
     public DateTimeOffset? DatabaseUnreachableSince { get; set; }
 

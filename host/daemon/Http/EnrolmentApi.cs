@@ -2,7 +2,7 @@ using IpvlanActors.Daemon.Services.Enrolment;
 
 namespace IpvlanActors.Daemon.Http;
 
-/// <summary>Serves the routes that create and join a cluster and manage its join tokens and CA.</summary>
+/// <summary>Serves the routes that create and join a cluster and manage its join tokens, credentials and CA.</summary>
 internal static class EnrolmentApi
 {
     private const string TokensPath = "/v1/cluster/tokens";
@@ -33,13 +33,29 @@ internal static class EnrolmentApi
             .WithOperation("Create a join token", typeof(TokenCreatedReply));
         app.MapDelete(TokensPath + "/{id}", (string id) => tokens.Revoke(id).ToNoContent())
             .WithOperation("Revoke a join token", null);
-        app.MapPost("/v1/cluster/ca/backup", (CancellationToken cancel) =>
-                enrolment.AuthorityKey.Export(cancel).ToJson()
+        app.MapPost("/v1/access/credentials", (IssueCredentialRequest request, CancellationToken cancel) =>
+                new CredentialIssuer(enrolment).Issue(request, cancel).ToJson()
+            )
+            .WithOperation("Issue or renew a client certificate", typeof(IssuedCredentialReply));
+        app.MapPost("/v1/cluster/ca/backup", (HttpContext http, CancellationToken cancel) =>
+                Export(enrolment, http, cancel).ToJson()
             )
             .WithOperation("Export the cluster's CA with its private key", typeof(AuthorityBackup));
         app.MapPost("/v1/cluster/ca/restore", (RestoreAuthorityRequest request) => Restore(enrolment, request))
             .WithOperation("Install the CA key on this host", typeof(EnrolmentStatus));
     }
+
+    private static async Task<Result<AuthorityBackup>> Export(
+        EnrolmentService enrolment,
+        HttpContext http,
+        CancellationToken cancel
+    ) =>
+        http.Features.Get<ClusterPortCaller>() is null
+            ? await enrolment.AuthorityKey.Export(cancel)
+            : new Refusal(
+                RefusalCodes.Forbidden,
+                "a profile cannot export the CA key. Run the command on the registry host, without a profile."
+            );
 
     private static IResult Restore(EnrolmentService enrolment, RestoreAuthorityRequest request) =>
         enrolment.AuthorityKey.Install(request.Key ?? "", enrolment.Settings.Enrolment?.KeyHolders ?? []) is { } refusal

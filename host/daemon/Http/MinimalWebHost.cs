@@ -16,7 +16,7 @@ internal static class MinimalWebHost
     /// Bytes that a connection may buffer before the application reads them. <see cref="BodyBudget"/> cannot count
     /// these, and the default is 1 MiB per connection.
     /// </summary>
-    private const int ReadAhead = 4096;
+    public const int ReadAhead = 4096;
 
     /// <summary>
     /// Limits the unread bytes buffered for HTTP/2. This is the smallest flow-control window that Kestrel accepts.

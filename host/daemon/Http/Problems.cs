@@ -39,6 +39,7 @@ internal static class Problems
             RefusalCodes.NetworkUnknown
             or RefusalCodes.EndpointUnknown
             or RefusalCodes.HostUnknown
+            or RefusalCodes.CredentialUnknown
             or RefusalCodes.RequestUnknown
             or RefusalCodes.JournalUnknown => StatusCodes.Status404NotFound,
             RefusalCodes.NetworkExists
@@ -59,6 +60,7 @@ internal static class Problems
             or RefusalCodes.HostAlive
             or RefusalCodes.MergeConflict
             or RefusalCodes.HostExists
+            or RefusalCodes.CredentialExists
             or RefusalCodes.ClockSkew
             or RefusalCodes.AlreadyMember
             or RefusalCodes.NotEnrolled

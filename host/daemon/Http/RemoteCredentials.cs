@@ -59,7 +59,14 @@ internal sealed class RemoteCredentials(DaemonContext daemon)
         }
 
         if (Node.Clock.GetUtcNow().UtcDateTime > certificate.NotAfter.ToUniversalTime())
-            return new(null, $"the certificate of {peer.Name} has expired. Renew it with 'ipvland certs --renew'.");
+        {
+            return new(
+                null,
+                $"the certificate of {peer.Name} has expired. Renew it with 'ipvlanctl access renew {peer.Name}', or "
+                    + "with 'ipvland certs --renew' if that command created it."
+            );
+        }
+
         if (!IsSigned(certificate, authorities))
             return new(null, $"the CA of {peer.Name} is no longer trusted. Use a certificate from the current CA.");
         return Node.ReadModels.IsRevoked(peer)

@@ -81,12 +81,20 @@ public static class CertificateFactory
         if (role is not null)
             names.AddUri(role);
         request.CertificateExtensions.Add(names.Build());
-        return request.Create(
-            authority,
-            notBefore,
-            notAfter < authority.NotAfter ? notAfter : authority.NotAfter,
-            RandomNumberGenerator.GetBytes(SerialBytes)
-        );
+        var end = notAfter < authority.NotAfter ? notAfter : authority.NotAfter;
+        var serial = RandomNumberGenerator.GetBytes(SerialBytes);
+
+        // The overload that takes the CA's certificate rejects a key of another algorithm, such as a client's RSA key.
+        using var signer = key.Oid.Value == authority.PublicKey.Oid.Value ? null : authority.GetECDsaPrivateKey();
+        return signer is null
+            ? request.Create(authority, notBefore, end, serial)
+            : request.Create(
+                authority.SubjectName,
+                X509SignatureGenerator.CreateForECDsa(signer),
+                notBefore,
+                end,
+                serial
+            );
     }
 
     private static X500DistinguishedName CreateSubject(string name)

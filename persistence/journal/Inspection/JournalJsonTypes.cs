@@ -78,6 +78,7 @@ namespace IpvlanActors.Journal.Inspection;
 [JsonSerializable(typeof(HostForgotten))]
 [JsonSerializable(typeof(AccessRevoked))]
 [JsonSerializable(typeof(AccessAllowed))]
+[JsonSerializable(typeof(CredentialIssued))]
 [JsonSerializable(typeof(JoinTokenCreated))]
 [JsonSerializable(typeof(JoinTokenRevoked))]
 [JsonSerializable(typeof(HostEnrolled))]

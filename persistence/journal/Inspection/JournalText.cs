@@ -54,6 +54,7 @@ public static class JournalText
             JoinTokenCreated e => $"join token {EnrolmentState.GetTokenId(e.Hash)} created, valid until {e.Expires:u}",
             JoinTokenRevoked e => $"join token {e.TokenId} revoked",
             HostEnrolled e => $"host {e.Name} enrolled with join token {e.TokenId}",
+            CredentialIssued e => $"{e.Role} certificate issued to {e.Name}, valid until {e.Expires:u}",
             AccessRevoked e => $"access revoked for {e.Holder} on all hosts",
             AccessAllowed e => $"access restored for {e.Holder}",
             RegistryDoubted e => $"registry paused allocation at version {e.Version} for recovery: {e.Why}",

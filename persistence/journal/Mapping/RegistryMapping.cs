@@ -48,6 +48,29 @@ internal static class RegistryMapping
 
     public static AccessAllowed ToDomain(this Schema.AccessAllowed p) => new(p.Stamp.ToDomain(), p.Holder);
 
+    public static Schema.CredentialIssued ToProto(this CredentialIssued e) =>
+        new()
+        {
+            Stamp = e.Stamp.ToProto(),
+            Name = e.Name,
+            Role = e.Role,
+            Networks = e.Networks,
+            Fingerprint = e.Fingerprint,
+            KeyHash = e.KeyHash,
+            Expires = e.Expires.ToUnixTimeMilliseconds(),
+        };
+
+    public static CredentialIssued ToDomain(this Schema.CredentialIssued p) =>
+        new(
+            p.Stamp.ToDomain(),
+            p.Name,
+            p.Role,
+            p.Networks,
+            p.Fingerprint,
+            p.KeyHash,
+            DateTimeOffset.FromUnixTimeMilliseconds(p.Expires)
+        );
+
     public static Schema.JoinTokenCreated ToProto(this JoinTokenCreated e) =>
         new()
         {

@@ -13,6 +13,10 @@ internal static class SnapshotsMapping
             RecordsRemovals = catalogue.RecordsRemovals,
             Tombstones = { catalogue.Tombstones.ToProto() },
             Conflicts = { catalogue.Conflicts.Select(c => c.ToProto()) },
+            Credentials =
+            {
+                catalogue.Credentials.OrderBy(c => c.Key, StringComparer.Ordinal).Select(c => c.Value.ToProto()),
+            },
             Revoked =
             {
                 catalogue
@@ -101,6 +105,7 @@ internal static class SnapshotsMapping
             RecordsRemovals = proto.RecordsRemovals,
             Tombstones = proto.Tombstones.ToDomain(),
             Conflicts = [.. proto.Conflicts.Select(c => c.ToDomain())],
+            Credentials = proto.Credentials.ToImmutableDictionary(c => c.Fingerprint, c => c.ToDomain()),
             Revoked = proto.Revoked.ToImmutableDictionary(r => r.Holder, r => r.Stamp.ToDomain()),
         };
 }

@@ -24,6 +24,12 @@ public sealed class JoinTests : EnrolmentTestBase
         Assert.Contains("HostEnrolled", journal, StringComparison.Ordinal);
         Assert.DoesNotContain(join.Split('-')[^1], journal + H1.Daemon.Log + H2.Daemon.Log, StringComparison.Ordinal);
 
+        var profile = Path.Combine(H2.Daemon.Data, "ops.ipvland");
+        await H2.Ctl.RunChecked($"access issue ops --role reader --out {profile}");
+        var ctl = Path.Combine(Machine.BinDirectory, "ipvlanctl");
+        var remote = await H1.Namespace.Run(ctl, "--profile", profile, "status", "--format", "{{.host}}");
+        Assert.Equal("h2", remote.EnsureSuccess().Out.Trim());
+
         await AssertRefused(H2, "cluster leave", "network-in-use");
         await H2.RemoveContainer(container);
         await H2.Ctl.RunChecked("cluster leave");

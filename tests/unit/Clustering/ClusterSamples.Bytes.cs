@@ -87,5 +87,7 @@ internal static partial class ClusterSamples
         VP1 0a020801
         VQ1 0a2d0a10b0b1b2b3b4b5b6b7b8b9babbbcbdbebf10021803200928ac023210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf1210b0b1b2b3b4b5b6b7b8b9babbbcbdbebf
         VA1 0a10a0a1a2a3a4a5a6a7a8a9aaabacadaeaf1210b0b1b2b3b4b5b6b7b8b9babbbcbdbebf18022210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf2a10b0b1b2b3b4b5b6b7b8b9babbbcbdbebf32240a10a0a1a2a3a4a5a6a7a8a9aaabacadaeaf1210b0b1b2b3b4b5b6b7b8b9babbbcbdbebf380340ac024a01785002580160016807722d0a10b0b1b2b3b4b5b6b7b8b9babbbcbdbebf10021803200928ac023210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf
+        CR1 0a3b0a1908f6c1e285e3681210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf120263691a06636c69656e7422036c61622a0261623202636438fba0f1c2b1341001
+        CU1 523b0a1908f6c1e285e3681210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf120263691a06636c69656e7422036c61622a0261623202636438fba0f1c2b134
         """.Split('\n', StringSplitOptions.RemoveEmptyEntries);
 }

@@ -308,7 +308,11 @@ internal static partial class ClusterSamples
                 Leadership = Leader,
             }
         ),
+        new RecordCredentialRequest(Credential, IsRenewal: true),
+        new CatalogueUpdate(Catalogue.Empty with { Credentials = Catalogue.Empty.Credentials.Add("ab", Credential) }),
     ];
+
+    private static CredentialIssued Credential => new(At, "ci", "client", "lab", "ab", "cd", Time);
 
     private static ImmutableSortedDictionary<string, string> Texts(params (string Key, string Value)[] pairs) =>
         pairs.ToImmutableSortedDictionary(p => p.Key, p => p.Value);

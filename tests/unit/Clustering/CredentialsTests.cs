@@ -38,6 +38,31 @@ public sealed class CredentialsTests : IDisposable
     }
 
     [Fact]
+    public void Certs_warns_of_a_CA_that_the_cluster_does_not_trust()
+    {
+        var (cluster, other) = (Path.Combine(_folder, "cluster"), Path.Combine(_folder, "other"));
+        var enrolled = new AuthorityCheck(Path.Combine(cluster, "ca.pem"));
+        var unknown = new AuthorityCheck(clusterAuthority: null);
+        AssertRun(unknown, cluster, "--role client first", "is a new CA, which no existing cluster trusts");
+        AssertRun(enrolled, cluster, "--role client second", "");
+
+        AssertRun(enrolled, other, "--role client billing", "run 'ipvlanctl access issue NAME --role ROLE'");
+        AssertRun(enrolled, other, "--role reader eve", "is not the CA of this host's cluster");
+        AssertRun(enrolled, other + "2", "h4", "is not the CA of this host's cluster");
+
+        static void AssertRun(AuthorityCheck check, string folder, string line, string message)
+        {
+            using var error = new StringWriter();
+            Assert.Equal(
+                0,
+                CertificatesCommand.Run(["--out", folder, .. line.Split(' ')], TextWriter.Null, error, check)
+            );
+            Assert.Contains(message, error.ToString(), StringComparison.Ordinal);
+            Assert.Equal(message.Length == 0, error.ToString().Length == 0);
+        }
+    }
+
+    [Fact]
     public void Certificate_has_the_requested_role_and_keeps_it_on_renewal()
     {
         Assert.Equal(0, RunCerts("h1").Code);

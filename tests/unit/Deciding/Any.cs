@@ -85,6 +85,9 @@ internal static class Any
             new InitializeCluster(s, c, t, HostA.Value)
         ),
         Gen.Select(Stamp, OneOf("ci", "ops"), RegistryCommand (s, h) => new RevokeAccess(s, h)),
+        Gen.Select(Stamp, OneOf("ab", "cd"), RegistryCommand (s, f) =>
+            new RecordCredential(new(s, "ci", "client", "", f, f, s.At.AddDays(1)), IsRenewal: false)
+        ),
         Gen.Select(Stamp, OneOf("ci", "ops"), RegistryCommand (s, h) => new AllowAccess(s, h)),
         Gen.Select(Stamp, OneOf("ab", "cd"), RegistryCommand (s, h) =>
             new CreateJoinToken(s, h, TimeSpan.FromDays(1), "")
@@ -114,6 +117,9 @@ internal static class Any
             new ClusterFounded(s, c, t)
         ),
         Gen.Select(Stamp, OneOf("ci", "ops"), RegistryEvent (s, h) => new AccessRevoked(s, h)),
+        Gen.Select(Stamp, OneOf("ab", "cd"), RegistryEvent (s, f) =>
+            new CredentialIssued(s, "ci", "client", "", f, f, s.At.AddDays(1))
+        ),
         Gen.Select(Stamp, OneOf("ci", "ops"), RegistryEvent (s, h) => new AccessAllowed(s, h)),
         Gen.Select(Stamp, OneOf("ab", "cd"), RegistryEvent (s, h) => new JoinTokenCreated(s, h, s.At.AddDays(1), "")),
         Gen.Select(Stamp, OneOf("ab", "cd"), RegistryEvent (s, id) => new JoinTokenRevoked(s, id)),

@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
-using IpvlanActors.Client.Remoting;
 using IpvlanActors.Client.Security;
 using IpvlanActors.Daemon.Security;
 using IpvlanActors.Daemon.Services.Enrolment;
@@ -107,7 +106,7 @@ public class EnrolmentClientTests
             new SslServerAuthenticationOptions
             {
                 ServerCertificate = certificate,
-                ApplicationProtocols = [new(TlsSetup.EnrolmentProtocol)],
+                ApplicationProtocols = [ContactDialer.Enrolment],
             }
         );
         await EnrolmentProtocol.Write(stream, greeting, EnrolmentJson.Default.Greeting, default);

@@ -257,6 +257,7 @@ internal static partial class EventSamples
         new LeaseRegained(At, Endpoint, Dhcp.DhcpSamples.Sample),
         new EndpointReaddressed(At, Dhcp.DhcpSamples.Sample.Address, Dhcp.DhcpSamples.Sample.Options),
         new EndpointReaddressed(At, null, Dhcp.DhcpSamples.Sample.Options),
+        new CredentialIssued(At, "ci", "client", "lab", "ab", "cd", At.At),
     ];
 
     private static VlanId Vlan(int number) =>

@@ -69,6 +69,21 @@ public class RegistryMergeTests
     }
 
     [Fact]
+    public void Recovery_restores_the_issued_credentials_of_this_cluster_only()
+    {
+        var issued = new CredentialIssued(At(1), "billing", "client", "", "ab", "cd", At(1).At.AddYears(100));
+        var catalogue = CatalogueOf(Initialized.Apply(issued));
+        var foreign = CatalogueOf(Initialized.Apply(issued with { Fingerprint = "ef" })) with
+        {
+            Cluster = Guid.NewGuid(),
+        };
+
+        var result = Merge(BeginRecovery(Initialized), Report(HostA, catalogue), Report(HostB, foreign));
+
+        Assert.Equal([issued], result.After.State.Credentials.Values);
+    }
+
+    [Fact]
     public void Recovery_keeps_the_latest_access_revocation_even_if_the_clock_went_backwards()
     {
         var lifted = Initialized.Apply(new AccessRevoked(At(50), "ops")).Apply(new AccessAllowed(At(60), "ops"));

@@ -2,6 +2,7 @@ using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using IpvlanActors.Client.Remoting;
+using IpvlanActors.Client.Security;
 using IpvlanActors.Daemon.Security;
 using IpvlanActors.Tests.Unit.Clustering;
 using Xunit;
@@ -59,7 +60,7 @@ public sealed class TlsSetupTests
             await stream.AuthenticateAsClientAsync(
                 new SslClientAuthenticationOptions
                 {
-                    ApplicationProtocols = enrol ? [new(TlsSetup.EnrolmentProtocol)] : null,
+                    ApplicationProtocols = enrol ? [ContactDialer.Enrolment] : null,
                     ClientCertificateContext = credentials is null
                         ? null
                         : SslStreamCertificateContext.Create(credentials.Certificate, null, offline: true),

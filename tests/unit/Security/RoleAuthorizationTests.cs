@@ -34,6 +34,7 @@ public sealed class RoleAuthorizationTests : IAsyncLifetime
     private static readonly Row[] Table =
     [
         new(Reader, "GET /v1/access/revoked"),
+        new(Reader, "GET /v1/access/credentials"),
         new(Reader, "GET /v1/removed-networks"),
         new(Reader, "GET /v1/bgp"),
         new(Reader, "GET /v1/cluster", null, Ask.Cluster),
@@ -80,6 +81,7 @@ public sealed class RoleAuthorizationTests : IAsyncLifetime
         new(Admin, "POST /v1/cluster/join"),
         new(Admin, "GET /v1/cluster/tokens"),
         new(Admin, "POST /v1/cluster/tokens"),
+        new(Admin, "POST /v1/access/credentials"),
         new(Admin, "DELETE /v1/cluster/tokens/{id}"),
         new(Admin, "POST /v1/cluster/ca/backup"),
         new(Admin, "POST /v1/cluster/ca/restore"),

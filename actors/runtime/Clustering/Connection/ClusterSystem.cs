@@ -46,6 +46,7 @@ internal sealed record ClusterSystem(
             IsRevoked = node.ReadModels.IsRevoked,
             HasRevocationList = () => node.ReadModels.RevocationList.IsKnown,
             Clock = node.Clock,
+            ServesClients = host.ClientApi is not null,
         };
         var hasVoters = !node.View.Current.Host.Voters.IsEmpty && !settings.KeepsOneVoter;
         var roles = string.Join(", ", OlderReleases.GetRoles(settings.Roles, hasVoters).Select(r => $"\"{r}\""));

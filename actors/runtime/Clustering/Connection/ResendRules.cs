@@ -37,6 +37,7 @@ internal static class ResendRules
                 or ReleaseBlocksRequest
                 or RegisterHostRequest
                 or CreateNetworkRequest
+                or RecordCredentialRequest
                 or ListJoinTokensRequest;
 
     /// <summary>

@@ -271,3 +271,10 @@ public sealed record JoinTokenList(ImmutableArray<JoinTokenCreated> Tokens) : IC
 
     public override int GetHashCode() => Tokens.Length;
 }
+
+/// <inheritdoc cref="RecordCredential"/>
+public sealed record RecordCredentialRequest(CredentialIssued Credential, bool IsRenewal)
+    : IRegistryRequest<AccessChanged>
+{
+    public Stamp Stamp => Credential.Stamp;
+}

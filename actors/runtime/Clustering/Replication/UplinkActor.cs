@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Akka.Cluster;
 using Akka.Cluster.Tools.Client;
 using IpvlanActors.Domain.Feeds;
@@ -32,6 +33,7 @@ internal sealed class UplinkActor(
     private Peer _self = null!;
     private ImmutableArray<Peer> _published = [];
     private List<Uplink> _healthy = [];
+    private List<UniqueAddress> _referrals = [];
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -148,6 +150,8 @@ internal sealed class UplinkActor(
         _healthy = [.. _links.All.Where(l => l.IsHealthy)];
         _roster.Uplinks = [.. _healthy.Select(l => l.Member.Address)];
         SendDueRequests();
+        if (_self.IsAgent && !peers.IsEmpty)
+            ReferClients();
         if (peers.SequenceEqual(_published))
             return;
 
@@ -175,18 +179,36 @@ internal sealed class UplinkActor(
         _roster.SetRelayed(peers);
         if (peers.IsEmpty)
             _log.Warning("lost contact with all cluster members. Routes stay installed while this host reconnects");
-        if (!_published.IsEmpty)
-            return;
-        _log.Info("attached to the cluster as an agent");
-
-        // The receptionist refers clients only to the members that it knows, and Akka reports none to an agent.
-        if (host.ClientApi is not null)
-        {
-            ClusterClientReceptionist
-                .Get(Context.System)
-                .Underlying.Tell(_cluster.State.Copy(members: [_cluster.SelfMember]));
-        }
+        if (_published.IsEmpty)
+            _log.Info("attached to the cluster as an agent");
     }
+
+    /// <summary>
+    /// Makes an agent's receptionist refer clients to the agent and its uplinks, so that they can fail over. The
+    /// receptionist knows only the members that Akka reports, and Akka reports none to an agent.
+    /// </summary>
+    private void ReferClients()
+    {
+        var members = _healthy.ConvertAll(l => l.Member);
+        if (host.ClientApi is null || !_cluster.State.Members.IsEmpty || members.SequenceEqual(_referrals))
+            return;
+        _referrals = members;
+        var self = _cluster.SelfMember;
+        var contacts = members
+            .Append(self.UniqueAddress)
+            .Select(m => CreateMember(null, m, 0, MemberStatus.Up, [], self.AppVersion));
+        ClusterClientReceptionist.Get(Context.System).Underlying.Tell(_cluster.State.Copy(members: [.. contacts]));
+    }
+
+    [UnsafeAccessor(UnsafeAccessorKind.StaticMethod, Name = "Create")]
+    private static extern Member CreateMember(
+        Member? type,
+        UniqueAddress address,
+        int upNumber,
+        MemberStatus status,
+        ImmutableHashSet<string> roles,
+        Akka.Util.AppVersion version
+    );
 
     private void SendDueRequests()
     {

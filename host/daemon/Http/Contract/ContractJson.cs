@@ -15,6 +15,7 @@ namespace IpvlanActors.Daemon.Http.Contract;
 [JsonSerializable(typeof(IReadOnlyList<DirectoryHost>))]
 [JsonSerializable(typeof(IReadOnlyList<RouteDetail>))]
 [JsonSerializable(typeof(IReadOnlyList<TokenSummary>))]
+[JsonSerializable(typeof(IReadOnlyList<CredentialSummary>))]
 [JsonSerializable(typeof(IReadOnlyList<RevokedAccess>))]
 [JsonSerializable(typeof(IReadOnlyList<RemovedNetworkSummary>))]
 [JsonSerializable(typeof(IReadOnlyList<JournalMessage>))]

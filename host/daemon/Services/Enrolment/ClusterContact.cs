@@ -66,7 +66,7 @@ internal sealed class ClusterContact(EnrolmentClient client, EndPoint contact, G
         return null;
     }
 
-    private static bool IsTransient(Refusal? refusal) =>
+    public static bool IsTransient(Refusal? refusal) =>
         refusal?.Code
             is RefusalCodes.HostUnreachable
                 or RefusalCodes.RegistryUnreachable

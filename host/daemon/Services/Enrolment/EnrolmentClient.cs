@@ -5,7 +5,6 @@ using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
-using IpvlanActors.Client.Remoting;
 using IpvlanActors.Client.Security;
 
 namespace IpvlanActors.Daemon.Services.Enrolment;
@@ -14,7 +13,8 @@ namespace IpvlanActors.Daemon.Services.Enrolment;
 /// <param name="certificate">This host's certificate, or null if it has no valid one.</param>
 internal sealed class EnrolmentClient(NodeContext node, string pin, X509Certificate2? certificate = null)
 {
-    private static readonly SslApplicationProtocol Protocol = new(TlsSetup.EnrolmentProtocol);
+    private const string Unsupported = "the host does not support enrolment";
+
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ExchangeTimeout = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan MaxClockSkew = TimeSpan.FromMinutes(5);
@@ -82,8 +82,8 @@ internal sealed class EnrolmentClient(NodeContext node, string pin, X509Certific
         try
         {
             await stream.AuthenticateAsClientAsync(CreateTlsOptions(), timeout.Token);
-            if (stream.NegotiatedApplicationProtocol != Protocol)
-                throw new AuthenticationException("the host does not support enrolment");
+            if (stream.NegotiatedApplicationProtocol != ContactDialer.Enrolment)
+                throw new AuthenticationException(Unsupported);
             var greeting = await EnrolmentProtocol.Read(stream, EnrolmentJson.Default.Greeting, timeout.Token);
             if (Verify(Format(host), greeting, (X509Certificate2)stream.RemoteCertificate!) is { } untrusted)
                 return untrusted;
@@ -99,7 +99,11 @@ internal sealed class EnrolmentClient(NodeContext node, string pin, X509Certific
                         or OperationCanceledException
             )
         {
-            var cause = e is OperationCanceledException ? "timed out" : e.GetBaseException().Message.TrimEnd('.');
+            var message = e.GetBaseException().Message;
+            var cause =
+                e is OperationCanceledException ? "timed out"
+                : message.Contains("no application protocol", StringComparison.Ordinal) ? Unsupported
+                : message.TrimEnd('.');
             return new Refusal(
                 RefusalCodes.HostUnreachable,
                 $"the enrolment request to {Format(host)} failed ({cause}). Check that its cluster was created with "
@@ -112,7 +116,7 @@ internal sealed class EnrolmentClient(NodeContext node, string pin, X509Certific
         new()
         {
             TargetHost = "",
-            ApplicationProtocols = [Protocol],
+            ApplicationProtocols = [ContactDialer.Enrolment],
             AllowTlsResume = false,
             ClientCertificateContext = certificate is null
                 ? null

@@ -39,6 +39,16 @@ internal sealed record PeerRequest(
     /// <summary>Checks that the server can connect to the client's cluster port.</summary>
     public const string DialBack = "dial-back";
 
+    /// <summary>Requests a client certificate.</summary>
+    public const string Issue = "issue";
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IssueCredentialRequest? Credential { get; init; }
+
+    /// <summary>The administrator who requests <see cref="Credential"/>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Caller { get; init; }
+
     public override string ToString() => Operation;
 }
 

@@ -23,10 +23,23 @@ internal static class HostCertificates
     /// <summary>Returns a host certificate in PEM format.</summary>
     public static string Issue(X509Certificate2 authority, PublicKey key, string name, DateTimeOffset now)
     {
-        var notBefore = now - Backdating > authority.NotBefore ? now - Backdating : authority.NotBefore;
         var role = PeerCertificate.RoleUri(CertificateRole.Host, []);
-        using var certificate = CertificateFactory.Sign(authority, key, name, role, notBefore, now + Lifetime);
+        using var certificate = Sign(authority, key, name, role, now, Lifetime);
         return certificate.ExportCertificatePem();
+    }
+
+    /// <summary>Creates a certificate that machines with slightly slow clocks also accept.</summary>
+    public static X509Certificate2 Sign(
+        X509Certificate2 authority,
+        PublicKey key,
+        string name,
+        Uri role,
+        DateTimeOffset now,
+        TimeSpan lifetime
+    )
+    {
+        var notBefore = now - Backdating > authority.NotBefore ? now - Backdating : authority.NotBefore;
+        return CertificateFactory.Sign(authority, key, name, role, notBefore, now + lifetime);
     }
 
     /// <summary>Returns whether a third of the lifetime has passed, or the clock was ahead at issuance.</summary>

@@ -16,6 +16,7 @@ internal static class CatalogueItems
     private const byte NetworkTag = (byte)'n';
     private const byte BlockTag = (byte)'b';
     private const byte RevokedTag = (byte)'r';
+    private const byte CredentialTag = (byte)'i';
     private const byte GrantedTag = (byte)'g';
     private const byte CooldownTag = (byte)'d';
     private const byte TombstoneTag = (byte)'t';
@@ -37,6 +38,7 @@ internal static class CatalogueItems
         foreach (var holder in from.Revoked.Keys.Except(to.Revoked.Keys))
             changes.Add(new(BuildKey(RevokedTag, ByteString.CopyFromUtf8(holder)), null));
 
+        DiffCredentials(from.Credentials, to.Credentials, changes);
         DiffRecoveryState(from, to, changes);
         foreach (var id in to.Networks.ChangedSince(from.Networks))
         {
@@ -118,6 +120,9 @@ internal static class CatalogueItems
                 case RevokedTag:
                     revoked = revoked.Remove(ReadHolder(change.Key));
                     break;
+                case CredentialTag:
+                    catalogue = catalogue with { Credentials = WithCredential(catalogue.Credentials, change) };
+                    break;
                 case BlockTag when change.Value is { } value:
                     blocks[id.ToNetworkId()] = GetBlocks(id.ToNetworkId())
                         .SetItem(suffix.ToPrefix(), ToDomain(Parse(Wire.BlockItem.Parser, value)));
@@ -192,6 +197,33 @@ internal static class CatalogueItems
         foreach (var tombstone in to.Tombstones.All.Where(t => !from.Tombstones.All.Contains(t)))
             changes.Add(new(BuildKey(TombstoneTag, tombstone.ToProto().ToByteString()), Octets.CopyFrom([1])));
     }
+
+    private static void DiffCredentials(
+        ImmutableDictionary<string, CredentialIssued> from,
+        ImmutableDictionary<string, CredentialIssued> to,
+        ImmutableArray<FeedChange>.Builder changes
+    )
+    {
+        if (ReferenceEquals(from, to))
+            return;
+        foreach (var (fingerprint, issued) in to.Where(c => !from.Contains(c)))
+        {
+            changes.Add(
+                new(BuildKey(CredentialTag, ByteString.CopyFromUtf8(fingerprint)), issued.ToProto().ToOctets())
+            );
+        }
+
+        foreach (var fingerprint in from.Keys.Except(to.Keys))
+            changes.Add(new(BuildKey(CredentialTag, ByteString.CopyFromUtf8(fingerprint)), null));
+    }
+
+    private static ImmutableDictionary<string, CredentialIssued> WithCredential(
+        ImmutableDictionary<string, CredentialIssued> all,
+        FeedChange change
+    ) =>
+        change.Value is { } value
+            ? all.SetItem(ReadHolder(change.Key), Parse(Wire.Credential.Parser, value).ToDomain())
+            : all.Remove(ReadHolder(change.Key));
 
     private static void DiffGrants(
         NetworkId network,

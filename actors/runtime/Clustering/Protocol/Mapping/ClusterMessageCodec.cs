@@ -46,6 +46,7 @@ internal sealed record ClusterMessageCodec(
         Create("JQ1", Wire.ListJoinTokensRequest.Parser, EnrolmentMapping.ToProto, EnrolmentMapping.ToDomain),
         Create("JE1", Wire.EnrolHostRequest.Parser, EnrolmentMapping.ToProto, EnrolmentMapping.ToDomain),
         Create("JL1", Wire.JoinTokenList.Parser, EnrolmentMapping.ToProto, EnrolmentMapping.ToDomain),
+        Create("CR1", Wire.RecordCredentialRequest.Parser, EnrolmentMapping.ToProto, EnrolmentMapping.ToDomain),
         Create("AR1", Wire.ChangeAccessRequest.Parser, OwnershipMapping.ToProto, OwnershipMapping.ToDomain),
         Create("AC1", Wire.AccessChanged.Parser, OwnershipMapping.ToProto, OwnershipMapping.ToDomain),
         Create("HG1", Wire.HostGone.Parser, OwnershipMapping.ToProto, OwnershipMapping.ToDomain),

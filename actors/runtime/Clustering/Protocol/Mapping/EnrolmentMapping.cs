@@ -1,6 +1,6 @@
 namespace IpvlanActors.Runtime.Clustering.Protocol.Mapping;
 
-/// <summary>Maps join token requests to and from protobuf.</summary>
+/// <summary>Maps join token and credential requests to and from protobuf.</summary>
 internal static class EnrolmentMapping
 {
     public static Wire.CreateJoinTokenRequest ToProto(CreateJoinTokenRequest m) =>
@@ -43,6 +43,27 @@ internal static class EnrolmentMapping
     public static Wire.JoinTokenList ToProto(JoinTokenList m) => new() { Tokens = { m.Tokens.Select(ToProto) } };
 
     public static JoinTokenList ToDomain(Wire.JoinTokenList p) => new([.. p.Tokens.Select(ToDomain)]);
+
+    public static Wire.RecordCredentialRequest ToProto(RecordCredentialRequest m) =>
+        new() { Credential = m.Credential.ToProto(), Renewal = m.IsRenewal };
+
+    public static RecordCredentialRequest ToDomain(Wire.RecordCredentialRequest p) =>
+        new(ValuesMapping.Require(p.Credential, "credential").ToDomain(), p.Renewal);
+
+    public static Wire.Credential ToProto(this CredentialIssued e) =>
+        new()
+        {
+            Stamp = e.Stamp.ToProto(),
+            Name = e.Name,
+            Role = e.Role,
+            Networks = e.Networks,
+            Fingerprint = e.Fingerprint,
+            KeyHash = e.KeyHash,
+            Expires = e.Expires.ToMilliseconds(),
+        };
+
+    public static CredentialIssued ToDomain(this Wire.Credential p) =>
+        new(p.Stamp.ToDomain(), p.Name, p.Role, p.Networks, p.Fingerprint, p.KeyHash, p.Expires.ToTime());
 
     private static Wire.JoinToken ToProto(JoinTokenCreated t) =>
         new()

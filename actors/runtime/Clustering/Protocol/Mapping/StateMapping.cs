@@ -21,6 +21,10 @@ internal static class StateMapping
             Conflicts = { m.Catalogue.Conflicts.Select(c => c.ToProto()) },
             Hosts = { m.Catalogue.Hosts.OrderBy(h => h.Key).Select(h => ToProto(h.Key, h.Value)) },
             Networks = { m.Catalogue.Networks.OrderBy(n => n.Key).Select(n => ToProto(n.Key, n.Value)) },
+            Credentials =
+            {
+                m.Catalogue.Credentials.OrderBy(c => c.Key, StringComparer.Ordinal).Select(c => c.Value.ToProto()),
+            },
             Revoked =
             {
                 m
@@ -46,6 +50,10 @@ internal static class StateMapping
                 RecordsRemovals = p.RecordsRemovals,
                 Tombstones = p.Tombstones.ToDomain(),
                 Conflicts = [.. p.Conflicts.Select(c => c.ToDomain())],
+                Credentials = p
+                    .Credentials.Select(c => KeyValuePair.Create(c.Fingerprint, c.ToDomain()))
+                    .RequireSorted(StringComparer.Ordinal, "credentials")
+                    .ToImmutableDictionary(),
                 Revoked = p
                     .Revoked.Select(r => KeyValuePair.Create(r.Holder, r.Stamp.ToDomain()))
                     .RequireSorted(StringComparer.Ordinal, "revoked")

@@ -1,0 +1,160 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using IpvlanActors.Client;
+using IpvlanActors.Client.Security;
+using IpvlanActors.Daemon.Services.Enrolment;
+using IpvlanActors.Tests.Unit.Ctl;
+using IpvlanActors.Tests.Unit.Runtime;
+using Xunit;
+
+namespace IpvlanActors.Tests.Unit.Enrolment;
+
+/// <summary>Issues profiles on h2, which has neither the registry nor the CA key, and uses them.</summary>
+[Trait("run", "first")]
+public sealed class ProfileTests : IAsyncLifetime
+{
+    private readonly EnrolledHost _first;
+    private readonly EnrolledHost _second;
+
+    public ProfileTests()
+    {
+        using var authority = HostCertificates.CreateAuthority(DateTimeOffset.UtcNow);
+        _first = new(authority, 1);
+        _second = new(authority, 2, _first);
+    }
+
+    public async Task InitializeAsync()
+    {
+        await _first.Start();
+        await _second.Start();
+        await Eventually.True(
+            () =>
+                new[] { _first.Host.ReadModels, _second.Host.ReadModels }.All(m =>
+                    m.Catalogue.Current.Hosts.Count == 2 && m.Cluster.Current.Members.Count(h => h.Reachable) == 2
+                ),
+            "both hosts have registered",
+            seconds: 60
+        );
+    }
+
+    public async Task DisposeAsync()
+    {
+        await _second.DisposeAsync();
+        await _first.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task Profile_serves_the_client_and_ipvlanctl_until_it_is_revoked_and_renewal_needs_no_restart()
+    {
+        var profile = GetPath("billing.ipvland");
+        await Succeed($"access issue billing --role client --networks lab-* --out {profile}");
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(profile));
+        Assert.Equal([_second.Contact, _first.Contact], ClientProfile.Load(profile).Contacts);
+        Assert.False(_second.Store.HasAuthorityKey);
+
+        await using var client = IpvlanClient.Connect(new() { Profile = profile });
+        await client.CreateNetwork(new("lab-1") { Subnets = ["10.1.0.0/24"] });
+        await Succeed($"--profile {profile} network create --subnet 10.2.0.0/24 lab-2");
+        await Fail($"--profile {profile} network create --subnet 10.3.0.0/24 web", "[forbidden]");
+        await Fail($"--profile {profile} access issue other --out {GetPath("other")}", "[forbidden]");
+        Assert.Equal("h2\n", await Succeed($"--profile {profile} status --format {{{{.host}}}}"));
+        Assert.Equal(
+            "h1\n",
+            await Succeed($"--profile {profile} --contact {_first.Contact} status --format {{{{.host}}}}")
+        );
+        Assert.Contains(
+            "certificate billing",
+            await Succeed($"--profile {profile} --contact {_first.Contact} events --since 1h --format json"),
+            StringComparison.Ordinal
+        );
+
+        var old = PeerCertificate.Of(ClientProfile.Load(profile).Credentials.Certificate).Fingerprint;
+        await Succeed($"access renew billing --out {profile}");
+        await Succeed($"access revoke {old}");
+        Assert.Equal(
+            "billing,client,lab-*,revoked\nbilling,client,lab-*,valid\n",
+            await Succeed("access credentials --format {{.name}},{{.role}},{{.networks}},{{.state}}")
+        );
+        Assert.Equal(2, (await client.Networks()).Count);
+
+        await Succeed("access revoke billing");
+        await Fail($"--profile {profile} status", "certificate billing was revoked", exitCode: 3);
+        await Fail($"access renew billing --out {profile}", "the name billing is revoked");
+    }
+
+    [Fact]
+    public async Task Certificate_request_keeps_the_key_out_of_the_profile_and_bad_input_issues_nothing()
+    {
+        var (profile, request) = (GetPath("ops.ipvland"), GetPath("ops.csr"));
+        using var key = RSA.Create(2048);
+        await File.WriteAllTextAsync(request, CreateRequest(key));
+        await Fail($"access issue h1.example.com --out {profile}", "[host-exists]");
+        await Fail($"access issue a/b --out {profile}", "[name-invalid]");
+        await Fail($"access issue ops --days 0 --out {profile}", "invalid lifetime of 0 days");
+        await Fail($"access issue ops --role admin --networks a --out {profile}", "cannot be restricted");
+        await Fail($"access issue ops --networks a,,b --out {profile}", "invalid networks 'a,,b'");
+        await Fail(
+            $"access issue ops --request {_second.Store.AuthorityPath} --out {profile}",
+            "invalid certificate request"
+        );
+        await Fail($"access issue ops --out {GetPath("missing/ops")}", "cannot write");
+        await Fail($"access issue ops --out {request}", "already exists");
+        await Fail($"access renew ops --out {request}", "is not a profile of ops");
+        await Fail($"access renew ops --out {profile}", "[credential-unknown]");
+        using (var weak = RSA.Create(1024))
+            await File.WriteAllTextAsync(GetPath("weak.csr"), CreateRequest(weak));
+        await Fail($"access issue ops --request {GetPath("weak.csr")} --out {profile}", "RSA with 1024 bits");
+        Assert.Empty(_first.Host.ReadModels.Catalogue.Current.Credentials);
+        Assert.Empty(Directory.GetFiles(_second.Host.Folder, "ops.ipvland*"));
+
+        await Succeed($"access issue ops --role admin --days 2 --request {request} --out {profile}");
+        Assert.DoesNotContain("PRIVATE KEY", await File.ReadAllTextAsync(profile), StringComparison.Ordinal);
+        await Fail($"access issue ops --role admin --out {GetPath("again")}", "[credential-exists]");
+        await Fail($"--profile {profile} status", "ops.key, the private key of profile", exitCode: 3);
+        await File.WriteAllTextAsync(GetPath("ops.key"), key.ExportPkcs8PrivateKeyPem());
+        await Succeed($"--profile {profile} access issue eve --role reader --out {GetPath("eve")}");
+        await Fail(
+            $"--profile {profile} --contact {_first.Contact} cluster ca backup {GetPath("ca")}",
+            "cannot export the CA key"
+        );
+        await Fail($"--profile {profile} journal ls", "works only on the host itself", exitCode: 2);
+
+        var closed = $"127.0.0.1:{FreePort.Next()}";
+        await File.WriteAllTextAsync(
+            profile,
+            $"contacts = {closed}, {_first.Contact}\n{await File.ReadAllTextAsync(profile)}"
+        );
+        var skipped = await Tool.Run($"--profile {profile} status --format {{{{.host}}}}");
+        Assert.Equal("h1\n", skipped.Out);
+        Assert.Contains($"{closed}: unreachable (connection refused)", skipped.Error, StringComparison.Ordinal);
+
+        _first.Clock.WallOffset = TimeSpan.FromDays(3);
+        await Fail($"--profile {profile} status", "certificate ops has expired", exitCode: 3);
+    }
+
+    private static string CreateRequest(RSA key) =>
+        new CertificateRequest(
+            "CN=ignored",
+            key,
+            HashAlgorithmName.SHA256,
+            RSASignaturePadding.Pkcs1
+        ).CreateSigningRequestPem();
+
+    private string GetPath(string name) => Path.Combine(_second.Host.Folder, name);
+
+    private async Task<string> Succeed(string line)
+    {
+        var result = await _second.Run(line);
+        Assert.True(result.Code == 0, $"{line}: {result}");
+        return result.Out;
+    }
+
+    private async Task Fail(string line, string cause, int exitCode = 1)
+    {
+        var result = await _second.Run(line);
+        Assert.True(
+            result.Code == exitCode && result.Error.Contains(cause, StringComparison.Ordinal),
+            $"{line}: {result}"
+        );
+    }
+}
