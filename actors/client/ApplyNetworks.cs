@@ -1,11 +1,17 @@
+using IpvlanActors.Client.Actors;
+using IpvlanActors.Client.Messages;
+
 namespace IpvlanActors.Client;
 
-/// <summary>A request to make networks match their definitions, like <c>ipvlanctl apply</c>.</summary>
+/// <summary>
+/// A request to make networks match their definitions, like <c>ipvlanctl apply</c>. The reply is an
+/// <see cref="ApplyResult"/>.
+/// </summary>
 /// <param name="Networks">
 /// The networks to create or update. An omitted setting is reset to its default. They take no idempotency key, because
-/// repeating the request is always safe.
+/// repeating the request is always safe. Their <c>Host</c> is not used.
 /// </param>
-public sealed record ApplyNetworks(IReadOnlyList<CreateNetwork> Networks)
+public sealed record ApplyNetworks(IReadOnlyList<CreateNetwork> Networks) : IRequest<ApplyResult>
 {
     /// <summary>The names of networks that must exist, and that are neither changed nor removed.</summary>
     public IReadOnlyList<string> External { get; init; } = [];
@@ -18,6 +24,16 @@ public sealed record ApplyNetworks(IReadOnlyList<CreateNetwork> Networks)
 
     /// <summary>Whether to remove the project's networks that the request does not list.</summary>
     public bool Prune { get; init; }
+
+    /// <summary>The name or ID of the host that handles the request, or empty for any host.</summary>
+    public string Host { get; init; } = "";
+
+    Func<Requester, Task<ApplyResult>> IRequest<ApplyResult>.Prepare()
+    {
+        var request = ToWire.Convert(this);
+        return async r =>
+            FromWire.Applied(r.Require((await r.SendWithoutRetry(new() { ApplyNetworks = request })).Applied));
+    }
 }
 
 /// <summary>The changes that were made, or that a dry run would make.</summary>

@@ -1,6 +1,8 @@
+using System.Diagnostics;
 using System.Net;
 using Akka.Actor;
 using Akka.Configuration;
+using IpvlanActors.Client.Actors;
 using IpvlanActors.Client.Connections;
 using IpvlanActors.Client.Messages;
 using IpvlanActors.Client.Security;
@@ -9,7 +11,7 @@ namespace IpvlanActors.Client;
 
 /// <summary>
 /// A thread-safe client that manages and watches a cluster's networks and endpoints. If the connected host fails, the
-/// client switches to another within about five seconds.
+/// client switches to another within about five seconds. Each method sends one message to <see cref="Actor"/>.
 /// <para>
 /// Queries, creates and joins are retried automatically and take effect only once. Removes and leaves are sent once,
 /// after checking that a host is responding. A <see cref="TimeoutException"/> means that the outcome is unknown: check
@@ -18,29 +20,66 @@ namespace IpvlanActors.Client;
 /// </summary>
 public sealed partial class IpvlanClient : IAsyncDisposable
 {
-    private readonly IConnection _connection;
-    private readonly TimeSpan _timeout;
+    private readonly Session _session;
     private readonly string _host;
     private readonly bool _ownsConnection;
 
-    private IpvlanClient(IConnection connection, TimeSpan timeout, string host, bool ownsConnection) =>
-        (_connection, _timeout, _host, _ownsConnection) = (connection, timeout, host, ownsConnection);
+    private IpvlanClient(Session session, IActorRef actor, string host, bool ownsConnection) =>
+        (_session, Actor, _host, _ownsConnection) = (session, actor, host, ownsConnection);
 
     /// <summary>The fallback configuration to add when using the client with your own actor system.</summary>
     public static Config Config => ClientSystem.Config;
 
     /// <summary>
+    /// The client actor. It replies to a request with the request's reply type, with <see cref="RequestRefused"/>, or
+    /// with <see cref="Status.Failure"/> if the outcome is unknown. Its messages name their own host, so
+    /// <see cref="On"/> does not apply to them.
+    /// </summary>
+    public IActorRef Actor { get; }
+
+    /// <summary>Why no host replies, with each contact and its problem, or null if no problem is known.</summary>
+    public string? ConnectionProblem => _session.Requester.Connection.Problem;
+
+    /// <summary>
     /// Creates a client with its own actor system, which is terminated on disposal. No host needs to be running yet.
     /// </summary>
     /// <exception cref="ArgumentException">The options are invalid.</exception>
+    /// <exception cref="CredentialsException">The profile is unreadable, incomplete or expired.</exception>
     public static IpvlanClient Connect(IpvlanClientOptions options)
     {
-        return new(
-            ReceptionistConnection.Open(options),
-            options.Timeout,
-            "",
-            ownsConnection: true
-        );
+        var connection = ReceptionistConnection.Open(options);
+        return Start(connection.System, connection, options.Timeout);
+    }
+
+    /// <summary>
+    /// Starts the client actor in any actor system. The connection has a private actor system, so this one needs no
+    /// configuration, and its own remoting or cluster is unaffected. Stopping the actor closes the connection.
+    /// </summary>
+    /// <param name="name">The actor's name, or null to generate one.</param>
+    /// <exception cref="ArgumentException">The options are invalid.</exception>
+    /// <exception cref="CredentialsException">The profile is unreadable, incomplete or expired.</exception>
+    public static IpvlanClient Start(ActorSystem system, IpvlanClientOptions options, string? name = null) =>
+        Start(system, ReceptionistConnection.Open(options), options.Timeout, name);
+
+    /// <summary>Starts the client actor, which takes ownership of the connection.</summary>
+    internal static IpvlanClient Start(
+        ActorSystem system,
+        IConnection connection,
+        TimeSpan timeout,
+        string? name = null
+    )
+    {
+        var session = new Session(connection, timeout, Akka.Event.Logging.GetLogger(system, typeof(IpvlanClient)));
+        try
+        {
+            var props = Props.Create(() => new ClientActor(session)).WithDeploy(Deploy.Local);
+            return new(session, system.ActorOf(props, name ?? $"ipvlan-{Guid.NewGuid():N}"), "", ownsConnection: true);
+        }
+        catch
+        {
+            _ = session.Close();
+            throw;
+        }
     }
 
     /// <summary>
@@ -48,16 +87,15 @@ public sealed partial class IpvlanClient : IAsyncDisposable
     /// name and need not be a cluster member.
     /// </summary>
     /// <param name="contacts">Addresses of cluster hosts, such as <c>10.0.0.1:4053</c>.</param>
-    /// <exception cref="InvalidOperationException">The system lacks <see cref="Config"/>.</exception>
+    /// <exception cref="InvalidOperationException">The system lacks remoting or <see cref="Config"/>.</exception>
     /// <exception cref="ArgumentException">A contact is missing or malformed.</exception>
     public static IpvlanClient Connect(ActorSystem system, IEnumerable<string> contacts, TimeSpan? timeout = null)
     {
         CheckConfig(system);
-        return new(
+        return Start(
+            system,
             ReceptionistConnection.Open(system, contacts),
-            timeout ?? new IpvlanClientOptions().Timeout,
-            "",
-            ownsConnection: true
+            timeout ?? new IpvlanClientOptions().Timeout
         );
     }
 
@@ -82,20 +120,47 @@ public sealed partial class IpvlanClient : IAsyncDisposable
             );
         }
 
-        return new(
-            new MemberConnection(system),
-            timeout ?? new IpvlanClientOptions().Timeout,
-            "",
-            ownsConnection: true
-        );
+        return Start(system, new MemberConnection(system), timeout ?? new IpvlanClientOptions().Timeout);
     }
 
     /// <summary>Returns a client that shares this connection and directs its requests to the given host.</summary>
     /// <param name="host">The host's name or ID, or empty for any host.</param>
-    public IpvlanClient On(string host) => new(_connection, _timeout, host, ownsConnection: false);
+    public IpvlanClient On(string host) => new(_session, Actor, host, ownsConnection: false);
 
-    /// <summary>Closes the connection. Has no effect on a client returned by <see cref="On"/>.</summary>
-    public ValueTask DisposeAsync() => _ownsConnection ? _connection.DisposeAsync() : ValueTask.CompletedTask;
+    /// <summary>
+    /// Stops the actor and closes the connection. Has no effect on a client returned by <see cref="On"/>.
+    /// </summary>
+    public ValueTask DisposeAsync()
+    {
+        if (!_ownsConnection)
+            return ValueTask.CompletedTask;
+        Actor.Tell(PoisonPill.Instance, ActorRefs.NoSender);
+        return new(_session.Close());
+    }
+
+    /// <summary>Sends a request to the actor, together with the caller's trace context and cancellation.</summary>
+    private async Task<TReply> Ask<TReply>(IRequest<TReply> request, CancellationToken cancel)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel, _session.Closed);
+        var requester = _session.Requester with
+        {
+            Host = request.Host.Length > 0 ? request.Host : _host,
+            Traceparent = Activity.Current is { IdFormat: ActivityIdFormat.W3C, Id: { } trace } ? trace : "",
+            Cancel = stop.Token,
+        };
+        var call = new TaskCall<TReply>(request.Prepare(), requester);
+        try
+        {
+            stop.Token.ThrowIfCancellationRequested();
+            Actor.Tell(call, ActorRefs.NoSender);
+            return await call.Reply.WaitAsync(stop.Token);
+        }
+        catch (OperationCanceledException)
+        {
+            cancel.ThrowIfCancellationRequested();
+            throw Session.CreateClosedError();
+        }
+    }
 
     private static void CheckConfig(ActorSystem system)
     {
@@ -112,7 +177,12 @@ public sealed partial class IpvlanClient : IAsyncDisposable
 /// <summary>Options for a client that creates its own actor system.</summary>
 public sealed record IpvlanClientOptions
 {
+    /// <summary>
+    /// The path of a file from <c>ipvlanctl access issue</c>, which supplies the contacts and the credentials. The file
+    /// is read for each new connection, so a renewal needs no restart. <c>Contacts</c> overrides its contacts.
+    /// </summary>
     public string? Profile { get; init; }
+
     /// <summary>
     /// Addresses of cluster hosts, such as <c>10.0.0.1:4053</c>. One running host is enough to discover the others.
     /// </summary>

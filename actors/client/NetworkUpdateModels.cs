@@ -1,10 +1,14 @@
+using IpvlanActors.Client.Actors;
+using IpvlanActors.Client.Messages;
+
 namespace IpvlanActors.Client;
 
 /// <summary>
 /// A change to a network, with the same values as <c>ipvlanctl network update</c>. Removals are applied first.
+/// The reply is a <see cref="NetworkUpdateResult"/>.
 /// </summary>
 /// <param name="Network">A network name, ID or unique ID prefix.</param>
-public sealed record UpdateNetwork(string Network)
+public sealed record UpdateNetwork(string Network) : IRequest<NetworkUpdateResult>
 {
     public IReadOnlyList<string> AddSubnets { get; init; } = [];
 
@@ -39,6 +43,24 @@ public sealed record UpdateNetwork(string Network)
 
     /// <summary>The revision that the network must have, or null for any.</summary>
     public long? Revision { get; init; }
+
+    /// <summary>The name or ID of the host that handles the request, or empty for any host.</summary>
+    public string Host { get; init; } = "";
+
+    Func<Requester, Task<NetworkUpdateResult>> IRequest<NetworkUpdateResult>.Prepare()
+    {
+        var request = ToWire.Convert(this);
+        return async r =>
+        {
+            var reply = r.Require((await r.SendWithoutRetry(new() { UpdateNetwork = request })).NetworkUpdated);
+            return new(
+                FromWire.Ref(r.Require(reply.Network)),
+                reply.Revision,
+                [.. reply.Changes.Select(FromWire.Change)],
+                [.. reply.Warnings]
+            );
+        };
+    }
 }
 
 /// <param name="Revision">The number of updates that the network has had.</param>

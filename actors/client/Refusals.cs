@@ -8,6 +8,19 @@ public sealed record RefusalReason(string Code, string Text)
 }
 
 /// <summary>
+/// The client actor's reply to a request that a node rejected. Nothing was changed unless a reason states otherwise.
+/// </summary>
+/// <param name="Request">The rejected message.</param>
+/// <param name="Reasons">All reasons for the rejection. Never empty.</param>
+public sealed record RequestRefused(object Request, IReadOnlyList<RefusalReason> Reasons)
+{
+    /// <summary>The code of the first reason.</summary>
+    public string Code => Reasons[0].Code;
+
+    public override string ToString() => $"{Request.GetType().Name} was refused: {string.Join(' ', Reasons)}";
+}
+
+/// <summary>
 /// The node rejected the request. Nothing was changed unless a reason states otherwise, as it may after a failure. In
 /// that case, check the state before retrying.
 /// </summary>

@@ -1,11 +1,14 @@
+using IpvlanActors.Client.Actors;
+using IpvlanActors.Client.Messages;
+
 namespace IpvlanActors.Client;
 
 /// <summary>
 /// A request to create a network, with the same values as <c>ipvlanctl network create</c>. The node validates it the
-/// same way for every API.
+/// same way for every API. The reply is a <see cref="NetworkRef"/>.
 /// </summary>
 /// <param name="Name">The network name, which must be unique in the cluster.</param>
-public sealed record CreateNetwork(string Name)
+public sealed record CreateNetwork(string Name) : IRequest<NetworkRef>
 {
     /// <summary>The subnets, in allocation order. If empty, a subnet is taken from a default pool.</summary>
     public IReadOnlyList<string> Subnets { get; init; } = [];
@@ -38,15 +41,24 @@ public sealed record CreateNetwork(string Name)
     /// service restarts.
     /// </summary>
     public string Key { get; init; } = "";
+
+    /// <summary>The name or ID of the host that handles the request, or empty for any host.</summary>
+    public string Host { get; init; } = "";
+
+    Func<Requester, Task<NetworkRef>> IRequest<NetworkRef>.Prepare()
+    {
+        var request = ToWire.Convert(this with { Key = ToWire.GetOrCreateKey(Key) });
+        return async r => FromWire.Ref(r.Require((await r.SendIdempotent(new() { CreateNetwork = request })).Named));
+    }
 }
 
 /// <summary>
 /// A request to create an endpoint, allocate its addresses and join it to a namespace. Repeating it with the same name
-/// and namespace, or the same key, has no effect.
+/// and namespace, or the same key, has no effect. The reply is an <see cref="EndpointInfo"/>.
 /// </summary>
 /// <param name="Network">A network name, ID or unique ID prefix.</param>
 /// <param name="Netns">The namespace on the target host: a path, a name under /run/netns, or <c>pid:N</c>.</param>
-public sealed record JoinEndpoint(string Network, string Netns)
+public sealed record JoinEndpoint(string Network, string Netns) : IRequest<EndpointInfo>
 {
     /// <summary>The name, unique per host and network. Defaults to the first 12 digits of the new ID.</summary>
     public string Name { get; init; } = "";
@@ -100,4 +112,13 @@ public sealed record JoinEndpoint(string Network, string Netns)
     /// service restarts.
     /// </summary>
     public string Key { get; init; } = "";
+
+    /// <summary>The name or ID of the container's host. If empty, the join runs on the connected host.</summary>
+    public string Host { get; init; } = "";
+
+    Func<Requester, Task<EndpointInfo>> IRequest<EndpointInfo>.Prepare()
+    {
+        var request = ToWire.Convert(this with { Key = ToWire.GetOrCreateKey(Key) });
+        return async r => r.ReadEndpoint(await r.SendIdempotent(request));
+    }
 }

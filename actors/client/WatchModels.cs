@@ -42,6 +42,9 @@ public sealed record FollowFrom
 
     /// <summary>Filters state by item kind. An empty list matches all kinds.</summary>
     public IReadOnlyList<ItemKind> Kinds { get; init; } = [];
+
+    /// <summary>Whether to read the registry's events instead of a host's journal.</summary>
+    internal bool IsRegistry { get; init; }
 }
 
 /// <summary>A batch of updates from a host. Process the whole batch before resuming from <see cref="Next"/>.</summary>

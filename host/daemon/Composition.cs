@@ -113,6 +113,7 @@ public static class Composition
             RegistryStore = settings is { Registry: true, Journal.IsShared: true } ? settings.Journal.Identify : null,
             Probe = CreateProbeSettings(current),
             OpenHistory = () => new HostHistory(settings.JournalPath),
+            OpenRegistryHistory = () => settings.Journal.OpenHistory(settings.JournalPath),
         };
         new TraceCollector(context, new PathInspector()).Register();
         var node = system.ActorOf(Props.Create<NodeActor>(context, machine), "node");
@@ -204,7 +205,8 @@ public static class Composition
             {
                 Enrolment = (stream, remote, peer, cancel) =>
                     daemon()?.Enrolment.Server.Serve(stream, remote, peer, cancel) ?? Task.CompletedTask,
-                Http = (stream, remote, cancel) => daemon()?.ClusterPort.Serve(stream, remote, cancel) ?? Task.CompletedTask,
+                Http = (stream, remote, cancel) =>
+                    daemon()?.ClusterPort.Serve(stream, remote, cancel) ?? Task.CompletedTask,
             };
 
     private static string FormatUriHost(string address) =>

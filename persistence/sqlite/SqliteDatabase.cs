@@ -77,6 +77,13 @@ public sealed class SqliteDatabase : IDisposable
     /// </summary>
     public Task<List<JournalRow>> ReadAfter(long ordering, int max) => _file.Read(c => c.ReadAfter(ordering, max));
 
+    /// <summary>Reads up to max events of some streams after a position in the file's write order.</summary>
+    public Task<List<JournalRow>> ReadAfter(StreamSet streams, long ordering, int max) =>
+        _file.Read(c => c.ReadAfter(streams, ordering, max));
+
+    /// <summary>Returns the newest event of some streams, or null if they have none.</summary>
+    public Task<JournalRow?> ReadLast(StreamSet streams) => _file.Read(c => c.ReadLast(streams));
+
     /// <summary>Returns the highest journal position ever assigned, including deleted events, or 0 if none.</summary>
     public Task<long> MaxOrdering() => _file.Read(c => c.MaxOrdering());
 
@@ -154,6 +161,9 @@ public sealed class SqliteDatabase : IDisposable
         public int RefCount { get; set; }
     }
 }
+
+/// <summary>Selects the stream with one persistence ID, and those whose ASCII ID has a prefix.</summary>
+public sealed record StreamSet(string Id, string Prefix);
 
 /// <summary>Write counters since the file was opened. Rows per commit measures the effect of group commit.</summary>
 public readonly record struct SqliteCounters(long Commits, long Rows, long Failures);

@@ -21,6 +21,53 @@ internal static partial class ToWire
             Key = network.Key,
         };
 
+    public static Wire.UpdateNetwork Convert(UpdateNetwork update)
+    {
+        var add = new CreateNetwork(update.Network)
+        {
+            Subnets = update.AddSubnets,
+            Gateways = update.Gateways,
+            IpRanges = update.IpRanges,
+            AuxAddresses = update.AuxAddresses,
+            Options = update.Options,
+            Labels = update.Labels,
+        };
+        var request = new Wire.UpdateNetwork
+        {
+            Add = Convert(add),
+            RemoveSubnets = { update.RemoveSubnets },
+            RemoveIpRanges = { update.RemoveIpRanges },
+            RemoveAuxAddresses = { update.RemoveAuxAddresses },
+            RemoveOptions = { update.RemoveOptions },
+            RemoveLabels = { update.RemoveLabels },
+            DryRun = update.DryRun,
+        };
+        if (update.Revision is { } revision)
+            request.Revision = revision;
+        return request;
+    }
+
+    /// <exception cref="ArgumentException">A definition has an idempotency key.</exception>
+    public static Wire.ApplyNetworks Convert(ApplyNetworks networks)
+    {
+        if (networks.Networks.FirstOrDefault(n => n.Key.Length > 0) is { } keyed)
+        {
+            throw new ArgumentException(
+                $"network {keyed.Name} has an idempotency key, which ApplyNetworks does not use. Remove it.",
+                nameof(networks)
+            );
+        }
+
+        return new()
+        {
+            Networks = { networks.Networks.Select(Convert) },
+            External = { networks.External },
+            Project = networks.Project,
+            DryRun = networks.DryRun,
+            Prune = networks.Prune,
+        };
+    }
+
     public static Wire.Request Convert(JoinEndpoint endpoint)
     {
         var request = new Wire.Request
@@ -48,6 +95,7 @@ internal static partial class ToWire
             Endpoint = from.Endpoint,
             Kinds = { from.Kinds.Select(k => (uint)k) },
             WaitMs = (uint)wait.TotalMilliseconds,
+            Registry = from.IsRegistry,
         };
         if (from.Events is not null)
             follow.Events = from.Events;
@@ -60,10 +108,16 @@ internal static partial class ToWire
         return new()
         {
             Follow = follow,
-            Needs = follow.HasSinceMs || follow.HasUntilMs ? ClientProtocol.TimeRangeLevel : 0,
+            Needs =
+                follow.Registry ? ClientProtocol.RegistryEventsLevel
+                : follow.HasSinceMs || follow.HasUntilMs ? ClientProtocol.TimeRangeLevel
+                : 0,
         };
     }
 
+    public static string GetOrCreateKey(string key) => key.Length > 0 ? key : Guid.NewGuid().ToString("N");
+
+    [MapperIgnoreSource(nameof(JoinEndpoint.Host))]
     private static partial Wire.JoinEndpoint CopyFields(JoinEndpoint endpoint);
 
     private static IEnumerable<Wire.Pair> ToPairs(IReadOnlyDictionary<string, string> pairs) =>

@@ -51,6 +51,13 @@ public sealed record EndpointDirectory
     public IEnumerable<DirectoryEntry> GetEndpoints(HostId host) =>
         (FindFeed(host)?.Content.Items ?? []).Select(item => Read(host, item)).OfType<DirectoryEntry>();
 
+    /// <summary>Returns the hosts that publish an endpoint.</summary>
+    public IEnumerable<HostId> FindHosts(EndpointId endpoint)
+    {
+        var key = DirectoryItems.Drop(endpoint).Key;
+        return Hosts.Where(host => FindFeed(host)!.Content.Find(key) is not null);
+    }
+
     /// <summary>Returns the endpoints that hold an address. There is at most one unless something is wrong.</summary>
     public ImmutableArray<DirectoryEntry> FindByAddress(Ip address) =>
         Find(address.GetHashCode(), entry => entry.Addresses.Any(a => a.Address == address));

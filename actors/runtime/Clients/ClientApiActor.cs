@@ -12,7 +12,8 @@ namespace IpvlanActors.Runtime.Clients;
 /// well-formed and supported.
 /// </summary>
 /// <param name="commands">The command dispatcher in the host actor system.</param>
-internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : UntypedActor
+internal sealed class ClientApiActor(NodeContext node, IActorRef commands, RegistryEventReader registryEvents)
+    : UntypedActor
 {
     /// <summary>Long enough for the command dispatcher to time out first, because its error is more specific.</summary>
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(110);
@@ -25,6 +26,9 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
         {
             case Wire.Request request:
                 OnRequest(request);
+                break;
+            case Located located:
+                Route(located.Request, located.Host);
                 break;
             case UnreadableMessage unreadable:
                 _log.Warning("invalid request from {Client}: {Why}", Sender.Path, unreadable.Reason);
@@ -39,7 +43,28 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
     private void OnRequest(Wire.Request request)
     {
         request.Asker ??= IdentifyAnonymousClient();
-        var (host, refusal) = ResolveHost(request);
+        var host = ResolveHost(request);
+        if (host.Refusal is null && EndpointLocator.Create(request, node, Context.System) is { } locator)
+            Locate(request, locator).PipeTo(Self, Sender);
+        else
+            Route(request, host);
+    }
+
+    private async Task<Located> Locate(Wire.Request request, EndpointLocator locator)
+    {
+        try
+        {
+            return new(request, await locator.Locate());
+        }
+        catch (Exception e)
+        {
+            return new(request, Faults.ToRefusal(_log, e, "the search for the endpoint's host", isMutating: false));
+        }
+    }
+
+    private void Route(Wire.Request request, Result<HostId> target)
+    {
+        var (host, refusal) = target;
         if (refusal is not null)
             Sender.Tell(ClientReplies.Refused(refusal));
         else if (host == node.Host)
@@ -60,6 +85,8 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
             );
         }
 
+        if (request is { Host: "", Follow.Registry: true })
+            return registryEvents.FindHost();
         return request.Host.Length == 0 || request.Host == node.HostName || request.Host == node.Host.ToString()
             ? node.Host
             : ReferenceResolver.ResolveHost(request.Host, node.ReadModels);
@@ -75,10 +102,7 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
             return;
         }
 
-        var text =
-            $"host {node.ReadModels.Catalogue.Current.HostName(host)} is unreachable from {node.HostName}. Check "
-            + "'ipvlanctl cluster status', and retry when it is reachable.";
-        Sender.Tell(ClientReplies.Refused(new(RefusalCodes.HostUnreachable, text)));
+        Sender.Tell(ClientReplies.Refused(ClientReplies.HostAbsent(host, node)));
     }
 
     private async Task<Wire.Reply> HandleLocally(Wire.Request request)
@@ -103,6 +127,14 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
 
     private async Task<Wire.Reply> Execute(Wire.Request request)
     {
+        if (request.Follow is { Registry: true })
+        {
+            return (await registryEvents.Read(request.Follow)).Match(
+                news => new() { News = news },
+                ClientReplies.ToProto
+            );
+        }
+
         if (request.AskCase == Wire.Request.AskOneofCase.Follow)
             return await RunWatch(request.Follow);
         if (ClientCommands.Find(request) is not { } binding)
@@ -155,4 +187,6 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands) : Unt
             command = command with { Limit = command.Limit / 2, Wait = TimeSpan.Zero };
         }
     }
+
+    private sealed record Located(Wire.Request Request, Result<HostId> Host);
 }

@@ -21,6 +21,22 @@ internal static class ClientReplies
 
     public static Wire.Reply Refused(Refusal reason) => ToProto(new Refused(reason));
 
+    /// <summary>Explains why a request cannot reach a host: it is unreachable, or its removal is recorded.</summary>
+    public static Refusal HostAbsent(HostId host, NodeContext node)
+    {
+        var catalogue = node.ReadModels.Catalogue.Current;
+        return catalogue.Tombstones.HostRemovals.ContainsKey(host) && !catalogue.Hosts.ContainsKey(host)
+            ? new(
+                RefusalCodes.HostUnknown,
+                $"host {host} is no longer in the cluster. List hosts with 'ipvlanctl cluster status'."
+            )
+            : new(
+                RefusalCodes.HostUnreachable,
+                $"host {catalogue.HostName(host)} is unreachable from {node.HostName}. Check 'ipvlanctl cluster "
+                    + "status', and retry when it is reachable."
+            );
+    }
+
     public static Wire.Reply ToProto(NetworkReply reply) =>
         new()
         {

@@ -43,6 +43,9 @@ public sealed record NodeMachine(
 
     /// <summary>Opens the host's journal for event subscribers.</summary>
     public required Func<IHistory> OpenHistory { get; init; }
+
+    /// <summary>Opens the journal that the registry uses while it runs on this host.</summary>
+    public required Func<IRegistryHistory> OpenRegistryHistory { get; init; }
 }
 
 /// <summary>The node is in sync with its journal and its kernel.</summary>
@@ -70,6 +73,7 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private IKernel? _watchedKernel;
     private IDisposable? _watch;
+    private IRegistryHistory? _registryHistory;
 
     protected override void OnReceive(object message)
     {
@@ -114,6 +118,7 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
     {
         _watch?.Dispose();
         _watchedKernel?.Dispose();
+        _registryHistory?.Dispose();
     }
 
     private static async Task<Result<HostState>> Load(IActorRef host, IActorRef catalogue)
@@ -147,10 +152,12 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
 
         _watchedKernel = machine.OpenKernel();
         _watch = _watchedKernel.Watch(changes => reconciler.Tell(new KernelChanged(changes)));
+        _registryHistory = machine.OpenRegistryHistory();
+        var registryEvents = new RegistryEventReader(node, _registryHistory, cluster, _log);
         cluster.Tell(
             new ClusterListeners(networks, routes, host)
             {
-                ClientApi = Props.Create<ClientApiActor>(node, commands),
+                ClientApi = Props.Create<ClientApiActor>(node, commands, registryEvents),
                 Catalogue = catalogue,
                 Directory = directory,
                 OwnEndpoints = ownEndpoints,

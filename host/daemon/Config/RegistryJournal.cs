@@ -1,6 +1,8 @@
+using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Journal;
 using IpvlanActors.Postgres;
 using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Daemon.Config;
@@ -91,6 +93,11 @@ public sealed record RegistryJournal(string Kind, string Connection)
         IsShared
             ? JournaledNetworks.FromLastEvents(await PostgresIds.GetLastEvents(Connection), isKnown)
             : await Task.Run(() => JournaledNetworks.Find(file, isKnown));
+
+    /// <summary>Opens the journal for event subscribers. A database is not contacted until it is read.</summary>
+    /// <param name="file">The host's own journal.</param>
+    public IRegistryHistory OpenHistory(string file) =>
+        IsShared ? new PostgresRegistryHistory(Connection) : new SqliteRegistryHistory(file);
 
     /// <summary>Queries the identity of the database.</summary>
     public Task<string> Identify(TimeSpan timeout) => PostgresPersistence.Identify(Connection, timeout);

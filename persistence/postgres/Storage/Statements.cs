@@ -105,10 +105,10 @@ internal static class Statements
         return statement;
     }
 
-    private static NpgsqlParameter<string> Text(string value) =>
+    public static NpgsqlParameter<string> Text(string value) =>
         new() { TypedValue = value, NpgsqlDbType = NpgsqlDbType.Text };
 
-    private static NpgsqlParameter<long> Number(long value) =>
+    public static NpgsqlParameter<long> Number(long value) =>
         new() { TypedValue = value, NpgsqlDbType = NpgsqlDbType.Bigint };
 
     private static NpgsqlParameter<byte[]> Bytes(SerializedPayload payload) =>

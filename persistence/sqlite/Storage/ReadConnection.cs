@@ -66,6 +66,11 @@ internal sealed class ReadConnection(SqliteConnection connection) : IDisposable
         return ReadRows(_readAfter.Bind(ordering, max));
     }
 
+    public List<JournalRow> ReadAfter(StreamSet streams, long ordering, int max) =>
+        SearchQueries.ReadAfter(connection, streams, ordering, max, isRecent: MaxOrdering() - ordering < ChunkSize);
+
+    public JournalRow? ReadLast(StreamSet streams) => SearchQueries.ReadLast(connection, streams);
+
     /// <summary>Reads all events after a position, in chunks.</summary>
     public IEnumerable<JournalRow> ReadAll(long after)
     {

@@ -38,6 +38,7 @@ public sealed class ReflectionRootsTests
             from assembly in assemblies
             from type in Assembly.Load(GetName(assembly)).GetTypes()
             where !type.IsAbstract && CreatedByAkka.Any(type.IsAssignableTo)
+            where type != typeof(Client.Actors.ClientActor) // Runs only in services, and would enlarge the daemon.
             where
                 !assembly
                     .Elements()

@@ -136,6 +136,8 @@ internal sealed class ClusterHost(string name, string address, int port, params 
             ClusterSetup = () => (Credentials?.Invoke() ?? ActorSystemSetup.Empty).And(monitor),
             RegistryStore = IsCandidate ? new RegistryJournal(MemberRoles.PostgresRegistry, Database!).Identify : null,
             OpenHistory = () => new HostHistory(Journal),
+            OpenRegistryHistory = () =>
+                (Database is null ? RegistryJournal.InFile : new(MemberRoles.PostgresRegistry, Database)).OpenHistory(Journal),
         };
         var ready = await _system
             .ActorOf(Props.Create<NodeActor>(_context, machine), "node")

@@ -3,6 +3,7 @@ using Google.Protobuf;
 using IpvlanActors.Client.Messages;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Runtime.Clients;
+using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
 using Wire = IpvlanActors.Client.Wire;
@@ -15,6 +16,7 @@ public sealed class ClientApiActorTests : IAsyncLifetime
     private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(20);
     private readonly TestHost _host = new();
     private TestNode _node = null!;
+    private IRegistryHistory? _history;
     private IActorRef _clientApi = ActorRefs.Nobody;
 
     public async Task InitializeAsync()
@@ -22,10 +24,16 @@ public sealed class ClientApiActorTests : IAsyncLifetime
         _node = await _host.Start();
         await _node.Create("db", "10.9.0.0/24", ("parent", "eth0"));
         await _node.Join("db", _host.Container("d1"));
-        _clientApi = _node.System.ActorOf(Props.Create<ClientApiActor>(_node.Context, _node.Commands), "door");
+        _history = RegistryJournal.InFile.OpenHistory(_host.Journal);
+        var events = new RegistryEventReader(_node.Context, _history, ActorRefs.Nobody, _node.System.Log);
+        _clientApi = _node.System.ActorOf(Props.Create<ClientApiActor>(_node.Context, _node.Commands, events), "door");
     }
 
-    public async Task DisposeAsync() => await _host.DisposeAsync();
+    public async Task DisposeAsync()
+    {
+        _history?.Dispose();
+        await _host.DisposeAsync();
+    }
 
     [Fact]
     public async Task Arbitrary_bytes_get_a_reply_and_refused_requests_change_nothing()

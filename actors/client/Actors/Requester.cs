@@ -1,14 +1,15 @@
-using System.Diagnostics;
 using Akka.Actor;
+using IpvlanActors.Client.Connections;
 using IpvlanActors.Client.Messages;
 
-namespace IpvlanActors.Client;
+namespace IpvlanActors.Client.Actors;
 
-/// <summary>Request timeouts and retries.</summary>
-public sealed partial class IpvlanClient
+/// <summary>Sends the wire requests of one call, with timeouts and retries.</summary>
+/// <param name="Timeout">The total timeout for a wire request, including its retries.</param>
+internal sealed record Requester(IConnection Connection, TimeSpan Timeout)
 {
     /// <summary>The timeout for one query attempt. The retry may go to another host.</summary>
-    private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(3);
+    public static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>
     /// The timeout for one command attempt, which may involve the kernel, the cluster's registry and disk writes on
@@ -22,27 +23,37 @@ public sealed partial class IpvlanClient
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>The host started the command but does not know whether it took effect.</summary>
-    private const string OutcomeUnknown = "outcome-unknown";
+    public const string OutcomeUnknown = "outcome-unknown";
+
+    private const string DefaultAdvice =
+        "Check that a cluster host is running, that its client API is enabled (by TLS or ipvland.client.enabled = "
+        + "true), and that TLS is used on both sides or on neither.";
 
     /// <summary>Transient errors after which an idempotent request can be retried.</summary>
     private static readonly string[] TransientCodes = ["host-unreachable", "not-ready", OutcomeUnknown];
 
+    /// <summary>The target host's name or ID, or empty for any host.</summary>
+    public string Host { get; init; } = "";
+
+    /// <summary>The caller's W3C trace context, or empty.</summary>
+    public string Traceparent { get; init; } = "";
+
+    public CancellationToken Cancel { get; init; }
+
     /// <summary>Sends a read-only request, retrying until the overall timeout.</summary>
-    private Task<Wire.Reply> SendQuery(Wire.Request request, CancellationToken cancel) =>
-        SendWithRetry(request, QueryTimeout, cancel);
+    public Task<Wire.Reply> SendQuery(Wire.Request request) => SendWithRetry(request, QueryTimeout);
 
     /// <summary>Sends a command with retries. Its idempotency key ensures that it takes effect only once.</summary>
-    private Task<Wire.Reply> SendIdempotent(Wire.Request request, CancellationToken cancel) =>
-        SendWithRetry(request, CommandTimeout, cancel);
+    public Task<Wire.Reply> SendIdempotent(Wire.Request request) => SendWithRetry(request, CommandTimeout);
 
     /// <summary>Checks that a host is responding, then sends the command without retries.</summary>
-    private async Task<Wire.Reply> SendWithoutRetry(Wire.Request request, CancellationToken cancel)
+    public async Task<Wire.Reply> SendWithoutRetry(Wire.Request request)
     {
-        using var deadline = CreateDeadline(cancel);
-        await SendQuery(new() { Cluster = new() }, cancel);
+        using var deadline = CreateDeadline();
+        await SendQuery(new() { Cluster = new() });
         try
         {
-            return await Send(request, _timeout, deadline.Token);
+            return await Send(request, Timeout, deadline.Token);
         }
         catch (IpvlanRefusedException e) when (e.Code == OutcomeUnknown)
         {
@@ -50,9 +61,9 @@ public sealed partial class IpvlanClient
         }
         catch (Exception e) when (e is AskTimeoutException or OperationCanceledException)
         {
-            cancel.ThrowIfCancellationRequested();
+            Cancel.ThrowIfCancellationRequested();
             throw new TimeoutException(
-                $"the request to {Target} timed out after {_timeout.TotalSeconds} s and may or may not have taken "
+                $"the request to {Target} timed out after {Timeout.TotalSeconds} s and may or may not have taken "
                     + "effect. Check the current state and retry if necessary.",
                 e
             );
@@ -60,9 +71,9 @@ public sealed partial class IpvlanClient
     }
 
     /// <param name="timeout">The timeout for each attempt.</param>
-    private async Task<Wire.Reply> SendWithRetry(Wire.Request request, TimeSpan timeout, CancellationToken cancel)
+    public async Task<Wire.Reply> SendWithRetry(Wire.Request request, TimeSpan timeout)
     {
-        using var deadline = CreateDeadline(cancel);
+        using var deadline = CreateDeadline();
         IpvlanRefusedException? refused = null;
         for (var delay = InitialRetryDelay; ; delay = delay * 2 < MaxRetryDelay ? delay * 2 : MaxRetryDelay)
         {
@@ -80,19 +91,19 @@ public sealed partial class IpvlanClient
             }
             catch (OperationCanceledException)
             {
-                throw CreateFinalError(refused, cancel);
+                throw CreateFinalError(refused);
             }
 
             if (!await TryDelay(delay, deadline.Token))
-                throw CreateFinalError(refused, cancel);
+                throw CreateFinalError(refused);
         }
     }
 
     /// <exception cref="IpvlanRefusedException">The request was rejected.</exception>
-    private async Task<Wire.Reply> Send(Wire.Request request, TimeSpan timeout, CancellationToken cancel)
+    public async Task<Wire.Reply> Send(Wire.Request request, TimeSpan timeout, CancellationToken cancel)
     {
-        request.Host = _host;
-        request.Traceparent = Activity.Current is { IdFormat: ActivityIdFormat.W3C, Id: { } trace } ? trace : "";
+        request.Host = Host;
+        request.Traceparent = Traceparent;
         if (request.CalculateSize() is var size and > ClientProtocol.MaxBytes)
         {
             throw new IpvlanRefusedException([
@@ -104,7 +115,7 @@ public sealed partial class IpvlanClient
             ]);
         }
 
-        return UnwrapReply(await _connection.Ask(request, timeout, cancel));
+        return UnwrapReply(await Connection.Ask(request, timeout, cancel));
     }
 
     private Wire.Reply UnwrapReply(object message) =>
@@ -129,35 +140,61 @@ public sealed partial class IpvlanClient
             ),
         };
 
-    private T Require<T>(T? part)
+    public T Require<T>(T? part)
         where T : class =>
         part ?? throw new InvalidDataException($"the reply from {Target} does not match the request.");
 
-    private Exception CreateFinalError(IpvlanRefusedException? refused, CancellationToken cancel)
+    public EndpointInfo ReadEndpoint(Wire.Reply reply)
     {
-        cancel.ThrowIfCancellationRequested();
+        var endpoint = Require(reply.Endpoint);
+        return FromWire.Endpoint(endpoint, endpoint.Id);
+    }
+
+    /// <summary>Reads every page of a listing.</summary>
+    public async Task<IReadOnlyList<T>> List<T>(ItemKind kind, string network = "")
+        where T : ItemInfo
+    {
+        var items = new List<T>();
+        var after = "";
+        do
+        {
+            var list = new Wire.List
+            {
+                Kind = (uint)kind,
+                Network = network,
+                After = after,
+            };
+            var page = Require((await SendQuery(new() { List = list })).Page);
+            items.AddRange(page.Items.Select(FromWire.Item).OfType<T>());
+            after = page.Next;
+        } while (after.Length > 0);
+        return items.AsReadOnly();
+    }
+
+    private Exception CreateFinalError(IpvlanRefusedException? refused)
+    {
+        Cancel.ThrowIfCancellationRequested();
         if (refused?.Code == OutcomeUnknown)
             return new TimeoutException(refused.Reasons[0].Text, refused);
         return refused
             ?? (Exception)
                 new TimeoutException(
-                    $"the request to {Target} timed out after {_timeout.TotalSeconds} s. Check that a cluster host is "
-                        + "running, that its client API is enabled (by TLS or ipvland.client.enabled = true), and that "
-                        + "TLS is used on both sides or on neither."
+                    $"the request to {Target} timed out after {Timeout.TotalSeconds} s. "
+                        + (Connection.Problem ?? DefaultAdvice)
                 );
     }
 
-    private string Target => _host.Length == 0 ? "the cluster" : $"host {_host}";
+    private string Target => Host.Length == 0 ? "the cluster" : $"host {Host}";
 
-    private CancellationTokenSource CreateDeadline(CancellationToken cancel)
+    private CancellationTokenSource CreateDeadline()
     {
-        var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        deadline.CancelAfter(_timeout);
+        var deadline = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
+        deadline.CancelAfter(Timeout);
         return deadline;
     }
 
     /// <returns>False if the delay was cancelled.</returns>
-    private static async Task<bool> TryDelay(TimeSpan delay, CancellationToken cancel)
+    public static async Task<bool> TryDelay(TimeSpan delay, CancellationToken cancel)
     {
         await Task.Delay(delay, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return !cancel.IsCancellationRequested;

@@ -1,0 +1,113 @@
+using System.Text.Json;
+
+namespace IpvlanActors.Client.Events;
+
+/// <summary>
+/// Converts journal entries to typed events. It reads their JSON, which every release sends. A missing field stays
+/// empty, because a host omits the JSON of an event that does not fit in a message.
+/// </summary>
+internal static class TypedEvents
+{
+    public static bool IsRegistryEvent(EventInfo entry) =>
+        entry.PersistenceId == "registry" || entry.PersistenceId.StartsWith("network-", StringComparison.Ordinal);
+
+    public static RegistryEvent FromRegistry(EventInfo entry)
+    {
+        var json = Fields.Parse(entry.Json);
+        var typed = entry.Name switch
+        {
+            nameof(NetworkCreated) => new NetworkCreated { Name = json.Text("spec", "name"), Subnets = json.Subnets() },
+            nameof(NetworkUpdated) => new NetworkUpdated
+            {
+                Name = json.Text("spec", "name"),
+                Subnets = json.Subnets(),
+                Revision = json.Number("spec", "revision"),
+            },
+            nameof(NetworkRemoved) => new NetworkRemoved(),
+            nameof(BlockClaimed) => new BlockClaimed
+            {
+                Block = json.Text("block"),
+                HostId = json.Text("owner"),
+                Epoch = json.Number("epoch"),
+            },
+            nameof(BlockReleased) => new BlockReleased { Block = json.Text("block"), Epoch = json.Number("epoch") },
+            nameof(BlockFenced) => new BlockFenced { Block = json.Text("block"), HostId = json.Text("host") },
+            nameof(HostRegistered) => new HostRegistered { Host = json.Text("name"), HostId = json.Text("id") },
+            nameof(HostForgotten) => new HostForgotten { HostId = json.Text("id") },
+            _ => new RegistryEvent(),
+        };
+        return typed with { At = entry.At, NetworkId = entry.NetworkId, Entry = entry };
+    }
+
+    public static HostEvent FromHost(EventInfo entry, News batch)
+    {
+        var json = Fields.Parse(entry.Json);
+        var typed = entry.Name switch
+        {
+            nameof(HostStarted) => new HostStarted { Incarnation = json.Number("incarnation") },
+            nameof(NetworkAttached) => new NetworkAttached { Name = json.Text("spec", "name") },
+            nameof(NetworkDetached) => new NetworkDetached(),
+            nameof(AddressAllocated) => new AddressAllocated
+            {
+                Address = json.Text("address"),
+                EndpointName = json.Text("endpointName"),
+            },
+            nameof(AddressReleased) => new AddressReleased { Address = json.Text("address") },
+            nameof(LeaseLost) => new LeaseLost { Address = json.Text("address"), Reason = json.Text("reason") },
+            nameof(EndpointCreated) => new EndpointCreated
+            {
+                Name = json.Text("name"),
+                Addresses = json.Texts("addresses"),
+            },
+            nameof(EndpointJoined) => new EndpointJoined
+            {
+                Netns = json.Text("sandbox", "path"),
+                Interface = json.Text("interface"),
+            },
+            nameof(EndpointHandedOver) => new EndpointHandedOver { Netns = json.Text("sandbox", "path") },
+            nameof(EndpointJoinFailed) => new EndpointJoinFailed { Reason = json.Text("reason") },
+            nameof(EndpointLeft) => new EndpointLeft { Reason = json.Text("reason") },
+            nameof(EndpointRemoved) => new EndpointRemoved(),
+            _ => new HostEvent(),
+        };
+        return typed with
+        {
+            At = entry.At,
+            NetworkId = entry.NetworkId,
+            Entry = entry,
+            Host = batch.Host,
+            HostId = batch.HostId,
+            EndpointId = entry.EndpointId,
+        };
+    }
+
+    private readonly struct Fields(JsonElement root)
+    {
+        public static Fields Parse(string json) => new(json.Length > 0 ? JsonElement.Parse(json) : default);
+
+        public string Text(params ReadOnlySpan<string> path) => Find(path).ToString();
+
+        public long Number(params ReadOnlySpan<string> path) =>
+            Find(path) is { ValueKind: JsonValueKind.Number } value ? value.GetInt64() : 0;
+
+        public IReadOnlyList<string> Texts(string name) => [.. Items(name).Select(item => item.ToString())];
+
+        public IReadOnlyList<string> Subnets() =>
+            [.. Items("spec", "subnets").Select(s => new Fields(s).Text("prefix"))];
+
+        private JsonElement[] Items(params ReadOnlySpan<string> path) =>
+            Find(path) is { ValueKind: JsonValueKind.Array } array ? [.. array.EnumerateArray()] : [];
+
+        private JsonElement Find(ReadOnlySpan<string> path)
+        {
+            var element = root;
+            foreach (var name in path)
+            {
+                if (element.ValueKind != JsonValueKind.Object || !element.TryGetProperty(name, out element))
+                    return default;
+            }
+
+            return element;
+        }
+    }
+}
