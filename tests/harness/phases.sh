@@ -7,9 +7,9 @@ FULL_MINUTES=5
 # fault injection, and then as it is shipped.
 # shellcheck disable=SC2034 # used by full.sh
 FULL_PHASES=(
-  {format,lint,lint-selftest,unit,web}:none
+  {format,lint,lint-selftest,unit,web,sample}:none
   {native,missing-modules,lab,docker-20,nat,e2e,upgrade,upgrade-oldest,upgrade-first,soak,rounds,load-soak}:faults
-  {robustness,guards}:faults
+  {robustness,guards,sample-cluster}:faults
   {runtimes,docker-long,package,power-cut,compose,image,kubernetes,services,arm64}:shipped
 )
 
@@ -65,6 +65,20 @@ phase_image() { run_suite image 1 single_test tests/package/image --built; }
 phase_arm64() { run_suite arm64 1 tests/package/arm64; }
 
 E2E=(tests/package/hosts --built tests/package/recovery)
+
+# The default and the full run have already built the packages' projects.
+phase_sample() {
+  local built=(--built)
+  [ "$MODE" != sample ] || built=()
+  run_suite sample 1 single_test tests/sample/run "${built[@]}"
+}
+
+phase_sample-cluster() {
+  can_create_links sample-cluster || return 0
+  { tests/sample/run --built && tests/sample/run --guide; } ||
+    { record_failure "sample-cluster: the services were not built"; return; }
+  run_on_this_kernel sample-cluster Services.SampleTests
+}
 
 phase_native() {
   quietly "Failed to build tests/native" dotnet publish tests/native -c Release -r "$RID" -o out/native -v quiet

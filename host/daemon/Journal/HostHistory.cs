@@ -12,7 +12,7 @@ using IpvlanActors.Sqlite;
 namespace IpvlanActors.Daemon.Journal;
 
 /// <summary>Reads the host's journal for event subscribers, sharing the open database with its writer.</summary>
-public sealed class HostHistory(string path) : IHistory
+internal sealed class HostHistory(string path) : IHistory
 {
     /// <summary>
     /// The allowed difference between an event's time and the time of its write, in ticks. It covers slow commands and

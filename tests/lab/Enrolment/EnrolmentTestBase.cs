@@ -14,9 +14,11 @@ public abstract class EnrolmentTestBase : IAsyncLifetime
     protected LabHost H2 => Hosts[1];
     protected LabHost H3 => Hosts[2];
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    protected Netns Switch => _underlay!.Switch;
 
-    public async Task DisposeAsync()
+    public virtual Task InitializeAsync() => Task.CompletedTask;
+
+    public virtual async Task DisposeAsync()
     {
         foreach (var host in Hosts)
             await host.DisposeAsync();
@@ -43,9 +45,9 @@ public abstract class EnrolmentTestBase : IAsyncLifetime
         }
     }
 
-    protected async Task StartCluster(int count, string settings = "")
+    protected async Task StartCluster(int count, string settings = "", string address = "10.0.0.N/24")
     {
-        await Start(count, settings);
+        await Start(count, settings, address);
         var join = await GetJoinCommand(H1, "init");
         foreach (var host in Hosts.Skip(1))
             await host.Ctl.RunChecked(join);

@@ -1,7 +1,7 @@
 using System.Globalization;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Tests.Unit.Support;
+using IpvlanActors.Testing.Internal;
 using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Kernel;

@@ -264,7 +264,8 @@ public class WallTests
     public void Every_project_is_in_the_solution()
     {
         var solution = File.ReadAllText(Path.Combine(Repository.Root, "IpvlanActors.sln")).Replace('\\', '/');
-        Assert.All(Repository.Files("*.csproj"), f =>
+        var sample = Repository.Files("*.csproj", "actors/sample"); // built from the packages, by tests/sample/run
+        Assert.All(Repository.Files("*.csproj").Except(sample), f =>
             Assert.Contains($"\"{Path.GetRelativePath(Repository.Root, f)}\"", solution, StringComparison.Ordinal)
         );
     }

@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Tests.Unit.Runtime;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Clustering;

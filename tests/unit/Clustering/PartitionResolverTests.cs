@@ -2,7 +2,6 @@ using Akka.Actor;
 using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Tests.Unit.Runtime;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Clustering;

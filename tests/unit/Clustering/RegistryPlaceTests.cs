@@ -1,6 +1,5 @@
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Tests.Unit.Runtime;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Clustering;

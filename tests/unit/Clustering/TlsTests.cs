@@ -9,7 +9,6 @@ using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Security;
 using IpvlanActors.Runtime.State;
 using IpvlanActors.Tests.Unit.Runtime;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Clustering;

@@ -5,7 +5,6 @@ using IpvlanActors.Daemon.Health;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.State;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 

@@ -6,7 +6,6 @@ using IpvlanActors.Daemon.Web;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Tests.Unit.Clustering;
 using IpvlanActors.Tests.Unit.Runtime;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Daemon;

@@ -9,7 +9,6 @@ using IpvlanActors.Daemon.Web;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Telemetry;
 using IpvlanActors.Tests.Unit.Runtime;
-using IpvlanActors.Tests.Unit.Support;
 using Microsoft.AspNetCore.Builder;
 using Xunit;
 

@@ -1,7 +1,6 @@
 using IpvlanActors.Daemon.Cli;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Reconciling;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 

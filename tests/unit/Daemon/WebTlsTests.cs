@@ -8,7 +8,6 @@ using IpvlanActors.Daemon.Web;
 using IpvlanActors.Tests.Unit.Clustering;
 using IpvlanActors.Tests.Unit.Http;
 using IpvlanActors.Tests.Unit.Runtime;
-using IpvlanActors.Tests.Unit.Support;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;

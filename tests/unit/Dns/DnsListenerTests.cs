@@ -4,7 +4,6 @@ using Akka.Event;
 using IpvlanActors.Daemon.Services;
 using IpvlanActors.Daemon.Services.Dns;
 using IpvlanActors.Tests.Unit.Runtime;
-using IpvlanActors.Tests.Unit.Support;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Dns.DnsMessages;

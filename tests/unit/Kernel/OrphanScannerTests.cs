@@ -5,7 +5,6 @@ using IpvlanActors.Domain.Networks;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.State;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 

@@ -52,14 +52,15 @@ public class LinkTests
         Assert.Empty(Directory.GetFiles(ManualFolder, "*.md").Except(linked));
     }
 
-    /// <summary>The manual and the client's README are packaged without the rest of the repository.</summary>
+    /// <summary>The manual and the packages' READMEs are packaged without the rest of the repository.</summary>
     [Fact]
     public void Packaged_pages_do_not_link_into_the_source_tree()
     {
         Assert.All(Directory.GetFiles(ManualFolder, "*.md").SelectMany(ReadLinks), link =>
             Assert.Equal(ManualFolder, Path.GetDirectoryName(link.Target))
         );
-        Assert.All(ReadLinks(Path.Combine(Repository.Root, "actors/client/README.md")), link =>
+        string[] packages = ["client", "hosting", "testing"];
+        Assert.All(packages.SelectMany(p => ReadLinks(Path.Combine(Repository.Root, "actors", p, "README.md"))), link =>
             Assert.Equal(link.Source, link.Target)
         );
     }

@@ -4,7 +4,6 @@ using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 

@@ -1,7 +1,6 @@
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Tests.Unit.Runtime;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Recovery;

@@ -7,7 +7,6 @@ using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Runtime;
 using IpvlanActors.Tests.Unit.Journal;
 using IpvlanActors.Tests.Unit.Runtime;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Recovery;

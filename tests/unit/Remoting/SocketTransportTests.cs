@@ -6,7 +6,6 @@ using IpvlanActors.Client.Remoting;
 using IpvlanActors.Client.Security;
 using IpvlanActors.Tests.Unit.Clustering;
 using IpvlanActors.Tests.Unit.Runtime;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Remoting;

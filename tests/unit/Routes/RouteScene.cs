@@ -6,7 +6,6 @@ using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Domain.Routes;
-using IpvlanActors.Tests.Unit.Support;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Routes;

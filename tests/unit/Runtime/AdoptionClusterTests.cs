@@ -1,6 +1,5 @@
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;

@@ -1,57 +1,28 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using Akka.Actor;
 using Akka.Actor.Setup;
-using Akka.Cluster.Tools.Singleton;
 using Akka.Configuration;
-using Akka.DistributedData;
-using IpvlanActors.Client;
 using IpvlanActors.Daemon;
 using IpvlanActors.Daemon.Config;
-using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Journal;
-using IpvlanActors.Raft;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.Clustering.Connection;
 using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Hosting;
-using IpvlanActors.Runtime.State;
 using IpvlanActors.Sqlite;
 using IpvlanActors.Tests.Unit.Clustering;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>One host of a cluster on loopback: everything is real but the kernel.</summary>
+/// <summary>The test kit's host, with TLS, PostgreSQL, cluster settings and access to its journal file.</summary>
 /// <param name="seeds">The ports of the seed hosts. The first seed runs the registry.</param>
-internal sealed class ClusterHost(string name, string address, int port, params int[] seeds) : IAsyncDisposable
+internal sealed class ClusterHost(string name, string address, int port, params int[] seeds)
+    : SimulatedHost(name, address, port, seeds)
 {
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
-    private static readonly Config QuietConfig = ConfigurationFactory.ParseString(
-        """
-        akka.loggers = []
-        akka.loglevel = OFF
-        akka.stdout-loglevel = OFF
-        akka.persistence.journal.sqlite.synchronous = NORMAL
-        """
-    );
-
-    private readonly string _folder = Directory.CreateTempSubdirectory("ipvland-mesh-").FullName;
-    private ActorSystem? _system;
-    private IActorRef _commands = ActorRefs.Nobody;
-    private NodeContext? _context;
-
-    public FakeKernel Kernel { get; } = new();
-
     /// <summary>The TLS setup for cluster connections, or null for plaintext.</summary>
     public Func<ActorSystemSetup>? Credentials { get; init; }
-
-    /// <summary>The boot ID for the next start. Change it to simulate a reboot.</summary>
-    public string BootId { get; set; } = FakeKernel.BootId;
 
     /// <summary>
     /// The registry's database, or null for SQLite. Either way, the registry starts on the first host.
@@ -73,84 +44,23 @@ internal sealed class ClusterHost(string name, string address, int port, params 
 
     public TimeSpan VoterTimeout { get; init; } = TimeSpan.FromSeconds(60);
 
-    /// <summary>The interval of Akka.Cluster's gossip, as a HOCON duration.</summary>
-    public string GossipInterval { get; init; } = "100 ms";
-
-    public TimeProvider Clock { get; init; } = TimeProvider.System;
-
-    public ReadModels ReadModels => _context!.ReadModels;
-
-    public HostView View => ReadModels.View.Current;
-
-    public long Incarnation { get; private set; }
-
-    /// <summary>The port for the next start. Change it to simulate an address change.</summary>
-    public int Port { get; set; } = port;
-
-    /// <summary>The seed ports for the next start.</summary>
-    public int[] Seeds { get; set; } = seeds;
-
-    /// <summary>The machine ID reported to the registry. Empty simulates an older version.</summary>
-    public string Machine { get; set; } = "";
-
     /// <inheritdoc cref="NodeContext.RetiredEndpoints"/>
     public ImmutableHashSet<EndpointId> RetiredEndpoints { get; set; } = [];
 
-    public string Folder => _folder;
-
     /// <summary>The node object that the daemon would use.</summary>
-    public Node Node => new(_system!, _context!, _commands, Incarnation);
+    public Node Node => new(HostSystem!, Context, Commands, Incarnation);
 
-    private string Journal => Path.Combine(_folder, "journal.db");
+    protected override ActorSystem ClusterSystem => KillSwitch.Systems[Port];
 
-    public async Task Start()
-    {
-        if (Incarnation == 0)
-            Kernel.AddLink("eth0", address + "/24");
-        var view = HostJournal.LoadView(Journal);
-        var host = view.Host.Id ?? new HostId(Guid.NewGuid());
-
-        _context = new(host, name, BootId, Clock, new(new HostViewStore(view)), TimeSpan.Zero, static _ => { })
-        {
-            Journal = $"{Journal} copy {SqliteJournalFile.GetBackupId(Journal)}",
-            Machine = Machine,
-            RetiredEndpoints = RetiredEndpoints,
-            FindNetworks = isKnown => Task.FromResult(Database is null ? JournaledNetworks.Find(Journal, isKnown) : []),
-            FindJournaledEndpoints = endpoints => HostJournal.FindJournaledEndpoints(Journal, endpoints),
-        };
-        var persistence = SqlitePersistence.ConfigFor(Journal);
-        _system = ActorSystem.Create(
-            "host",
-            QuietConfig.WithFallback(persistence).WithFallback(HoconFiles.Host).WithFallback(JournalSerializer.Config)
-        );
-        var monitor = RegistryJournal.CreateMonitor(_context.ReadModels);
-        Func<ImmutableArray<Prefix>> getLocalPrefixes = static () => [];
-        var options = CreateClusterOptions(host, persistence);
-        var machine = new NodeMachine(
-            () => new KernelGate(Kernel).Open(),
-            static () => null,
-            getLocalPrefixes,
-            () => options
-        )
-        {
-            ClusterSetup = () => (Credentials?.Invoke() ?? ActorSystemSetup.Empty).And(monitor),
-            RegistryStore = IsCandidate ? new RegistryJournal(MemberRoles.PostgresRegistry, Database!).Identify : null,
-            OpenHistory = () => new HostHistory(Journal),
-            OpenRegistryHistory = () =>
-                (Database is null ? RegistryJournal.InFile : new(MemberRoles.PostgresRegistry, Database)).OpenHistory(Journal),
-        };
-        var ready = await _system
-            .ActorOf(Props.Create<NodeActor>(_context, machine), "node")
-            .Ask<NodeReady>(new StartNode(), WaitTimeout);
-        (_commands, Incarnation) = (ready.Commands, ready.Incarnation);
-    }
+    private RegistryJournal Registry =>
+        Database is null ? RegistryJournal.InFile : new(MemberRoles.PostgresRegistry, Database);
 
     /// <summary>Copies another host's journal to this host. Call before the first start.</summary>
     public void CopyJournalFrom(ClusterHost other) => SqliteJournalFile.Backup(other.Journal, Journal);
 
     public string Backup()
     {
-        var file = Path.Combine(_folder, $"backup-{Guid.NewGuid():N}.db");
+        var file = Path.Combine(Folder, $"backup-{Guid.NewGuid():N}.db");
         SqliteJournalFile.Backup(Journal, file);
         return file;
     }
@@ -167,13 +77,13 @@ internal sealed class ClusterHost(string name, string address, int port, params 
     /// <returns>An action that restores the original data.</returns>
     public Action LoseJournal()
     {
-        var savedFolder = Directory.CreateDirectory(Path.Combine(_folder, Guid.NewGuid().ToString("N"))).FullName;
-        Move(_folder, savedFolder);
+        var savedFolder = Directory.CreateDirectory(Path.Combine(Folder, Guid.NewGuid().ToString("N"))).FullName;
+        Move(Folder, savedFolder);
         return () =>
         {
-            foreach (var file in Directory.EnumerateFiles(_folder, "journal.db*"))
+            foreach (var file in Directory.EnumerateFiles(Folder, "journal.db*"))
                 File.Delete(file);
-            Move(savedFolder, _folder);
+            Move(savedFolder, Folder);
         };
 
         static void Move(string from, string to)
@@ -183,26 +93,7 @@ internal sealed class ClusterHost(string name, string address, int port, params 
         }
     }
 
-    /// <summary>Simulates kill -9: the host stops without notifying its peers.</summary>
-    public async Task Kill()
-    {
-        KillSwitch.Systems[Port].Abort();
-        await Stop();
-    }
-
-    public async Task Stop()
-    {
-        if (_system is not null)
-        {
-            await _system.Terminate().WaitAsync(WaitTimeout);
-            await ReadModels.RegistryShutdown.Current.WaitAsync(WaitTimeout);
-        }
-
-        _system = null;
-        await SqliteDatabase.WhenClosed(Journal).WaitAsync(WaitTimeout);
-    }
-
-    public Task<object> Ask(INodeCommand command) => _commands.Ask<object>(command, WaitTimeout);
+    public Task<object> Ask(INodeCommand command) => Commands.Ask<object>(command, WaitTimeout);
 
     public Task<object> TryJoin(string network, string container, string? ip = null)
     {
@@ -219,21 +110,36 @@ internal sealed class ClusterHost(string name, string address, int port, params 
         return View.Networks[endpoint.Network].Blocks.Keys.Single(b => b.Contains(endpoint.Addresses[0].Address));
     }
 
-    public async ValueTask DisposeAsync()
+    protected override NodeContext CreateContext(HostView view)
     {
-        await Stop();
-        Directory.Delete(_folder, recursive: true);
+        var context = base.CreateContext(view) with { RetiredEndpoints = RetiredEndpoints };
+        return Database is null
+            ? context
+            : context with
+            {
+                FindNetworks = _ => Task.FromResult<ImmutableArray<NetworkId>>([]),
+            };
     }
 
-    private ClusterOptions CreateClusterOptions(HostId host, Config persistence)
+    protected override NodeMachine CreateMachine()
     {
-        var registry = Database is null ? RegistryJournal.InFile : new(MemberRoles.PostgresRegistry, Database);
-        var scheme = Credentials is not null ? "akka.ssl.tcp" : "akka.tcp";
+        var monitor = RegistryJournal.CreateMonitor(ReadModels);
+        return base.CreateMachine() with
+        {
+            OpenKernel = () => new KernelGate(Kernel).Open(),
+            ClusterSetup = () => (Credentials?.Invoke() ?? ActorSystemSetup.Empty).And(monitor),
+            RegistryStore = IsCandidate ? Registry.Identify : null,
+            OpenRegistryHistory = () => Registry.OpenHistory(Journal),
+        };
+    }
 
-        ImmutableArray<string> roles = [MemberRoles.ProtocolRole(registry.Kind), MemberRoles.Host(host)];
+    protected override MembershipSettings CreateMembership()
+    {
+        var scheme = Credentials is not null ? "akka.ssl.tcp" : "akka.tcp";
+        ImmutableArray<string> roles = [MemberRoles.ProtocolRole(Registry.Kind), MemberRoles.Host(Context.Host)];
         if ((HasRegistry ?? (Seeds.Length == 0 || Port == Seeds[0])) || IsCandidate)
             roles = roles.Add(MemberRoles.Registry);
-        var membership = new MembershipSettings([.. Seeds.Select(s => $"{scheme}://ipvland@127.0.0.1:{s}")], roles)
+        return new([.. Seeds.Select(s => $"{scheme}://ipvland@127.0.0.1:{s}")], roles)
         {
             IsSingle = Seeds.Length == 0,
             AutoMerge = AutoMerge,
@@ -242,38 +148,21 @@ internal sealed class ClusterHost(string name, string address, int port, params 
             VoterTimeout = VoterTimeout,
             VacancyDelay = TimeSpan.FromSeconds(1),
         };
-        var config = ConfigurationFactory
+    }
+
+    protected override Config CreateRegistryConfig() =>
+        (Database is null ? base.CreateRegistryConfig() : Registry.GetPersistenceConfig("", Name)).WithFallback(
+            IsCandidate ? HoconFiles.ClusterSql : Config.Empty
+        );
+
+    protected override Config CreateClusterConfig() =>
+        ConfigurationFactory
             .ParseString(
-                string.Create(
-                    CultureInfo.InvariantCulture,
-                    $$"""
-                    akka.extensions = ["{{typeof(KillSwitch).FullName}}, {{typeof(KillSwitch).Assembly.GetName().Name}}"]
-                    akka.remote.dot-netty.tcp.hostname = "127.0.0.1"
-                    akka.remote.dot-netty.tcp.port = {{Port}}
-                    akka.loglevel = WARNING
-                    akka.cluster.seed-node-timeout = 500 ms
-                    akka.cluster.allow-weakly-up-members = 200 ms
-                    akka.cluster.gossip-interval = {{GossipInterval}}
-                    akka.cluster.leader-actions-interval = 100 ms
-                    akka.cluster.failure-detector { heartbeat-interval = 500 ms, acceptable-heartbeat-pause = 3 s }
-                    akka.cluster.distributed-data.gossip-interval = 500 ms
-                    """
-                )
+                $"""
+                akka.extensions = ["{typeof(KillSwitch).FullName}, {typeof(KillSwitch).Assembly.GetName().Name}"]
+                akka.loglevel = WARNING
+                """
             )
             .WithFallback(Credentials is null ? Config.Empty : HoconFiles.ClusterTls)
-            .WithFallback(QuietConfig)
-            .WithFallback(
-                Database is null
-                    ? ReplicatedJournal.Config.WithFallback(persistence)
-                    : registry.GetPersistenceConfig("", name)
-            )
-            .WithFallback(IsCandidate ? HoconFiles.ClusterSql : Config.Empty)
-            .WithFallback(HoconFiles.Cluster)
-            .WithFallback(JournalSerializer.Config)
-            .WithFallback(ClusterSerializer.Config)
-            .WithFallback(IpvlanClient.Config)
-            .WithFallback(DistributedData.DefaultConfig())
-            .WithFallback(ClusterSingleton.DefaultConfig());
-        return new(config, membership, ServesClients: true) { OpenReplica = ReplicatedJournal.OpenReplica };
-    }
+            .WithFallback(base.CreateClusterConfig());
 }

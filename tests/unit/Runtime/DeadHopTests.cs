@@ -7,7 +7,6 @@ using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.State;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;

@@ -1,6 +1,5 @@
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 

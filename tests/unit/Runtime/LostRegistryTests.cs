@@ -1,6 +1,5 @@
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;

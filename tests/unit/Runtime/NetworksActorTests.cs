@@ -11,7 +11,6 @@ using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.Networks;
 using IpvlanActors.Runtime.State;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 

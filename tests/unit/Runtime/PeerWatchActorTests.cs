@@ -10,7 +10,6 @@ using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.Routes;
 using IpvlanActors.Runtime.State;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;

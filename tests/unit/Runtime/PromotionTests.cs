@@ -4,7 +4,6 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Tests.Unit.Recovery;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;

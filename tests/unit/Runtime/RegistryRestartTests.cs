@@ -1,6 +1,5 @@
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;

@@ -18,7 +18,6 @@ using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.Routes;
 using IpvlanActors.Runtime.State;
 using IpvlanActors.Runtime.Watching;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;

@@ -4,7 +4,6 @@ using IpvlanActors.Daemon.Security;
 using IpvlanActors.Runtime;
 using IpvlanActors.Tests.Unit.Clustering;
 using IpvlanActors.Tests.Unit.Runtime;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Security;

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using IpvlanActors.Client;
 using IpvlanActors.Tests.Unit.Runtime;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Services;

@@ -9,7 +9,6 @@ using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Tests.Unit.Clustering;
 using IpvlanActors.Tests.Unit.Runtime;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Services;

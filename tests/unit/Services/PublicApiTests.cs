@@ -1,4 +1,6 @@
 using IpvlanActors.Client;
+using IpvlanActors.Hosting;
+using IpvlanActors.Testing;
 using IpvlanActors.Tests.Unit.Support;
 using PublicApiGenerator;
 using Xunit;
@@ -16,6 +18,21 @@ public sealed class PublicApiTests
     {
         var actual = typeof(IpvlanClient).Assembly.GeneratePublicApi(new() { IncludeAssemblyAttributes = false });
         Repository.AssertGeneratedFile("actors/client/PublicApi.txt", actual.ReplaceLineEndings("\n").TrimEnd() + "\n");
+    }
+
+    [Theory]
+    [InlineData("hosting", typeof(IpvlanOptions))]
+    [InlineData("testing", typeof(IpvlanTestCluster))]
+    public void Public_API_of_an_additional_package_matches_its_baseline(string folder, Type member)
+    {
+        Type[] types = [.. member.Assembly.GetExportedTypes().Where(type => type.Namespace == member.Namespace)];
+        var actual = member.Assembly.GeneratePublicApi(
+            new() { IncludeAssemblyAttributes = false, IncludeTypes = types }
+        );
+        Repository.AssertGeneratedFile(
+            $"actors/{folder}/PublicApi.txt",
+            actual.ReplaceLineEndings("\n").TrimEnd() + "\n"
+        );
     }
 
     [Fact]

@@ -2,7 +2,6 @@ using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Tests.Unit.Runtime;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Voting;

@@ -4,7 +4,6 @@ using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Telemetry;
 using IpvlanActors.Daemon.Web;
-using IpvlanActors.Tests.Unit.Support;
 using Microsoft.AspNetCore.Builder;
 
 namespace IpvlanActors.Tests.Web.Support;

@@ -242,4 +242,7 @@ public sealed record ClusterOptions(Akka.Configuration.Config Config, Membership
 {
     /// <summary>Opens the host's copy of a SQLite registry's journal. Not called for PostgreSQL.</summary>
     public required Func<ActorSystem, ReplicaHost, IReplica> OpenReplica { get; init; }
+
+    /// <summary>Wraps the actor that serves clients. The test kit uses it to inject refusals.</summary>
+    public Func<Props, Props> WrapClientApi { get; init; } = static api => api;
 }

@@ -81,7 +81,10 @@ internal sealed record ClusterSystem(
         if (settings is { IsShared: true, HasRegistry: true })
             StartSingleton(system, node, feeds);
         if (host.ClientApi is { } clientApi)
-            ClusterClientReceptionist.Get(system).RegisterService(system.ActorOf(clientApi, ClientProtocol.ActorName));
+        {
+            var api = system.ActorOf(options.WrapClientApi(clientApi), ClientProtocol.ActorName);
+            ClusterClientReceptionist.Get(system).RegisterService(api);
+        }
 
         var membership = system.ActorOf(
             Props.Create<MembershipActor>(node, settings, supervisor, host.Host, uplink),

@@ -3,7 +3,6 @@ using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Tests.Unit.Runtime;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Journal.Postgres;

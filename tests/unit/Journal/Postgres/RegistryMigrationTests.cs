@@ -10,7 +10,6 @@ using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Sqlite;
 using IpvlanActors.Tests.Unit.Clustering;
 using IpvlanActors.Tests.Unit.Runtime;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Journal.Postgres;

@@ -7,7 +7,6 @@ using IpvlanActors.Postgres;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Tests.Unit.Clustering;
 using IpvlanActors.Tests.Unit.Runtime;
-using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Journal.Postgres;

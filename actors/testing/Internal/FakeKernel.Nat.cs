@@ -1,7 +1,7 @@
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 
-namespace IpvlanActors.Tests.Unit.Support;
+namespace IpvlanActors.Testing.Internal;
 
 public sealed partial class FakeKernel
 {

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text;
 using IpvlanActors.Domain.Kernel;
 
-namespace IpvlanActors.Tests.Unit.Support;
+namespace IpvlanActors.Testing.Internal;
 
 /// <summary>Renders the state as iproute2 commands, sorted so that equal states produce equal text.</summary>
 public sealed partial class FakeKernel

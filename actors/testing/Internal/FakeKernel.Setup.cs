@@ -1,7 +1,6 @@
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Kernel;
 
-namespace IpvlanActors.Tests.Unit.Support;
+namespace IpvlanActors.Testing.Internal;
 
 /// <summary>Simulates external changes to the host's links, addresses, routes and containers.</summary>
 public sealed partial class FakeKernel

@@ -1,7 +1,6 @@
-using System.Collections.Immutable;
 using IpvlanActors.Domain.Kernel;
 
-namespace IpvlanActors.Tests.Unit.Support;
+namespace IpvlanActors.Testing.Internal;
 
 /// <summary>
 /// An in-memory kernel for tests that run without root. It returns the same fault classes, errnos and messages as

@@ -1,8 +1,7 @@
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 
-namespace IpvlanActors.Tests.Unit.Support;
+namespace IpvlanActors.Testing.Internal;
 
 /// <summary>A link of the fake kernel, in the host's namespace or in a sandbox.</summary>
 internal sealed class FakeLink(int index, string name)

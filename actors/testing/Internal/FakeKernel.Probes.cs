@@ -1,9 +1,7 @@
-using System.Collections.Immutable;
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 
-namespace IpvlanActors.Tests.Unit.Support;
+namespace IpvlanActors.Testing.Internal;
 
 /// <summary>Simulates the other devices on the parent's segment.</summary>
 public sealed partial class FakeKernel

@@ -1,7 +1,6 @@
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Kernel;
 
-namespace IpvlanActors.Tests.Unit.Support;
+namespace IpvlanActors.Testing.Internal;
 
 /// <summary>Operations on ipvlan links, which are created atomically inside a container's namespace.</summary>
 public sealed partial class FakeKernel

@@ -1,7 +1,6 @@
-using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Kernel;
 
-namespace IpvlanActors.Tests.Unit.Support;
+namespace IpvlanActors.Testing.Internal;
 
 /// <summary>
 /// Validation and side effects of operations, as measured on Linux 6.1. tests/lab/Kernel checks the real kernel.

@@ -1,0 +1,171 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Net.Http.Json;
+using System.Text.RegularExpressions;
+using IpvlanActors.Tests.Lab.Kernel;
+using IpvlanActors.Tests.Lab.Support;
+using Xunit;
+
+namespace IpvlanActors.Tests.Lab.Services;
+
+/// <summary>Runs the programs that tests/sample/run has built from the packages.</summary>
+[Trait("run", "by name")]
+public sealed partial class SampleTests : ServiceCluster, IDisposable
+{
+    private static readonly string Programs = Path.Combine(Machine.Repository, "out", "sample");
+
+    private readonly ConcurrentQueue<string> _output = new();
+    private readonly List<string> _expected = [];
+    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false })
+    {
+        Timeout = Machine.ScaleTimeout(130),
+    };
+    private Process? _service;
+
+    public void Dispose() => _http.Dispose();
+
+    public override async Task DisposeAsync()
+    {
+        if (_service is not null)
+        {
+            _service.Kill();
+            await _service.WaitForExitAsync();
+            _service.Dispose();
+        }
+
+        await base.DisposeAsync();
+    }
+
+    [KernelFact]
+    public async Task Program_from_the_guide_gets_a_reply()
+    {
+        await StartForService(3);
+
+        string[] command = ["-C", Path.GetDirectoryName(Profile)!, "dotnet", $"{Programs}/billing/billing.dll"];
+        Assert.Matches(@"(?m)^h\d is ready$", (await Shell.Run("env", command, seconds: 90)).EnsureSuccess().Out);
+    }
+
+    /// <summary>The only contact is an agent, so the service must learn of the other hosts from it.</summary>
+    [KernelFact]
+    public async Task Sample_misses_no_event_on_nine_hosts_while_its_contact_and_the_registry_host_are_killed()
+    {
+        await StartForService(9);
+        var agent = GetHost((await H1.Ctl.Cluster()).Members.First(member => member.Agent).Host);
+        await StartService(contact: $"198.18.41.{agent.Daemon.Config.Host[1..]}:4053");
+        foreach (var host in Hosts)
+            await Attach(1, host);
+
+        // The agent may have referred the service to a member, so both are killed.
+        var health = await GetHealth();
+        var contact = GetHost(ConnectedHost().Match(health).Groups[1].Value);
+        var killed = new HashSet<LabHost> { agent, contact };
+        await Task.WhenAll(killed.Select(host => host.Daemon.Kill()));
+        var running = Hosts.Except(killed).ToList();
+        await CreateWithoutService(2, running[^1]);
+        await Attach(1, running[^2]);
+
+        // Two lost voters would leave no majority.
+        await Task.WhenAll(killed.Select(host => host.Daemon.Start()));
+        await WaitUntilReady();
+        var status = await H1.Ctl.Cluster();
+        var registry = GetHost(status.Members.Single(member => member.Address == status.Registry).Host);
+        await registry.Daemon.Kill();
+        running = [.. Hosts.Where(host => host != registry)];
+        await Attach(3, running[^1]);
+        await CreateWithoutService(4, running[0]);
+
+        await registry.Daemon.Start();
+        await WaitUntilReady();
+        await Attach(3, registry);
+        await Attach(3, contact);
+        await Eventually.Holds(
+            async () => Assert.Equal(_expected.Order(), (await _http.GetFromJsonAsync<string[]>("activity"))!.Order()),
+            60
+        );
+        await Eventually.Holds(
+            async () => Assert.StartsWith("Healthy", await GetHealth(), StringComparison.Ordinal),
+            60
+        );
+    }
+
+    private async Task<string> GetHealth()
+    {
+        using var response = await _http.GetAsync("health");
+        return await response.Content.ReadAsStringAsync();
+    }
+
+    private async Task Attach(int tenant, LabHost host)
+    {
+        var (container, name) = (await host.NewContainer(), host.Daemon.Config.Host);
+        using var response = await _http.PutAsync(
+            $"tenants/{tenant}/containers/{name}/{container.Namespace.Name}",
+            null
+        );
+        Assert.True(
+            response.IsSuccessStatusCode,
+            $"{await response.Content.ReadAsStringAsync()}\n{string.Join('\n', _output.TakeLast(40))}"
+        );
+        var addresses = (await response.Content.ReadFromJsonAsync<string[]>())!;
+        await container.AssertAddresses(addresses);
+        if (!_expected.Contains($"tenant-{tenant} was created"))
+            _expected.Add($"tenant-{tenant} was created");
+        _expected.Add($"tenant-{tenant}-{container.Namespace.Name} got {addresses[0]} on {name}");
+    }
+
+    /// <summary>Causes events with ipvlanctl, which does not wait for the service to fail over.</summary>
+    private async Task CreateWithoutService(int tenant, LabHost host)
+    {
+        var (network, name) = ($"tenant-{tenant}", host.Daemon.Config.Host);
+        await CreateNetwork(host, network, tenant);
+        var container = await host.NewContainer();
+        await host.Ctl.RunChecked(
+            $"endpoint join {network} --netns {container.Namespace.Path} --name {network}-x --ip 10.{tenant}.0.9"
+        );
+        await host.Ctl.RunChecked($"endpoint rm {network}-x");
+        _expected.AddRange(
+            $"{network} was created",
+            $"{network}-x got 10.{tenant}.0.9/16 on {name}",
+            $"{network}-x was removed from {name}"
+        );
+    }
+
+    private async Task StartService(string contact)
+    {
+        string[] arguments =
+        [
+            $"{Programs}/tenants/Tenants.Service.dll",
+            "--urls=http://127.0.0.1:0",
+            $"--Ipvlan:Profile={Profile}",
+            $"--Ipvlan:Contacts:0={contact}",
+            $"--Ipvlan:Timeout={Machine.ScaleTimeout(60)}",
+        ];
+        _service = Process.Start(
+            new ProcessStartInfo("dotnet", arguments)
+            {
+                WorkingDirectory = Programs,
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+            }
+        )!;
+        _service.OutputDataReceived += (_, line) => _output.Enqueue(line.Data ?? "");
+        _service.ErrorDataReceived += (_, line) => _output.Enqueue(line.Data ?? "");
+        _service.BeginOutputReadLine();
+        _service.BeginErrorReadLine();
+        await Eventually.Holds(
+            () =>
+            {
+                var output = string.Join('\n', _output);
+                Assert.True(ListeningAddress().IsMatch(output), $"The sample has not started:\n{output}");
+                _http.BaseAddress = new(ListeningAddress().Match(output).Value);
+                return Task.CompletedTask;
+            },
+            60
+        );
+    }
+
+    [GeneratedRegex(@"http://127\.0\.0\.1:[1-9]\d*")]
+    private static partial Regex ListeningAddress();
+
+    [GeneratedRegex(@"connected to host (h\d)")]
+    private static partial Regex ConnectedHost();
+}
