@@ -89,6 +89,9 @@ public sealed record RouteDetail(
 {
     public string NetworkId { get; init; } = "";
 
+    /// <summary>Docker's name for a network that was created through Docker, otherwise the network's name.</summary>
+    public string NetworkDisplayName { get; init; } = "";
+
     public string HostId { get; init; } = "";
 
     /// <summary>
@@ -101,7 +104,7 @@ public sealed record RouteDetail(
     public static Column[] Columns =>
         [
             new("PREFIX", "prefix"),
-            new("NETWORK", "network"),
+            new("NETWORK", "network") { PreferredField = "networkDisplayName" },
             new("HOST", "host"),
             new("NEXT HOP", "nextHop"),
             new("DEVICE", "device"),

@@ -50,6 +50,9 @@ public sealed record BlockDetail(string Block, string Host, string HostId, long 
     /// <summary>The network's name.</summary>
     public string Network { get; init; } = "";
 
+    /// <summary>Docker's name for a network that was created through Docker, otherwise the network's name.</summary>
+    public string NetworkDisplayName { get; init; } = "";
+
     public string NetworkId { get; init; } = "";
 }
 

@@ -128,7 +128,7 @@ internal static class ClusterConditions
             var revoked = models.Catalogue.Current.Revoked.Keys.FirstOrDefault(r => HostNames.Match(r, name));
             yield return Error(
                 HealthCodes.HostUnreachable,
-                $"host {name} at {member.Address} is unreachable. Its routes are kept while its next hops respond",
+                $"host {name} at {member.Address} is unreachable. It loses its routes only if its next hops are dead",
                 revoked is null
                     ? $"{caution}Check that host. If it is permanently gone, run 'ipvlanctl cluster forget {name}'."
                     : $"Its access is revoked. Run 'ipvlanctl cluster forget {name}' to remove it, or 'ipvlanctl "

@@ -47,7 +47,7 @@ public sealed class EndpointListBuilder(ReadModels models)
             NetworkId = endpoint.Network.Value,
             Reason = endpoint.Reason,
             DisplayName = endpoint.Names.GetDisplayName(endpoint.Name),
-            NetworkDisplayName = GetNetworkDisplayName(network, endpoint.Names),
+            NetworkDisplayName = GetNetworkDisplayName(network, endpoint, models),
             Names = RowMapper.ToRow(endpoint.Names),
             Ports = new ValueList<string>(endpoint.Spec.Published?.All.Select(p => p.ToString()) ?? []),
         };
@@ -96,8 +96,8 @@ public sealed class EndpointListBuilder(ReadModels models)
         : "joined";
 
     /// <summary>Returns Docker's name for a network with a generated name, if known, or else its own name.</summary>
-    private static string GetNetworkDisplayName(string network, EndpointNames names) =>
-        DockerOrigin.IsGenerated(network) && names is { Runtime: EndpointNames.Docker, Network.Length: > 0 }
-            ? names.Network
-            : network;
+    private static string GetNetworkDisplayName(string network, EndpointState endpoint, ReadModels models) =>
+        DockerOrigin.IsGenerated(network) && endpoint.Names is { Runtime: EndpointNames.Docker, Network.Length: > 0 }
+            ? endpoint.Names.Network
+            : NetworkNames.GetDisplayName(endpoint.Network, network, models);
 }

@@ -45,6 +45,7 @@ public sealed class RouteListBuilder
         )
         {
             NetworkId = ad.Network.Value,
+            NetworkDisplayName = GetDisplayName(ad.Network),
             HostId = node.Host.ToString(),
         };
 
@@ -68,6 +69,7 @@ public sealed class RouteListBuilder
         )
         {
             NetworkId = verdict.Network.Value,
+            NetworkDisplayName = GetDisplayName(verdict.Network),
             HostId = owner.ToString(),
             Path = GetPath(verdict),
         };
@@ -102,6 +104,7 @@ public sealed class RouteListBuilder
                 )
                 {
                     NetworkId = network.Value,
+                    NetworkDisplayName = GetDisplayName(network),
                     HostId = owner.Host.ToString(),
                     Path = route.Tunnel is null ? "native" : "tunnel",
                 };
@@ -140,6 +143,9 @@ public sealed class RouteListBuilder
 
     private string GetNetworkName(NetworkId network) =>
         _models.Catalogue.Current.Networks.GetValueOrDefault(network)?.Spec.Name ?? network.Short;
+
+    private string GetDisplayName(NetworkId network) =>
+        NetworkNames.GetDisplayName(network, GetNetworkName(network), _models);
 
     private string GetDevice(NetworkId network) =>
         _models.View.Current.Networks.GetValueOrDefault(network)?.Parent?.Name.Value ?? "";

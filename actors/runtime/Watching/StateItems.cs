@@ -86,6 +86,7 @@ public static class StateItems
             );
         }
 
+        var displayName = NetworkNames.GetDisplayName(id, name, models);
         return owners.Select(o => new BlockDetail(
             o.Key.ToString(),
             catalogue.HostName(o.Value.Host),
@@ -95,6 +96,7 @@ public static class StateItems
         )
         {
             Network = name,
+            NetworkDisplayName = displayName,
             NetworkId = id.Value,
         });
     }

@@ -158,7 +158,7 @@ internal static class BgpCommands
             {
                 var hop = block.Contains(':', StringComparison.Ordinal) ? network.NextHop6 : network.NextHop4;
                 blocks.Add(
-                    network.Name,
+                    Table.Prefer(network.DisplayName, network.Name),
                     block,
                     hop.Length > 0 ? hop : "none: the parent has no address",
                     network.Parent

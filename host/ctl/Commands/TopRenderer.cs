@@ -111,7 +111,7 @@ internal static class TopRenderer
             [.. networks.OrderBy(n => n.State == "ready")],
             n =>
                 [
-                    Escape(n.Name),
+                    Escape(Output.Table.Prefer(n.DisplayName, n.Name)),
                     Escape(n.Mode),
                     Escape(n.Parent),
                     Escape(string.Join(' ', n.Subnets)),
@@ -141,7 +141,7 @@ internal static class TopRenderer
             g =>
                 [
                     Escape(g.Key.Host),
-                    Escape(g.Key.Network),
+                    Escape(Output.Table.Prefer(g.First().NetworkDisplayName, g.Key.Network)),
                     $"{g.Count()}",
                     Colourize(g.Key.State),
                     Colourize(g.Key.Kernel),

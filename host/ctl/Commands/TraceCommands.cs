@@ -67,6 +67,9 @@ internal static class TraceCommands
             .Write(page);
     }
 
-    private static string Describe(TraceEndDetail end) =>
-        end.Host.Length == 0 ? end.Address : $"{end.Name} ({end.Address}) in network {end.Network} on {end.Host}";
+    private static string Describe(TraceEndDetail end)
+    {
+        var network = Table.Prefer(end.NetworkDisplayName, end.Network);
+        return end.Host.Length == 0 ? end.Address : $"{end.Name} ({end.Address}) in network {network} on {end.Host}";
+    }
 }

@@ -34,7 +34,10 @@ internal static class BgpApi
             [.. network.Blocks.Keys.Select(b => b.ToString())],
             NextHop(id, network, IpFamily.V4, models),
             NextHop(id, network, IpFamily.V6, models)
-        );
+        )
+        {
+            DisplayName = NetworkNames.GetDisplayName(id, network.Spec.Name, models),
+        };
 
     /// <summary>
     /// Returns this host's next-hop address for BGP routers, which unlike ipvland hosts need one in the route's own

@@ -53,7 +53,12 @@ public sealed class AllHostsTests
         await using var node = await HttpNode.Start();
         StartDirectory(node);
         var (models, id) = (node.Node.Context.ReadModels, Domains.Endpoint('c'));
-        var network = await node.Node.Create("docker-d0ffb595faa9", "10.1.0.0/16", ("parent", "eth0"));
+        var network = await node.Node.Create(
+            "docker-d0ffb595faa9",
+            "10.1.0.0/16",
+            ("parent", "eth0"),
+            ("ipvlan_mode", "l3")
+        );
         await node.Node.AssertSuccess<EndpointReply>(
             new CreateEndpointCommand(network.Value, id, "10.1.0.2", null, null, null)
         );
@@ -75,6 +80,13 @@ public sealed class AllHostsTests
         Assert.Matches(" db_net ", await Run("network ls"));
         Assert.Matches("postgres +db_net", await Run("endpoint ls --network db_net"));
         Assert.Matches("postgres +db_net", await Run("endpoint ls --all-hosts --network docker-d0ffb595faa9"));
+        await node.Node.Join(network.Value, node.Host.Container("plain"));
+        Assert.Matches("plain +db_net", await Run("endpoint ls"));
+        Assert.Matches(" db_net ", await Run("route ls"));
+        await Eventually.True(() => models.Directory.Current.FindByName("plain").Any(), "it is published");
+        var trace = await Tool.Run("trace plain 10.1.9.9", node.Socket);
+        Assert.Contains("in network db_net on", trace.Error + trace.Out, StringComparison.Ordinal);
+        Assert.DoesNotContain("docker-d0ffb595faa9", trace.Out, StringComparison.Ordinal);
         await AssertMessagesAndExportsUseDockerName();
         foreach (var name in new[] { "postgres", id.Short })
         {

@@ -15,4 +15,8 @@ public sealed record BgpNetwork(
     IReadOnlyList<string> Blocks,
     string NextHop4,
     string NextHop6
-);
+)
+{
+    /// <summary>Docker's name for a network that was created through Docker, otherwise the network's name.</summary>
+    public string DisplayName { get; init; } = "";
+}

@@ -22,7 +22,11 @@ public sealed record TraceReply(
 );
 
 /// <summary>One end of a trace. The host and network are empty unless it is a container.</summary>
-public sealed record TraceEndDetail(string Name, string Host, string Network, string Address);
+public sealed record TraceEndDetail(string Name, string Host, string Network, string Address)
+{
+    /// <summary>Docker's name for a network that was created through Docker, otherwise the network's name.</summary>
+    public string NetworkDisplayName { get; init; } = "";
+}
 
 /// <summary>One step of a trace.</summary>
 /// <param name="Name">

@@ -31,7 +31,7 @@ const DELAY_FACTOR = 10;
 export const NOT_LOADED = { endpoints: new Map(), definitions: new Map(), gaps: ['loading the endpoints of other hosts.'], isComplete: false };
 
 /**
- * Replaces the names of a network or endpoint with those that its container runtime shows.
+ * Replaces the names in a network, endpoint, block or route with those that its container runtime shows.
  * @template {{name: string, network?: string, displayName?: string, networkDisplayName?: string}} T
  * @param {T} item
  * @returns {T & {ownName: string, ownNetwork: string|undefined}}

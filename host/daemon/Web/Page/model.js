@@ -31,7 +31,7 @@ export class Model {
     if (message.gone) {
       map.delete(key);
     } else {
-      if (kind === 'network' || kind === 'endpoint') message[kind] = withDisplayNames(message[kind]);
+      if (kind !== 'host') message[kind] = withDisplayNames(message[kind]);
       map.set(key, message[kind]);
       this.#index(kind, key, message[kind], false);
     }
