@@ -78,6 +78,14 @@ internal sealed class FakeEngine : IAsyncDisposable
 
     private static string ToArray(IEnumerable<JsonObject> items) => $"[{string.Join(',', items)}]";
 
+    /// <summary>Returns a container as dockerd lists it, where its state is only the status.</summary>
+    private static JsonObject Summarize(JsonObject container)
+    {
+        var summary = container.DeepClone().AsObject();
+        summary["State"] = Text(container["State"]!, "Status");
+        return summary;
+    }
+
     private Task Handle(HttpContext context, string body)
     {
         string[] request = [context.Request.Method, .. context.Request.Path.Value!.Split('/').Skip(1)];
@@ -101,7 +109,7 @@ internal sealed class FakeEngine : IAsyncDisposable
             ["GET", "info"] => (200, """{"ServerVersion":"26.1.5","Plugins":{"Network":["ipvlan","ipvland"]}}"""),
             ["GET", "networks"] => (200, ToArray(Networks)),
             ["GET", "networks", var id] => (200, Inspect(Networks.Single(n => Text(n, "Id") == id))),
-            ["GET", "containers", "json"] => (200, ToArray(Containers)),
+            ["GET", "containers", "json"] => (200, ToArray(Containers.Select(Summarize))),
             ["GET", "containers", var id, "json"] => Containers.Find(c => Text(c, "Id") == id) is { } found
                 ? (200, found.ToString())
                 : (404, "{}"),
