@@ -1,7 +1,7 @@
 using IpvlanActors.Client;
-using IpvlanActors.Tests.ServiceContract;
 using IpvlanActors.Tests.Lab.Kernel;
 using IpvlanActors.Tests.Lab.Support;
+using IpvlanActors.Tests.ServiceContract;
 using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Services;
