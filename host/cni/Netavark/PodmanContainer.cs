@@ -36,7 +36,11 @@ internal sealed class PodmanContainer
             throw CreateMissingFieldError("container_id");
         _id = _id[..ShortIdLength];
         _name = call.ReadString("container_name");
-        _hostName = NameSyntax.SelectHostName(call.ReadString("container_hostname"), _name, _id);
+        // Plugins get no field for --hostname, but Podman appends the short ID and then that name to the aliases.
+        _hostName =
+            _options.ReadStrings("aliases").ToList() is [.., var shortId, var hostName] && shortId == _id
+                ? NameSyntax.SelectHostName(hostName, _name, _id)
+                : null;
         Endpoint = $"{(_name.Length > MaxNameLength ? _name[..MaxNameLength] : _name)}.{_id}".TrimStart('.');
         _ports = [.. call.ReadObjects("port_mappings")];
         PortMappings = string.Join(

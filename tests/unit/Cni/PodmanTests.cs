@@ -49,15 +49,16 @@ public sealed partial class PodmanTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("mqtt", "mqtt")]
-    [InlineData("mqtt.example.com", "mqtt")]
+    [InlineData("752947ff91f9 mqtt", "mqtt")]
+    [InlineData("broker 752947ff91f9 mqtt.example.com", "mqtt")]
+    [InlineData("broker 752947ff91f9", "systemd-mqtt")]
     [InlineData("752947ff91f9", "systemd-mqtt")]
-    [InlineData("", "systemd-mqtt")]
-    public async Task DHCP_server_gets_the_host_name_that_a_quadlet_sets(string hostName, string expected)
+    public async Task DHCP_server_gets_the_host_name_that_a_quadlet_sets(string aliases, string expected)
     {
         var network = (await Run(Network("", """{"parent":"eth0","addresses":"dhcp"}"""), "create")).Result();
         _cni.Host.Container("c1");
-        var container = Container(network, ("container_name", "systemd-mqtt"), ("container_hostname", hostName));
+        var container = Container(network, ("container_name", "systemd-mqtt"));
+        container["network_options"]!["aliases"] = new JsonArray([.. aliases.Split(' ').Select(a => (JsonNode)a)]);
 
         (await Run(container, "setup", "/run/netns/c1")).Result();
 
