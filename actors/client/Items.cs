@@ -143,6 +143,9 @@ public sealed record EndpointInfo() : ItemInfo(ItemKind.Endpoint)
 
     public string Network { get; init; } = "";
 
+    /// <summary>Docker's name for a network that was created through Docker, otherwise the network's name.</summary>
+    public string NetworkDisplayName { get; init; } = "";
+
     /// <summary>The addresses with their prefix lengths, IPv4 first.</summary>
     public IReadOnlyList<string> Addresses { get; init; } = [];
 

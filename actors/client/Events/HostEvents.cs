@@ -68,15 +68,17 @@ public sealed record EndpointJoined : HostEvent
     /// <summary>The path of the container's network namespace.</summary>
     public string Netns { get; init; } = "";
 
-    /// <summary>The interface name inside the container.</summary>
+    /// <summary>The interface name inside the container, or empty with Docker, which chooses it later.</summary>
     public string Interface { get; init; } = "";
 }
 
-/// <summary>Docker joined an endpoint. The event is repeated when the container's names change.</summary>
-public sealed record EndpointHandedOver : HostEvent
+/// <summary>A Docker container's names became known, which is only after its join, or changed.</summary>
+public sealed record EndpointNamed : HostEvent
 {
-    /// <summary>The path of the container's network namespace.</summary>
-    public string Netns { get; init; } = "";
+    /// <summary>The container's name.</summary>
+    public string Container { get; init; } = "";
+
+    public string ContainerId { get; init; } = "";
 }
 
 /// <summary>The kernel failed to set up an endpoint's link, and the join was rolled back.</summary>

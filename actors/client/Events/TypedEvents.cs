@@ -64,7 +64,7 @@ internal static class TypedEvents
                 Netns = json.Text("sandbox", "path"),
                 Interface = json.Text("interface"),
             },
-            nameof(EndpointHandedOver) => new EndpointHandedOver { Netns = json.Text("sandbox", "path") },
+            "EndpointHandedOver" => FromHandOver(json),
             nameof(EndpointJoinFailed) => new EndpointJoinFailed { Reason = json.Text("reason") },
             nameof(EndpointLeft) => new EndpointLeft { Reason = json.Text("reason") },
             nameof(EndpointRemoved) => new EndpointRemoved(),
@@ -81,9 +81,21 @@ internal static class TypedEvents
         };
     }
 
+    /// <summary>The journal has one event for Docker's join, and for later changes of its names or ports.</summary>
+    private static HostEvent FromHandOver(Fields json)
+    {
+        var (container, id) = (json.Text("names", "container"), json.Text("names", "containerId"));
+        return json.Text("names", "runtime").Length > 0 ? new EndpointNamed { Container = container, ContainerId = id }
+            : json.Has("sandbox") && !json.Has("published")
+                ? new EndpointJoined { Netns = json.Text("sandbox", "path") }
+            : new HostEvent();
+    }
+
     private readonly struct Fields(JsonElement root)
     {
         public static Fields Parse(string json) => new(json.Length > 0 ? JsonElement.Parse(json) : default);
+
+        public bool Has(string name) => Find([name]).ValueKind is not (JsonValueKind.Undefined or JsonValueKind.Null);
 
         public string Text(params ReadOnlySpan<string> path) => Find(path).ToString();
 

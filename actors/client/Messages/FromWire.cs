@@ -91,7 +91,11 @@ internal static partial class FromWire
     private static int? GetUsed(Wire.Block block) => block.HasUsed ? block.Used : null;
 
     [MapProperty("CreatedMs", "Created")]
+    [MapPropertyFromSource("NetworkDisplayName", Use = nameof(GetNetworkDisplayName))]
     public static partial EndpointInfo Endpoint(Wire.Endpoint endpoint, string key);
+
+    private static string GetNetworkDisplayName(Wire.Endpoint e) =>
+        e.NetworkDisplayName.Length > 0 ? e.NetworkDisplayName : e.Network;
 
     public static partial ClusterEndpoint ClusterEndpoint(Wire.DirectoryEndpoint endpoint);
 

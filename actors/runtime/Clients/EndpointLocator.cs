@@ -39,7 +39,7 @@ internal sealed class EndpointLocator(Wire.Request request, string reference, No
             ? new(request, reference, node, system)
             : null;
 
-    /// <summary>Returns the endpoint's host. If no host has the endpoint, it returns this one, which refuses.</summary>
+    /// <summary>Returns the endpoint's host.</summary>
     public async Task<Result<HostId>> Locate()
     {
         var isLocal = _models.View.Current.Endpoints.Values.Any(e => Matches(e.Endpoint.Value, e.Name, e.Names));
@@ -79,12 +79,14 @@ internal sealed class EndpointLocator(Wire.Request request, string reference, No
             .Where(host => host != node.Host);
 
     private Result<HostId> NotFound(List<HostId> silent) =>
-        silent.Count == 0 || ReferenceResolver.ResolveEndpoint(reference, _models).Refusal is null
+        ReferenceResolver.ResolveEndpoint(reference, _models).Refusal?.Code != RefusalCodes.EndpointUnknown
             ? node.Host
             : new Refusal(
                 RefusalCodes.EndpointUnknown,
-                $"endpoint {reference} not found on any host that replied. {Describe(silent)} did not reply, and had "
-                    + "not published it. To ask one of them, specify the host."
+                silent.Count == 0
+                    ? $"endpoint {reference} not found on any host."
+                    : $"endpoint {reference} not found on any host that replied. {Describe(silent)} did not reply, and "
+                        + "had not published it. To ask one of them, specify the host."
             );
 
     private IEnumerable<HostId> FindInDirectory()

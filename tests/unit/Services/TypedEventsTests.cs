@@ -37,8 +37,34 @@ public sealed class TypedEventsTests
     }
 
     [Fact]
+    public void Docker_container_is_joined_once_although_its_journal_event_is_repeated()
+    {
+        var join = EventSamples.All.OfType<Domain.Endpoints.EndpointHandedOver>().First();
+        object[] stored =
+        [
+            join,
+            join with
+            {
+                Published = Domain.Kernel.PortList.None,
+            },
+            join with
+            {
+                Names = new() { Runtime = "docker", Container = "web" },
+            },
+        ];
+
+        Assert.Collection(
+            stored.Select(e => Convert(e, JournalJson.WriteLine(e))),
+            e => Assert.Equal(join.Sandbox.Path, Assert.IsType<EndpointJoined>(e).Netns),
+            e => Assert.IsType<HostEvent>(e),
+            e => Assert.Equal("web", Assert.IsType<EndpointNamed>(e).Container)
+        );
+        Assert.IsType<HostEvent>(Convert(join, "")); // Only a repetition can be too large for a message.
+    }
+
+    [Fact]
     public void Event_without_its_JSON_keeps_its_type() =>
-        Assert.All(EventSamples.All, e =>
+        Assert.All(EventSamples.All.Where(e => e is not Domain.Endpoints.EndpointHandedOver), e =>
             Assert.Equal(Convert(e, JournalJson.WriteLine(e)).GetType(), Convert(e, "").GetType())
         );
 
