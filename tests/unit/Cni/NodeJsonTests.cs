@@ -99,6 +99,7 @@ public sealed class NodeJsonTests
                 ContainerId = "containerid",
                 Network = "network",
                 Aliases = ["a"],
+                HostName = "hostname",
                 Service = "service",
                 Project = "project",
                 Pod = "pod",
