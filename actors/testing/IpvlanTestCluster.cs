@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using IpvlanActors.Client;
 using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Testing.Internal;
 
@@ -134,7 +135,10 @@ public sealed class IpvlanTestCluster : IAsyncDisposable
             yield return "some hosts are not registered.";
         if (_hosts.Length >= VoterPolicy.GroupSize && host.View.Host.Voters.Length < VoterPolicy.GroupSize)
             yield return "the registry is not replicated.";
-        foreach (var problem in NodeProblems.List(host.ReadModels))
+        foreach (var problem in NodeProblems.List(NodeHealth.Evaluate(host.ReadModels).Where(IsUnexpected)))
             yield return problem;
+
+        bool IsUnexpected(HealthCondition condition) =>
+            running == _hosts.Length || condition.Code is not (HealthCodes.HostUnreachable or HealthCodes.NextHopDead);
     }
 }

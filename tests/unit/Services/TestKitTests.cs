@@ -102,7 +102,11 @@ public sealed class TestKitTests(TestKitTests.Fixture fixture)
         public Task<IEnumerable<string>> GetAddresses(string host, string netns) =>
             Task.FromResult<IEnumerable<string>>(Cluster[host].GetAddresses(Path.GetFileName(netns)));
 
-        public Task Kill(string host) => Cluster[host].Kill();
+        public async Task Kill(string host)
+        {
+            await Cluster[host].Kill();
+            await Cluster.WaitUntilReady();
+        }
 
         public async Task Restart(string host)
         {
