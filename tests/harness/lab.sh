@@ -53,6 +53,8 @@ run_lab() {
   else
     run_suite "$1" 1 env IPVLAND_LAB_RESULTS="$logs" PATH="$LAB_PATH" dotnet $LAB_PROGRAM "${@:2}"
   fi
+  ! grep -q ': dockerd not found' "$RUN_DIRECTORY/$1.log" ||
+    record_failure "$1: the Docker tests were skipped, although dockerd is installed in $DOCKER_PROGRAMS"
 }
 
 # run_nat [NAME...]: runs the NAT, isolation and DNS capture tests under QEMU, in Debian's unmodified kernel.

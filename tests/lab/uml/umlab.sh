@@ -116,7 +116,8 @@ awk -v base="$MODULE_DIR" -v want="$DEFAULT_MODULES $MODULES" -F: '
   }' "$MODULE_DIR/modules.dep" > "$WORK/insmod.list"
 
 printf '%s\0' "$@" > "$WORK/cmd"
-printf '%s\0' "${DEFAULT_ENVIRONMENT[@]}" "${ENVIRONMENT[@]+"${ENVIRONMENT[@]}"}" > "$WORK/env"
+# env keeps only the last value of a name. Given both, a shell would use the last and .NET the first.
+env -0 -i "${DEFAULT_ENVIRONMENT[@]}" "${ENVIRONMENT[@]+"${ENVIRONMENT[@]}"}" > "$WORK/env"
 printf '%s\n' "${BINDS[@]+"${BINDS[@]}"}" > "$WORK/binds"
 
 # ---- pinning: the UML kernel and the processes it traces hop between CPUs otherwise, 2-5 times slower when idle -------
