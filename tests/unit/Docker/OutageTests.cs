@@ -198,7 +198,7 @@ public sealed class OutageTests : DockerPluginTestBase
     [InlineData("remote: Address already in use.", true)]
     [InlineData("remote: the host is fenced [fenced]", false)]
     [InlineData("exec: no such file", false)]
-    public async Task Container_that_was_refused_for_good_is_reported_until_it_runs(string error, bool isReported)
+    public async Task Permanently_refused_container_is_reported_until_it_runs(string error, bool isReported)
     {
         await CreateNetwork('a', Subnet, Routed);
         await using var engine = await StartEngine(error);
