@@ -1,4 +1,4 @@
-"""Checks the traffic that host/manual/kubernetes.md lists, on three hosts and in each mode of kube-proxy."""
+"""Checks the traffic that host/manual/kubernetes-traffic.md lists, on three hosts and in each mode of kube-proxy."""
 import socket
 from concurrent.futures import ThreadPoolExecutor
 
