@@ -154,16 +154,23 @@ public sealed partial class RestartAddressTests
     }
 
     /// <summary>Returns each container's addresses, or null for a stopped one.</summary>
-    private async Task<Dictionary<string, Addresses?>> ReadAddresses() =>
-        (await Docker.Get("/containers/json?all=1"))!
-            .AsArray()
-            .ToDictionary(
-                c => $"{c!["Names"]![0]}"[1..],
-                c =>
-                    $"{c!["State"]}" == "running" && c["NetworkSettings"]!["Networks"] is { } networks
-                        ? new Addresses($"{networks[Ours]!["IPAddress"]}", $"{networks[Reference]!["IPAddress"]}")
-                        : null
-            );
+    /// <remarks>
+    /// 'docker stop' can return before dockerd updates its list of containers. An inspection waits for that update.
+    /// </remarks>
+    private async Task<Dictionary<string, Addresses?>> ReadAddresses()
+    {
+        var addresses = new Dictionary<string, Addresses?>();
+        foreach (var listed in (await Docker.Get("/containers/json?all=1"))!.AsArray())
+        {
+            var container = (await Docker.Get($"/containers/{listed!["Id"]}/json"))!;
+            addresses[$"{container["Name"]}"[1..]] =
+                $"{container["State"]!["Status"]}" == "running" && container["NetworkSettings"]!["Networks"] is { } all
+                    ? new($"{all[Ours]!["IPAddress"]}", $"{all[Reference]!["IPAddress"]}")
+                    : null;
+        }
+
+        return addresses;
+    }
 
     private sealed record Addresses(string Ipvland, string Docker);
 

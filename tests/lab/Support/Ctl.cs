@@ -70,7 +70,10 @@ public sealed class Ctl(DaemonProcess daemon)
                 response.Body,
                 (JsonTypeInfo<T>)ContractJson.Default.GetTypeInfo(typeof(T))!
             )!,
-            var refusal => throw new LabException($"GET {path}: {refusal}\n{daemon.LogTail()}"),
+            NodeCallError error => throw new LabException(
+                $"GET {path}: {string.Join(' ', error.Reasons)}\n{daemon.LogTail()}"
+            ),
+            var failure => throw new LabException($"GET {path}: {failure}\n{daemon.LogTail()}"),
         };
     }
 }
