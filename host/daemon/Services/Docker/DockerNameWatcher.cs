@@ -84,6 +84,10 @@ internal sealed class DockerNameWatcher(
                 OnEvent(JsonNode.Parse(line), subscription.Token);
             }
         }
+        catch (HttpIOException e) when (e.HttpRequestError == HttpRequestError.ResponseEnded)
+        {
+            // dockerd exits without ending the stream.
+        }
         finally
         {
             await subscription.CancelAsync();
