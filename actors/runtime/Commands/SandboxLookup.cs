@@ -14,8 +14,7 @@ internal static class SandboxLookup
         if (ResolvePath(netns) is not { } path)
         {
             return Refuse(
-                $"--netns {netns}: invalid network namespace. Specify an absolute path, a name under /run/netns, or "
-                    + "pid:N."
+                $"invalid network namespace '{netns}'. Specify an absolute path, a name under /run/netns, or pid:N."
             );
         }
 
@@ -24,14 +23,14 @@ internal static class SandboxLookup
         if (found.Sandbox is null)
         {
             return Refuse(
-                $"--netns {netns} is not a network namespace: {found.Fault!.Text}. Create it with 'ip netns add "
+                $"{netns} is not a network namespace: {found.Fault!.Text}. Create it with 'ip netns add "
                     + "NAME', or specify a path, a name under /run/netns, or pid:N."
             );
         }
 
         var host = await hostLookup;
         return host.Sandbox?.Inode == found.Sandbox.Inode
-            ? Refuse($"--netns {netns} is the host's own namespace. An endpoint requires a separate namespace.")
+            ? Refuse($"{netns} is the host's own namespace. An endpoint requires a separate namespace.")
             : found.Sandbox;
     }
 
