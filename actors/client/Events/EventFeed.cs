@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 using IpvlanActors.Client.Actors;
@@ -15,6 +16,7 @@ internal sealed class EventFeed
     private static readonly TimeSpan DiscoveryInterval = TimeSpan.FromSeconds(3);
 
     private readonly Channel<Batch> _batches = Channel.CreateBounded<Batch>(1);
+    private readonly ConcurrentDictionary<string, string> _hostNames = new(StringComparer.Ordinal);
     private readonly Requester _requester;
     private readonly Action<string> _warn;
 
@@ -79,7 +81,7 @@ internal sealed class EventFeed
     public static async Task<EventCursor> GetPresent(Requester requester)
     {
         var fallback = SourcePosition.Beginning with { SinceMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() };
-        var hosts = await ListHosts(requester);
+        var hosts = (await ListHosts(requester)).ConvertAll(h => h.Id);
         var sources = requester.Host.Length > 0 ? hosts : [EventCursor.Registry, .. hosts];
         var positions = await Task.WhenAll(sources.Select(GetPosition));
         return sources.Zip(positions).Aggregate(EventCursor.Beginning, (cursor, p) => cursor.With(p.First, p.Second));
@@ -129,7 +131,9 @@ internal sealed class EventFeed
         {
             try
             {
-                Add(await RetryForever(() => ListHosts(_requester)));
+                var hosts = await RetryForever(() => ListHosts(_requester));
+                hosts.ForEach(host => _hostNames[host.Id] = host.Name);
+                Add(hosts.Select(h => h.Id));
             }
             catch (IpvlanRefusedException e) when (e.Code == HostUnknown && followed.Count > 0)
             {
@@ -208,13 +212,17 @@ internal sealed class EventFeed
         }
     }
 
-    /// <summary>Returns the ID of the selected host, or else the IDs of all hosts.</summary>
-    private static async Task<string[]> ListHosts(Requester requester)
+    /// <summary>Returns the selected host, or else all hosts.</summary>
+    private static async Task<List<(string Id, string Name)>> ListHosts(Requester requester)
     {
         if (requester.Host.Length > 0)
-            return [requester.Require((await requester.SendQuery(new() { Cluster = new() })).Cluster?.Self).Id];
+        {
+            var self = requester.Require((await requester.SendQuery(new() { Cluster = new() })).Cluster?.Self);
+            return [(self.Id, self.Name)];
+        }
+
         var members = await requester.List<HostInfo>(ItemKind.Host);
-        return [.. members.Select(m => m.Id).Where(id => id.Length > 0).Distinct()];
+        return [.. members.Where(m => m.Id.Length > 0).DistinctBy(m => m.Id).Select(m => (m.Id, m.Name))];
     }
 
     private static Task<News> Send(Requester requester, string source, PollNews poll) =>
@@ -229,7 +237,7 @@ internal sealed class EventFeed
             IsRegistry = source == EventCursor.Registry,
         };
 
-    private static Batch ToBatch(string source, SourcePosition position, News news)
+    private Batch ToBatch(string source, SourcePosition position, News news)
     {
         var isSkipping = news is { More: true, Events.Count: 0 };
         var next = new SourcePosition(news.Next.Events!, isSkipping ? position.SinceMs : null);
@@ -247,7 +255,10 @@ internal sealed class EventFeed
         : TypedEvents.IsRegistryEvent(entry) ? null
         : TypedEvents.FromHost(entry, batch.News);
 
-    private static string Describe(string source) => source == EventCursor.Registry ? "the registry" : $"host {source}";
+    private string Describe(string source) =>
+        source == EventCursor.Registry ? "the registry"
+        : _hostNames.GetValueOrDefault(source) is { Length: > 0 } name ? $"host {name}"
+        : $"host {source}";
 
     /// <param name="Next">The source's position after the batch.</param>
     /// <param name="Gap">Why events before <c>Next</c> may be missing, or null.</param>
