@@ -1,4 +1,5 @@
 using Akka.Actor;
+using IpvlanActors.Client;
 using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime;
@@ -162,6 +163,24 @@ public sealed class OneClusterTests : IAsyncLifetime
 
         // One voter of three cannot run the registry, so it does not win the tie either.
         await SearchRounds.AssertKeepsSearching(_hosts[0].ReadModels);
+    }
+
+    [Fact]
+    public async Task Host_that_waits_to_rejoin_serves_a_client_that_later_fails_over_to_the_others()
+    {
+        await Task.WhenAll(_hosts.Select(h => h.Kill()));
+        await _hosts[0].Start();
+        await using var client = IpvlanClient.Connect(
+            new() { Contacts = [$"127.0.0.1:{_hosts[0].Port}"], Timeout = TimeSpan.FromSeconds(90) }
+        );
+
+        Assert.Equal("h1", (await client.Cluster()).Self.Name);
+        Assert.Contains("waiting to rejoin its cluster", Problems(_hosts[0]), StringComparison.Ordinal);
+
+        await Task.WhenAll(_hosts[1..].Select(h => h.Start()));
+        await WaitForCluster(_hosts);
+        await _hosts[0].Kill();
+        Assert.NotEqual("h1", (await client.Cluster()).Self.Name);
     }
 
     private static string Problems(ClusterHost host) => string.Join('\n', NodeProblems.List(host.ReadModels));

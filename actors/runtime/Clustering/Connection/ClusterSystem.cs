@@ -6,6 +6,7 @@ using IpvlanActors.Client.Messages;
 using IpvlanActors.Client.Remoting;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Runtime.Clients;
 using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Protocol;
@@ -70,7 +71,10 @@ internal sealed record ClusterSystem(
         };
         var store = new Latest<SortedMap<FeedId, Feed>>(SortedMap<FeedId, Feed>.Empty);
         var feeds = system.ActorOf(Props.Create<FeedsActor>(node.Host, host, store, onCatalogue), FeedsActor.Name);
-        var uplink = system.ActorOf(Props.Create<UplinkActor>(node, host, store, feeds), UplinkActor.Name);
+        var referrals = host.ClientApi is null
+            ? ActorRefs.Nobody
+            : system.ActorOf(Props.Create<ClientReferralActor>(node), ClientReferralActor.Name);
+        var uplink = system.ActorOf(Props.Create<UplinkActor>(node, host, store, feeds, referrals), UplinkActor.Name);
         var relay = system.ActorOf(Props.Create<RelayActor>(node, store, feeds, uplink), RelayActor.Name);
         system.ActorOf(Props.Create<HostQueryActor>(node), HostQueryActor.Name);
         system.EventStream.Subscribe(supervisor, typeof(RosterChanged));

@@ -1,7 +1,6 @@
-using System.Runtime.CompilerServices;
 using Akka.Cluster;
-using Akka.Cluster.Tools.Client;
 using IpvlanActors.Domain.Feeds;
+using IpvlanActors.Runtime.Clients;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Routes;
 
@@ -12,11 +11,13 @@ namespace IpvlanActors.Runtime.Clustering.Replication;
 /// them. A member gets the agents and host feeds of all others, once the cluster has agents.
 /// </summary>
 /// <param name="store">This host's copies of all feeds.</param>
+/// <param name="referrals">The <see cref="ClientReferralActor"/>, or nobody if this host serves no clients.</param>
 internal sealed class UplinkActor(
     NodeContext node,
     ClusterListeners host,
     Latest<SortedMap<FeedId, Feed>> store,
-    IActorRef feeds
+    IActorRef feeds,
+    IActorRef referrals
 ) : UntypedActor, IWithTimers
 {
     public const string Name = "uplink";
@@ -33,7 +34,7 @@ internal sealed class UplinkActor(
     private Peer _self = null!;
     private ImmutableArray<Peer> _published = [];
     private List<Uplink> _healthy = [];
-    private List<UniqueAddress> _referrals = [];
+    private ImmutableArray<UniqueAddress> _referred = [];
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -150,8 +151,12 @@ internal sealed class UplinkActor(
         _healthy = [.. _links.All.Where(l => l.IsHealthy)];
         _roster.Uplinks = [.. _healthy.Select(l => l.Member.Address)];
         SendDueRequests();
-        if (_self.IsAgent && !peers.IsEmpty)
-            ReferClients();
+        if (_self.IsAgent && !peers.IsEmpty && !_referred.SequenceEqual(_healthy.Select(l => l.Member)))
+        {
+            _referred = [.. _healthy.Select(l => l.Member)];
+            referrals.Tell(new ReferClients(_referred));
+        }
+
         if (peers.SequenceEqual(_published))
             return;
 
@@ -182,33 +187,6 @@ internal sealed class UplinkActor(
         if (_published.IsEmpty)
             _log.Info("attached to the cluster as an agent");
     }
-
-    /// <summary>
-    /// Makes an agent's receptionist refer clients to the agent and its uplinks, so that they can fail over. The
-    /// receptionist knows only the members that Akka reports, and Akka reports none to an agent.
-    /// </summary>
-    private void ReferClients()
-    {
-        var members = _healthy.ConvertAll(l => l.Member);
-        if (host.ClientApi is null || !_cluster.State.Members.IsEmpty || members.SequenceEqual(_referrals))
-            return;
-        _referrals = members;
-        var self = _cluster.SelfMember;
-        var contacts = members
-            .Append(self.UniqueAddress)
-            .Select(m => CreateMember(null, m, 0, MemberStatus.Up, [], self.AppVersion));
-        ClusterClientReceptionist.Get(Context.System).Underlying.Tell(_cluster.State.Copy(members: [.. contacts]));
-    }
-
-    [UnsafeAccessor(UnsafeAccessorKind.StaticMethod, Name = "Create")]
-    private static extern Member CreateMember(
-        Member? type,
-        UniqueAddress address,
-        int upNumber,
-        MemberStatus status,
-        ImmutableHashSet<string> roles,
-        Akka.Util.AppVersion version
-    );
 
     private void SendDueRequests()
     {
