@@ -90,4 +90,7 @@ public enum IdentityEnd
 
     /// <summary>Another host has the ID.</summary>
     Copied,
+
+    /// <summary>The host belongs to another cluster than the one that its machine is part of now.</summary>
+    Foreign,
 }

@@ -1,17 +1,50 @@
-# Runs ipvland and installs its CNI plugin on every Kubernetes node. After 'kubectl apply -f ipvland.yaml', create the
-# cluster and the Secret ipvland-join as described in host/manual/kubernetes.md. Requires Kubernetes 1.30 or later.
+# Generated from host/kubernetes/chart. See host/manual/kubernetes.md. Requires Kubernetes 1.30 or later.
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata: { name: ipvland, namespace: kube-system }
+automountServiceAccountToken: false
+---
+apiVersion: v1
+kind: Secret
+metadata: { name: ipvland-ca, namespace: kube-system }
+---
+# The nodes record their cluster here. The manifest sets no data, so applying it again keeps the record.
 apiVersion: v1
 kind: ConfigMap
-metadata:
-  name: ipvland
-  namespace: kube-system
-data:
-  ipvland.conf: |
-    # Shared by all hosts. The DaemonSet sets each host's name and address. See hocon/reference.conf for all settings.
-    ipvland {
-      # From the Secret ipvland-join: the address of a cluster host and a join token.
-      cluster.join-file = "/etc/ipvland/join"
-    }
+metadata: { name: ipvland-cluster, namespace: kube-system }
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata: { name: ipvland }
+rules:
+  - { apiGroups: [""], resources: [nodes], verbs: [get, list] }
+  # For the condition NetworkUnavailable. The policy below limits each pod to its own Node.
+  - { apiGroups: [""], resources: [nodes/status], verbs: [patch] }
+  - { apiGroups: [authentication.k8s.io], resources: [tokenreviews], verbs: [create] }
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata: { name: ipvland }
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: ipvland }
+subjects: [{ kind: ServiceAccount, name: ipvland, namespace: kube-system }]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata: { name: ipvland, namespace: kube-system }
+rules:
+  - { apiGroups: [""], resources: [configmaps], resourceNames: [ipvland-cluster], verbs: [get, patch] }
+  - { apiGroups: [""], resources: [secrets], resourceNames: [ipvland-ca], verbs: [get, patch] }
+  # For the pod subnets.
+  - { apiGroups: [""], resources: [configmaps], resourceNames: [kubeadm-config, kube-proxy], verbs: [get] }
+  # A pod that stops checks whether ipvland is being uninstalled.
+  - { apiGroups: [apps], resources: [daemonsets], resourceNames: [ipvland], verbs: [get] }
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata: { name: ipvland, namespace: kube-system }
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: ipvland }
+subjects: [{ kind: ServiceAccount, name: ipvland, namespace: kube-system }]
 ---
 apiVersion: apps/v1
 kind: DaemonSet
@@ -38,14 +71,15 @@ spec:
       hostNetwork: true
       # Required to find container network namespaces by PID.
       hostPID: true
-      # ipvland does not use the Kubernetes API. Service links would add variables that it could mistake for settings.
+      serviceAccountName: ipvland
       automountServiceAccountToken: false
+      # Service links would add variables that ipvland could mistake for settings.
       enableServiceLinks: false
       terminationGracePeriodSeconds: 20
       initContainers:
         - name: install-cni
-          image: &image ipvland:0.11.0
-          args: [install-cni, --networks, /networks]
+          image: ipvland:0.11.0
+          args: [install-cni]
           securityContext:
             readOnlyRootFilesystem: true
             allowPrivilegeEscalation: false
@@ -53,24 +87,27 @@ spec:
             capabilities: { drop: [ALL], add: [DAC_OVERRIDE] }
           volumeMounts:
             - { name: cni-bin, mountPath: /opt/cni/bin }
-            - { name: cni-conf, mountPath: /etc/cni/net.d }
-            - { name: networks, mountPath: /networks }
       containers:
         - name: ipvland
-          image: *image
+          image: ipvland:0.11.0
           env:
             - name: IPVLAND_HOST_NAME
               valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
             - name: IPVLAND_CLUSTER_ADVERTISE
               valueFrom: { fieldRef: { fieldPath: status.hostIP } }
+            - { name: IPVLAND_KUBERNETES_CREDENTIALS, value: /run/kubernetes }
+            - { name: IPVLAND_KUBERNETES_CA_BACKUP, value: "true" }
+            - { name: IPVLAND_KUBERNETES_POD_NETWORK, value: "auto" }
+            - { name: IPVLAND_KUBERNETES_POD_SUBNETS, value: "" }
+            - { name: IPVLAND_KUBERNETES_POD_OPTIONS, value: "nat=on,parent=auto" }
           # The daemon responds only after replaying its journal, which can be slow with thousands of containers.
           startupProbe:
-            httpGet: &live { host: 127.0.0.1, port: 7440, path: /livez }
+            httpGet: { host: 127.0.0.1, port: 7440, path: /livez }
             periodSeconds: 1
             failureThreshold: 300
           # Fails only if a restart would help. Unreachable peers and kernel errors do not affect it.
           livenessProbe:
-            httpGet: *live
+            httpGet: { host: 127.0.0.1, port: 7440, path: /livez }
             periodSeconds: 10
             timeoutSeconds: 10
             failureThreshold: 6
@@ -79,7 +116,9 @@ spec:
             httpGet: { host: 127.0.0.1, port: 7440, path: /readyz }
             periodSeconds: 5
           resources:
-            requests: { cpu: 50m, memory: 128Mi }
+            requests:
+              cpu: 50m
+              memory: 128Mi
           # See host/systemd/ipvland.service for why each capability is required.
           securityContext:
             readOnlyRootFilesystem: true
@@ -91,16 +130,29 @@ spec:
                     NET_BROADCAST]
           volumeMounts:
             - { name: config, mountPath: /etc/ipvland }
+            - { name: credentials, mountPath: /run/kubernetes }
+            - { name: networks, mountPath: /networks }
+            - { name: cni-conf, mountPath: /etc/cni/net.d }
             - { name: data, mountPath: /var/lib/ipvland }
             - { name: run, mountPath: /run/ipvland }
             # Propagation makes namespaces created after the pod starts visible inside it.
             - { name: netns, mountPath: /run/netns, mountPropagation: HostToContainer }
             - { name: machine-id, mountPath: /etc/machine-id, readOnly: true }
       volumes:
+        # The manifest creates none of these, so an existing installation keeps its settings.
         - name: config
           projected:
             defaultMode: 0400
-            sources: [{ configMap: { name: ipvland } }, { secret: { name: ipvland-join, optional: true } }]
+            sources:
+              - configMap: { name: ipvland, optional: true }
+              - secret: { name: ipvland-join, optional: true }
+        - name: credentials
+          projected:
+            defaultMode: 0400
+            sources:
+              - serviceAccountToken: { path: token, expirationSeconds: 3607 }
+              - serviceAccountToken: { path: enrolment-token, audience: ipvland, expirationSeconds: 600 }
+              - configMap: { name: kube-root-ca.crt, items: [{ key: ca.crt, path: ca.crt }] }
         - name: networks
           configMap: { name: ipvland-networks, optional: true }
         - name: data
@@ -116,16 +168,20 @@ spec:
           hostPath: { path: /etc/cni/net.d, type: DirectoryOrCreate }
         - name: machine-id
           hostPath: { path: /etc/machine-id, type: File }
-
-# To use ipvland as the cluster's only pod network, uncomment this ConfigMap and set the subnets to kube-proxy's
-# clusterCIDR. Remove the IPv6 range on an IPv4-only cluster.
-# ---
-# apiVersion: v1
-# kind: ConfigMap
-# metadata: { name: ipvland-networks, namespace: kube-system }
-# data:
-#   10-pods.conflist: |
-#     { "cniVersion": "1.0.0", "name": "pods", "plugins": [ {
-#         "type": "ipvland", "mode": "l3s", "nat": true, "capabilities": { "portMappings": true },
-#         "ipam": { "type": "ipvland",
-#           "ranges": [ [{ "subnet": "10.244.0.0/16" }], [{ "subnet": "fd00:244::/64" }] ] } } ] }
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: { name: ipvland }
+spec:
+  matchConstraints:
+    resourceRules: [{ apiGroups: [""], apiVersions: [v1], operations: [UPDATE], resources: [nodes/status] }]
+  matchConditions:
+    - { name: ipvland, expression: "request.userInfo.username == 'system:serviceaccount:kube-system:ipvland'" }
+  validations:
+    - expression: "request.userInfo.extra['authentication.kubernetes.io/node-name'] == [object.metadata.name]"
+      message: an ipvland pod may change only the status of its own Node
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: { name: ipvland }
+spec: { policyName: ipvland, validationActions: [Deny] }

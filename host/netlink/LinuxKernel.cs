@@ -188,7 +188,7 @@ public sealed class LinuxKernel : IKernel
 
     public PublishedPort? FindBoundPort(PortList ports) => _connection.RunInHost(() => HostPorts.FindBound(ports));
 
-    public KernelFeatures Probe() => KernelProbe.Run();
+    public KernelFeatures Probe() => _creator.AsMacvlan ? KernelProbe.Run() with { Ipvlan = true } : KernelProbe.Run();
 
     public IDisposable Watch(Action<KernelChanges> onChanged) => Watch(onChanged, MonitorBuffer);
 

@@ -53,7 +53,7 @@ public sealed record CheckNetworkCommand(string Network, ExpectedNetwork? Expect
     ) => await CheckHost(context) is { } refused ? refused : await context.NetworkCreation.Check(definition);
 
     private static async Task<Refusal?> CheckHost(CommandContext context) =>
-        context.Models.Fence
+        context.Models.AllocationRefusal
         ?? (
             await context.Kernel.Probe() is { Ipvlan: false, Problems: [var problem, ..] }
                 ? new(RefusalCodes.KernelLacks, problem)

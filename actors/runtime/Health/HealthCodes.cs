@@ -38,6 +38,11 @@ public static class HealthCodes
     public const string CaKey = "ca-key";
     public const string JoinFailed = "join-failed";
 
+    // Kubernetes
+    public const string KubernetesMembership = "kubernetes-membership";
+    public const string KubernetesReadiness = "kubernetes-readiness";
+    public const string PodNetwork = "pod-network";
+
     // Networks and containers
     public const string ReconcileFailed = "reconcile-failed";
     public const string Link = "link";

@@ -34,7 +34,7 @@ public static class NodeHealth
 
     private static IEnumerable<HealthCondition> CheckFence(ReadModels models)
     {
-        if (models.Fence is { } fence)
+        if (models.AllocationRefusal is { } fence)
             yield return HealthCondition.Error(HealthCodes.Fenced, fence.Text);
     }
 }

@@ -191,7 +191,10 @@ internal sealed class AddressAllocator(
 
     /// <summary>Returns why this host may not allocate now, or null if it may.</summary>
     public Refusal? CheckCanAllocate() =>
-        node.ReadModels.Fence ?? node.ReadModels.Kernel.Current.ScanRefusal ?? CheckNotRemoved() ?? CheckUpToDate();
+        node.ReadModels.AllocationRefusal
+        ?? node.ReadModels.Kernel.Current.ScanRefusal
+        ?? CheckNotRemoved()
+        ?? CheckUpToDate();
 
     /// <summary>An endpoint under the old definition could prevent the update or take a reserved address.</summary>
     private Refusal? CheckUpToDate()

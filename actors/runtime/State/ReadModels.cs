@@ -189,6 +189,15 @@ public sealed record ReadModels(HostViewStore View)
     public bool IsFenced => Fence is not null;
 
     /// <summary>
+    /// Suspends allocation until the daemon has verified that this host is in the right cluster. Unlike
+    /// <see cref="Fence"/>, it withdraws no routes.
+    /// </summary>
+    public Refusal? Hold { get; set; }
+
+    /// <summary>The reason this host must not allocate addresses, or null if it may.</summary>
+    public Refusal? AllocationRefusal => Hold ?? Fence;
+
+    /// <summary>
     /// Decides when to suspend address allocation. Tests disable it to verify that the resulting faults are detected.
     /// </summary>
     public Func<HostState, ClusterReadModel, RegistrationReadModel, Refusal?> FenceRule { get; init; } =

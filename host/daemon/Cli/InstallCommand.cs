@@ -24,6 +24,8 @@ internal static class InstallCommand
 
     private const UnixFileMode Readable = UnixFileMode.UserRead | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 
+    internal const UnixFileMode ConfigMode = Readable | UnixFileMode.UserWrite;
+
     private const UnixFileMode ExecutableMode =
         Readable
         | UnixFileMode.UserWrite
@@ -93,7 +95,7 @@ internal static class InstallCommand
             foreach (var file in networks)
             {
                 var target = Path.Combine(configDirectory, Path.GetFileName(file));
-                InstallFile(file, target, Readable | UnixFileMode.UserWrite, output);
+                InstallFile(file, target, ConfigMode, output);
             }
 
             return 0;
@@ -116,14 +118,13 @@ internal static class InstallCommand
             .FirstOrDefault(File.Exists)
         ?? Path.Combine(program, "cni", PluginName);
 
+    internal static IEnumerable<string> ListNetworkConfigs(string folder) =>
+        Directory.EnumerateFiles(folder).Where(f => ConfigExtensions.Contains(Path.GetExtension(f)));
+
     /// <exception cref="ConfigException">A configuration is malformed or names no plugin.</exception>
-    private static List<string> FindNetworkConfigs(string folder)
+    internal static List<string> FindNetworkConfigs(string folder)
     {
-        var files = Directory
-            .EnumerateFiles(folder)
-            .Where(f => ConfigExtensions.Contains(Path.GetExtension(f)))
-            .Order(StringComparer.Ordinal)
-            .ToList();
+        var files = ListNetworkConfigs(folder).Order(StringComparer.Ordinal).ToList();
         foreach (var file in files)
             Validate(file);
         return files;
@@ -151,17 +152,21 @@ internal static class InstallCommand
         }
     }
 
+    private static void InstallFile(string source, string target, UnixFileMode mode, TextWriter output) =>
+        output.WriteLine(
+            $"{target} {(Replace(target, File.ReadAllBytes(source), mode) ? "installed" : "is up to date")}"
+        );
+
     /// <summary>Replaces a file atomically. Processes that have the old file open keep its contents.</summary>
-    private static void InstallFile(string source, string target, UnixFileMode mode, TextWriter output)
+    /// <returns>False if the file already had this content.</returns>
+    internal static bool Replace(string target, byte[] bytes, UnixFileMode mode)
     {
-        var bytes = File.ReadAllBytes(source);
         if (
             new FileInfo(target) is { Exists: true, LinkTarget: null }
             && File.ReadAllBytes(target).SequenceEqual(bytes)
         )
         {
-            output.WriteLine($"{target} is up to date");
-            return;
+            return false;
         }
 
         Directory.CreateDirectory(Path.GetDirectoryName(target)!);
@@ -180,6 +185,6 @@ internal static class InstallCommand
         }
 
         File.Move(tempPath, target, overwrite: true);
-        output.WriteLine($"{target} installed");
+        return true;
     }
 }

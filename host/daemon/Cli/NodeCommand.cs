@@ -113,6 +113,7 @@ public static class NodeCommand
             await node.Stop();
             journal.IsNodeStopped = true;
         });
+        daemon.Kubernetes = settings.Kubernetes is null ? null : new(daemon, services);
         await OpenApis(daemon, docker, services);
         using var telemetry = new NodeTelemetry(daemon, enableScraping: settings.Web.Port > 0);
         await using var web = await WebServer.Start(daemon, telemetry);
@@ -124,6 +125,7 @@ public static class NodeCommand
         if (settings.JournalKeep is { } keep)
             services.Start(daemon.Retention.CreateService(keep));
         new EnrolmentMonitor(daemon.Enrolment).Start(services);
+        daemon.Kubernetes?.Start(services);
 
         var ended = node.Context.Ended.Task;
         var isStopping = await WaitForShutdown(Task.WhenAny(daemon.Enrolment.WhenLeft, ended), cancellationToken);

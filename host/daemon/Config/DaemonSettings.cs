@@ -49,6 +49,9 @@ public sealed record DaemonSettings(
 
     public DnsSettings Dns { get; private init; } = DnsSettings.Off;
 
+    /// <summary>The Kubernetes settings, or null if this host does not run in the DaemonSet.</summary>
+    public KubernetesSettings? Kubernetes { get; private init; }
+
     /// <summary>The TCP API settings, or null if the API is served only on the Unix socket.</summary>
     public ApiTcp? ApiTcp { get; init; }
 
@@ -134,6 +137,7 @@ public sealed record DaemonSettings(
             Fabric = ReadFabric(config),
             Docker = DockerSettings.Read(config),
             Dns = DnsSettings.Read(config),
+            Kubernetes = KubernetesSettings.Read(config),
             ApiGroup = config.Get(ApiKeys.AccessGroup),
             ApiTcp = ApiTcp.Read(config),
         };
@@ -183,6 +187,16 @@ public sealed record DaemonSettings(
                 $"{ClusterKeys.JoinFile} cannot be combined with {ManualSetting}. Remove one of them.",
                 ClusterKeys.JoinFile,
                 ManualSetting
+            );
+        }
+
+        if (Kubernetes is not null && ManualSetting is not null && IPAddress.IsLoopback(Bind))
+        {
+            throw new ConfigException(
+                $"{ManualSetting} configures this Kubernetes node with files, but {ClusterKeys.Bind} is not set. "
+                    + "Install the chart with '--set certificateSecret=ipvland-certs'.",
+                ManualSetting,
+                KubernetesKeys.Credentials
             );
         }
 

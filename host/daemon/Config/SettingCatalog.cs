@@ -7,7 +7,15 @@ namespace IpvlanActors.Daemon.Config;
 internal static class SettingCatalog
 {
     public static IReadOnlyList<SettingGroup> Groups { get; } =
-    [HostKeys.Group, ClusterKeys.Group, SecurityKeys.Group, NetworkKeys.Group, DnsKeys.Group, ApiKeys.Group];
+    [
+        HostKeys.Group,
+        ClusterKeys.Group,
+        SecurityKeys.Group,
+        NetworkKeys.Group,
+        DnsKeys.Group,
+        ApiKeys.Group,
+        KubernetesKeys.Group,
+    ];
 
     /// <summary>All settings, sorted by name.</summary>
     public static IReadOnlyList<Setting> All { get; } =

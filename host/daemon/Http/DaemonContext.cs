@@ -2,6 +2,7 @@ using System.Diagnostics;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Security;
 using IpvlanActors.Daemon.Services.Enrolment;
+using IpvlanActors.Daemon.Services.Kubernetes;
 using IpvlanActors.Daemon.Services.Retention;
 
 namespace IpvlanActors.Daemon.Http;
@@ -33,6 +34,9 @@ internal sealed class DaemonContext(Node node, DaemonSettings settings, long sta
     public NodeReload? Reload { get; set; }
 
     public EnrolmentService Enrolment => LazyInitializer.EnsureInitialized(ref field, () => new(this));
+
+    /// <summary>The Kubernetes services, or null if this host does not run in the DaemonSet.</summary>
+    public KubernetesIntegration? Kubernetes { get; set; }
 
     public ClusterPortApi ClusterPort => LazyInitializer.EnsureInitialized(ref field, () => new(this));
 

@@ -23,7 +23,7 @@ internal sealed class IdentityChange(string data, Action<string> warn)
     public void End(HostView view, IdentityEnd cause)
     {
         var record = IdentityRecord.Read(data) ?? IdentityRecord.Empty;
-        (cause == IdentityEnd.Copied ? AsCopy(record, view.Host) : AsRetired(record, view)).Save(data);
+        (cause == IdentityEnd.Copied ? AsCopy(record, view.Host) : AsRetired(record, view, cause)).Save(data);
     }
 
     /// <summary>Records the current machine, and replaces the identity if necessary.</summary>
@@ -46,14 +46,14 @@ internal sealed class IdentityChange(string data, Action<string> warn)
             return;
 
         if (HostJournal.LoadView(_journal).Host is var host && host.Id?.Value == ended.Host)
-            await Replace(host, ended.IsCopy);
-        (record with { Ended = null }).Save(data);
+            await Replace(host, ended);
+        (record with { Ended = null, KubernetesNode = null }).Save(data);
     }
 
-    private IdentityRecord AsRetired(IdentityRecord record, HostView view) =>
+    private IdentityRecord AsRetired(IdentityRecord record, HostView view, IdentityEnd cause) =>
         record with
         {
-            Ended = new(view.Host.Id!.Value.Value, IsCopy: false),
+            Ended = new(view.Host.Id!.Value.Value, IsCopy: false, IsForeign: cause == IdentityEnd.Foreign),
             Unenrolled = File.Exists(_store.RecordPath) ? "this host was removed from its cluster" : null,
             RetiredEndpoints = [.. view.Endpoints.Keys.Select(e => e.ToString())],
         };
@@ -96,20 +96,23 @@ internal sealed class IdentityChange(string data, Action<string> warn)
     }
 
     /// <summary>Replaces the journal last, because its host ID shows whether the change is complete.</summary>
-    private async Task Replace(HostState host, bool isCopy)
+    private async Task Replace(HostState host, EndedIdentity ended)
     {
         var now = new Stamp(DateTimeOffset.UtcNow, new(Guid.NewGuid()));
         if (Directory.Exists(_store.Folder))
         {
             var time = now.At.ToString("yyyyMMdd-HHmmss", CultureInfo.InvariantCulture);
-            if (isCopy) // If the original machine no longer exists, these may be the only keys.
+            if (ended.IsCopy || ended.IsForeign) // These may be the only copies of that cluster's keys.
                 Directory.Move(_store.Folder, $"{_store.Folder}.before-restore-{time}");
             else
                 _store.Clear();
         }
 
-        var previous = await SuccessorJournal.Install(_journal, now, keepsNetworks: isCopy && !host.HasHadPeers);
-        var cause = isCopy ? "belongs to the machine that this data directory was copied from" : "was retired";
+        var previous = await SuccessorJournal.Install(_journal, now, keepsNetworks: ended.IsCopy && !host.HasHadPeers);
+        var cause =
+            ended.IsCopy ? "belongs to the machine that this data directory was copied from"
+            : ended.IsForeign ? "belongs to another cluster"
+            : "was retired";
         warn($"host ID {host.Id} {cause}. Starting as the new host {now.Host}. The previous journal is {previous}.");
     }
 }

@@ -26,6 +26,9 @@ public sealed record IdentityRecord
     /// <summary>The IDs of the endpoints that this host had when its previous identity was retired.</summary>
     public IReadOnlyList<string>? RetiredEndpoints { get; init; }
 
+    /// <summary>The UID of the Kubernetes Node for which this host has joined its cluster, or null.</summary>
+    public string? KubernetesNode { get; init; }
+
     /// <summary>Returns the record, or null if the file exists but cannot be read.</summary>
     public static IdentityRecord? Read(string data)
     {
@@ -51,7 +54,8 @@ public sealed record IdentityRecord
 }
 
 /// <param name="IsCopy">True if the ID belongs to another machine, and false if the cluster has retired it.</param>
-public sealed record EndedIdentity(Guid Host, bool IsCopy);
+/// <param name="IsForeign">The data belongs to another cluster than this Kubernetes node.</param>
+public sealed record EndedIdentity(Guid Host, bool IsCopy, bool IsForeign = false);
 
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,

@@ -126,7 +126,7 @@ internal sealed class NodeGauges : IDisposable
         );
         _meter.CreateObservableGauge(
             "ipvland.fenced",
-            () => ReadModels.Fence is null ? 0 : 1,
+            () => ReadModels.AllocationRefusal is null ? 0 : 1,
             "1",
             "1 if this host is fenced and cannot allocate new addresses, otherwise 0."
         );

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using IpvlanActors.Daemon.Http;
 using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Web;
@@ -16,11 +17,15 @@ internal static class HealthProbes
     /// <summary>A healthy node responds within milliseconds, but an overloaded machine may take longer.</summary>
     private static readonly TimeSpan LivenessTimeout = TimeSpan.FromSeconds(5);
 
-    public static void Map(IEndpointRouteBuilder app, Node node)
+    public static void Map(IEndpointRouteBuilder app, DaemonContext daemon)
     {
+        var node = daemon.Node;
         app.MapGet(LivePath, async () => ToResponse(await CheckLiveness(node), "ipvland is responding."));
         app.MapGet(ReadyPath, () =>
-            ToResponse(CheckReadiness(node.Context.ReadModels), "Ready to connect containers.")
+            ToResponse(
+                CheckReadiness(node.Context.ReadModels) ?? daemon.Kubernetes?.Readiness.NetworkProblem,
+                "Ready to connect containers."
+            )
         );
     }
 
@@ -50,7 +55,7 @@ internal static class HealthProbes
     /// Returns why the host is not ready, or null. A host that has joined a cluster before can connect containers from
     /// its own blocks even if the other hosts are unreachable.
     /// </summary>
-    private static string? CheckReadiness(ReadModels models)
+    public static string? CheckReadiness(ReadModels models)
     {
         if (NodeHealth.Evaluate(models).FirstOrDefault(PreventsJoins) is { } condition)
             return condition.Message;

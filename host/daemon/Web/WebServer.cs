@@ -74,7 +74,7 @@ internal static class WebServer
         app.UseOpenTelemetryPrometheusScrapingEndpoint(telemetry.Metrics, null, MetricsPath, null, null);
         app.UseMiddleware<QueryLimits>(TimeProvider.System);
         ApiServer.Map(app, daemon, isPublic: true);
-        HealthProbes.Map(app, daemon.Node);
+        HealthProbes.Map(app, daemon);
         return app;
     }
 

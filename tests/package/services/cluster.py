@@ -17,10 +17,8 @@ MODULES = ("ipvlan nft_chain_nat nft_nat nft_masq nft_ct nft_fib_inet nft_compat
 
 
 def read_networks():
-    """Returns the CNI files in the manual's ConfigMap, which must equal the manifest's commented example."""
+    """Returns the CNI files in the manual's ConfigMap."""
     manual = re.findall(r"^# pods\.yaml\n(.*?)^```", Path("host/manual/kubernetes-traffic.md").read_text(), re.M | re.S)
-    example = "\n".join(re.findall(r"^#(?: |$)(.*)", MANIFEST.split("# ---\n")[1], re.M)) + "\n"
-    assert yaml.safe_load(manual[0]) == yaml.safe_load(example)
     return yaml.safe_load(manual[0])["data"]
 
 

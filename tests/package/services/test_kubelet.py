@@ -25,8 +25,16 @@ def start_ipvland():
     daemon_set = next(item for item in yaml.safe_load_all(cluster.MANIFEST) if item["kind"] == "DaemonSet")
     spec = daemon_set["spec"]["template"]["spec"]
     replaced = {"config": "/run/h1", "networks": "/run/networks"}
-    spec["volumes"] = [volume for volume in spec["volumes"] if volume["name"] not in replaced]
+    spec["volumes"] = [volume for volume in spec["volumes"] if volume["name"] not in (*replaced, "credentials")]
     spec["volumes"] += [{"name": name, "hostPath": {"path": path}} for name, path in replaced.items()]
+
+    # Without an API server, the init container installs the networks.
+    del spec["serviceAccountName"]
+    installer, daemon = spec["initContainers"][0], spec["containers"][0]
+    daemon["env"] = [variable for variable in daemon["env"] if "KUBERNETES" not in variable["name"]]
+    daemon["volumeMounts"] = [mount for mount in daemon["volumeMounts"] if mount["name"] != "credentials"]
+    installer["volumeMounts"] += [m for m in daemon["volumeMounts"] if m["name"] in ("networks", "cni-conf")]
+    installer["args"] += ["--networks", "/networks"]
     kubelet.add_pod("ipvland", spec)
     eventually(lambda: kubelet.assert_ready("ipvland"))
 

@@ -17,7 +17,7 @@ internal sealed record Greeting(
     IReadOnlyList<string>? Others = null
 );
 
-/// <summary>The only request of a connection. All operations except joining require a host certificate.</summary>
+/// <summary>The only request of a connection. Only hosts that want to join need no certificate.</summary>
 /// <param name="Host">The ID of a joining host, or default from version 0.10.</param>
 /// <param name="HasHadPeers">Whether the joining host has ever shared a cluster with another host.</param>
 internal sealed record PeerRequest(
@@ -32,6 +32,9 @@ internal sealed record PeerRequest(
 {
     public const string Join = "join";
     public const string Renew = "renew";
+
+    /// <summary>Requests a join token for a Kubernetes node. The secret is its pod's service account token.</summary>
+    public const string AdmitNode = "admit-node";
 
     /// <summary>Requests a copy of the CA key.</summary>
     public const string CopyKey = "copy-key";
@@ -61,6 +64,10 @@ internal sealed record PeerResponse(
     bool IsRetired = false
 )
 {
+    /// <summary>The response to <see cref="PeerRequest.AdmitNode"/>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Token { get; init; }
+
     public override string ToString() => Error?.Text ?? "ok";
 }
 

@@ -51,6 +51,8 @@ internal sealed class EnrolmentServer(EnrolmentService enrolment)
         var result = request.Operation switch
         {
             PeerRequest.Join => await Join(request, source, cancel),
+            PeerRequest.AdmitNode when enrolment.Daemon.Kubernetes is { } kubernetes =>
+                await kubernetes.Admission.Admit(enrolment, request, cancel),
             PeerRequest.Renew => CheckMember(peer) ?? await Renew(peer!.Name, request, cancel),
             PeerRequest.CopyKey => CheckMember(peer) ?? enrolment.AuthorityKey.Share(peer!.Name),
             PeerRequest.Issue when request is { Credential: { } credential, Caller: { } caller } => CheckMember(peer)

@@ -54,7 +54,8 @@ internal sealed record InitClusterCommand(EnrolmentService Enrolment, string? Ad
         return null;
     }
 
-    private async Task<Refusal?> Create(CancellationToken deadline)
+    /// <summary>Must run within <see cref="EnrolmentService.RunExclusive"/>, on a host without peers.</summary>
+    public async Task<Refusal?> Create(CancellationToken deadline)
     {
         var chosen = EnrolmentChecks.ChooseAddress(Enrolment, Advertise, null);
         if (chosen.Refusal is { } invalid)

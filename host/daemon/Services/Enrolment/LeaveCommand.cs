@@ -19,6 +19,15 @@ internal sealed record LeaveCommand(EnrolmentService Enrolment, bool Force) : Ad
 
     private async Task<Result<bool>> BecomeStandalone(CancellationToken deadline)
     {
+        if (Enrolment.Settings is { Kubernetes: not null, ManualSetting: null })
+        {
+            return new Refusal(
+                RefusalCodes.ConfigurationInvalid,
+                "a Kubernetes node would rejoin immediately. Drain and stop it, then run "
+                    + $"'kubectl delete node {Enrolment.Node.HostName}'."
+            );
+        }
+
         if (Enrolment.Settings is { Identity.Unenrolled: not null, ManualSetting: null } settings)
         {
             Enrolment.Daemon.Reload!.UpdateEnrolment(() =>

@@ -1,0 +1,101 @@
+using IpvlanActors.Daemon.Config;
+using IpvlanActors.Daemon.Services.Enrolment;
+using IpvlanActors.Domain.Networks;
+using IpvlanActors.Runtime.Health;
+
+namespace IpvlanActors.Daemon.Services.Kubernetes;
+
+/// <summary>Creates the default pod network. Every host tries, so that each can name the cause of a failure.</summary>
+internal sealed class PodNetwork(EnrolmentService enrolment, KubernetesApi api, RecordStore store, CniFiles files)
+{
+    public const string Name = "pods";
+
+    /// <summary>Tells this network from one of the same name that an operator's CNI configuration created.</summary>
+    private const string Label = "ipvland.kubernetes";
+
+    public DaemonService Service =>
+        new(HealthCodes.PodNetwork, Run)
+        {
+            Interval = TimeSpan.FromSeconds(1),
+            DescribeFailure = e => HealthCondition.Error(HealthCodes.PodNetwork, e.Message),
+        };
+
+    /// <summary>Whether pods use this network, or null if this host cannot know yet.</summary>
+    public bool? IsUsed =>
+        files.HasCustom
+            ? false
+            : Settings.HasPodNetwork
+                ?? (
+                    Spec?.Labels.ContainsKey(Label) == true ? true
+                    : store.Current is { } record && record.Founder + record.Authority != "" ? record.IsAutomatic
+                    : null
+                );
+
+    private KubernetesSettings Settings => enrolment.Settings.Kubernetes!;
+
+    private NetworkSpec? Spec =>
+        enrolment.Models.FindNetworksByName(Name) is [var id, ..] ? enrolment.Models.GetNewestSpec(id) : null;
+
+    /// <summary>Returns the settings that an existing network does not follow.</summary>
+    public static IEnumerable<string> FindDifferences(KubernetesSettings settings, NetworkSpec spec) =>
+        settings
+            .PodSubnets.Except(spec.Subnets.Select(s => s.Prefix.ToString()))
+            .Concat(settings.PodOptions.Except(spec.Options).Select(o => $"{o.Key}={o.Value}"));
+
+    /// <summary>Returns why this host cannot give a pod an address in the network, or null.</summary>
+    public async Task<string?> FindProblem()
+    {
+        var models = enrolment.Models;
+        if (Spec is null)
+        {
+            return models.Reported.Get(HealthCodes.PodNetwork).FirstOrDefault()?.Message
+                ?? $"the network {Name} has not been created yet: {enrolment.ClusterProblem}";
+        }
+
+        var check = await enrolment.Ask(new CheckNetworkCommand(Name, null));
+        if (check.Refusal is { } refusal)
+            return refusal.Text;
+        var hasBlocks = models.View.Current.Networks.GetValueOrDefault(check.Value.Network)?.Blocks.Count > 0;
+        return hasBlocks || enrolment.IsRegistered
+            ? null
+            : $"this node has no address block, and cannot get one: {enrolment.ClusterProblem}";
+    }
+
+    private async Task Run(CancellationToken stop)
+    {
+        var isActive = IsUsed == true && enrolment is { IsRegistered: true, Models.Hold: null };
+        if (isActive && Spec is null)
+            await Create(stop);
+        var differences =
+            isActive && Spec is { } spec && spec.Labels.ContainsKey(Label)
+                ? string.Join(", ", FindDifferences(Settings, spec))
+                : "";
+        var warning = HealthCondition.Warning(
+            HealthCodes.PodNetwork,
+            $"the chart's values apply only when the network {Name} is created, so it lacks {differences}",
+            $"Change it with 'ipvlanctl network update {Name}', or change the values."
+        );
+        enrolment.Models.Reported.Set(HealthCodes.PodNetwork, differences.Length == 0 ? [] : [warning]);
+    }
+
+    private async Task Create(CancellationToken stop)
+    {
+        var (subnets, origin) = Settings.PodSubnets.IsEmpty
+            ? await PodSubnets.Find(api, stop)
+            : (Settings.PodSubnets, KubernetesKeys.PodSubnets.Name);
+        var request = new NetworkRequest
+        {
+            Name = Name,
+            Subnets = subnets,
+            Ipv4 = subnets.Any(s => !s.Contains(':', StringComparison.Ordinal)),
+            Options = Settings.PodOptions,
+            Labels = ImmutableSortedDictionary<string, string>.Empty.Add(Label, "pod-network"),
+        };
+        var description = $"the network {Name} with {string.Join(", ", subnets)} from {origin}";
+        var refusal = (await enrolment.Ask(new CreateNetworkCommand(request)).WaitAsync(stop)).Refusal;
+        if (refusal is null)
+            enrolment.Log.Info("created {Network}", description);
+        else if (refusal.Code != RefusalCodes.NetworkExists)
+            throw new InvalidOperationException($"failed to create {description}: {refusal.Text}");
+    }
+}

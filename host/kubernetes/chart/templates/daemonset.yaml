@@ -1,0 +1,135 @@
+{{- $image := .Values.image | default (print "ipvland:" .Chart.AppVersion) }}
+{{- $options := list }}
+{{- range $name, $value := .Values.podNetwork.options }}
+{{- $options = append $options (printf "%s=%v" $name $value) }}
+{{- end -}}
+apiVersion: apps/v1
+kind: DaemonSet
+metadata:
+  name: ipvland
+  namespace: kube-system
+  labels: { app.kubernetes.io/name: ipvland }
+spec:
+  selector:
+    matchLabels: { app.kubernetes.io/name: ipvland }
+  # Update one host at a time. Containers stay connected, because links, addresses and routes remain in the kernel and
+  # the new pod adopts them. Containers that start or stop during the update are delayed briefly.
+  updateStrategy:
+    type: RollingUpdate
+    rollingUpdate: { maxUnavailable: 1 }
+  template:
+    metadata:
+      labels: { app.kubernetes.io/name: ipvland }
+    spec:
+      priorityClassName: system-node-critical
+      nodeSelector: { kubernetes.io/os: linux }
+      # Also run on NotReady nodes, which need a network plugin to become ready.
+      tolerations: [{ operator: Exists }]
+      hostNetwork: true
+      # Required to find container network namespaces by PID.
+      hostPID: true
+      serviceAccountName: ipvland
+      automountServiceAccountToken: false
+      {{- with .Values.imagePullSecrets }}
+      imagePullSecrets: {{ toJson . }}
+      {{- end }}
+      # Service links would add variables that ipvland could mistake for settings.
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 20
+      initContainers:
+        - name: install-cni
+          image: {{ $image }}
+          args: [install-cni]
+          securityContext:
+            readOnlyRootFilesystem: true
+            allowPrivilegeEscalation: false
+            # On some distributions, the plugin directory belongs to another user.
+            capabilities: { drop: [ALL], add: [DAC_OVERRIDE] }
+          volumeMounts:
+            - { name: cni-bin, mountPath: /opt/cni/bin }
+      containers:
+        - name: ipvland
+          image: {{ $image }}
+          env:
+            - name: IPVLAND_HOST_NAME
+              valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
+            - name: IPVLAND_CLUSTER_{{ if .Values.certificateSecret }}BIND{{ else }}ADVERTISE{{ end }}
+              valueFrom: { fieldRef: { fieldPath: status.hostIP } }
+            {{- if .Values.certificateSecret }}
+            - { name: IPVLAND_SECURITY_TLS_CA, value: /etc/ipvland/ca.pem }
+            - { name: IPVLAND_SECURITY_TLS_CERTIFICATE, value: /etc/ipvland/$(IPVLAND_HOST_NAME).pem }
+            - { name: IPVLAND_SECURITY_TLS_KEY, value: /etc/ipvland/$(IPVLAND_HOST_NAME).key }
+            {{- end }}
+            - { name: IPVLAND_KUBERNETES_CREDENTIALS, value: /run/kubernetes }
+            - { name: IPVLAND_KUBERNETES_CA_BACKUP, value: {{ quote .Values.caBackup }} }
+            - { name: IPVLAND_KUBERNETES_POD_NETWORK, value: {{ quote .Values.podNetwork.enabled }} }
+            - { name: IPVLAND_KUBERNETES_POD_SUBNETS, value: {{ join "," .Values.podNetwork.subnets | quote }} }
+            - { name: IPVLAND_KUBERNETES_POD_OPTIONS, value: {{ join "," $options | quote }} }
+            {{- range $name, $value := .Values.env }}
+            - { name: {{ $name }}, value: {{ quote $value }} }
+            {{- end }}
+          # The daemon responds only after replaying its journal, which can be slow with thousands of containers.
+          startupProbe:
+            httpGet: { host: 127.0.0.1, port: 7440, path: /livez }
+            periodSeconds: 1
+            failureThreshold: 300
+          # Fails only if a restart would help. Unreachable peers and kernel errors do not affect it.
+          livenessProbe:
+            httpGet: { host: 127.0.0.1, port: 7440, path: /livez }
+            periodSeconds: 10
+            timeoutSeconds: 10
+            failureThreshold: 6
+          # Whether new containers can be connected on this host. `kubectl describe pod` shows the reason.
+          readinessProbe:
+            httpGet: { host: 127.0.0.1, port: 7440, path: /readyz }
+            periodSeconds: 5
+          resources: {{- toYaml .Values.resources | nindent 12 }}
+          # See host/systemd/ipvland.service for why each capability is required.
+          securityContext:
+            readOnlyRootFilesystem: true
+            allowPrivilegeEscalation: false
+            appArmorProfile: { type: Unconfined }
+            capabilities:
+              drop: [ALL]
+              add: [NET_ADMIN, SYS_ADMIN, SYS_PTRACE, DAC_OVERRIDE, CHOWN, FOWNER, NET_BIND_SERVICE, NET_RAW,
+                    NET_BROADCAST]
+          volumeMounts:
+            - { name: config, mountPath: /etc/ipvland }
+            - { name: credentials, mountPath: /run/kubernetes }
+            - { name: networks, mountPath: /networks }
+            - { name: cni-conf, mountPath: /etc/cni/net.d }
+            - { name: data, mountPath: /var/lib/ipvland }
+            - { name: run, mountPath: /run/ipvland }
+            # Propagation makes namespaces created after the pod starts visible inside it.
+            - { name: netns, mountPath: /run/netns, mountPropagation: HostToContainer }
+            - { name: machine-id, mountPath: /etc/machine-id, readOnly: true }
+      volumes:
+        # The manifest creates none of these, so an existing installation keeps its settings.
+        - name: config
+          projected:
+            defaultMode: 0400
+            sources:
+              - configMap: { name: ipvland, optional: true }
+              - secret: { name: {{ .Values.certificateSecret | default "ipvland-join" }}, optional: true }
+        - name: credentials
+          projected:
+            defaultMode: 0400
+            sources:
+              - serviceAccountToken: { path: token, expirationSeconds: 3607 }
+              - serviceAccountToken: { path: enrolment-token, audience: ipvland, expirationSeconds: 600 }
+              - configMap: { name: kube-root-ca.crt, items: [{ key: ca.crt, path: ca.crt }] }
+        - name: networks
+          configMap: { name: ipvland-networks, optional: true }
+        - name: data
+          hostPath: { path: /var/lib/ipvland, type: DirectoryOrCreate }
+        - name: run
+          hostPath: { path: /run/ipvland, type: DirectoryOrCreate }
+        - name: netns
+          hostPath: { path: /run/netns, type: DirectoryOrCreate }
+        # The runtime's CNI plugin directory. Use /usr/lib/cni for Debian's containerd package.
+        - name: cni-bin
+          hostPath: { path: {{ .Values.cni.binDir }}, type: DirectoryOrCreate }
+        - name: cni-conf
+          hostPath: { path: {{ .Values.cni.confDir }}, type: DirectoryOrCreate }
+        - name: machine-id
+          hostPath: { path: /etc/machine-id, type: File }

@@ -1,0 +1,31 @@
+# The image from host/image/build. Default: ipvland:VERSION.
+image: ""
+imagePullSecrets: []
+
+podNetwork:
+  # auto: ipvland is the pod network, unless the installation was upgraded from version 0.10 or older.
+  # false: another plugin is, as with Multus. Configurations in the ConfigMap ipvland-networks take precedence.
+  enabled: auto
+  # Default: the subnets that kubeadm or kube-proxy publish, and otherwise 10.244.0.0/16.
+  subnets: []
+  # The options of 'ipvlanctl network create'. Like the subnets, they apply when the network is created.
+  options:
+    parent: auto
+    nat: "on"
+
+# The container runtime's directories. Debian's containerd package uses /usr/lib/cni.
+cni:
+  binDir: /opt/cni/bin
+  confDir: /etc/cni/net.d
+
+# Keeps a copy of the CA key in the Secret ipvland-ca.
+caBackup: true
+
+# Only for an installation that is configured with files: the Secret with ca.pem, NODE.pem and NODE.key.
+certificateSecret: ""
+
+# Further settings as environment variables, such as IPVLAND_LOG_LEVEL: DEBUG.
+env: {}
+
+resources:
+  requests: { cpu: 50m, memory: 128Mi }

@@ -1,0 +1,146 @@
+using System.Buffers.Text;
+using System.Net;
+using System.Text.Json.Nodes;
+using IpvlanActors.Daemon.Config;
+using IpvlanActors.Daemon.Services.Kubernetes;
+using Xunit;
+
+namespace IpvlanActors.Tests.Unit.Kubernetes;
+
+/// <summary>Tests the responses that a real API server does not produce on demand. See also tests/kubernetes.</summary>
+public sealed class KubernetesApiTests : IDisposable
+{
+    private const string Account = "system:serviceaccount:kube-system:ipvland";
+
+    private readonly string _folder = Directory.CreateTempSubdirectory("ipvland-pod-").FullName;
+    private readonly Server _server = new();
+    private readonly KubernetesApi _api;
+
+    public KubernetesApiTests()
+    {
+        var claims = $$"""{ "sub": "{{Account}}", "kubernetes.io": { "node": { "name": "n1", "uid": "uid1" } } }""";
+        File.WriteAllText(Path.Combine(_folder, "token"), "token");
+        File.WriteAllText(
+            Path.Combine(_folder, "enrolment-token"),
+            $"header.{Base64Url.EncodeToString(System.Text.Encoding.UTF8.GetBytes(claims))}.signature"
+        );
+        _api = new(new("https://api.invalid"), new(_folder), _server);
+    }
+
+    public void Dispose()
+    {
+        _api.Dispose();
+        _server.Dispose();
+        Directory.Delete(_folder, recursive: true);
+    }
+
+    [Theory]
+    [InlineData(404, "404 page not found")]
+    [InlineData(404, """{ "kind": "Status", "details": {} }""")]
+    [InlineData(403, """{ "kind": "Status", "details": { "name": "n2" } }""")]
+    [InlineData(503, "")]
+    [InlineData(200, "{}")]
+    [InlineData(200, """{ "metadata": { "u""")]
+    public async Task Node_counts_as_deleted_only_if_the_server_reports_it_by_name(int status, string body)
+    {
+        _server.Responses["n2"] = (status, body);
+        await Assert.ThrowsAsync<KubernetesException>(() => _api.FindNodeUid("n2", default));
+        Assert.Null(await _api.FindNodeUid("n3", default));
+    }
+
+    [Theory]
+    [InlineData("n2", Account, "ipvland", "uid2", "h1", null)]
+    [InlineData("n3", Account, "ipvland", "uid2", "h1", "not bound to Node n3")]
+    [InlineData("n2", "system:serviceaccount:default:web", "ipvland", "uid2", "h1", "not ipvland's service account")]
+    [InlineData("n2", Account, "https://api", "uid2", "h1", "not valid for the audience")]
+    [InlineData("n2", Account, "ipvland", "earlier", "h1", "was deleted")]
+    [InlineData("n2", Account, "ipvland", "uid2", "n2.example.com", "cannot tell")]
+    public async Task Token_admits_only_the_name_of_its_own_Node(
+        string name,
+        string account,
+        string audience,
+        string uid,
+        string host,
+        string? error
+    )
+    {
+        _server.Responses["n2"] = (200, """{ "metadata": { "uid": "uid2" } }""");
+        _server.Responses["tokenreviews"] = (
+            201,
+            $$"""
+            { "status": { "authenticated": true, "audiences": ["{{audience}}"], "user": { "username": "{{account}}",
+              "extra": { "authentication.kubernetes.io/node-name": ["n2"],
+                "authentication.kubernetes.io/node-uid": ["{{uid}}"] } } } }
+            """
+        );
+        var refusal = await new NodeAdmission(_api).Check(name, "token", [host], default);
+        if (error is null)
+            Assert.Null(refusal);
+        else
+            Assert.Contains(error, refusal?.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Token_that_the_server_rejects_admits_nothing()
+    {
+        _server.Responses["tokenreviews"] = (201, """{ "status": { "user": {}, "error": "token has expired" } }""");
+        var refusal = await new NodeAdmission(_api).Check("n2", "token", [], default);
+        Assert.Contains("token has expired", refusal?.Text, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(
+        "networking:\n  podSubnet: 10.1.0.0/16,fd00::/56\n",
+        "clusterCIDR: 10.2.0.0/16",
+        "10.1.0.0/16 fd00::/56"
+    )]
+    [InlineData("networking: {}", "clusterCIDR: \"10.2.0.0/16\" # pods", "10.2.0.0/16")]
+    [InlineData("", "clusterCIDR: \"\"", "10.244.0.0/16")]
+    public async Task Pod_subnets_come_from_kubeadm_then_from_kube_proxy(string kubeadm, string proxy, string expected)
+    {
+        _server.Responses["kubeadm-config"] = Map("ClusterConfiguration", kubeadm);
+        _server.Responses["kube-proxy"] = Map("config.conf", proxy);
+        Assert.Equal(expected, string.Join(' ', (await PodSubnets.Find(_api, default)).Subnets));
+
+        static (int, string) Map(string key, string text) =>
+            (200, new JsonObject { ["data"] = new JsonObject { [key] = text } }.ToJsonString());
+    }
+
+    [Theory]
+    [InlineData("IPVLAND_KUBERNETES_POD_SUBNETS", "10.244.0.0", "Use subnets")]
+    [InlineData("IPVLAND_KUBERNETES_POD_OPTIONS", "nat", "NAME=VALUE")]
+    [InlineData("IPVLAND_CLUSTER_SEEDS", "192.0.2.1:4053", "certificateSecret")]
+    public void Invalid_settings_stop_the_daemon(string variable, string value, string advice)
+    {
+        var environment = new Dictionary<string, string>
+        {
+            ["IPVLAND_KUBERNETES_CREDENTIALS"] = _folder,
+            [variable] = value,
+        };
+        var error = Assert.Throws<ConfigException>(() =>
+            DaemonSettings.Read(HoconFiles.Load(null, environment), _folder, null)
+        );
+        Assert.Contains(advice, error.Message, StringComparison.Ordinal);
+    }
+
+    /// <summary>Responds by the last segment of the path. Other objects do not exist.</summary>
+    private sealed class Server : HttpMessageHandler
+    {
+        public Dictionary<string, (int Status, string Body)> Responses { get; } = [];
+
+        protected override Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request,
+            CancellationToken cancellationToken
+        )
+        {
+            var name = request.RequestUri!.Segments[^1];
+            var (status, body) = Responses.GetValueOrDefault(
+                name,
+                (404, $$"""{ "kind": "Status", "details": { "name": "{{name}}" } }""")
+            );
+            return Task.FromResult(
+                new HttpResponseMessage((HttpStatusCode)status) { Content = new StringContent(body) }
+            );
+        }
+    }
+}
