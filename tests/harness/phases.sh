@@ -9,8 +9,8 @@ FULL_MINUTES=5
 FULL_PHASES=(
   {format,lint,lint-selftest,unit,web,sample}:none
   {native,missing-modules,lab,docker-20,nat,e2e,upgrade,upgrade-oldest,upgrade-first,soak,rounds,load-soak}:faults
-  {robustness,guards,sample-cluster}:faults
-  {runtimes,docker-long,package,power-cut,compose,image,kubernetes,services,arm64}:shipped
+  {robustness,kubernetes,guards,sample-cluster}:faults
+  {runtimes,docker-long,package,power-cut,compose,image,daemonset,services,arm64}:shipped
 )
 
 run_managed() {
@@ -40,8 +40,7 @@ can_fail_hosts() {
 }
 
 can_run_kubernetes() {
-  [ -x "${KUBERNETES:-${XDG_CACHE_HOME:-$HOME/.cache}/ipvland/kubernetes/bin}/kubelet" ] ||
-    command -v micromamba > /dev/null ||
+  has_kubernetes || command -v micromamba > /dev/null ||
     { skip_suite "$1" "install micromamba, or set KUBERNETES to a directory with the Kubernetes binaries"; false; }
 }
 
@@ -132,8 +131,12 @@ phase_docker-long() {
 }
 
 phase_kubernetes() {
-  can_run_kubernetes kubernetes || return 0
-  run_suite kubernetes 1 single_test tests/package/kubernetes --built
+  ! can_run_kubernetes kubernetes || run_suite kubernetes 1 tests/kubernetes/run --built "${FULL[@]}" "$@"
+}
+
+phase_daemonset() {
+  can_run_kubernetes daemonset || return 0
+  run_suite daemonset 1 single_test tests/package/kubernetes --built
   [ -n "${MULTUS:-}" ] || skip_suite multus "set MULTUS to the path of a Multus binary"
 }
 
