@@ -29,6 +29,7 @@ internal static class NetworkOptionKeys
         "repair",
         "originate",
         "between_racks",
+        "within_rack",
         "block_size",
         "block_size6",
     ];

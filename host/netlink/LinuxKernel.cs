@@ -113,6 +113,7 @@ public sealed class LinuxKernel : IKernel
         )
         {
             Tunnels = tunnels,
+            Hairpins = [.. HairpinOps.Read(_connection.Host, links)],
             Rules = [.. RuleMessages.ReadAll(_connection.Host)],
             ForeignRoutes =
             [
@@ -212,7 +213,7 @@ public sealed class LinuxKernel : IKernel
         {
             CreateDummy or CreateVlan or CreateRuntimeLink or SetLinkUp or SetLinkMtu => BatchKind.HostLink,
             CreateNatLink => BatchKind.HostLink,
-            SetNat or DeleteConnections => BatchKind.Nat,
+            SetNat or SetHairpin or DeleteConnections => BatchKind.Nat,
             DeleteLink => BatchKind.DeleteLinks,
             PlugSlave => BatchKind.Plug,
             RepairSlave or UpdateSlave => BatchKind.Repair,
@@ -279,6 +280,7 @@ public sealed class LinuxKernel : IKernel
             CreateVlan o => _links.Create(o),
             CreateRuntimeLink o => _links.Create(o),
             CreateNatLink o => new NatLink(_connection, _links, _guard).Create(o),
+            SetHairpin o => HairpinOps.Set(_connection, o),
             SetNat o => _nat.Set(o),
             DeleteConnections o => _nat.Delete(o),
             SetLinkUp o => _links.SetUp(o),

@@ -15,7 +15,8 @@ public sealed record Fabric(BetweenRacks DefaultMode, TunnelEndpoint? LocalVtep)
     /// <summary>The settings of a standalone host.</summary>
     public static Fabric None { get; } = new(BetweenRacks.Off, null);
 
-    public BetweenRacks GetMode(NetworkSpec network) => network.BetweenRacks ?? DefaultMode;
+    public BetweenRacks GetMode(NetworkSpec network) =>
+        network.AlwaysTunnels ? BetweenRacks.Tunnel : network.BetweenRacks ?? DefaultMode;
 
     /// <returns>The local tunnel endpoint, or null if the network does not use tunnels.</returns>
     public TunnelEndpoint? GetVtep(NetworkSpec network) => GetMode(network) == BetweenRacks.Tunnel ? LocalVtep : null;

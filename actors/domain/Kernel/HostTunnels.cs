@@ -83,6 +83,21 @@ public sealed record HostTunnels(
             ),
         };
 
+    /// <summary>
+    /// Delivers the subnets of hairpins to their NAT links. The parent would pass the packets there too, but recent
+    /// kernels drop a packet that is redirected to the same link twice.
+    /// </summary>
+    public HostTunnels WithHairpins(IEnumerable<Hairpin> hairpins) =>
+        this with
+        {
+            Subnets = Subnets.SetItems(
+                hairpins.SelectMany(
+                    h => h.Subnets.Where(Subnets.ContainsKey),
+                    (h, s) => KeyValuePair.Create(s, h.NatLink)
+                )
+            ),
+        };
+
     /// <summary>Also delivers packets for the host's own addresses on the parents that tunnelled routes use.</summary>
     public HostTunnels WithHostAddresses(ObservedKernel kernel)
     {
@@ -153,6 +168,12 @@ public readonly record struct TunnelHop(LinkName Link, Ip Gateway, Ip Host)
         host.IsV4 && family == IpFamily.V4
             ? host
             : Ip.FromBits(LinkLocalPrefix, IsatapMarker | GetHostNumber(host), IpFamily.V6);
+
+    /// <summary>
+    /// Returns the IPv4 gateway for a host on the same segment: its address, moved into the reserved 240.0.0.0/4. A
+    /// neighbour entry for the real address would also divert the tunnel's outer packets.
+    /// </summary>
+    public static Ip GetNeighbourGateway(uint hostNumber) => Ip.FromBits(0, hostNumber | 0xF000_0000, IpFamily.V4);
 
     /// <summary>
     /// Returns the last four bytes of a host's synthetic MAC address: its IPv4 address, or the FNV-1a hash of its IPv6

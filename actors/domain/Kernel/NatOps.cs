@@ -1,4 +1,5 @@
 using System.Globalization;
+using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Kernel;
 
@@ -19,7 +20,7 @@ public sealed record DeleteConnections(ImmutableArray<Ip> Addresses) : KernelOp
 
 /// <summary>
 /// Creates the host's NAT link on a parent if it is missing, and brings it up. The host cannot send to its containers
-/// through the parent, so it routes to them through this L3S link. The link has no address: replies go to one of the
+/// through the parent, so it routes to them through this ipvlan link. The link has no address: replies go to one of the
 /// host's other addresses, and therefore pass the host's netfilter hooks, which undo the translation.
 /// </summary>
 public sealed record CreateNatLink(LinkName Parent) : KernelOp
@@ -30,6 +31,13 @@ public sealed record CreateNatLink(LinkName Parent) : KernelOp
 
     public LinkName Name => GetName(Parent);
 
+    /// <summary>Whether the parent has a <see cref="Hairpin"/>, which determines its mode and flag.</summary>
+    public bool HasHairpin { get; init; }
+
+    public IpvlanMode Mode => HasHairpin ? IpvlanMode.L3 : IpvlanMode.L3S;
+
+    public IpvlanFlag Flag => HasHairpin ? IpvlanFlag.Vepa : IpvlanFlag.Bridge;
+
     /// <summary>Derives the name from the FNV-1a hash of the parent's name, which may itself have 15 bytes.</summary>
     public static LinkName GetName(LinkName parent)
     {
@@ -37,5 +45,6 @@ public sealed record CreateNatLink(LinkName Parent) : KernelOp
         return LinkName.Parse(NamePrefix + hash.ToString("x8", CultureInfo.InvariantCulture));
     }
 
-    public override string ToString() => $"ip link add link {Parent} name {Name} type ipvlan mode l3s bridge";
+    public override string ToString() =>
+        $"ip link add link {Parent} name {Name} type ipvlan mode {(HasHairpin ? "l3 vepa" : "l3s bridge")}";
 }

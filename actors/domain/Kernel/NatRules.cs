@@ -29,6 +29,9 @@ public sealed record NatRules(
     /// </summary>
     public ImmutableArray<(Prefix Subnet, LinkName Parent)> Confined { get; init; } = [];
 
+    /// <summary>The parents on which traffic between containers passes the host.</summary>
+    public ImmutableArray<Hairpin> Hairpins { get; init; } = [];
+
     /// <summary>
     /// Returns whether a connection is untranslated although these rules apply to it. The kernel evaluates NAT rules
     /// only for the first packet, so a flow that began without them stays broken for as long as it keeps sending.
@@ -52,6 +55,7 @@ public sealed record NatRules(
     public bool Equals(NatRules? other) =>
         other is not null
         && TunnelPort == other.TunnelPort
+        && Hairpins.SequenceEqual(other.Hairpins)
         && Confined.SequenceEqual(other.Confined)
         && Sources.SequenceEqual(other.Sources)
         && Routed.SequenceEqual(other.Routed)

@@ -25,6 +25,9 @@ public sealed record ObservedKernel(
     /// <summary>The result of <see cref="IKernel.ReadNat"/>, or null if the table was not read.</summary>
     public NatRules? Nat { get; init; }
 
+    /// <summary>The hairpins of the parents that have a NAT link.</summary>
+    public ImmutableArray<Hairpin> Hairpins { get; init; } = [];
+
     public static ObservedKernel Empty { get; } = new([], [], [], []);
 
     public ObservedLink? Link(LinkName name) => Links.FirstOrDefault(l => l.Name == name);

@@ -48,9 +48,12 @@ public sealed record Route(
         new(destination, RouteKind.Unicast, nextHop, device, Ownership.PeerMetric, Ownership.RouteProtocol);
 
     /// <param name="host">The remote tunnel endpoint.</param>
-    public static Route ViaTunnel(Prefix destination, Ip host, LinkName device)
+    /// <param name="isNeighbour">Whether that endpoint is on-link on the device.</param>
+    public static Route ViaTunnel(Prefix destination, Ip host, LinkName device, bool isNeighbour = false)
     {
         var gateway = TunnelHop.GetGateway(host, destination.Family);
+        if (isNeighbour && gateway.IsV4)
+            gateway = TunnelHop.GetNeighbourGateway((uint)host.Low);
         return ToPeer(destination, gateway, device) with { Tunnel = host, OnLink = gateway.IsV4 };
     }
 

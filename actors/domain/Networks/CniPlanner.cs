@@ -165,6 +165,10 @@ public static class CniPlanner
         // Other runtimes and running containers rely on the parent and mode. The registry checks the other hosts.
         if (!options.IsEmpty && (NetworkUsers.HasAny(network) || host.HasEndpoints(network)))
             options = options.Clear();
+
+        // Tunnels can be turned on under running pods. Only in this direction, so that two nodes cannot take turns.
+        if (isOwn && definition.Spec.AlwaysTunnels && !network.AlwaysTunnels)
+            options = options.Add(NetworkOptions.WithinRack.Key, "tunnel");
         var added = definition
             .Subnets.Where(s => !definition.IsCovered(s, network))
             .SelectMany(s => GetSubnetsToAdd(definition, s, network, networks))

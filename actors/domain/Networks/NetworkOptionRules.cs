@@ -8,6 +8,7 @@ internal static class NetworkOptionRules
             .. options.Select(o => CheckOption(o.Key, o.Value, options)).OfType<Refusal>(),
             .. CheckParentIn(options, parents),
             .. CheckHostAccess(options, parents),
+            .. CheckWithinRack(options, parents),
         ];
 
     private static Refusal? CheckOption(string name, string value, ImmutableSortedDictionary<string, string> options)
@@ -85,6 +86,26 @@ internal static class NetworkOptionRules
             yield return RefuseCombination(access, "with parent_in=container, the parent is not a host interface");
     }
 
+    private static IEnumerable<Refusal> CheckWithinRack(
+        ImmutableSortedDictionary<string, string> options,
+        ParentChoice parents
+    )
+    {
+        const string Option = "within_rack=tunnel";
+        if (NetworkOptions.WithinRack.GetValue(options) != "tunnel")
+            yield break;
+        if (NetworkOptions.BetweenRacks.GetValue(options) is "routed" or "off")
+            yield return RefuseCombination(Option, $"{NetworkOptions.BetweenRacks.Format(options)} disables tunnels");
+        if (NetworkOptions.Mode.GetValue(options) == "l2" || parents.IsNone || parents.InContainer)
+        {
+            yield return new(
+                RefusalCodes.OptionInvalid,
+                $"invalid option {Option}: only L3 and L3S networks with a parent on the host use tunnels. Remove the "
+                    + "option, or set ipvlan_mode=l3 and a parent."
+            );
+        }
+    }
+
     private static Refusal RefuseCombination(string option, string reason) =>
         new(RefusalCodes.OptionInvalid, $"invalid option {option}: {reason}. Remove one of the two options.");
 }
@@ -131,19 +152,20 @@ internal static class NatOptionRules
         var options = request.Options;
         if (!NetworkOptions.Nat.IsEnabled(options))
             yield break;
-        if (NetworkOptions.Mode.GetValue(options) != "l3s")
+        var (mode, flag) = (NetworkOptions.Mode.GetValue(options), NetworkOptions.Flag.GetValue(options));
+        if (mode != "l3s" && (mode, flag) != ("l3", "vepa"))
         {
             yield return Refuse(
-                $"with {NetworkOptions.Mode.Format(options)}, replies bypass the host's netfilter rules. Set "
-                    + "ipvlan_mode=l3s, or omit the mode"
+                $"with {NetworkOptions.Mode.Format(options)}, replies bypass the host's netfilter rules. Omit the "
+                    + "mode, or set both ipvlan_mode=l3 and ipvlan_flag=vepa"
             );
         }
 
-        if (NetworkOptions.Flag.GetValue(options) != "bridge")
+        if (mode == "l3s" && flag != "bridge")
         {
             yield return Refuse(
                 $"with {NetworkOptions.Flag.Format(options)}, the host cannot forward traffic to its containers. "
-                    + "Remove the ipvlan_flag option"
+                    + "Remove the ipvlan_flag option, or set both ipvlan_mode=l3 and ipvlan_flag=vepa"
             );
         }
 

@@ -80,7 +80,7 @@ public static class NetworkOptions
         new(
             "ipvlan_flag",
             "Traffic between containers on the same parent: bridge delivers it directly, private blocks it, and vepa "
-                + "sends it through the external switch"
+                + "sends it through the external switch, or through the host with nat=on"
         )
         {
             Effect = ChangeEffect.RequiresNoEndpoints,
@@ -208,6 +208,7 @@ public static class NetworkOptions
             Effect = ChangeEffect.Immediate,
             Values = ["active", "always"],
             Default = "active",
+            DefaultText = "active, but always with nat=on",
         };
 
     public static NetworkOption BetweenRacks { get; } =
@@ -220,6 +221,18 @@ public static class NetworkOptions
             Effect = ChangeEffect.Immediate,
             Values = ["tunnel", "routed", "off"],
             DefaultText = "the ipvland.fabric.between-racks setting, or tunnel if unset",
+        };
+
+    public static NetworkOption WithinRack { get; } =
+        new(
+            "within_rack",
+            "How L3 traffic reaches hosts on the same segment: without encapsulation (native), or through the VXLAN "
+                + "tunnel, for networks that check source addresses (tunnel)"
+        )
+        {
+            Effect = ChangeEffect.Immediate,
+            Values = ["native", "tunnel"],
+            Default = "native",
         };
 
     /// <remarks>Ownership, cooldowns and recovery assume that the blocks of a subnet never overlap.</remarks>
@@ -259,6 +272,7 @@ public static class NetworkOptions
         Repair,
         Originate,
         BetweenRacks,
+        WithinRack,
         BlockSize,
         BlockSize6,
     ];

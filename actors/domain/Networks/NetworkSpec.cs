@@ -45,6 +45,18 @@ public sealed record NetworkSpec(
     [JsonIgnore]
     public bool HasNat => NetworkOptions.Nat.IsEnabled(Options);
 
+    /// <summary>Whether the network uses NAT in L3 mode, where all of its traffic takes the host's hairpin.</summary>
+    [JsonIgnore]
+    public bool HasHairpin => Mode == IpvlanMode.L3 && HasNat;
+
+    /// <summary>
+    /// Whether hosts without endpoints advertise a next hop too. That is the default with NAT, where every host is a
+    /// client of the containers and needs its peers to accept its tunnel.
+    /// </summary>
+    [JsonIgnore]
+    public bool IsAlwaysAdvertised =>
+        Settings.OriginateAlways || (HasNat && NetworkOptions.Originate.GetRawValue(Options) is null);
+
     /// <summary>Whether each endpoint leases its IPv4 address from a DHCP server.</summary>
     [JsonIgnore]
     public bool UsesDhcp => LanAddressing.IsUsed(Options, IpFamily.V4);
@@ -79,6 +91,10 @@ public sealed record NetworkSpec(
         Enum.TryParse<BetweenRacks>(NetworkOptions.BetweenRacks.GetValue(Options), ignoreCase: true, out var mode)
             ? mode
             : null;
+
+    /// <summary>Whether traffic to hosts on the same segment uses the tunnel too.</summary>
+    [JsonIgnore]
+    public bool AlwaysTunnels => NetworkOptions.WithinRack.GetValue(Options) == "tunnel";
 
     public IEnumerable<SubnetSpec> GetSubnets(IpFamily family) => Subnets.Where(s => s.Prefix.Family == family);
 

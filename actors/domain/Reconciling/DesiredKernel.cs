@@ -150,13 +150,15 @@ public sealed record DesiredKernel(
     /// <summary>Returns the tunnels that the routes require.</summary>
     public static HostTunnels? GetTunnels(Fabric fabric, IEnumerable<Route> routes, HostView view) =>
         fabric.LocalVtep is { } self
-            ? HostTunnels.Create(
-                self,
-                routes,
-                view.Networks.Values.Where(n => n is { Spec.IsRouted: true, Parent: not null })
-                    .SelectMany(n => n.Spec!.Subnets.Select(s => (s.Prefix, n.Parent!.Name))),
-                fabric.HasIPv6
-            )
+            ? HostTunnels
+                .Create(
+                    self,
+                    routes,
+                    view.Networks.Values.Where(n => n is { Spec.IsRouted: true, Parent: not null })
+                        .SelectMany(n => n.Spec!.Subnets.Select(s => (s.Prefix, n.Parent!.Name))),
+                    fabric.HasIPv6
+                )
+                ?.WithHairpins(DesiredNat.GetHairpins(view))
             : null;
 
     private static bool IsAlwaysRepaired(EndpointState endpoint, HostView view) =>

@@ -28,6 +28,7 @@ public static class DesiredNat
         return new(sources, GetSubnets(view.Networks.Values.Where(n => n.Spec is { IsRouted: true })), [.. forwards])
         {
             TunnelPort = fabric?.LocalVtep?.Port,
+            Hairpins = GetHairpins(view),
             Confined =
             [
                 .. GetNetworks(view)
@@ -46,6 +47,13 @@ public static class DesiredNat
 
     public static ImmutableArray<LinkName> GetParents(HostView view) =>
         [.. GetNetworks(view).Select(n => n.Parent!.Name).Distinct()];
+
+    public static ImmutableArray<Hairpin> GetHairpins(HostView view) =>
+        [
+            .. GetNetworks(view)
+                .Where(n => n.Spec!.HasHairpin)
+                .GroupBy(n => n.Parent!.Name, (parent, networks) => new Hairpin(parent, GetSubnets(networks))),
+        ];
 
     public static IEnumerable<Route> GetRoutes(HostView view) =>
         from network in GetNetworks(view)
@@ -69,8 +77,30 @@ public static class DesiredNat
     ) =>
         desired
             .NatParents.Where(available.Contains)
-            .Select(parent => new CreateNatLink(parent))
+            .Select(parent => new CreateNatLink(parent)
+            {
+                HasHairpin = desired.Nat?.Hairpins.Any(h => h.Parent == parent) == true,
+            })
             .Where(op => observed.Link(op.Name) is not { Up: true });
+
+    /// <inheritdoc cref="CreateLinks" path="/param"/>
+    internal static IEnumerable<KernelOp> DiffHairpins(
+        DesiredKernel desired,
+        ObservedKernel observed,
+        HashSet<LinkName> available
+    )
+    {
+        var wanted = desired.Nat?.Hairpins ?? [];
+        return wanted
+            .Where(h => available.Contains(h.Parent))
+            .Except(observed.Hairpins)
+            .Concat(
+                observed
+                    .Hairpins.ExceptBy(wanted.Select(h => h.Parent), h => h.Parent)
+                    .Select(h => new Hairpin(h.Parent, []))
+            )
+            .Select(h => new SetHairpin(h));
+    }
 
     /// <summary>
     /// Returns the operations that update the table and then delete unused links. The links are deleted last, because

@@ -17,9 +17,9 @@ public sealed record KernelDelta(
     public ImmutableArray<SlaveDelta> Slaves { get; init; } = [];
 
     /// <summary>
-    /// Computes the delta. Creates parents, tunnels, routes, slaves and routes over the host's own slaves in that
-    /// order, and deletes routes, tunnels, slaves and parents in that order. Objects that are already correct or not
-    /// owned by ipvland are left alone.
+    /// Computes the delta. Creates parents, NAT links, tunnels, routes, slaves and routes over the host's own slaves in
+    /// that order, and deletes routes, tunnels, slaves and parents in that order. Objects that are already correct or
+    /// not owned by ipvland are left alone.
     /// </summary>
     public static KernelDelta Between(DesiredKernel desired, ObservedKernel observed)
     {
@@ -29,17 +29,19 @@ public sealed record KernelDelta(
         var available = GetAvailableLinks(parents, observed);
         var (slaves, unplug, gone) = DiffSlaves(desired, observed, available, problems);
         var plug = slaves.Select(s => s.Op).OfType<KernelOp>().ToList();
-        plug.AddRange(DesiredNat.CreateLinks(desired, observed, available));
+        var natLinks = DesiredNat.CreateLinks(desired, observed, available).ToList();
         KernelOp[] tunnels = Equals(desired.Tunnels, observed.Tunnels) ? [] : [new SetTunnels(desired.Tunnels)];
         var routeOps = DiffRoutes(desired.Routes, observed).ToLookup(HostEndpoint.IsAddingRoute);
         var routes = routeOps[false];
         return new(
             [
                 .. parents,
+                .. natLinks,
+                .. DesiredNat.DiffHairpins(desired, observed, available),
                 .. desired.Tunnels is null ? routes.Concat(tunnels) : tunnels.Concat(routes),
                 .. PolicyRouting.DiffRules(desired, observed),
                 .. plug,
-                .. routeOps[true].Where(op => HostEndpoint.HasLink((AddRoute)op, observed, plug)),
+                .. routeOps[true].Where(op => HostEndpoint.HasLink((AddRoute)op, observed, plug.Concat(natLinks))),
                 .. unplug,
                 .. DesiredNat.UpdateTableAndDeleteLinks(desired, observed),
                 .. DeleteUnusedLinks(desired, observed),

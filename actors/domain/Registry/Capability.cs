@@ -47,6 +47,9 @@ public enum Capability
 
     /// <summary>Can read a registry journal that has <see cref="CredentialIssued"/> events.</summary>
     Credentials = 1 << 11,
+
+    /// <summary>Honours <c>within_rack=tunnel</c>, and NAT in L3 mode.</summary>
+    PodNetworks = 1 << 12,
 }
 
 /// <summary>The messages for operations that a host's version does not support.</summary>
@@ -73,6 +76,10 @@ public static class UpgradeAdvice
 
     public static string Credentials(IEnumerable<string> hosts) =>
         $"cannot issue credentials while a host runs ipvland 0.10 or older. Upgrade {string.Join(", ", hosts)}.";
+
+    public static string Option(string option, IEnumerable<string> hosts) =>
+        $"{option} requires version 0.11 on every host, because older hosts would not apply it. Upgrade "
+        + $"{string.Join(", ", hosts)}.";
 
     public static string Queries(string host) =>
         $"host {host} runs ipvland 0.9 or older, which cannot be queried. Upgrade that host.";

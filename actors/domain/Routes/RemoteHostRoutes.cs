@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Domain.Routes;
@@ -37,6 +38,28 @@ public static class RemoteHostRoutes
             }
         }
     }
+
+    /// <summary>Selects the routes to those hosts of NAT networks that no route to a block leads to.</summary>
+    /// <param name="toBlocks">The routes to peers' blocks, including those that are not in use.</param>
+    public static IReadOnlyList<Route> SelectWithoutBlocks(
+        IEnumerable<Route> toHosts,
+        IEnumerable<Route> toBlocks,
+        HostView view
+    )
+    {
+        var parents = view
+            .Networks.Values.Where(n => n.Spec is { HasNat: true })
+            .Select(n => n.Parent?.Name)
+            .ToHashSet();
+        var candidates = toHosts.Where(r => parents.Contains(r.Device)).ToList();
+        if (candidates.Count == 0)
+            return [];
+        var covered = toBlocks.Where(r => r.Tunnel is not null).Select(GetPath).ToHashSet();
+        return candidates.FindAll(r => !covered.Contains(GetPath(r)));
+    }
+
+    public static IEnumerable<Route> GetInstalled(ObservedKernel kernel) =>
+        kernel.Routes.Where(r => r is { Metric: Ownership.RemoteHostMetric, Tunnel: not null });
 
     private static (LinkName?, Ip?, IpFamily) GetPath(Route route) =>
         (route.Device, route.NextHop, route.Destination.Family);

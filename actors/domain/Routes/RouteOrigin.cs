@@ -39,10 +39,10 @@ public static class RouteOrigin
         advertised.Where(ad => ad.Family == family).Select(ad => (Ip?)ad.NextHop).FirstOrDefault();
 
     /// <summary>
-    /// Whether to advertise the network: it is routed and has local endpoints or <c>originate=always</c>.
+    /// Whether to advertise the network: it is routed, and has local endpoints or is always advertised.
     /// </summary>
     public static bool ShouldAdvertise(HostNetworkState network) =>
-        network.Spec is { IsRouted: true } spec && (!network.Holders.IsEmpty || spec.Settings.OriginateAlways);
+        network.Spec is { IsRouted: true } spec && (!network.Holders.IsEmpty || spec.IsAlwaysAdvertised);
 
     /// <summary>
     /// Returns the host's address on the network's parent link. Addresses on other links do not work, because ipvlan

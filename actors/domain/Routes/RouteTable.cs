@@ -36,6 +36,7 @@ public sealed class RouteTable(RouteBasis basis)
     private readonly Dictionary<Prefix, Route> _retained = [];
     private readonly Dictionary<Prefix, Route> _desired = [];
     private readonly NetworksByPrefix _byPrefix = new();
+    private readonly PeerHostRoutes _hostRoutes = new();
 
     /// <summary>
     /// Peers assumed to be on another L2 segment because their link-local next hop does not respond. A link-local
@@ -60,6 +61,9 @@ public sealed class RouteTable(RouteBasis basis)
     /// <summary>Routes found in the kernel at startup and retained until their owners send an update.</summary>
     public IReadOnlyList<Route> RetainedRoutes => _retainedSnapshot ??= [.. _retained.Values];
 
+    /// <inheritdoc cref="PeerHostRoutes.All"/>
+    public IReadOnlyList<Route>? HostRoutes => _hostRoutes.All;
+
     /// <summary>The validation result for each peer-owned block of a routed network, by peer.</summary>
     public ImmutableSortedDictionary<HostId, HashMap<Prefix, RouteVerdict>> Verdicts { get; private set; } = NoVerdicts;
 
@@ -78,8 +82,15 @@ public sealed class RouteTable(RouteBasis basis)
         if (!_hasImportedRoutes)
             ImportKernelRoutes(next.Kernel);
         _hasImportedRoutes = true;
-        if (invalidations is null || invalidations.Any(d => d.Block is null))
+        var affectsHops = invalidations is null || invalidations.Any(d => d.Block is null);
+        if (affectsHops)
             _hopVerdicts.Clear();
+        if (affectsHops || !ReferenceEquals(old.Catalogue.Hosts, next.Catalogue.Hosts))
+        {
+            foreach (var host in _hops.Keys)
+                UpdateHostRoutes(host);
+        }
+
         if (invalidations is null)
             RevalidateAll(update);
         foreach (var (network, block) in invalidations ?? [])
@@ -123,6 +134,8 @@ public sealed class RouteTable(RouteBasis basis)
                 UpdateBlock(host, before.Network, block, update);
         }
 
+        if (_hasImportedRoutes)
+            UpdateHostRoutes(host);
         if (isFirst && Basis.IsReady && _retained.Count > 0)
         {
             _retainedByOwner ??= _retained.Keys.ToLookup(FindOwner);
@@ -160,6 +173,9 @@ public sealed class RouteTable(RouteBasis basis)
         foreach (var (block, before) in Verdicts.GetValueOrDefault(host, HashMap<Prefix, RouteVerdict>.Empty))
             UpdateBlock(host, before.Network, block, update);
     }
+
+    private void UpdateHostRoutes(HostId host) =>
+        _hostRoutes.Update(host, _hops[host].Values, Basis, ad => RouteVerifier.Validate(ad, Basis, _offSegment));
 
     private void RevalidateAll(TableUpdate update)
     {
@@ -268,6 +284,7 @@ public sealed class RouteTable(RouteBasis basis)
         }
 
         _retainedSnapshot = null;
+        _hostRoutes.Import(kernel);
     }
 
     private static void Invalidate(IEnumerable<Prefix> prefixes, TableUpdate update)

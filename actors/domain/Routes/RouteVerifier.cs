@@ -58,6 +58,9 @@ public sealed record HopVerdict(LinkName? Device, ImmutableArray<Prefix> Connect
 {
     /// <summary>The remote tunnel endpoint, or null if the hop is on-link.</summary>
     public Ip? Tunnel { get; init; }
+
+    /// <summary>Whether <see cref="Tunnel"/> is in a subnet of <see cref="Device"/>.</summary>
+    public bool IsTunnelOnLink { get; init; }
 }
 
 /// <summary>
@@ -82,7 +85,14 @@ public static class RouteVerifier
         if (basis.Kernel.Link(parent.Name) is not { Up: true } link)
             return RejectForNow(ad, RejectCodes.NextHop, $"the parent link {parent.Name} is missing or down");
         var mode = basis.Fabric.GetMode(spec);
-        var tunnel = mode == BetweenRacks.Tunnel && NeedsTunnel(ad, link, basis, offSegment) ? ad.Tunnel : null;
+        var canTunnel = mode == BetweenRacks.Tunnel && CanTunnel(ad, basis.Fabric);
+        if (spec.AlwaysTunnels && !canTunnel)
+        {
+            var cause = DescribeMissingTunnel(ad, mode, basis.Fabric);
+            return RejectForNow(ad, RejectCodes.NextHop, $"the network has within_rack=tunnel, but {cause}");
+        }
+
+        var tunnel = canTunnel && (spec.AlwaysTunnels || NeedsTunnel(ad, link, basis, offSegment)) ? ad.Tunnel : null;
         if (
             tunnel is null
             && CheckOnLink(ad, link, basis.Kernel) is { IsElsewhere: var isOffSegment, Reason: var reason }
@@ -104,6 +114,9 @@ public static class RouteVerifier
         )
         {
             Tunnel = tunnel,
+            IsTunnelOnLink =
+                tunnel is { } host
+                && basis.Kernel.Addresses.Any(a => a.LinkIndex == link.Index && a.Address.Prefix.Contains(host)),
         };
     }
 
@@ -135,18 +148,28 @@ public static class RouteVerifier
             )
             : new(
                 ad.Network,
-                hop.Tunnel is { } host ? Route.ViaTunnel(block, host, device) : Route.ToPeer(block, ad.NextHop, device),
+                hop.Tunnel is { } host
+                    ? Route.ViaTunnel(block, host, device, hop.IsTunnelOnLink)
+                    : Route.ToPeer(block, ad.NextHop, device),
                 null
             )
             {
-                HostAddress =
-                    hop.Tunnel is not null
-                    && ad is { AcceptsHostTraffic: true, NextHop.IsLinkLocal: false }
-                    && ad.NextHop.Family == block.Family
-                        ? ad.NextHop
-                        : null,
+                HostAddress = GetHostAddress(ad, hop),
             };
     }
+
+    /// <summary>Returns the tunnelled route to the advertising host's own address, or null if it needs none.</summary>
+    public static Route? GetHostRoute(HopAdvertisement ad, HopVerdict hop) =>
+        GetHostAddress(ad, hop) is { } address && hop is { Tunnel: { } host, Device: { } device }
+            ? Route.ViaTunnel(Prefix.Single(address), host, device, hop.IsTunnelOnLink)
+            : null;
+
+    private static Ip? GetHostAddress(HopAdvertisement ad, HopVerdict hop) =>
+        hop.Tunnel is not null
+        && ad is { AcceptsHostTraffic: true, NextHop.IsLinkLocal: false }
+        && ad.NextHop.Family == ad.Family
+            ? ad.NextHop
+            : null;
 
     private static HopVerdict Reject(HopAdvertisement ad, string code, string reason) =>
         new(null, [], new(code, reason, ad.NextHop));
@@ -154,7 +177,13 @@ public static class RouteVerifier
     private static HopVerdict RejectForNow(HopAdvertisement ad, string code, string reason) =>
         new(null, [], new(code, reason, ad.NextHop) { HasGracePeriod = true });
 
-    /// <summary>Whether the advertising host is on another segment and accepts tunnels.</summary>
+    private static bool CanTunnel(HopAdvertisement ad, Fabric fabric) =>
+        fabric.LocalVtep is { Address: var self }
+        && ad.Tunnel is { } host
+        && host.Family == self.Family
+        && host != self;
+
+    /// <summary>Whether the advertising host, which accepts tunnels, is on another segment.</summary>
     private static bool NeedsTunnel(
         HopAdvertisement ad,
         ObservedLink link,
@@ -162,10 +191,7 @@ public static class RouteVerifier
         IReadOnlySet<(LinkName, Ip)> offSegment
     )
     {
-        if (basis.Fabric.LocalVtep is not { Address: var self } || ad.Tunnel is not { } host)
-            return false;
-        if (host.Family != self.Family || host == self)
-            return false;
+        var (self, host) = (basis.Fabric.LocalVtep!.Address, ad.Tunnel!.Value);
         var linkAddresses = basis
             .Kernel.Addresses.Where(a => a.LinkIndex == link.Index)
             .Select(a => a.Address)

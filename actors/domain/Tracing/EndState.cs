@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Tracing;
@@ -64,6 +65,11 @@ public sealed record EndState
 
     /// <summary>Whether the container's packets to the other end pass through the host's routing table.</summary>
     public bool IsRoutedByHost => Mode != IpvlanMode.L2 && !IsParentInContainer;
+
+    /// <summary>Whether the container's packets return to the parent through a <see cref="Hairpin"/>.</summary>
+    public bool UsesHairpin =>
+        Flag == IpvlanFlag.Vepa
+        && HostRoute?.Device.StartsWith(CreateNatLink.NamePrefix, StringComparison.Ordinal) == true;
 
     /// <summary>The link other than the parent by which translated packets leave the host, or null.</summary>
     public string? NatUplink =>

@@ -16,10 +16,10 @@ internal sealed class Leg(TraceEnd from, EndState state, TraceEnd to, bool isRet
         && !state.IsParentInContainer
         && (from.Host, state.ParentName) == (to.Host, other.ParentName);
 
-    /// <summary>Whether ipvlan delivers the packets itself. In L2 mode, it does not if they go to a gateway.</summary>
+    /// <summary>Whether the packets stay in the host. In L2 mode, they do not if they go to a gateway.</summary>
     private bool IsDirect =>
         SharesParent
-        && state.Flag != IpvlanFlag.Vepa
+        && (state.Flag != IpvlanFlag.Vepa || state.UsesHairpin)
         && (state.Mode != IpvlanMode.L2 || state.ContainerRoute?.Gateway is null);
 
     /// <summary>The route that selects the next hop on the wire.</summary>
@@ -30,6 +30,16 @@ internal sealed class Leg(TraceEnd from, EndState state, TraceEnd to, bool isRet
 
     /// <summary>Whether the receiving host received the packets, or null if they were not captured.</summary>
     private bool? HasArrived => to.State?.Seen?.HasFlag(isReturn ? Sightings.ReplyIn : Sightings.RequestIn);
+
+    /// <summary>
+    /// Whether the segment drops the packets although it passes address resolution between the two hosts. That uses
+    /// the hosts' own addresses, so the likely cause is a check of source addresses.
+    /// </summary>
+    public bool IsSourceRejected =>
+        isLost
+        && (HasLeft, HasArrived) is (true, false)
+        && state
+            is { IsRoutedByHost: true, HostRoute: { IsOwn: true, IsResolved: true, TunnelPort: 0, Gateway: not null } };
 
     public Verdict CheckContainerRoute()
     {
@@ -166,7 +176,8 @@ internal sealed class Leg(TraceEnd from, EndState state, TraceEnd to, bool isRet
             return state.Flag == IpvlanFlag.Private || state.ContainerRoute is not { Discards: false }
                 ? null
                 : Verdict.Broken(
-                    $"the {Packets} do not reach {to.Name}: a firewall in one of the containers drops them",
+                    $"the {Packets} do not reach {to.Name}: a firewall in one of the containers "
+                        + $"{(state.UsesHairpin ? "or in the host's output chain " : "")}drops them",
                     EndChecks.DescribeContainerFilters(to, receiver)
                 );
         }
@@ -217,6 +228,13 @@ internal sealed class Leg(TraceEnd from, EndState state, TraceEnd to, bool isRet
         {
             return $"Allow UDP port {route.TunnelPort} between {from.Host} and {to.Host}, in both hosts' firewalls and "
                 + "on the routers between them.";
+        }
+
+        if (IsSourceRejected)
+        {
+            return $"{to.Host} responds on that link, so the network probably checks source addresses, as clouds do. "
+                + $"Run 'ipvlanctl network update -o within_rack=tunnel {from.Network}', or let the network accept "
+                + $"{from.Address} from {from.Host}. If it has no such check: {DescribeSegment()}";
         }
 
         if (route.IsOwn || route.Gateway is null)

@@ -36,6 +36,16 @@ public sealed class TraceDiagnosis
     public static TraceReport Diagnose(TraceEnd source, TraceEnd target, int port = 0) =>
         new(source, target, [.. new TraceDiagnosis(source, target).GetSteps(port)]);
 
+    /// <summary>Returns the step that blames a check of source addresses in either direction, or null.</summary>
+    public static TraceStep? FindSourceCheck(TraceEnd source, TraceEnd target)
+    {
+        var diagnosis = new TraceDiagnosis(source, target);
+        return Array
+            .Find([diagnosis._forward, diagnosis._return], leg => leg is { IsSourceRejected: true })
+            ?.CheckNextHop()
+            .ToStep(StepNames.NextHop);
+    }
+
     /// <summary>Ignores a small increase, because the counters include pings from other senders.</summary>
     private bool CoversProbe(long count) => _probe is { Sent: > 0 } && count * 2 > _probe.Sent;
 

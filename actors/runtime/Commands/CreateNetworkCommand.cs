@@ -182,6 +182,8 @@ internal sealed class CreateNetworkHandler(CommandContext context)
             return (null, [.. refusals, .. CheckParent(request, kernel)]);
         if (spec.UsesDhcp && context.Models.Cluster.Current.Members.Any(m => m.Lacks(Capability.Dhcp)))
             return (null, [new(RefusalCodes.OptionInvalid, UpgradeAdvice.Dhcp)]);
+        if (OptionSupport.Check(null, spec, context.Models) is { } unsupported)
+            return (null, [unsupported]);
 
         var auto = context.Services.GetAutoParent(spec, context.Node.HostName);
         var (parent, refusal) = AttachRules.Check(

@@ -26,47 +26,50 @@ public sealed record TraceCommand(string From, string To, int? Port = null)
 
     public override Refusal? CheckLimits() => InputLimits.CheckLength(("from", From), ("to", To));
 
-    /// <summary>
-    /// Starts a capture on the target's host, probes from the source's host, collects the capture and diagnoses the
-    /// result. A host that cannot be queried leaves its steps unverified.
-    /// </summary>
     public override async Task<Result<TraceReport>> Handle(CommandContext context)
     {
         if (Port is < 1 or > ushort.MaxValue)
             return new Refusal(RefusalCodes.RequestInvalid, $"port {Port} is invalid. Use 1 to 65535.");
         var (selection, refusal) = Select(context.Models);
-        if (selection is not var (source, sourceAddress, target, targetAddress))
+        if (selection is null)
             return refusal!;
+        var (source, target) = await Probe(context.Node, selection, (ushort)(Port ?? 0));
+        return TraceDiagnosis.Diagnose(source, target, Port ?? 0);
+    }
 
+    /// <summary>
+    /// Starts a capture on the target's host, probes from the source's host, and collects the capture. An end whose
+    /// host cannot be queried has no state.
+    /// </summary>
+    /// <param name="mtu">The largest packet size to test, or null for the MTU of the links.</param>
+    public static async Task<(TraceEnd Source, TraceEnd Target)> Probe(
+        NodeContext node,
+        TraceSelection selection,
+        ushort port = 0,
+        int? mtu = null
+    )
+    {
+        var (source, sourceAddress, target, targetAddress) = selection;
         var echoId = (ushort)Random.Shared.Next();
         var watch = target is null
             ? null
             : new TraceTargetQuery(new(target.Endpoint, targetAddress, sourceAddress), echoId, false);
         var targetEnd = watch is null
             ? TraceEnd.ForAddress(targetAddress)
-            : await Query(context.Node, target!, targetAddress, watch, TargetTimeout);
-        var mtu = Math.Clamp(targetEnd.State?.Link?.Mtu ?? 0, 0, ushort.MaxValue);
+            : await Query(node, target!, targetAddress, watch, TargetTimeout);
+        mtu ??= Math.Clamp(targetEnd.State?.Link?.Mtu ?? 0, 0, ushort.MaxValue);
         var probe = new TraceSourceQuery(
             new(source.Endpoint, sourceAddress, targetAddress),
-            new(echoId, mtu, (ushort)(Port ?? 0)),
+            new(echoId, mtu.Value, port),
             PingsFromHost: target is null
         );
-        var sourceEnd = await Query(context.Node, source, sourceAddress, probe, SourceTimeout);
+        var sourceEnd = await Query(node, source, sourceAddress, probe, SourceTimeout);
         if (watch is not null && targetEnd.State is not null)
         {
-            targetEnd = await Query(
-                context.Node,
-                target!,
-                targetAddress,
-                watch with
-                {
-                    IsAfterProbe = true,
-                },
-                TargetTimeout
-            );
+            targetEnd = await Query(node, target!, targetAddress, watch with { IsAfterProbe = true }, TargetTimeout);
         }
 
-        return TraceDiagnosis.Diagnose(sourceEnd, targetEnd, Port ?? 0);
+        return (sourceEnd, targetEnd);
     }
 
     [ModuleInitializer]

@@ -116,6 +116,8 @@ internal sealed class UpdateNetworkHandler(CommandContext context)
         next = docker.Record(context.Node.Pools, NetworkNames.GetDisplayName(id, current.Name, context.Models));
         if (reply.Changes.IsEmpty)
             return reply;
+        if (OptionSupport.Check(current, next, context.Models) is { } unsupported)
+            return unsupported;
         if ((CheckRegistryVersion() ?? await CheckThisHost(id, current, next)) is { } refusal)
             return ExplainNatChange(refusal, current, next);
 
@@ -128,7 +130,7 @@ internal sealed class UpdateNetworkHandler(CommandContext context)
     /// <summary>Explains a refusal that may concern the mode, if the caller changed it only by switching NAT.</summary>
     private static Refusal ExplainNatChange(Refusal refusal, NetworkSpec current, NetworkSpec next)
     {
-        if (current.HasNat == next.HasNat || current.Mode == next.Mode)
+        if (current.HasNat == next.HasNat || current.Mode == next.Mode || next.HasHairpin)
             return refusal;
         var note = next.HasNat
             ? "Turning NAT on also changes the mode to l3s."

@@ -56,10 +56,15 @@ internal sealed class ReconcileRun(
         };
         var installed = observed.Routes.Where(r => r.Metric == Ownership.PeerMetric);
         var desired = DesiredKernel.From(view, peerRoutes.ActiveRoutes ?? installed, node.Fabric);
+        var toBlocklessHosts = RemoteHostRoutes.SelectWithoutBlocks(
+            node.ReadModels.Routes.Current.HostRoutes ?? RemoteHostRoutes.GetInstalled(observed),
+            peerRoutes.All ?? installed,
+            view
+        );
         desired = desired with
         {
             Tunnels = DesiredKernel
-                .GetTunnels(node.Fabric, peerRoutes.All ?? installed, view)
+                .GetTunnels(node.Fabric, (peerRoutes.All ?? installed).Concat(toBlocklessHosts), view)
                 ?.WithHostAddresses(observed),
             Slaves =
             [
@@ -74,7 +79,8 @@ internal sealed class ReconcileRun(
         {
             Orphans = await OrphanScanner.FindOrphans(observed.Sandboxes, node, view, withSandboxes),
         };
-        desired = PolicyRouting.AddTo(desired, view, observed, GetRemoteHostRoutes(desired, observed));
+        var toHosts = GetRemoteHostRoutes(desired, observed).Concat(toBlocklessHosts);
+        desired = PolicyRouting.AddTo(desired, view, observed, toHosts);
         observed = observed with { Nat = await links.ObserveNat(desired, observed) };
         var delta = KernelDelta.Between(desired, observed);
         if (withSandboxes)

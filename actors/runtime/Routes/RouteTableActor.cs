@@ -178,11 +178,17 @@ public sealed class RouteTableActor : UntypedActor, IWithTimers
 
     private PeerRoutes AllRoutes => new(IsFullTable: true, [.. _table.Desired.Values], []);
 
-    private void UpdateReadModel() =>
+    private void UpdateReadModel()
+    {
+        var (before, after) = (_node.ReadModels.Routes.Current.HostRoutes, _table.HostRoutes);
         _node.ReadModels.Routes.Current = new(_table.Verdicts, _advertisement?.All ?? [], _rejections.Counts)
         {
             Retained = _table.RetainedRoutes,
+            HostRoutes = after,
         };
+        if (!ReferenceEquals(before, after) && (before?.Count > 0 || after?.Count > 0))
+            _reconciler.Tell(new RunRequested(WithSandboxes: false));
+    }
 
     /// <summary>
     /// Advertises changed next hops, unless the registry has yet to confirm which address blocks this host owns.

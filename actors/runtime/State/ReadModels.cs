@@ -260,6 +260,9 @@ public sealed record RouteReadModel(
     /// <summary>Kernel routes from the previous run, kept until their owners send an update.</summary>
     public IReadOnlyList<Route> Retained { get; init; } = [];
 
+    /// <summary>The tunnelled routes to the addresses of hosts with NAT networks, or null until known.</summary>
+    public IReadOnlyList<Route>? HostRoutes { get; init; }
+
     /// <summary>The routes to hosts that have advertised their next hops.</summary>
     public IEnumerable<(HostId Owner, Prefix Block, RouteVerdict Verdict)> Advertised =>
         Peers.SelectMany(p => p.Value.Where(v => v.Value.IsAdvertised).Select(v => (p.Key, v.Key, v.Value)));

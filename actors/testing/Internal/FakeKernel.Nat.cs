@@ -1,10 +1,10 @@
 using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Testing.Internal;
 
 public sealed partial class FakeKernel
 {
+    private readonly List<Hairpin> _hairpins = [];
     private volatile NatRules? _nat;
     private Action? _natWatcher;
 
@@ -44,6 +44,15 @@ public sealed partial class FakeKernel
         return null;
     }
 
+    private KernelFault? Set(SetHairpin op)
+    {
+        _hairpins.RemoveAll(h => h.Parent == op.Hairpin.Parent);
+        if (!op.Hairpin.Subnets.IsEmpty)
+            _hairpins.Add(op.Hairpin);
+        _log.Add(op.ToString());
+        return null;
+    }
+
     private KernelFault? Delete(DeleteConnections op)
     {
         _log.Add(op.ToString());
@@ -62,8 +71,8 @@ public sealed partial class FakeKernel
                 Alias = CreateNatLink.Alias,
                 ParentIndex = parent.Index,
                 Mtu = parent.Mtu,
-                Mode = IpvlanMode.L3S,
-                Flag = IpvlanFlag.Bridge,
+                Mode = op.Mode,
+                Flag = op.Flag,
                 Up = true,
             }
         );

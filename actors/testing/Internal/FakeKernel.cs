@@ -119,6 +119,7 @@ public sealed partial class FakeKernel : IKernel
             )
             {
                 Tunnels = _tunnels,
+                Hairpins = [.. _hairpins.Where(h => Find(h.NatLink) is not null)],
                 Rules = [.. _rules],
             };
         }
@@ -240,6 +241,7 @@ public sealed partial class FakeKernel : IKernel
             DeleteConnections o => Delete(o),
             SetLinkUp o => SetUp(o),
             SetLinkMtu o => SetMtu(o),
+            SetHairpin o => Set(o),
             SetTunnels o => Set(o),
             DeleteLink o => Delete(o),
             PlugSlave o => Plug(o.Slave),

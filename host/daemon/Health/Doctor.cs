@@ -30,6 +30,8 @@ internal static class Doctor
         var paths = PathChecks.Run(PathChecks.GetTargets(models));
         var tunnels = TunnelChecks.Run(daemon.Settings.Fabric, models);
         var routers = ReturnRouteChecks.Run(daemon.Node.Context, new("/"));
+        var sources = SourceAddressChecks.Run(daemon.Node.Context);
+        var containerRules = ContainerRuleChecks.Run(models.View.Current);
         var firewall = FirewallChecks.Run(models.View.Current, FirewallChecks.ListRuleset);
         var (seeds, database) = (ClusterChecks.CheckSeeds(daemon.Settings.Seeds), HealthChecks.RefreshDatabase(daemon));
         var view = models.View.Current;
@@ -50,7 +52,9 @@ internal static class Doctor
             .. await paths,
             .. await tunnels,
             .. await routers,
+            .. await sources,
             .. await firewall,
+            .. await containerRules,
         ];
         return CreateReport([
             .. findings.Select(f => NodeHealth.WithDockerNames(f, models)).Union(NodeHealth.Evaluate(models)),

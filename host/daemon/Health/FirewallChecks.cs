@@ -22,7 +22,9 @@ internal static class FirewallChecks
     )
     {
         var networks = view
-            .Networks.Values.Where(n => n is { Spec: { IsRouted: true, Mode: IpvlanMode.L3S }, Parent: not null })
+            .Networks.Values.Where(n =>
+                n is { Spec: { IsRouted: true, Mode: IpvlanMode.L3S } or { HasHairpin: true }, Parent: not null }
+            )
             .OrderBy(n => n.Spec!.Name, StringComparer.Ordinal)
             .ToList();
         if (networks.Count == 0)
@@ -35,9 +37,10 @@ internal static class FirewallChecks
                     .Concat(EvaluateForwarding(n.Spec!, n.Parent.Name, ruleset, machine ?? new("/")))
             )
             .ToList();
+        var kind = networks.Exists(n => n.Spec!.Mode == IpvlanMode.L3S) ? "L3S" : "NAT";
         return findings.Count > 0
             ? findings
-            : [CheckResult.Passed(Check, "no nftables chain drops connections to L3S networks by default")];
+            : [CheckResult.Passed(Check, $"no nftables chain drops connections to {kind} networks by default")];
     }
 
     public static Task<string?> ListRuleset() =>
@@ -49,6 +52,7 @@ internal static class FirewallChecks
         FirewallRuleset ruleset
     ) =>
         from subnet in network.Subnets
+        where network.Mode == IpvlanMode.L3S
         from drop in ruleset.FindDroppingChains(subnet.Prefix, parent, isPublished: network.HasNat)
         let onlyPublished = network.HasNat && drop.Hook == "input"
         let advice = FirewallAdvice.Format(ruleset, drop, subnet.Prefix, onlyPublished)
@@ -84,7 +88,7 @@ internal static class FirewallChecks
             $"To allow all of them, {advice}."
         );
 
-    /// <summary>Checks the forward chains, which translated traffic passes if it does not use the parent.</summary>
+    /// <summary>Checks the forward chains, which translated traffic passes in L3 mode or off the parent.</summary>
     private static IEnumerable<HealthCondition> EvaluateForwarding(
         NetworkSpec network,
         LinkName parent,
@@ -94,7 +98,7 @@ internal static class FirewallChecks
         from subnet in network.Subnets
         where network.HasNat
         from uplink in NatChecks.GetDefaultLinks(machine, subnet.Prefix.Family).Take(1)
-        where uplink != parent.Value && LinkName.TryParse(uplink, out _)
+        where (network.HasHairpin || uplink != parent.Value) && LinkName.TryParse(uplink, out _)
         from drop in ruleset.FindDroppingChains(
             subnet.Prefix,
             LinkName.Parse(uplink),
@@ -104,7 +108,8 @@ internal static class FirewallChecks
         select CheckResult.Warning(
             Check,
             $"the host's firewall ({drop.Chain}) drops traffic from {uplink} to {subnet.Prefix} in NAT network "
-                + $"{network.Name}. The host must forward it, because the parent is {parent}",
+                + $"{network.Name}. The host must forward it, because "
+                + (network.HasHairpin ? "the network uses L3 mode" : $"the parent is {parent}"),
             $"To allow it, {FirewallAdvice.Format(ruleset, drop, subnet.Prefix)}."
         );
 

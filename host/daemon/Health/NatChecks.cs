@@ -9,14 +9,17 @@ internal static class NatChecks
 {
     /// <summary>
     /// Warns if the default route is not on a NAT network's parent and forwarding is off. Replies then arrive on
-    /// another link, where ipvlan does not receive them.
+    /// another link, where ipvlan does not receive them. In L3 mode, it does not receive them on the parent either.
     /// </summary>
     public static IEnumerable<HealthCondition> CheckForwarding(MachineFiles machine, HostView view) =>
         from network in view.Networks.Values
         where network is { Spec.HasNat: true, Parent: not null }
         from family in network.Spec!.Subnets.Select(s => s.Prefix.Family).Distinct()
         let links = GetDefaultLinks(machine, family)
-        where links.Count > 0 && links[0] != network.Parent!.Name.Value
+        where links.Count > 0 && (network.Spec!.HasHairpin || links[0] != network.Parent!.Name.Value)
+        let cause = network.Spec!.HasHairpin
+            ? "the network uses L3 mode"
+            : $"the default route uses {links[0]}, not the parent {network.Parent!.Name}"
         let setting = family == IpFamily.V4 ? $"ipv4/conf/{links[0]}/forwarding" : "ipv6/conf/all/forwarding"
         where machine.ReadNumber($"/proc/sys/net/{setting}") == 0
         let acceptRa = $"net/ipv6/conf/{links[0]}/accept_ra"
@@ -25,8 +28,8 @@ internal static class NatChecks
             : ""
         select CheckResult.Warning(
             "nat",
-            $"containers in network {network.Spec!.Name} receive no {family.Name()} replies from outside: the default "
-                + $"route uses {links[0]}, not the parent {network.Parent!.Name}, and forwarding is off",
+            $"containers in network {network.Spec!.Name} receive no {family.Name()} replies from outside: {cause}, "
+                + "and forwarding is off",
             $"Run 'sysctl -w {keepRouters}net/{setting}=1', and allow the network's subnets in the firewall's forward "
                 + "chain."
                 + (

@@ -20,7 +20,7 @@ internal static class ReturnRouteChecks
     private const string Check = "return-route";
 
     /// <summary>An MTU that the first small reply confirms, so that the probe sends no large packets.</summary>
-    private const int SmallMtu = 68;
+    internal const int SmallMtu = 68;
 
     /// <summary>An unanswered probe takes 2.3 s, and four run concurrently.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);

@@ -75,11 +75,17 @@ internal static class LinkRequests
         EndSlave(ref writer, slave.Mode, slave.Flag);
     }
 
-    public static void CreateNatLink(ref NetlinkWriter writer, uint sequence, int index, int parentIndex, LinkName name)
+    public static void CreateNatLink(
+        ref NetlinkWriter writer,
+        uint sequence,
+        int index,
+        int parentIndex,
+        CreateNatLink op
+    )
     {
-        BeginCreate(ref writer, sequence, index, name);
+        BeginCreate(ref writer, sequence, index, op.Name);
         writer.U32(IfLink.IFLA_LINK, (uint)parentIndex);
-        EndSlave(ref writer, IpvlanMode.L3S, IpvlanFlag.Bridge);
+        EndSlave(ref writer, op.Mode, op.Flag);
     }
 
     /// <summary>Lets the host route packets from 127.0.0.0/8 through a link.</summary>

@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Netlink.Links;
 using IpvlanActors.Netlink.Tunnels;
 
@@ -31,8 +30,8 @@ internal sealed class NatLink(NetlinkConnection connection, HostLinks links, Par
 
     private KernelFault? Add(CreateNatLink op, int parent, int index)
     {
-        if (guard.FindConflict(parent, IpvlanMode.L3S, IpvlanFlag.Bridge) is { } conflict)
-            return conflict.ToFault(op.Parent, IpvlanMode.L3S, IpvlanFlag.Bridge);
+        if (guard.FindConflict(parent, op.Mode, op.Flag) is { } conflict)
+            return conflict.ToFault(op.Parent, op.Mode, op.Flag);
         if (connection.IndexOf(op.Name) != 0)
             return Errno.Fault(Errno.EEXIST, op.ToString(), "another program owns a link with this name");
         return links.Create(
@@ -40,7 +39,7 @@ internal sealed class NatLink(NetlinkConnection connection, HostLinks links, Par
             op.Name,
             CreateNatLink.Alias,
             op.ToString(),
-            (ref writer, sequence) => LinkRequests.CreateNatLink(ref writer, sequence, index, parent, op.Name),
+            (ref writer, sequence) => LinkRequests.CreateNatLink(ref writer, sequence, index, parent, op),
             bringUp: false
         );
     }

@@ -53,6 +53,7 @@ internal static class NftRuleset
             Rule("confine", Match(Key("ct", "direction"), "reply"), Statement("return")),
             Rule("confine", IsForwardedPort(), Statement("return")),
             Rule("confine", IsLocal("=="), Statement("return")),
+            .. rules.Hairpins.SelectMany(h => ForHairpin(h, rules)),
             .. ForFamily(rules, IpFamily.V4),
             .. ForFamily(rules, IpFamily.V6),
             Rule(
@@ -86,6 +87,49 @@ internal static class NftRuleset
 
         JsonNode[] IsOutbound() =>
             [Match(Address(family, "saddr"), $"@{sources}"), Match(Address(family, "daddr"), $"@{routed}", "!=")];
+    }
+
+    /// <summary>
+    /// Routes traffic between the containers of a parent through its NAT link, and keeps its source address. Only a
+    /// container that reaches its own published port is masqueraded, because its reply would not leave the container.
+    /// </summary>
+    private static IEnumerable<JsonNode> ForHairpin(Hairpin hairpin, NatRules rules)
+    {
+        foreach (
+            var target in rules
+                .Forwards.Select(f => f.Target)
+                .Distinct()
+                .Where(t => hairpin.Subnets.Any(s => s.Contains(t)))
+        )
+        {
+            yield return Rule("postrouting", [.. IsWithin([Prefix.Single(target)]), Statement("masquerade")]);
+        }
+        foreach (var subnets in hairpin.Subnets.GroupBy(s => s.Family))
+        {
+            yield return Rule("postrouting", [.. IsWithin([.. subnets]), Statement("return")]);
+
+            // IPv6 finds the route through the NAT link in the first lookup.
+            yield return subnets.Key == IpFamily.V4
+                ? Rule("reroute", [.. IsWithin([.. subnets]), Mark()])
+                : Rule(
+                    "confine",
+                    [
+                        .. IsWithin([.. subnets]),
+                        Match(Key("meta", "oifname"), hairpin.NatLink.Value),
+                        Statement("return"),
+                    ]
+                );
+        }
+
+        static JsonNode[] IsWithin(Prefix[] prefixes) => [IsIn("saddr", prefixes), IsIn("daddr", prefixes)];
+
+        static JsonNode IsIn(string field, Prefix[] prefixes) =>
+            Match(
+                Address(prefixes[0].Family, field),
+                prefixes is [var only]
+                    ? Value(only)
+                    : new JsonObject { ["set"] = new JsonArray([.. prefixes.Select(Value)]) }
+            );
     }
 
     /// <summary>Drops containers' packets for a loopback address, which the host would route like its own.</summary>

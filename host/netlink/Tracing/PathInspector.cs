@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Tracing;
 using IpvlanActors.Netlink.Icmp;
 using IpvlanActors.Netlink.Links;
@@ -15,7 +16,7 @@ public sealed class PathInspector : IPathInspector
     public EndState Inspect(InspectedEndpoint endpoint, EndState known)
     {
         using var connection = new NetlinkConnection();
-        using var container = FindContainer(connection, endpoint);
+        using var container = FindContainer(connection, endpoint.Sandbox, endpoint.Alias);
         var state = container is null ? known : InspectContainer(connection, container, endpoint, known);
         return known.IsParentInContainer ? state : InspectHost(connection, endpoint, state);
     }
@@ -23,7 +24,7 @@ public sealed class PathInspector : IPathInspector
     public EchoCounters? ReadCounters(InspectedEndpoint endpoint)
     {
         using var connection = new NetlinkConnection();
-        using var container = FindContainer(connection, endpoint);
+        using var container = FindContainer(connection, endpoint.Sandbox, endpoint.Alias);
         return container is null
             ? null
             : connection.RunIn(container.Namespace, () => SnmpCounters.Read(endpoint.Address.Family));
@@ -32,7 +33,7 @@ public sealed class PathInspector : IPathInspector
     public ProbeResult? Probe(InspectedEndpoint endpoint, ProbePlan plan)
     {
         using var connection = new NetlinkConnection();
-        using var container = FindContainer(connection, endpoint);
+        using var container = FindContainer(connection, endpoint.Sandbox, endpoint.Alias);
         if (container is null)
             return null;
         using var echo = connection.RunIn(container.Namespace, () => new EchoSocket(endpoint.Peer.Family));
@@ -61,6 +62,15 @@ public sealed class PathInspector : IPathInspector
     public bool PingFromHost(InspectedEndpoint endpoint) => Wait(Pinger.IsReachable(endpoint.Peer, endpoint.Parent));
 
     public IProbeCapture? StartCapture(IpFamily family, ushort echoId) => EchoCapture.TryStart(family, echoId);
+
+    /// <summary>Lists the prerouting and input chains in use in the container of the link with this alias.</summary>
+    /// <exception cref="IOException">The chains cannot be read.</exception>
+    public static IReadOnlyList<string> ListInboundChains(Sandbox sandbox, string alias)
+    {
+        using var connection = new NetlinkConnection();
+        using var container = FindContainer(connection, sandbox, alias);
+        return container is null ? [] : InboundChains.Read(connection, container.Namespace);
+    }
 
 #pragma warning disable VSTHRD002 // Each trace runs on a thread of its own
     private static T Wait<T>(Task<T> probe) => probe.GetAwaiter().GetResult();
@@ -120,7 +130,11 @@ public sealed class PathInspector : IPathInspector
         // ipvlan looks up routes with the parent as the output link. IPv6 treats that link as a preference when there
         // is a source address. An IPv4 query cannot name a source that is not the host's.
         var source = endpoint.Address.IsV6 ? endpoint.Address : (Ip?)null;
-        var link = state.IsTranslated ? 0 : parent.Index; // NAT repeats the lookup without an output link.
+
+        // NAT and the hairpin repeat the lookup without an output link.
+        var natLink = CreateNatLink.GetName(parent.Name);
+        var hasHairpin = routes.Links.Any(l => l.Name == natLink && l.Flag == IpvlanFlag.Vepa);
+        var link = state.IsTranslated || hasHairpin ? 0 : parent.Index;
         return state with { HostRoute = routes.Find(endpoint.Peer, source, link, tunnels) };
     }
 
@@ -128,17 +142,17 @@ public sealed class PathInspector : IPathInspector
         link is null ? null : new(link.Name.Value, link.Up, link.Running, link.Mtu) { Vlan = link.Vlan?.Value ?? 0 };
 
     /// <summary>Opens the namespace that contains the endpoint's link, or returns null if there is none.</summary>
-    private static Container? FindContainer(NetlinkConnection connection, InspectedEndpoint endpoint)
+    private static Container? FindContainer(NetlinkConnection connection, Sandbox sandbox, string alias)
     {
-        if (endpoint.Sandbox.Inode != 0)
-            return TryOpen(connection, endpoint.Alias, () => NetworkNamespace.Find(endpoint.Sandbox, "trace"));
+        if (sandbox.Inode != 0)
+            return TryOpen(connection, alias, () => NetworkNamespace.Find(sandbox, "trace"));
 
         // A container runtime's path may be invisible in this mount namespace, so fall back to all other namespaces.
-        return TryOpen(connection, endpoint.Alias, () => NetworkNamespace.Open(endpoint.Sandbox.Path))
+        return TryOpen(connection, alias, () => NetworkNamespace.Open(sandbox.Path))
             ?? NamespaceEnumerator
                 .GetPaths()
                 .Where(p => p.Key != connection.HostIdentity.Inode)
-                .Select(p => TryOpen(connection, endpoint.Alias, () => NetworkNamespace.Open(p.Value)))
+                .Select(p => TryOpen(connection, alias, () => NetworkNamespace.Open(p.Value)))
                 .FirstOrDefault(c => c is not null);
     }
 

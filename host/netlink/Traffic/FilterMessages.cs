@@ -55,16 +55,18 @@ internal static class FilterMessages
     }
 
     /// <summary>Begins an action and writes its parameters. Further attributes are optional.</summary>
+    /// <param name="order">The position in the filter's action list.</param>
     /// <returns>The offsets to pass to <see cref="EndAction"/>.</returns>
     public static (int Action, int Options) BeginAction<T>(
         ref NetlinkWriter writer,
         string kind,
         ushort type,
-        in T parameters
+        in T parameters,
+        ushort order = 1
     )
         where T : unmanaged
     {
-        var action = writer.Open(1); // the only entry in the action list
+        var action = writer.Open(order);
         writer.Text(TCA_ACT_KIND, kind);
         var options = writer.Open(TCA_ACT_OPTIONS);
         writer.Struct(type, parameters);

@@ -167,6 +167,12 @@ internal static class TunnelFilters
     public static void WriteRedirect(ref NetlinkWriter writer, ushort type, int direction, int link)
     {
         var actions = writer.Open(type);
+        WriteRedirectAction(ref writer, direction, link, order: 1);
+        writer.Close(actions);
+    }
+
+    public static void WriteRedirectAction(ref NetlinkWriter writer, int direction, int link, ushort order)
+    {
         var mirred = FilterMessages.BeginAction(
             ref writer,
             "mirred",
@@ -176,10 +182,10 @@ internal static class TunnelFilters
                 action = TC_ACT_STOLEN,
                 eaction = direction,
                 ifindex = (uint)link,
-            }
+            },
+            order
         );
         FilterMessages.EndAction(ref writer, mirred);
-        writer.Close(actions);
     }
 
     public static void WriteVerdict(ref NetlinkWriter writer, ushort type, int verdict)

@@ -14,10 +14,15 @@ internal readonly record struct TunnelNeighbour(int Link, Ip Gateway, uint Numbe
 
     /// <summary>
     /// Returns the entry if it is ours, or null. Our MAC addresses repeat the last four bytes of the gateway address,
-    /// which tells them from static entries for real machines with the same prefix.
+    /// or are the host that it stands for, which tells them from static entries for real machines with the same prefix.
     /// </summary>
     public static TunnelNeighbour? From(NeighbourReply entry) =>
-        entry.Nud == Neigh.NUD_PERMANENT && entry.Mac == TunnelMac.ForNumber((uint)entry.Address.Low)
+        entry.Nud == Neigh.NUD_PERMANENT
+        && entry.Mac == TunnelMac.ForNumber((uint)entry.Mac)
+        && (
+            (uint)entry.Mac == (uint)entry.Address.Low
+            || entry.Address == TunnelHop.GetNeighbourGateway((uint)entry.Mac)
+        )
             ? new(entry.LinkIndex, entry.Address, (uint)entry.Mac)
             : null;
 }

@@ -7,11 +7,17 @@ internal static class NfTables
     public const ushort NFNL_MSG_BATCH_BEGIN = 16;
     public const ushort NFNL_MSG_BATCH_END = 17;
     public const byte NFPROTO_INET = 1;
+    public const byte NFPROTO_IPV4 = 2;
+    public const byte NFPROTO_IPV6 = 10;
+    public const uint NF_DROP = 0;
+    public const uint NF_INET_PRE_ROUTING = 0;
+    public const uint NF_INET_LOCAL_IN = 1;
     public const uint NF_INET_LOCAL_OUT = 3;
 
     public const ushort NFT_MSG_NEWTABLE = 0;
     public const ushort NFT_MSG_DELTABLE = 2;
     public const ushort NFT_MSG_NEWCHAIN = 3;
+    public const ushort NFT_MSG_GETCHAIN = 4;
     public const ushort NFT_MSG_NEWRULE = 6;
     public const ushort NFT_MSG_NEWSET = 9;
     public const ushort NFT_MSG_NEWSETELEM = 12;
@@ -20,8 +26,11 @@ internal static class NfTables
     public const ushort NFTA_TABLE_FLAGS = 2;
     public const uint NFT_TABLE_F_OWNER = 2;
 
+    public const ushort NFTA_CHAIN_TABLE = 1;
     public const ushort NFTA_CHAIN_NAME = 3;
     public const ushort NFTA_CHAIN_HOOK = 4;
+    public const ushort NFTA_CHAIN_POLICY = 5;
+    public const ushort NFTA_CHAIN_USE = 6;
     public const ushort NFTA_CHAIN_TYPE = 7;
     public const ushort NFTA_HOOK_HOOKNUM = 1;
     public const ushort NFTA_HOOK_PRIORITY = 2;

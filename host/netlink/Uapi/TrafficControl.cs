@@ -39,6 +39,16 @@ internal static class TrafficControl
 
     public const ushort TCA_MATCHALL_ACT = 2;
 
+    public const ushort TCA_FW_ACT = 4;
+
+    public const ushort TCA_SKBEDIT_PARMS = 2;
+    public const ushort TCA_SKBEDIT_MARK = 5;
+
+    public const ushort TCA_CT_PARMS = 1;
+    public const ushort TCA_CT_ACTION = 3;
+    public const ushort TCA_CT_ACT_COMMIT = 1;
+    public const ushort TCA_CT_ACT_NAT = 8;
+
     public const ushort TCA_BPF_ACT = 1;
     public const ushort TCA_BPF_OPS_LEN = 4;
     public const ushort TCA_BPF_OPS = 5;

@@ -226,7 +226,8 @@ public sealed class TunnelTests(TwoRackFixture racks) : IClassFixture<TwoRackFix
     internal static Task<int> TransferMegabyte(Container to, string address, Container from) =>
         TransferMegabyte(to, address, from.Namespace);
 
-    internal static async Task<int> TransferMegabyte(Container to, string address, Netns from)
+    /// <param name="via">An address that is translated to <paramref name="address"/>, if any.</param>
+    internal static async Task<int> TransferMegabyte(Container to, string address, Netns from, string? via = null)
     {
         const string Listen =
             "import socket,sys; f = socket.AF_INET6 if ':' in sys.argv[1] else socket.AF_INET; s = socket.socket(f); "
@@ -239,7 +240,8 @@ public sealed class TunnelTests(TwoRackFixture racks) : IClassFixture<TwoRackFix
             "30",
             "bash",
             "-c",
-            $"until exec 3<> /dev/tcp/{address}/7000; do sleep 0.1; done 2> /dev/null; head -c 1000000 /dev/zero >&3"
+            $"until exec 3<> /dev/tcp/{via ?? address}/7000; do sleep 0.1; done 2> /dev/null; "
+                + "head -c 1000000 /dev/zero >&3"
         );
         sent.EnsureSuccess();
         return int.Parse(

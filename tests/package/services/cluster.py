@@ -13,6 +13,7 @@ ROUTER = ["10.1.0.254", "fd01::254"]
 MANIFEST = Path("host/kubernetes/ipvland.yaml").read_text()
 # Loading these on demand in the busy guest can exceed ipvland's timeout for nft.
 MODULES = ("ipvlan nft_chain_nat nft_nat nft_masq nft_ct nft_fib_inet nft_compat nft_numgen nft_reject_inet "
+           "act_ct act_skbedit cls_fw "
            "nf_conntrack_netlink xt_comment xt_conntrack xt_addrtype xt_mark xt_nat xt_tcpudp xt_MASQUERADE")
 
 
@@ -78,10 +79,11 @@ def start_proxy(host, mode, services):
                  f"--cluster-cidr {subnets} --conntrack-max-per-core 0")
 
 
-def add_sandbox(host, name):
+def add_sandbox(host, name, **overrides):
     """Connects a new namespace by calling the CNI plugin, and returns its IPv4 and IPv6 addresses."""
     run(host, f"ip netns add {name}")
     result = eventually(lambda: run(
-        host, "out/bin/cni/ipvland", json.dumps(read_plugin()), IPVLAND_SOCKET=get_socket(host), CNI_COMMAND="ADD",
-        CNI_CONTAINERID=name, CNI_NETNS=f"/run/netns/{name}", CNI_IFNAME="eth0", CNI_PATH="out/bin/cni"))
+        host, "out/bin/cni/ipvland", json.dumps(read_plugin() | overrides), IPVLAND_SOCKET=get_socket(host),
+        CNI_COMMAND="ADD", CNI_CONTAINERID=name, CNI_NETNS=f"/run/netns/{name}", CNI_IFNAME="eth0",
+        CNI_PATH="out/bin/cni"))
     return sorted((ip["address"].split("/")[0] for ip in json.loads(result)["ips"]), key=lambda ip: ":" in ip)

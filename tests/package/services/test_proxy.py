@@ -1,5 +1,9 @@
-"""Checks the traffic that host/manual/kubernetes-traffic.md lists, on three hosts and in each mode of kube-proxy."""
+"""Checks the traffic that host/manual/kubernetes-traffic.md lists, on three hosts and in each mode of kube-proxy.
+
+With the argument l3s, the pod network uses that mode.
+"""
 import socket
+import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import apiserver
@@ -7,6 +11,8 @@ import cluster
 import echo
 from support import eventually, report, run, start
 
+IS_L3S = sys.argv[1:] == ["l3s"]
+OVERRIDES = {"mode": "l3s", "flag": "bridge"} if IS_L3S else {}
 PODS = {"client": "h1", "near": "h1", "far": "h2", "remote": "h3"}
 PROXY_HOSTS = ["h1", "h2"]
 ADDRESSES = {"router": cluster.ROUTER, **cluster.HOSTS}
@@ -24,7 +30,7 @@ PATHS = [
     ("h1", "direct", "far", "h1"),
     ("h1", "direct", "remote", "h1"),
     ("client", "ClusterIP", "client", "h1"),
-    ("client", "ClusterIP", "near", "h1"),
+    ("client", "ClusterIP", "near", "h1" if IS_L3S else "client"),
     ("client", "ClusterIP", "far", "client"),
     ("client", "ClusterIP", "remote", "client"),
     ("far", "ClusterIP", "near", "far"),
@@ -33,7 +39,7 @@ PATHS = [
     ("h1", "ClusterIP", "near", "h1"),
     ("h1", "ClusterIP", "far", "h1"),
     ("h1", "ClusterIP", "remote", "h1"),
-    ("router", "NodePort", "near", "router"),
+    ("router", "NodePort", "near", "router" if IS_L3S else "h1"),
     ("router", "NodePort", "far", "h1"),
     ("router", "NodePort", "remote", "h1"),
     ("client", "NodePort", "near", "h1"),
@@ -67,7 +73,7 @@ def connect_pods():
         daemons.append(start(host, f"ipvland-{host}", f"out/bin/ipvland --config /run/{host}/ipvland.conf "
                                                       f"--data /run/{host}/data --socket {cluster.get_socket(host)}"))
     for name, host in PODS.items():
-        ADDRESSES[name] = cluster.add_sandbox(host, name)
+        ADDRESSES[name] = cluster.add_sandbox(host, name, **OVERRIDES)
     for netns in ADDRESSES:
         echo.serve(netns)
     eventually(lambda: assert_paths([path for path in PATHS if path[1] == "direct"]))

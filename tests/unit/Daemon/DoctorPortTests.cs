@@ -59,6 +59,16 @@ public sealed class DoctorPortTests : DoctorTestBase
         AssertFinding(NatChecks.CheckForwarding(Machine, view), "nat", "warning", command);
     }
 
+    [Theory]
+    [InlineData("parent=eth0 nat=on", 0)]
+    [InlineData("parent=eth0 nat=on ipvlan_mode=l3 ipvlan_flag=vepa", 1)]
+    public void Forwarding_on_the_parent_is_required_only_in_L3_mode(string options, int warnings)
+    {
+        WriteFile("/proc/net/route", "eth0 00000000 FE00000A 0003 0 0 0 00000000 0 0 0");
+        WriteFile("/proc/sys/net/ipv4/conf/eth0/forwarding", "0");
+        Assert.Equal(warnings, NatChecks.CheckForwarding(Machine, new RouteScene(options).View).Count());
+    }
+
     private HostView CreateView(params EndpointState[] endpoints) =>
         Scene.View with
         {

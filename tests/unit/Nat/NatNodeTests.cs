@@ -1,9 +1,13 @@
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.State;
 using IpvlanActors.Tests.Unit.Runtime;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Nat;
@@ -45,6 +49,42 @@ public sealed class NatNodeTests : IAsyncLifetime
         foreach (var name in new[] { "lan", "routed", "web" })
             Assert.IsNotType<Refused>(await _node.Ask(new RemoveNetworkCommand(name)));
         await Eventually.True(() => _host.Kernel.Nat is null && _host.Kernel.ToString() == before, "NAT is removed");
+    }
+
+    [Fact]
+    public async Task Hairpin_follows_the_networks_of_its_parent()
+    {
+        (string, string)[] options = [.. NatOptions, ("ipvlan_mode", "l3"), ("ipvlan_flag", "vepa")];
+        await _node.Create("web", "10.9.0.0/24", options);
+        await _node.Create("db", "10.8.0.0/24", options);
+        Assert.Equal("10.8.0.0/24 10.9.0.0/24", string.Join(' ', _host.Kernel.Observe([]).Hairpins.Single().Subnets));
+        Assert.Equal(0, (await _node.Reconcile()).Writes);
+
+        foreach (var name in new[] { "db", "web" })
+            Assert.IsNotType<Refused>(await _node.Ask(new RemoveNetworkCommand(name)));
+        const string Removal = "tc filter del dev eth0 ingress (pref 210 to 212)";
+        await Eventually.True(() => _host.Kernel.Log.Contains(Removal), "the filters are removed");
+    }
+
+    [Theory]
+    [InlineData("within_rack=tunnel", "within_rack=tunnel")]
+    [InlineData("ipvlan_mode=l3 ipvlan_flag=vepa", "nat=on with ipvlan_mode=l3")]
+    public void Pod_network_options_are_refused_while_an_older_host_is_a_member(string options, string named)
+    {
+        (string, string)[] added = [.. options.Split(' ').Select(o => (o.Split('=')[0], o.Split('=')[1]))];
+        var create = TestNode.BuildCreate("pods", "10.8.0.0/24", [.. NatOptions, .. added]);
+        var spec = NetworkSpecReader.Read(create.Request).Spec!;
+        var before = NetworkSpecReader.Read(TestNode.BuildCreate("pods", "10.8.0.0/24", NatOptions).Request).Spec;
+        var models = new ReadModels(new HostViewStore(HostView.Empty));
+        models.Cluster.Current = new([new(Domains.HostB, "b:1", "Up", true, false, false)], null);
+
+        Assert.Contains(
+            $"{named} requires version 0.11",
+            OptionSupport.Check(null, spec, models)?.Text,
+            StringComparison.Ordinal
+        );
+        Assert.NotNull(OptionSupport.Check(before, spec, models));
+        Assert.Null(OptionSupport.Check(spec, spec, models));
     }
 
     [Fact]

@@ -15,13 +15,15 @@ public sealed class NatRuleTests
     [InlineData("parent=eth0 nat=on", IpvlanMode.L3S)]
     [InlineData("parent=eth0 nat=TRUE ipvlan_mode=l3s", IpvlanMode.L3S)]
     [InlineData("parent=eth0 nat=off", IpvlanMode.L2)]
-    public void NAT_selects_L3S(string options, IpvlanMode mode) =>
+    [InlineData("parent=eth0 nat=on ipvlan_mode=l3 ipvlan_flag=vepa", IpvlanMode.L3)]
+    public void NAT_selects_L3S_by_default(string options, IpvlanMode mode) =>
         Assert.Equal(mode, NetworkSpecReader.Read(Request(options)).Spec?.Mode);
 
     [Theory]
     [InlineData("parent=eth0 ipvlan_mode=l2", "with ipvlan_mode=l2")]
     [InlineData("parent=eth0 ipvlan_mode=l3", "with ipvlan_mode=l3")]
     [InlineData("parent=eth0 ipvlan_flag=vepa", "with ipvlan_flag=vepa")]
+    [InlineData("parent=eth0 within_rack=tunnel between_racks=routed", "between_racks=routed disables tunnels")]
     [InlineData("parent=eth0 parent_in=container", "with parent_in=container")]
     [InlineData("parent=eth0 host_access=true", "Remove the host_access option")]
     [InlineData("mtu=1400", "without a parent")]

@@ -27,8 +27,10 @@ public class UapiTests
         #include <linux/net_namespace.h>
         #include <linux/pkt_sched.h>
         #include <linux/pkt_cls.h>
+        #include <linux/tc_act/tc_ct.h>
         #include <linux/tc_act/tc_gact.h>
         #include <linux/tc_act/tc_mirred.h>
+        #include <linux/tc_act/tc_skbedit.h>
         #include <linux/tc_act/tc_tunnel_key.h>
         #include <linux/netfilter.h>
         #include <linux/netfilter/nf_conntrack_tuple_common.h>

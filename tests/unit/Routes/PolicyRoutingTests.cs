@@ -30,6 +30,20 @@ public sealed class PolicyRoutingTests
     }
 
     [Fact]
+    public void Neighbour_is_tunnelled_on_request_through_a_gateway_that_is_not_its_address()
+    {
+        var scene = new RouteScene("parent=eth0 ipvlan_mode=l3 within_rack=tunnel")
+        {
+            Fabric = new(BetweenRacks.Off, new(I("10.0.0.1"), 4055)),
+        };
+        var route = scene.GetVerdicts(RouteScene.Ad with { Tunnel = I("10.0.0.2") })[RouteScene.PeerBlock].Route!;
+        Assert.Equal((I("250.0.0.2"), I("10.0.0.2")), (route.NextHop!.Value, route.Tunnel!.Value));
+
+        var rejection = scene.GetVerdicts(RouteScene.Ad)[RouteScene.PeerBlock].Rejection;
+        Assert.Contains("within_rack=tunnel, but the remote host", rejection?.Reason, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Packets_for_a_host_of_an_older_version_are_not_tunnelled()
     {
         var desired = GetDesired(new(), OldHost);

@@ -86,8 +86,9 @@ public sealed class TraceDiagnosisTests
         ["VLAN not trunked"] = (
             Trace(Sent with { Parent = Sent.Parent! with { Vlan = 30 } }, Unreached),
             "next-hop",
-            "do not arrive at h2 Allow VLAN 30 on the switch ports of h1 and h2"
+            "do not arrive at h2 .*Allow VLAN 30 on the switch ports of h1 and h2"
         ),
+        ["source check"] = (Trace(Sent, Unreached), "next-hop", "checks source addresses.*within_rack=tunnel net"),
         ["tunnel blocked"] = (
             Trace(Sent with { HostRoute = Sent.HostRoute! with { TunnelPort = 4055 } }, Unreached),
             "next-hop",

@@ -49,6 +49,7 @@ internal static class OlderReleases
         (roles.Contains(RelayRole) ? Capability.All & ~Capability.RegistryHandover : Capability.None)
         | (roles.Contains(DeduplicationRole) ? Capability.Deduplication : Capability.None)
         | (roles.Contains(VotingRole) ? Capability.Voting | Capability.Credentials : Capability.None)
+        | (roles.Contains(VotingRole) ? Capability.PodNetworks : Capability.None)
         | (roles.Contains(HandoverRole) ? Capability.RegistryHandover : Capability.None);
 
     /// <summary>Converts a report from version 0.9 or older: a catalogue that includes the host's own blocks.</summary>

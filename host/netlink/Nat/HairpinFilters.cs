@@ -1,0 +1,115 @@
+using IpvlanActors.Netlink.Traffic;
+using IpvlanActors.Netlink.Tunnels;
+using static IpvlanActors.Netlink.Uapi.TrafficControl;
+
+namespace IpvlanActors.Netlink.Nat;
+
+/// <summary>Lists and encodes the tc filters of a <see cref="Hairpin"/>.</summary>
+/// <param name="Parent">The index of the parent.</param>
+/// <param name="NatLink">The index of the parent's NAT link.</param>
+internal sealed record HairpinFilters(int Parent, int NatLink)
+{
+    /// <summary>The packet mark between the NAT link and the parent. Containers do not see it.</summary>
+    private const uint Mark = (uint)Ownership.RouteProtocol << 24;
+
+    private const ushort DeliverPriority = 210;
+    private const ushort Ipv4Priority = 211;
+    private const ushort Ipv6Priority = 212;
+    private const ushort TurnPriority = 213;
+
+    /// <summary>Lets ipvlan deliver the packets that come from the NAT link.</summary>
+    private Filter Deliver => new(Parent, Filter.Ingress, 0, DeliverPriority, ETH_P_ALL, Mark);
+
+    /// <summary>Returns the filters in the order of installation, in which no packet loops or is lost.</summary>
+    public List<FilterReply> List(IReadOnlyCollection<Prefix> subnets) =>
+        subnets.Count == 0
+            ? []
+            :
+            [
+                new(Deliver, null, null, 0),
+                new(Turn(Filter.Egress), null, null, 0),
+                new(Turn(Filter.Ingress), null, null, 0),
+                .. subnets.Select(s => new FilterReply(ForSubnet(NatLink, s), null, s, 0)),
+                .. subnets.Select(s => new FilterReply(ForSubnet(Parent, s), null, s, NatLink)),
+            ];
+
+    /// <summary>Reads the installed filters, in the order of removal.</summary>
+    public List<FilterReply> Read(NetlinkSocket socket) =>
+        [
+            .. FilterReply
+                .Read(socket, Parent, Filter.Ingress)
+                .Concat(FilterReply.Read(socket, NatLink, Filter.Ingress))
+                .Concat(FilterReply.Read(socket, NatLink, Filter.Egress))
+                .Where(IsOurs)
+                .OrderBy(f => f.Filter == Deliver),
+        ];
+
+    public void Add(ref NetlinkWriter writer, uint sequence, FilterReply filter)
+    {
+        var kind =
+            filter.Destination is not null ? "flower"
+            : filter.Filter == Deliver ? "fw"
+            : "matchall";
+        var options = FilterMessages.Begin(ref writer, sequence, filter.Filter, kind);
+        if (filter.Destination is { } subnet)
+        {
+            TunnelFilters.MatchProtocol(ref writer, filter.Filter);
+            TunnelFilters.MatchDestination(ref writer, subnet);
+            if (filter.Target == NatLink)
+                TunnelFilters.Redirect(ref writer, TCA_INGRESS_REDIR, NatLink);
+            else
+                Track(ref writer);
+        }
+        else if (filter.Filter == Deliver)
+        {
+            var actions = writer.Open(TCA_FW_ACT);
+            SetMark(ref writer, 0, TC_ACT_OK);
+            writer.Close(actions);
+        }
+        else
+        {
+            var actions = writer.Open(TCA_MATCHALL_ACT);
+            SetMark(ref writer, Mark, TC_ACT_PIPE);
+            TunnelFilters.WriteRedirectAction(ref writer, TCA_INGRESS_REDIR, Parent, order: 2);
+            writer.Close(actions);
+        }
+
+        FilterMessages.End(ref writer, options);
+    }
+
+    private bool IsOurs(FilterReply found) =>
+        found.Destination is { } subnet
+            ? found.Filter == ForSubnet(found.Filter.Link, subnet)
+            : found.Filter == Deliver || found.Filter == Turn(found.Filter.Parent);
+
+    /// <summary>Sends packets from the NAT link to the parent's ingress, without their conntrack entry.</summary>
+    private Filter Turn(uint direction) => new(NatLink, direction, 0, TurnPriority, ETH_P_ALL, 1);
+
+    private static Filter ForSubnet(int link, Prefix subnet) =>
+        subnet.Family == IpFamily.V4
+            ? new(link, Filter.Ingress, 0, Ipv4Priority, ETH_P_IP, TunnelHop.GetHostNumber(subnet.First))
+            : new(link, Filter.Ingress, 0, Ipv6Priority, ETH_P_IPV6, TunnelHop.GetHostNumber(subnet.First));
+
+    /// <summary>Records a new connection in the host's conntrack, or applies the translation of a known one.</summary>
+    private static void Track(ref NetlinkWriter writer)
+    {
+        var actions = writer.Open(TCA_FLOWER_ACT);
+        var action = FilterMessages.BeginAction(ref writer, "ct", TCA_CT_PARMS, new tc_gact { action = TC_ACT_UNSPEC });
+        writer.U16(TCA_CT_ACTION, TCA_CT_ACT_COMMIT | TCA_CT_ACT_NAT);
+        FilterMessages.EndAction(ref writer, action);
+        writer.Close(actions);
+        TunnelFilters.SkipHardware(ref writer);
+    }
+
+    private static void SetMark(ref NetlinkWriter writer, uint mark, int verdict)
+    {
+        var action = FilterMessages.BeginAction(
+            ref writer,
+            "skbedit",
+            TCA_SKBEDIT_PARMS,
+            new tc_gact { action = verdict }
+        );
+        writer.U32(TCA_SKBEDIT_MARK, mark);
+        FilterMessages.EndAction(ref writer, action);
+    }
+}

@@ -1,0 +1,71 @@
+using IpvlanActors.Netlink.Traffic;
+
+namespace IpvlanActors.Netlink.Nat;
+
+/// <summary>Reads hairpins, and applies <see cref="SetHairpin"/>.</summary>
+internal static class HairpinOps
+{
+    public static IEnumerable<Hairpin> Read(NetlinkSocket socket, List<ObservedLink> links)
+    {
+        foreach (var natLink in links.Where(l => l.Alias == CreateNatLink.Alias))
+        {
+            if (links.Find(l => l.Index == natLink.ParentIndex) is not { } parent)
+                continue;
+            var filters = new HairpinFilters(parent.Index, natLink.Index);
+            var found = filters.Read(socket);
+            var subnets = found.Select(f => f.Destination).OfType<Prefix>().Distinct().OrderBy(s => s.First).ToList();
+            if (found.Count > 0)
+            {
+                yield return new(parent.Name, [.. subnets])
+                {
+                    NeedsRepair = !found.ToHashSet().SetEquals(filters.List(subnets)),
+                };
+            }
+        }
+    }
+
+    public static KernelFault? Set(NetlinkConnection connection, SetHairpin op)
+    {
+        var (hairpin, socket) = (op.Hairpin, connection.Host);
+        var filters = new HairpinFilters(connection.IndexOf(hairpin.Parent), connection.IndexOf(hairpin.NatLink));
+        if (filters.Parent == 0 || (filters.NatLink == 0 && !hairpin.Subnets.IsEmpty))
+            return Errno.Fault(Errno.ENODEV, op.ToString(), $"link {hairpin.Parent} or {hairpin.NatLink} not found");
+        var (found, desired) = (filters.Read(socket), filters.List(hairpin.Subnets));
+        foreach (var surplus in found.Except(desired))
+        {
+            var failure = socket.Execute(
+                (ref writer, sequence) => FilterMessages.Delete(ref writer, sequence, surplus.Filter)
+            );
+            if (failure is { Errno: not Errno.ENOENT } refused)
+                return refused.ToFault(op.ToString());
+        }
+
+        foreach (var link in desired.Select(f => f.Filter.Link).Distinct())
+        {
+            var failure = socket.Execute(
+                (ref writer, sequence) => FilterMessages.AddQdisc(ref writer, sequence, link, "clsact")
+            );
+            if (failure is { Errno: not Errno.EEXIST } refused)
+                return Explain(refused, op);
+        }
+
+        foreach (var missing in desired.Except(found))
+        {
+            if (socket.Execute((ref writer, sequence) => filters.Add(ref writer, sequence, missing)) is { } refused)
+                return Explain(refused, op);
+        }
+
+        return null;
+    }
+
+    /// <summary>The kernel reports a missing classifier or action as ENOENT.</summary>
+    private static KernelFault Explain(NetlinkFailure failure, SetHairpin op) =>
+        failure.Errno == Errno.ENOENT
+            ? new(FaultClass.Unsupported, Errno.EOPNOTSUPP, $"{op}: the kernel lacks a module for nat=on in L3 mode")
+            {
+                SuggestedFix =
+                    "Use a kernel with the modules sch_ingress, cls_flower, cls_fw, cls_matchall, act_ct, act_mirred "
+                    + "and act_skbedit, or use ipvlan_mode=l3s without ipvlan_flag.",
+            }
+            : failure.ToFault(op.ToString());
+}
