@@ -99,7 +99,7 @@ spec:
             - { name: IPVLAND_KUBERNETES_CA_BACKUP, value: "true" }
             - { name: IPVLAND_KUBERNETES_POD_NETWORK, value: "auto" }
             - { name: IPVLAND_KUBERNETES_POD_SUBNETS, value: "" }
-            - { name: IPVLAND_KUBERNETES_POD_OPTIONS, value: "nat=on,parent=auto" }
+            - { name: IPVLAND_KUBERNETES_POD_OPTIONS, value: "ipvlan_flag=vepa,ipvlan_mode=l3,nat=on,parent=auto" }
           # The daemon responds only after replaying its journal, which can be slow with thousands of containers.
           startupProbe:
             httpGet: { host: 127.0.0.1, port: 7440, path: /livez }

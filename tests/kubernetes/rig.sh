@@ -40,10 +40,12 @@ add_image() (
 
 write_node_configuration() {
   # Containers get no cgroups, and ipvland creates macvlan links, because the machine's kernel may lack ipvlan.
+  # It may also lack the tc modules for NAT in L3 mode, so the pod network loses those options.
   cat > "$RIG"/runc << 'END'
 #!/bin/sh
 for argument; do
-  [ "$previous" != --bundle ] || sed -i 's/"env":\[/&"IPVLAND_BREAK=macvlan",/' "$argument/config.json"
+  [ "$previous" != --bundle ] ||
+    sed -i 's/"env":\[/&"IPVLAND_BREAK=macvlan",/; s/ipvlan_flag=vepa,ipvlan_mode=l3,//' "$argument/config.json"
   previous=$argument
 done
 exec runc --rootless=true "$@"

@@ -12,6 +12,9 @@ podNetwork:
   options:
     parent: auto
     nat: "on"
+    ipvlan_mode: l3
+    ipvlan_flag: vepa
+    # Add "within_rack: tunnel" if the network between the nodes checks source addresses, as clouds do.
 
 # The container runtime's directories. Debian's containerd package uses /usr/lib/cni.
 cni:
