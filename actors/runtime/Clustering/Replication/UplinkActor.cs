@@ -1,6 +1,5 @@
 using Akka.Cluster;
 using IpvlanActors.Domain.Feeds;
-using IpvlanActors.Runtime.Clients;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Routes;
 
@@ -11,7 +10,7 @@ namespace IpvlanActors.Runtime.Clustering.Replication;
 /// them. A member gets the agents and host feeds of all others, once the cluster has agents.
 /// </summary>
 /// <param name="store">This host's copies of all feeds.</param>
-/// <param name="referrals">The <see cref="ClientReferralActor"/>, or nobody if this host serves no clients.</param>
+/// <param name="referrals">Receives <see cref="ReferClients"/>. Nobody if this host serves no clients.</param>
 internal sealed class UplinkActor(
     NodeContext node,
     ClusterListeners host,
@@ -219,3 +218,6 @@ internal sealed record Attach(UniqueAddress Member);
 
 /// <summary>Tells a member's uplink that the cluster has agents, so it must request the other members' lists.</summary>
 internal sealed record AgentsPresent;
+
+/// <summary>Refers clients to this host, and to the others that they can fail over to.</summary>
+internal sealed record ReferClients(ImmutableArray<UniqueAddress> Others);

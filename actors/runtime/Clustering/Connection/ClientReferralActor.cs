@@ -3,8 +3,9 @@ using Akka.Cluster;
 using Akka.Cluster.Tools.Client;
 using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Runtime.Clustering.Membership;
+using IpvlanActors.Runtime.Clustering.Replication;
 
-namespace IpvlanActors.Runtime.Clients;
+namespace IpvlanActors.Runtime.Clustering.Connection;
 
 /// <summary>
 /// Gives the receptionist its contacts while this host is not an Akka member: as an agent, or while it waits to rejoin
@@ -83,6 +84,3 @@ internal sealed class ClientReferralActor(NodeContext node) : UntypedActor, IWit
         Akka.Util.AppVersion version
     );
 }
-
-/// <summary>Refers clients to this host, and to the others that they can fail over to.</summary>
-internal sealed record ReferClients(ImmutableArray<UniqueAddress> Others);
