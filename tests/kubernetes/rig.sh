@@ -19,12 +19,13 @@ start_rig() {
   ip route add 10.244.0.0/16 dev lan
   write_node_configuration
   ln -s "$IMAGE" "$RIG"/images/ipvland.tar
+  IMAGE=$(read_image manifest.json | jq -r '.[].RepoTags[]') # as in the manual
   install -D /usr/bin/busybox "$RIG"/small/bin/busybox
   ln -s busybox "$RIG"/small/bin/sh
   add_image small:1 "$RIG"/small '["sh", "-c", "trap exit TERM; busybox sleep 1d & wait"]'
 }
 
-image_name() { tar -xOf "$IMAGE" manifest.json | jq -r '.[].RepoTags[]'; }
+read_image() { tar -xOf "$RIG/images/ipvland.tar" "$1"; }
 
 # add_image NAME DIRECTORY ENTRYPOINT: gives an image to the nodes that are powered on from now on.
 add_image() (
@@ -176,7 +177,7 @@ open_shell() {
   start_control_plane
   power_on n1 n2 n3
   eventually kubectl get node n1 n2 n3
-  say "The nodes n1, n2 and n3 have the images small:1 and $(image_name)."
+  say "The nodes n1, n2 and n3 have the images small:1 and $IMAGE, which is in \$IMAGE."
   say "Use kubectl, helm, and the functions in tests/kubernetes/README.md. The cluster ends with this shell."
   # shellcheck disable=SC2046 # one name per word
   export -f $(compgen -A function)

@@ -36,7 +36,7 @@ has_block() {
 manual() {
   local command
   command=$(grep -m 1 "^$1" host/manual/kubernetes.md)
-  IMAGE=$(image_name) bash -eo pipefail -c "$command \"\$@\"" manual "${@:2}" &>> "$LOGS/manual.log"
+  bash -eo pipefail -c "$command \"\$@\"" manual "${@:2}" &>> "$LOGS/manual.log"
 }
 
 apply_manifest() { manual 'sed .* kubectl apply'; }
@@ -101,7 +101,7 @@ add_previous_image() {
   local programs root=$RIG/previous
   programs=$(tests/upgrade/previous --native)
   mkdir "$root"
-  tar -xOf "$IMAGE" "$(tar -xOf "$IMAGE" manifest.json | jq -r '.[].Layers[]')" | tar -xz -C "$root"
+  read_image "$(read_image manifest.json | jq -r '.[].Layers[]')" | tar -xz -C "$root"
   rm -rf "$root"/usr/share/dotnet "$root"/usr/lib/ipvland/*
   cp "$programs"/{ipvland,ipvlanctl,libe_sqlite3.so} "$root/usr/lib/ipvland/"
   cp "$programs/ipvland-cni" "$root/usr/lib/cni/ipvland"

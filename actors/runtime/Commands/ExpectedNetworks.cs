@@ -59,7 +59,7 @@ internal sealed class ExpectedNetworks(NodeContext node, CreateNetworkHandler cr
 
     public Refused NotFound(string name) =>
         new(
-            ReferenceResolver.CheckCatalogueAvailable(name, node.ReadModels)
+            ReferenceResolver.ExplainMissingNetwork(name, node.ReadModels)
                 ?? new Refusal(
                     RefusalCodes.NetworkUnknown,
                     $"network {name} not found. Use a name from 'ipvlanctl network ls'."

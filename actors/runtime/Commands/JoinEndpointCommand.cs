@@ -151,6 +151,8 @@ internal sealed class JoinEndpointHandler(CommandContext context)
     /// <param name="call">The command's own context, which has its trace and cancellation.</param>
     public async Task<Result<EndpointReply>> Handle(JoinEndpointCommand command, EndpointId id, CommandContext call)
     {
+        if (context.Models.Hold is { } hold) // Before a network can be created in the wrong cluster.
+            return hold;
         ImmutableArray<Prefix> linkPrefixes = [];
         if (CniDefinition.IsDescribedBy(command.Expected))
         {

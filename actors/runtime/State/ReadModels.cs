@@ -194,6 +194,9 @@ public sealed record ReadModels(HostViewStore View)
     /// </summary>
     public Refusal? Hold { get; set; }
 
+    /// <summary>Why the daemon failed to create the networks that it provides itself, by name.</summary>
+    public ImmutableDictionary<string, Refusal> CreationFailures { get; set; } = [];
+
     /// <summary>The reason this host must not allocate addresses, or null if it may.</summary>
     public Refusal? AllocationRefusal => Hold ?? Fence;
 

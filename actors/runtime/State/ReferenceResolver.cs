@@ -43,7 +43,7 @@ public static class ReferenceResolver
         return found.Length switch
         {
             1 => found[0],
-            0 => CheckCatalogueAvailable(text, models)
+            0 => ExplainMissingNetwork(text, models)
                 ?? new(RefusalCodes.NetworkUnknown, $"network {text} not found. Run 'ipvlanctl network ls'."),
             _ => new Refusal(
                 RefusalCodes.ReferenceAmbiguous,
@@ -52,6 +52,10 @@ public static class ReferenceResolver
             ),
         };
     }
+
+    /// <summary>Returns why this host lacks a network that should exist, or null if no cause is known.</summary>
+    public static Refusal? ExplainMissingNetwork(string network, ReadModels models) =>
+        models.Hold ?? models.CreationFailures.GetValueOrDefault(network) ?? CheckCatalogueAvailable(network, models);
 
     /// <summary>
     /// Returns an error if this host has not received the cluster's network list, or null if it has. A cached list that

@@ -50,10 +50,8 @@ internal sealed class AuthoritySecret(EnrolmentService enrolment, KubernetesApi 
         }
         else if (stored is not null)
         {
-            if (
-                enrolment.AuthorityKey.Install(Encoding.UTF8.GetString(Convert.FromBase64String(stored)), []) is
-                { } refusal
-            )
+            var pem = Encoding.UTF8.GetString(Convert.FromBase64String(stored));
+            if (enrolment.AuthorityKey.Install(pem, []) is { } refusal)
                 throw new InvalidOperationException(refusal.Text);
             enrolment.Log.Info("restored the CA key from the Secret {Name}", Name);
         }

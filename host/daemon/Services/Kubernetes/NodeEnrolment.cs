@@ -82,11 +82,9 @@ internal sealed class NodeEnrolment(EnrolmentService enrolment, KubernetesApi ap
         async Task<Refusal?> Probe(string name, IPAddress address)
         {
             var (self, port) = (enrolment.Node.HostName, enrolment.Settings.Port);
-            if (
-                name == self
-                || await EnrolmentClient.Connect(self, new IPEndPoint(address, port), deadline)
-                    is not { Refused: null } open
-            )
+            var open =
+                name == self ? null : await EnrolmentClient.Connect(self, new IPEndPoint(address, port), deadline);
+            if (open is not { Refused: null })
                 return null;
             open.Value.Dispose();
             return new(

@@ -59,7 +59,7 @@ internal sealed class NodeReadiness(EnrolmentService enrolment, KubernetesApi ap
     private async Task Publish(string? problem, CancellationToken stop)
     {
         var pod = api.Credentials.ReadIdentity();
-        if (_published == (pod.Node, problem))
+        if (_published == (pod.Node, problem) || enrolment.Settings.Kubernetes!.HasPodNetwork == false)
             return;
         var now = enrolment.Now.UtcDateTime.ToString("s", CultureInfo.InvariantCulture) + "Z";
         var condition = new JsonObject

@@ -26,10 +26,9 @@ internal sealed class PodCredentials(string folder)
                 ? JsonNode.Parse(Base64Url.DecodeFromChars(payload))
                 : null;
             var node = claims?["kubernetes.io"]?["node"];
-            if (
-                ((string?)claims?["sub"], (string?)node?["name"], (string?)node?["uid"]) is ({ } sub, { } name, { } uid)
-            )
-                return new(sub, name, uid);
+            var (account, name, uid) = ((string?)claims?["sub"], (string?)node?["name"], (string?)node?["uid"]);
+            if (account is not null && name is not null && uid is not null)
+                return new(account, name, uid);
         }
         catch (Exception e) when (e is FormatException or JsonException or InvalidOperationException)
         {

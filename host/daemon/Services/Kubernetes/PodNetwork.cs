@@ -66,6 +66,7 @@ internal sealed class PodNetwork(EnrolmentService enrolment, KubernetesApi api, 
         var isActive = IsUsed == true && enrolment is { IsRegistered: true, Models.Hold: null };
         if (isActive && Spec is null)
             await Create(stop);
+        enrolment.Models.CreationFailures = [];
         var differences =
             isActive && Spec is { } spec && spec.Labels.ContainsKey(Label)
                 ? string.Join(", ", FindDifferences(Settings, spec))
@@ -95,7 +96,10 @@ internal sealed class PodNetwork(EnrolmentService enrolment, KubernetesApi api, 
         var refusal = (await enrolment.Ask(new CreateNetworkCommand(request)).WaitAsync(stop)).Refusal;
         if (refusal is null)
             enrolment.Log.Info("created {Network}", description);
-        else if (refusal.Code != RefusalCodes.NetworkExists)
-            throw new InvalidOperationException($"failed to create {description}: {refusal.Text}");
+        if (refusal is null or { Code: RefusalCodes.NetworkExists })
+            return;
+        refusal = new(refusal.Code, $"failed to create {description}: {refusal.Text}");
+        enrolment.Models.CreationFailures = enrolment.Models.CreationFailures.SetItem(Name, refusal);
+        throw new InvalidOperationException(refusal.Text);
     }
 }
