@@ -173,6 +173,21 @@ public sealed class HealthConditionTests : IAsyncLifetime
     }
 
     [Theory]
+    [InlineData("web")]
+    [InlineData("missing")]
+    public async Task Hold_is_the_reported_cause_of_a_refused_join_and_withdraws_no_routes(string network)
+    {
+        await _node.Create("web", "10.1.0.0/16", ("parent", "eth0"));
+        Models.Hold = new(RefusalCodes.Fenced, "this node has not joined");
+        Assert.Equal(Models.Hold, await _node.AssertRefused(TestNode.BuildJoin(network, _host.Container("c1"))));
+        Assert.Contains(HealthCodes.Fenced, Codes);
+        Assert.False(Models.IsFenced);
+
+        Models.Hold = null;
+        await _node.Join("web", "c1");
+    }
+
+    [Theory]
     [InlineData("ipvland.service", "(?m)^RestrictAddressFamilies=.*AF_PACKET")]
     [InlineData("ipvland.service", "(?m)^CapabilityBoundingSet=.*CAP_NET_RAW")]
     [InlineData("config.json", "\"capabilities\":.*CAP_NET_RAW")]
