@@ -52,6 +52,7 @@ public sealed class ConfigurationTests : IDisposable
         "ipvland.api.socket",
         "ipvland.docker.socket",
         "ipvland.docker.api",
+        "ipvland.kubernetes.credentials",
         "ipvland.api.tcp.port",
         "ipvland.security.tls.certificate",
         "ipvland.security.tls.key",
