@@ -79,7 +79,7 @@ internal static class CredentialCommands
     private static Verb AddAction(Verb verb, GlobalOptions globals, Func<Session, IssueCredentialRequest> getRights)
     {
         var name = Flags.Ref("NAME", "The name of the service or user");
-        var output = Flags.One("--out", "FILE", "The profile to write (default: NAME.ipvland)");
+        var output = Flags.One("--out", "FILE", "The profile to write, or - for stdout (default: NAME.ipvland)");
         var request = Flags.One(
             "--request",
             "FILE",
@@ -129,6 +129,14 @@ internal static class CredentialCommands
         string? key
     )
     {
+        var json = JsonSerializer.SerializeToUtf8Bytes(request, ContractJson.Default.IssueCredentialRequest);
+        if (file == "-")
+        {
+            return await session.SendAndHandle(HttpMethod.Post, Path, json, body =>
+                session.Print(FormatProfile(Session.Read(body, c => c.IssuedCredentialReply), key))
+            );
+        }
+
         var isIncomplete = false;
         try
         {
@@ -141,13 +149,10 @@ internal static class CredentialCommands
                 ? SecretFiles.Create(file)
                 : new FileStream(file, FileMode.Open, FileAccess.Write, FileShare.Read);
             isIncomplete = isNew;
-            var json = JsonSerializer.SerializeToUtf8Bytes(request, ContractJson.Default.IssueCredentialRequest);
             return await session.SendAndHandle(HttpMethod.Post, Path, json, body =>
             {
                 var reply = Session.Read(body, c => c.IssuedCredentialReply);
-                var profile = Encoding.UTF8.GetBytes(
-                    ClientProfile.Format(reply.Contacts, reply.Certificate, reply.Authority, key)
-                );
+                var profile = Encoding.UTF8.GetBytes(FormatProfile(reply, key));
                 stream.Write(profile);
                 stream.SetLength(profile.Length);
                 stream.Flush(flushToDisk: true);
@@ -158,7 +163,7 @@ internal static class CredentialCommands
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             return session.ReportError(
-                $"cannot write {file}. Check its directory, permissions and free space",
+                $"cannot write {file}. Check its directory, permissions and free space, or print it with --out -",
                 "file",
                 ExitCode.Refused
             );
@@ -169,6 +174,9 @@ internal static class CredentialCommands
                 File.Delete(file);
         }
     }
+
+    private static string FormatProfile(IssuedCredentialReply reply, string? key) =>
+        ClientProfile.Format(reply.Contacts, reply.Certificate, reply.Authority, key);
 
     /// <returns>Why the file must be kept, or null if it is missing or is the profile that is being renewed.</returns>
     private static string? CheckReplaceable(string file, IssueCredentialRequest request)

@@ -132,6 +132,15 @@ public sealed class ProfileTests : IAsyncLifetime
         await Fail($"--profile {profile} status", "certificate ops has expired", exitCode: 3);
     }
 
+    [Fact]
+    public async Task Printed_profile_is_usable()
+    {
+        var profile = GetPath("printed.ipvland");
+        await File.WriteAllTextAsync(profile, await Succeed("access issue printed --role reader --out -"));
+
+        await Succeed($"--profile {profile} network ls");
+    }
+
     private static string CreateRequest(RSA key) =>
         new CertificateRequest(
             "CN=ignored",
