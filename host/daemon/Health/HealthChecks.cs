@@ -87,6 +87,7 @@ internal static class HealthChecks
             .. PodmanChecks.Check(Files, view, Environment.MachineName),
             .. DockerChecks.CheckPublishedPorts(view),
             .. KubernetesChecks.Check(Files, view),
+            .. settings.Kubernetes is null ? [] : KubernetesChecks.CheckPlugin(Files, view),
             .. ClusterChecks.CheckListeners(settings, DateTime.Now),
         ];
 

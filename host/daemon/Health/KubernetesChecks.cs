@@ -1,8 +1,9 @@
 using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Daemon.Health;
 
-/// <summary>Warns about Kubernetes features that ipvland networks do not implement.</summary>
+/// <summary>Checks a Kubernetes node for missing features and a misplaced plugin.</summary>
 internal static class KubernetesChecks
 {
     /// <summary>The kubelet directory, as seen from the host and from a pod in the host's PID namespace.</summary>
@@ -17,6 +18,34 @@ internal static class KubernetesChecks
             "this is a Kubernetes node, but NetworkPolicy is not enforced on ipvland networks because ipvlan traffic "
                 + "bypasses the host's firewall",
             "Isolate pods with separate networks, or with '-o ipvlan_flag=private' and firewall rules on the router."
+        );
+    }
+
+    /// <summary>Reports a plugin that is outside containerd's directories, until a container proves otherwise.</summary>
+    public static IEnumerable<HealthCondition> CheckPlugin(MachineFiles machine, HostView view)
+    {
+        if (view.Endpoints.Values.Any(e => e.Sandbox is { Path: not Sandbox.HostPath }))
+            yield break;
+        var process = machine
+            .ListDirectories("/proc")
+            .FirstOrDefault(p => machine.ReadFirstLine($"{p}/comm") == "containerd");
+        if (process is null)
+            yield break;
+        var arguments = (machine.ReadFirstLine($"{process}/cmdline") ?? "").Split('\0', '=');
+        var config = arguments.SkipWhile(a => a is not ("--config" or "-c")).ElementAtOrDefault(1);
+        var directories = machine
+            .ReadLines($"{process}/root{config ?? "/etc/containerd/config.toml"}")
+            .Select(line => line.Split('#')[0].Split('=', 2, StringSplitOptions.TrimEntries))
+            .Where(setting => setting is [var key, _] && key.Split('.')[^1] is "bin_dir" or "bin_dirs")
+            .SelectMany(setting => setting[1].Split(['"', '\'']).Where(part => part.StartsWith('/')))
+            .DefaultIfEmpty("/opt/cni/bin")
+            .ToList();
+        if (directories.Exists(d => machine.Exists($"{process}/root{d}/ipvland")))
+            yield break;
+        yield return CheckResult.Warning(
+            "kubernetes",
+            $"containerd looks for CNI plugins in {string.Join(" and ", directories)}, where ipvland's is missing",
+            $"Set the chart's value cni.binDir={directories[0]}, or the path of the manifest's volume cni-bin."
         );
     }
 }

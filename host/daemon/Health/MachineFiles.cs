@@ -33,5 +33,11 @@ internal sealed class MachineFiles(string root)
             ? Directory.EnumerateFiles(Resolve(folder), pattern).Select(f => folder + "/" + Path.GetFileName(f))
             : [];
 
+    /// <summary>Lists subdirectories, without the root directory prefix.</summary>
+    public IEnumerable<string> ListDirectories(string folder) =>
+        Directory.Exists(Resolve(folder))
+            ? Directory.EnumerateDirectories(Resolve(folder)).Select(f => folder + "/" + Path.GetFileName(f))
+            : [];
+
     private string Resolve(string path) => Path.Join(root, path);
 }

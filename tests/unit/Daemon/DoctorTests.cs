@@ -46,6 +46,30 @@ public sealed class DoctorTests : DoctorTestBase
     }
 
     [Theory]
+    [InlineData("containerd", "/etc/containerd/config.toml", "  bin_dir = \"/usr/lib/cni\"", "/usr/lib/cni")]
+    [InlineData("containerd\0--config\0/etc/c.toml", "/etc/c.toml", "cni.bin_dirs = ['/a', '/b'] # '/c'", "/a")]
+    [InlineData("containerd", "/etc/containerd/config.toml", "# bin_dir = '/a'", "/opt/cni/bin")]
+    public void Plugin_outside_the_directory_of_containerd_is_reported(
+        string command,
+        string config,
+        string setting,
+        string directory
+    )
+    {
+        Assert.Empty(KubernetesChecks.CheckPlugin(Machine, HostView.Empty));
+        WriteFile("/proc/7/comm", "containerd");
+        WriteFile("/proc/7/cmdline", command);
+        WriteFile($"/proc/7/root{config}", setting);
+        WriteFile("/proc/7/root/c/ipvland", "");
+
+        var findings = KubernetesChecks.CheckPlugin(Machine, HostView.Empty);
+        AssertFinding(findings, "kubernetes", "warning", $"plugins in {directory}", $"cni.binDir={directory},");
+
+        WriteFile($"/proc/7/root{directory}/ipvland", "");
+        Assert.Empty(KubernetesChecks.CheckPlugin(Machine, HostView.Empty));
+    }
+
+    [Theory]
     [InlineData("tmpfs", "error", "the journal and the host's identity are lost on reboot")]
     [InlineData("nfs4", "warning", "locks")]
     public void Journal_not_on_a_local_disk_is_reported(string type, string level, string expectedText)
