@@ -240,8 +240,10 @@ internal sealed record NodeCallUnreachable(string Text) : NodeCallResult;
 /// <summary>Explains why the node is unreachable and how to fix it.</summary>
 internal static class ConnectionErrorFormatter
 {
-    private const string StartHint =
-        "Start ipvland with 'systemctl start ipvland' or './host/run', or specify another socket with --socket";
+    private static string StartHint =>
+        Environment.GetEnvironmentVariable("IPVLAND_KUBERNETES_CREDENTIALS") is { Length: > 0 }
+            ? "Wait until this pod is ready, or see 'kubectl logs' for it"
+            : "Start ipvland with 'systemctl start ipvland' or './host/run', or specify another socket with --socket";
 
     public static string Format(string socket, Exception? cause) =>
         cause switch

@@ -16,6 +16,7 @@ using IpvlanActors.Daemon.Services.Cni;
 using IpvlanActors.Daemon.Services.Dns;
 using IpvlanActors.Daemon.Services.Docker;
 using IpvlanActors.Daemon.Services.Enrolment;
+using IpvlanActors.Daemon.Services.Kubernetes;
 using IpvlanActors.Daemon.Services.Slaac;
 using IpvlanActors.Daemon.Telemetry;
 using IpvlanActors.Daemon.Web;
@@ -64,11 +65,13 @@ public static class NodeCommand
             var problems = ConfigCheck.FindProblems(configFile, Environment.GetEnvironmentVariables(), data);
             foreach (var problem in problems.Count > 0 ? problems : [e.Message])
                 Stderr.Fail(problem);
+            await NetworkCondition.ReportFailedStart(e.Message, cancellationToken);
             return 2;
         }
         catch (Exception e)
         {
             Stderr.Fail($"cannot start: {GetErrorMessage(e)}");
+            await NetworkCondition.ReportFailedStart(GetErrorMessage(e), cancellationToken);
             return 1;
         }
     }

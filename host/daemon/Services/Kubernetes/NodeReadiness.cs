@@ -1,5 +1,3 @@
-using System.Globalization;
-using System.Text.Json.Nodes;
 using IpvlanActors.Daemon.Services.Enrolment;
 using IpvlanActors.Daemon.Web;
 using IpvlanActors.Runtime.Health;
@@ -7,8 +5,8 @@ using IpvlanActors.Runtime.Health;
 namespace IpvlanActors.Daemon.Services.Kubernetes;
 
 /// <summary>
-/// Tells Kubernetes whether this node can connect pods. A problem sets the Node's condition NetworkUnavailable, which
-/// taints it. The CNI configuration stays, because the runtime needs it to stop pods and to report the cause.
+/// Tells Kubernetes whether this node can connect pods. A problem sets the <see cref="NetworkCondition"/>. The
+/// CNI configuration stays, because the runtime needs it to stop pods and to report the cause.
 /// </summary>
 internal sealed class NodeReadiness(EnrolmentService enrolment, KubernetesApi api, PodNetwork network, CniFiles files)
 {
@@ -61,19 +59,8 @@ internal sealed class NodeReadiness(EnrolmentService enrolment, KubernetesApi ap
         var pod = api.Credentials.ReadIdentity();
         if (_published == (pod.Node, problem) || enrolment.Settings.Kubernetes!.HasPodNetwork == false)
             return;
-        var now = enrolment.Now.UtcDateTime.ToString("s", CultureInfo.InvariantCulture) + "Z";
-        var condition = new JsonObject
-        {
-            ["type"] = "NetworkUnavailable",
-            ["status"] = problem is null ? "False" : "True",
-            ["reason"] = problem is null ? "IpvlandIsReady" : "IpvlandIsNotReady",
-            ["message"] = problem ?? "ipvland can connect pods.",
-            ["lastHeartbeatTime"] = now,
-        };
-        if (_published is not { } previous || (previous.Problem is null) != (problem is null))
-            condition["lastTransitionTime"] = now;
-        var status = new JsonObject { ["conditions"] = new JsonArray(condition) };
-        await api.Patch($"{KubernetesApi.Nodes}/{pod.Name}/status", new() { ["status"] = status }, stop);
+        var isTransition = _published is not { } previous || (previous.Problem is null) != (problem is null);
+        await NetworkCondition.Write(api, problem, isTransition, enrolment.Now, stop);
         _published = (pod.Node, problem);
     }
 }

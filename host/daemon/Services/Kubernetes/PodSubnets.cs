@@ -24,7 +24,7 @@ internal static class PodSubnets
                 return (subnets, $"the ConfigMap {name}");
         }
 
-        return ([Default], "the default");
+        return ([Default], "the default settings");
     }
 
     /// <summary>Reads a comma-separated scalar from the block-style YAML that kubeadm writes.</summary>
