@@ -20,7 +20,8 @@ public abstract class Plugin : IAsyncLifetime
             akka.stdout-loglevel = OFF
             akka.log-dead-letters = off
             akka.coordinated-shutdown.run-by-clr-shutdown-hook = off
-            akka.test.single-expect-default = 15s
+            # The first write through Akka.Persistence.Sql compiles its query library, for several CPU seconds.
+            akka.test.single-expect-default = 60s
             """
         )
         .WithFallback(TestEventSerializer.Config);

@@ -157,8 +157,6 @@ public sealed class LegacyPluginCompatibilityTests(TestPostgres postgres)
             ConfigurationFactory
                 .ParseString(
                     $$"""
-                    # The first write in a process compiles the plugin's query library, for several CPU seconds.
-                    akka.test.single-expect-default = 60s
                     akka.persistence.journal.plugin = "akka.persistence.journal.sql"
                     akka.persistence.snapshot-store.plugin = "akka.persistence.snapshot-store.sql"
                     akka.persistence.journal.sql {
