@@ -70,9 +70,8 @@ internal sealed class NodeSocket(string path, TimeSpan timeout, string caller)
                 : e.Message;
             throw new CniException(
                 CniCode.TryAgain,
-                $"ipvland is unreachable at {path} ({reason}). On Kubernetes, see the log of this node's ipvland pod. "
-                    + "Otherwise start it with 'systemctl start ipvland', or set \"socket\" in the network "
-                    + "configuration"
+                $"ipvland is unreachable at {path} ({reason}). Start it with 'systemctl start ipvland', or set "
+                    + "\"socket\" in the network configuration. On Kubernetes, see the log of this node's ipvland pod"
             )
             {
                 IsNodeUnreachable = true,
