@@ -50,7 +50,14 @@ public abstract class EnrolmentTestBase : IAsyncLifetime
         await Start(count, settings, address);
         var join = await GetJoinCommand(H1, "init");
         foreach (var host in Hosts.Skip(1))
-            await host.Ctl.RunChecked(join);
+        {
+            // The command waits a fixed time, which a lab kernel with many daemons can exceed. It then says to retry.
+            var result = await host.Ctl.Run(join);
+            if (result.Err.Contains("[outcome-unknown]", StringComparison.Ordinal))
+                await host.Ctl.RunChecked(join);
+            else
+                Assert.True(result.ExitCode == Support.Ctl.Success, $"{result}\n{host.Daemon.LogTail()}");
+        }
     }
 
     /// <summary>Runs a cluster command and returns the arguments of the join command that it prints.</summary>
