@@ -51,19 +51,11 @@ public sealed class RegistryMoveTests : IAsyncLifetime
     public async Task Registry_fails_over_and_a_host_with_a_different_database_is_rejected()
     {
         Assert.Equal("10.0.0.1", (await _hosts[1].Ctl.Cluster()).Registry.Split('@')[^1].Split(':')[0]);
-        await Eventually.Holds(
-            async () => await _hosts[1].Ctl.RunChecked(CreateCommand(1)),
-            seconds: 40,
-            [.. _hosts.Take(3)]
-        );
+        await Eventually.Holds(() => EnsureNetwork(_hosts[1], 1), seconds: 40, [.. _hosts.Take(3)]);
 
         var stopwatch = Stopwatch.StartNew();
         await _hosts[0].Daemon.Kill();
-        await Eventually.Holds(
-            async () => await _hosts[1].Ctl.RunChecked(CreateCommand(2)),
-            seconds: 120,
-            [.. _hosts.Take(3)]
-        );
+        await Eventually.Holds(() => EnsureNetwork(_hosts[1], 2), seconds: 120, [.. _hosts.Take(3)]);
         SaveResult(
             string.Create(
                 CultureInfo.InvariantCulture,
@@ -77,11 +69,7 @@ public sealed class RegistryMoveTests : IAsyncLifetime
             _hosts[2]
         );
         await _hosts[0].Daemon.Start();
-        await Eventually.Holds(
-            async () => await _hosts[0].Ctl.RunChecked(CreateCommand(3)),
-            seconds: 40,
-            [.. _hosts.Take(3)]
-        );
+        await Eventually.Holds(() => EnsureNetwork(_hosts[0], 3), seconds: 40, [.. _hosts.Take(3)]);
 
         var mismatched = _hosts[3];
         await mismatched.Daemon.Start();
@@ -98,6 +86,14 @@ public sealed class RegistryMoveTests : IAsyncLifetime
         Assert.Empty(await mismatched.Ctl.Networks());
         // The rejected host must not be registered either.
         Assert.DoesNotContain((await _hosts[1].Ctl.Cluster()).Members, m => m.Host == "h4");
+    }
+
+    /// <summary>Can be retried, because an attempt that fails during a failover may still take effect.</summary>
+    private static async Task EnsureNetwork(LabHost host, int n)
+    {
+        var result = await host.Ctl.Run(CreateCommand(n));
+        if (!result.Err.Contains("[network-exists]", StringComparison.Ordinal))
+            result.EnsureSuccess();
     }
 
     private static string CreateCommand(int n) =>
