@@ -215,14 +215,17 @@ internal sealed class EventFeed
     /// <summary>Returns the selected host, or else all hosts.</summary>
     private static async Task<List<(string Id, string Name)>> ListHosts(Requester requester)
     {
-        if (requester.Host.Length > 0)
+        var members = requester.Host.Length > 0 ? [] : await requester.List<HostInfo>(ItemKind.Host);
+        var hosts = members.Where(m => m.Id.Length > 0).Select(m => (m.Id, m.Name)).ToList();
+
+        // A host that waits to rejoin its cluster lists only the others.
+        if (!members.Any(m => m.Reachable))
         {
             var self = requester.Require((await requester.SendQuery(new() { Cluster = new() })).Cluster?.Self);
-            return [(self.Id, self.Name)];
+            hosts.Add((self.Id, self.Name));
         }
 
-        var members = await requester.List<HostInfo>(ItemKind.Host);
-        return [.. members.Where(m => m.Id.Length > 0).DistinctBy(m => m.Id).Select(m => (m.Id, m.Name))];
+        return [.. hosts.DistinctBy(h => h.Id)];
     }
 
     private static Task<News> Send(Requester requester, string source, PollNews poll) =>

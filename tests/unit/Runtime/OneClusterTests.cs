@@ -1,5 +1,6 @@
 using Akka.Actor;
 using IpvlanActors.Client;
+using IpvlanActors.Client.Events;
 using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime;
@@ -176,6 +177,11 @@ public sealed class OneClusterTests : IAsyncLifetime
 
         Assert.Equal("h1", (await client.Cluster()).Self.Name);
         Assert.Contains("waiting to rejoin its cluster", Problems(_hosts[0]), StringComparison.Ordinal);
+        await using (var events = client.ReadEvents<HostStarted>(EventCursor.Beginning).GetAsyncEnumerator())
+        {
+            Assert.True(await events.MoveNextAsync().AsTask().WaitAsync(TimeSpan.FromSeconds(90)));
+            Assert.Equal("h1", events.Current.Host);
+        }
 
         await Task.WhenAll(_hosts[1..].Select(h => h.Start()));
         await WaitForCluster(_hosts);
