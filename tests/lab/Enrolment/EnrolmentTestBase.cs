@@ -51,7 +51,7 @@ public abstract class EnrolmentTestBase : IAsyncLifetime
         var join = await GetJoinCommand(H1, "init");
         foreach (var host in Hosts.Skip(1))
         {
-            // The command waits a fixed time, which a lab kernel with many daemons can exceed. It then says to retry.
+            // A lab kernel with many daemons can exceed the fixed timeout of the command, which is safe to retry.
             var result = await host.Ctl.Run(join);
             if (result.Err.Contains("[outcome-unknown]", StringComparison.Ordinal))
                 await host.Ctl.RunChecked(join);

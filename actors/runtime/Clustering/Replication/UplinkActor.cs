@@ -10,7 +10,7 @@ namespace IpvlanActors.Runtime.Clustering.Replication;
 /// them. A member gets the agents and host feeds of all others, once the cluster has agents.
 /// </summary>
 /// <param name="store">This host's copies of all feeds.</param>
-/// <param name="referrals">Receives <see cref="ReferClients"/>. Nobody if this host serves no clients.</param>
+/// <param name="referrals">Receives <see cref="ReferClients"/>, if this host serves clients.</param>
 internal sealed class UplinkActor(
     NodeContext node,
     ClusterListeners host,

@@ -65,7 +65,7 @@ internal sealed class KubernetesIntegration
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
-            // An outage says nothing about the installation.
+            // An API outage is not evidence of an uninstallation.
         }
     }
 }
