@@ -21,7 +21,7 @@ internal static class KubernetesChecks
         );
     }
 
-    /// <summary>Reports a plugin that is outside containerd's directories, until a container proves otherwise.</summary>
+    /// <summary>Reports a plugin outside containerd's directories while no container is attached.</summary>
     public static IEnumerable<HealthCondition> CheckPlugin(MachineFiles machine, HostView view)
     {
         if (view.Endpoints.Values.Any(e => e.Sandbox is { Path: not Sandbox.HostPath }))
