@@ -22,7 +22,8 @@ class Member:
     def __init__(self, host: Host, certificate: Path, key: Path) -> None:
         import grpc  # only this phase needs the package
 
-        self._address = host.address
+        self.host = host
+        self._certificate, self._key = certificate, key
         credentials = grpc.ssl_channel_credentials(certificate.read_bytes(), key.read_bytes(), certificate.read_bytes())
         self.channel = grpc.secure_channel(
             f"{host.address}:{CLIENT_PORT}", credentials, [("grpc.enable_http_proxy", 0)])
@@ -36,8 +37,17 @@ class Member:
         """Reads without consensus or a write, which measures the cost of the client and its connection."""
         self._range(_encode(1, key.encode()) + SERIALIZABLE, timeout=60)
 
+    def watch(self, prefix: str) -> "subprocess.Popen[str]":
+        """Starts a process on the member's host that prints three lines for each change: operation, key and value."""
+        with inside(self.host.name):
+            return subprocess.Popen(
+                ["/usr/bin/etcdctl", f"--endpoints=https://{self.host.address}:{CLIENT_PORT}", f"--key={self._key}",
+                 f"--cert={self._certificate}", f"--cacert={self._certificate}",
+                 "watch", "--rev=1", "--prefix", prefix],
+                stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, env={"ETCDCTL_API": "3"})
+
     def is_leader(self) -> bool:
-        with closing(http.client.HTTPConnection(self._address, METRICS_PORT, timeout=10)) as metrics:
+        with closing(http.client.HTTPConnection(self.host.address, METRICS_PORT, timeout=10)) as metrics:
             metrics.request("GET", "/metrics")
             return b"\netcd_server_is_leader 1" in metrics.getresponse().read()
 

@@ -1,19 +1,23 @@
-"""One benchmark host: its daemon, API and resource counters."""
+"""The benchmark hosts: their daemons, APIs and resource counters."""
 import http.client
 import json
 import os
 import re
 import socket
 import subprocess
+import tempfile
 import time
-from contextlib import closing
+from collections.abc import Callable, Iterator
+from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Any
 
-from namespaces import address_of, inside, ip
+from namespaces import address_of, inside, ip, switched_network
 
 REQUEST_TIMEOUT_S = 30
+POLL_INTERVAL_S = 0.25
 CPUCLOCK_SCHED = 2
+VOTERS = 3
 
 
 class RequestFailed(Exception):
@@ -28,32 +32,34 @@ class Host:
         self._program = program
         self._data = directory / self.name
         self._config = self._data.with_suffix(".conf")
-        self._socket = self._data.with_suffix(".sock")
+        self._certificates = directory / "certificates"
+        self.socket = self._data.with_suffix(".sock")
         self.docker_socket = self._data.with_suffix(".docker.sock")
         self._log = logs / f"{self.name}.log"
         self._process: subprocess.Popen[bytes] | None = None
 
-    def configure(self, seeds: list["Host"], certificates: Path, has_docker_plugin: bool) -> None:
+    def configure(self, seeds: list["Host"], has_docker_plugin: bool, docker_api: str = "") -> None:
         settings = {
             "host.name": self.name,
             "docker.enabled": "on" if has_docker_plugin else "off",
             "docker.socket": str(self.docker_socket),
-            "docker.api": "",
+            "docker.api": docker_api,
             "cluster.bind": self.address,
             "cluster.seeds": [f"{seed.address}:4053" for seed in seeds],
             "cluster.registry": self is seeds[0],
-            "security.tls.ca": f"{certificates}/ca.pem",
-            "security.tls.certificate": f"{certificates}/{self.name}.pem",
-            "security.tls.key": f"{certificates}/{self.name}.key",
+            "security.tls.ca": f"{self._certificates}/ca.pem",
+            "security.tls.certificate": f"{self._certificates}/{self.name}.pem",
+            "security.tls.key": f"{self._certificates}/{self.name}.key",
         }
         self._config.write_text("".join(f"ipvland.{key} = {json.dumps(value)}\n" for key, value in settings.items()))
         self._log.write_text("")
 
-    def start(self) -> None:
+    def start(self, link_kind: str = "macvlan") -> None:
+        environment = dict(os.environ, IPVLAND_BREAK="macvlan" if link_kind == "macvlan" else "")
         with inside(self.name), self._log.open("ab") as log:
             self._process = subprocess.Popen(
-                [self._program, "--config", self._config, "--data", self._data, "--socket", self._socket],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=dict(os.environ, IPVLAND_BREAK="macvlan"))
+                [self._program, "--config", self._config, "--data", self._data, "--socket", self.socket],
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment)
 
     def kill(self) -> None:
         if self._process:
@@ -83,7 +89,7 @@ class Host:
             with closing(http.client.HTTPConnection(self.name)) as api:
                 api.sock = socket.socket(socket.AF_UNIX)
                 api.sock.settimeout(REQUEST_TIMEOUT_S)
-                api.sock.connect(str(self._socket))
+                api.sock.connect(str(self.socket))
                 if body is None:
                     api.request("GET", path)
                 else:
@@ -105,6 +111,7 @@ class Host:
     def read_gauges(self) -> dict[str, float]:
         return {
             "rss_mib": self._read("status", r"VmRSS:\s+(\d+)") / 1024,
+            "anonymous_mib": self._read("status", r"RssAnon:\s+(\d+)") / 1024,
             "pss_mib": self._read("smaps_rollup", r"\nPss:\s+(\d+)") / 1024,
             "connections": self._read("net/snmp", r"Tcp: (?:-?\d+ ){8}(\d+)"),  # CurrEstab
         }
@@ -117,3 +124,49 @@ class Host:
 
     def _read(self, file: str, pattern: str) -> int:
         return int(re.findall(pattern, Path(f"/proc/{self.pid}/{file}").read_text())[0])
+
+
+@contextmanager
+def create_hosts(count: int, programs: Path, logs: Path | None) -> Iterator[tuple[list[Host], Path]]:
+    """Yields connected hosts, which have certificates but no configuration, and the directory of their data."""
+    # /tmp may be in memory, and the journals must be on disk.
+    with tempfile.TemporaryDirectory(prefix="ipvland-fleet-", dir="/var/tmp") as name:
+        directory, program = Path(name), programs.resolve() / "ipvland"
+        (logs or directory).mkdir(parents=True, exist_ok=True)
+        hosts = [Host(number, program, directory, logs or directory) for number in range(1, count + 1)]
+        subprocess.run([program, "certs", "--out", directory / "certificates", *(host.name for host in hosts)],
+                       stdout=subprocess.DEVNULL, check=True)
+        with switched_network(count):
+            try:
+                yield hosts, directory
+            finally:
+                kill_all(hosts)
+
+
+def kill_all(hosts: list[Host]) -> None:
+    for host in hosts:
+        host.kill()
+    for host in hosts:
+        host.wait_for_exit()
+
+
+def wait_for(find_problem: Callable[[Host], str | None], hosts: list[Host], timeout: float) -> None:
+    """Polls one host at a time until it has no problem, which keeps the load independent of the host count."""
+    deadline = time.monotonic() + timeout
+    for host in hosts:
+        while True:
+            try:
+                problem = find_problem(host)
+            except RequestFailed as error:
+                problem = f"fails the request ({error})"
+            if not problem:
+                break
+            if time.monotonic() > deadline:
+                raise TimeoutError(f"after {timeout:g} s, {host.name} {problem}")
+            time.sleep(POLL_INTERVAL_S)
+
+
+def check_voters(host: Host) -> str:
+    cluster = host.request("/v1/cluster")
+    is_complete = len(cluster["voters"]) == VOTERS and not cluster["missingVoters"] and cluster["registry"]
+    return "" if is_complete else f"has the voters {cluster['voters']} and the registry '{cluster['registry']}'"

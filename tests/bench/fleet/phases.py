@@ -10,23 +10,14 @@ from typing import Any
 
 import claims
 from etcd import run_etcd
-from hosts import Host, RequestFailed
+from hosts import Host, check_voters, kill_all, wait_for
 from route_monitor import RouteMonitor
 
 Results = Iterator[tuple[str, Any]]
-POLL_INTERVAL_S = 0.25
-VOTERS = 3
 CONCURRENT_JOINS = 8
 
 # Routes are watched for this long after a recovery, which exceeds the duration of a next-hop check.
 OBSERVATION_S = 5
-
-
-def kill_all(hosts: list[Host]) -> None:
-    for host in hosts:
-        host.kill()
-    for host in hosts:
-        host.wait_for_exit()
 
 
 class Fleet:
@@ -157,7 +148,7 @@ class Fleet:
 
     def _prepare_claims(self) -> list[Host]:
         """Waits until all hosts know three voters and the network for claims. Returns the voters, leader first."""
-        self._wait_for(_check_voters, self._hosts)
+        self._wait_for(check_voters, self._hosts)
         self._wait_for(_create_claim_network, self._hosts[:1])
         self._wait_for(_check_claim_network, self._hosts)
         cluster = self._hosts[0].request("/v1/cluster")
@@ -179,30 +170,12 @@ class Fleet:
         return "" if count == len(self._hosts) - 1 else f"has routes to {count} hosts"
 
     def _wait_for(self, find_problem: Callable[[Host], str | None], hosts: list[Host]) -> None:
-        """Polls one host at a time until it has no problem, which keeps the load independent of the host count."""
-        deadline = time.monotonic() + self._timeout
-        for host in hosts:
-            while True:
-                try:
-                    problem = find_problem(host)
-                except RequestFailed as error:
-                    problem = f"fails the request ({error})"
-                if not problem:
-                    break
-                if time.monotonic() > deadline:
-                    raise TimeoutError(f"after {self._timeout:g} s, {host.name} {problem}")
-                time.sleep(POLL_INTERVAL_S)
+        wait_for(find_problem, hosts, self._timeout)
 
 
 def _create_network(host: Host) -> None:
     options = {"ipvlan_mode": "l3", "parent": "eth0"}
     host.request("/v1/networks", {"name": "bench", "subnets": ["10.64.0.0/14"], "options": options})
-
-
-def _check_voters(host: Host) -> str:
-    cluster = host.request("/v1/cluster")
-    is_complete = len(cluster["voters"]) == VOTERS and not cluster["missingVoters"] and cluster["registry"]
-    return "" if is_complete else f"has the voters {cluster['voters']} and the registry '{cluster['registry']}'"
 
 
 def _create_claim_network(host: Host) -> None:

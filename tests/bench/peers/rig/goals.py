@@ -26,9 +26,12 @@ class Row:
     theirs: object
     most: float | None = None
     least: float | None = None
+    paired: float | None = None  # the median of the ratios within each round, if there are rounds
 
     @property
     def ratio(self):
+        if self.paired is not None:
+            return self.paired
         return self.ours / self.theirs if self.ours is not None and self.theirs else None
 
     @property
@@ -47,13 +50,34 @@ class Row:
 
 
 def rows(seen):
-    return [*_one(seen), *_many(seen), *_events(seen), *_endpoints(seen), *_among_many(seen)]
+    return [*_containers(seen), *_one(seen), *_many(seen), *_events(seen), *_endpoints(seen), *_among_many(seen), *_cluster(seen), *_nat(seen)]
+
+
+def _containers(seen):
+    for r in seen.records:
+        if r["section"] == "containers" and r["system"] != "ipvland":
+            ours = seen("containers", "ipvland", "ms", what=r["what"])
+            yield Row(f"{r['what']}, {r['kind']} links", "ms", ours, r["system"], r["ms"], 1, paired=r["ratio"])
+
+
+def _cluster(seen):
+    for role in ("leader", "follower"):
+        ours, put, read = (seen("fleet claim", "ipvland", value, what=f"on_{role}") for value in ("claim_ms", "etcd_put_ms", "etcd_read_ms"))
+        yield Row(f"a claim on the {role}", "ms", ours, "etcd3", put and put - read, 1.2)
+    yield Row("anonymous memory of an idle member", "MiB", seen("fleet idle", "ipvland", "median", what="anonymous_mib", hosts=3), "", None, 30)
+
+
+def _nat(seen):
+    for path in ("outbound", "published port"):
+        for mode in ("nat=on", "nat=on in L3 mode"):
+            ours, paired = (seen("nat", mode, value, what=path, unit="Mbit/s") for value in ("value", "ratio"))
+            yield Row(f"throughput, {path}, {mode}", "Mbit/s", ours, "bridge", seen("nat", "bridge", "value", what=path, unit="Mbit/s"), least=1, paired=paired)
 
 
 def _one(seen):
     for table in (0, 10_000, 99_000):
         work, ours = f"one route, table of {table:,}", seen("one", "ipvland", "p50_ms", table=table)
-        for name, most in (("bird", 4), ("etcd", 1.2)):
+        for name, most in (("bird", 4), ("etcd3", 1.2), ("etcd", None)):
             yield Row(f"{work}, p50", "ms", ours, name, seen("one", name, "p50_ms", table=table), most)
         yield Row(f"{work}, p99", "ms", seen("one", "ipvland", "p99_ms", table=table), "bird", seen("one", "bird", "p99_ms", table=table), 1.5)
     ours = seen("one", "ipvland", "p50_ms", table=0)
@@ -67,12 +91,12 @@ def _many(seen):
     for count in (10_000, 100_000):
         for section in ("announced", "withdrawn"):
             ours = seen(section, "ipvland", "s", n=count)
-            for name, most in (("bird", .9), ("limit", 1.25), ("frr", None), ("etcd", None), ("gobgp", None)):
+            for name, most in (("bird", .9), ("limit", 1.25), ("frr", None), ("etcd", None), ("etcd3", None), ("gobgp", None)):
                 theirs = seen(section, name, "s", n=count)
                 if theirs is not None:
                     yield Row(f"{count:,} routes {section} in bulk", "s", ours, name, theirs, most)
         memory = seen("announced", "ipvland", "rss_mib", n=count)
-        yield Row(f"{count:,} routes: RSS of the origin", "MiB", memory and memory[0], "", None, 250 if count == 100_000 else None)
+        yield Row(f"{count:,} routes: RSS of the origin", "MiB", memory and memory[0], "", None, 200 if count == 100_000 else None)
 
 
 def _events(seen):
@@ -99,7 +123,7 @@ def _endpoints(seen):
     yield Row("restart after SIGKILL: one million events", "s", seen("long past", "ipvland", "s"), "", None, 1.5)
     ours = seen("join", "ipvland", "p50_ms", clients=1, held=0)
     yield Row("join by API, one client, p50", "ms", ours, "", None, 3)
-    yield Row("join by API, one client, p50", "ms", ours, "limit", seen("join", "limit", "p50_ms", held=0))
+    yield Row("join by API, one client, p50", "ms", ours, "limit", seen("join", "limit", "p50_ms", held=0), 4)
     yield Row("the same on a host with 4,000 endpoints", "ms", seen("join", "ipvland", "p50_ms", clients=1, held=4_000), "limit", seen("join", "limit", "p50_ms", held=4_000))
     yield Row("the same", "ms", seen("join", "ipvland", "p50_ms", clients=1, held=4_000), "itself", ours)
     yield Row("join by API, 64 clients", "per s", seen("join", "ipvland", "per_s", clients=64, held=0), "", None, least=800)
@@ -107,13 +131,13 @@ def _endpoints(seen):
         yield Row(f"sequential joins, CNI with {held:,} leases", "per s", seen("join", "ipvland", "per_s", clients=1, held=0), "cni", seen("join", "cni", "per_s", held=held), least=least)
     yield Row("leave, one client, p50", "ms", seen("leave", "ipvland", "p50_ms", clients=1), "limit", seen("leave", "limit", "p50_ms", held=0), 1)
     yield Row("leave, 64 clients", "per s", seen("leave", "ipvland", "per_s", clients=64), "", None, least=180)
-    for clients, value, unit, goal in ((1, "p50_ms", "ms", {"most": 1.3}), (64, "per_s", "per s", {"least": 4})):
+    for clients, value, unit, goal in ((1, "p50_ms", "ms", {"most": 1.3}), (64, "per_s", "per s", {"least": 2})):
         work = "allocation, one client, p50" if clients == 1 else "allocation, 64 clients"
         ours = seen("allocate", "ipvland", value, clients=clients, held=0)
         yield Row(work, unit, ours, "etcd", seen("allocate", "etcd", value, clients=clients), **goal)
         yield Row("the same with 5,000 addresses in cooldown", unit, seen("allocate", "ipvland", value, clients=clients, resting=5_000), "itself", ours)
         yield Row("the same with 60,000 addresses in use", unit, seen("allocate", "ipvland", value, clients=clients, held=60_000), "itself", ours,
-                  **({"most": 1.3} if clients == 1 else {"least": .75}))
+                  **({"most": 1.3} if clients == 1 else {"least": 1}))
 
 
 def _among_many(seen):

@@ -76,6 +76,7 @@ def one(name, options, table=0, times=200, seconds=20):
     """One route at a time, over a table of others."""
     prepared = f"table 10.128.0.0/9 {table}" if table else ""
     with Bench(name, "one", options, prepared) as bench:
+        bench.system.until("settled")
         if table:
             bench.load(table)
         bench.observer("range 10.64.0.0/10")
@@ -121,6 +122,7 @@ def bulk(name, options, count=10_000, times=3):
 def flip(name, options, times=200):
     """One route begins and ends, of a block that the host has."""
     with Bench(name, "flip", options, "bulk 10.0.0.0/10 1") as bench:
+        bench.system.until("settled")
         bench.observer("range 10.0.0.0/10")
         took = {"new": [], "del": []}
         for n in range(times + WARM):

@@ -123,7 +123,7 @@ def _processor_ms(pid):
 class Results:
     """A line of JSON for each, in a file that git ignores; and the same for the eye."""
 
-    def __init__(self, path=f"{OUT}/results.jsonl"):
+    def __init__(self, path=os.environ.get("IPVLAND_RESULTS", f"{OUT}/results/manual.jsonl")):
         self.path = path
 
     def add(self, section, system, **values):
