@@ -9,11 +9,11 @@ from bars import Bar, Panel
 
 NAMES = {
     "bird": "BIRD", "frr": "FRR", "gobgp": "GoBGP", "limit": "C baseline", "cni": "CNI + host-local",
-    "etcd": "etcd, one member", "etcd3": "etcd, three members", "alone": "one rack, no tunnels",
+    "etcd": "etcd, one member", "etcd3": "etcd, three members", "alone": "one rack, plain ipvlan",
     "rack": "one rack, with tunnels", "tunnel": "two racks, tunnel", "router": "two racks, router",
     "flannel": "two racks, flannel stand-in",
 }
-OURS = re.compile("ipvland|nat=on.*|host with NAT|closed|dns=on|alone|rack|tunnel|router")
+OURS = re.compile("ipvland|nat=on.*|host with NAT|closed|dns=on|rack|tunnel|router")
 
 
 class Results:
