@@ -38,7 +38,9 @@ class Site:
             ip(["link set eth1 up"], "-n", host.name)
         if self.link_kind == "macvlan":
             ip([f"link add forwarded up master switch type veth peer name forwarder netns {self.server.name}"])
-            ip(["link set forwarder up", "rule add iif eth0 lookup 100"], "-n", self.server.name)
+            ip(["link set forwarder up", "address add 192.0.2.1/32 dev forwarder", "rule add iif eth0 lookup 100",
+                "rule add iif forwarder lookup 101", "route add default dev eth0 table 101"], "-n", self.server.name)
+            run(self.server.name, "sysctl -w net.ipv4.neigh.forwarder.proxy_delay=0")
 
     def forward_to_macvlan(self, subnet: IPv4Network) -> None:
         """
@@ -46,7 +48,7 @@ class Site:
         needs no such help. Either way, the client needs ipvland's route.
         """
         if self.link_kind == "macvlan":
-            ip([f"address add {subnet[1]}/32 dev forwarder", f"route add {subnet} dev forwarder table 100"],
+            ip([f"neighbour add proxy {subnet[1]} dev forwarder", f"route add {subnet} dev forwarder table 100"],
                "-n", self.server.name)
 
     def add_gateway(self, subnet: IPv4Network) -> None:
