@@ -4,7 +4,7 @@ from typing import NamedTuple
 from xml.sax.saxutils import escape
 
 COLUMNS = 2
-PANEL_WIDTH, LABEL_WIDTH, BAR_WIDTH = 450, 165, 130
+PANEL_WIDTH, LABEL_WIDTH, BAR_WIDTH = 490, 175, 140
 LINE_HEIGHT, MARGIN = 18, 12
 OUR_COLOUR, PEER_COLOUR = "#0b62a4", "#a9b1ba"
 

@@ -50,10 +50,10 @@ ready() {
   [ "${members:-0}" = "$RIG_HOSTS" ]
 }
 
-# All hosts vote, and the catalogue has the owners of the prepared blocks.
+# Three hosts have three voters, and the catalogue has the owners of the prepared blocks.
 settled() {
   local blocks
-  timeout 5 curl -s --unix-socket "$(folder "$1")/api.sock" http://node/v1/cluster | jq -e ".voters | length == $RIG_HOSTS" || return 1
+  timeout 5 curl -s --unix-socket "$(folder "$1")/api.sock" http://node/v1/cluster | jq -e "$RIG_HOSTS < 3 or (.voters | length) == 3" || return 1
   blocks=$(timeout 5 curl -s --unix-socket "$(folder "$1")/api.sock" http://node/v1/cluster | jq '[.members[].blocks] | add')
   [ "${blocks:-0}" -ge "$(awk '{ for (n = 3; n <= NF; n += 3) sum += $n; print sum + 0 }' <<< "$RIG_PREPARED")" ]
 }
