@@ -286,7 +286,7 @@ internal sealed class NetworkActor(NodeContext node, NetworkId network, IHostDir
             return stale;
 
         _deletion = command.Stamp;
-        var users = State.GetClaimants().Union(GetLanHosts(State.Spec));
+        var users = PendingState.GetClaimants().Union(GetLanHosts(State.Spec));
         var request = new SurrenderRequest(network);
         var replies = await WaitFor(
             Task.WhenAll(users.Select(h => RequestRelease(h, request, "the network is unused")))
