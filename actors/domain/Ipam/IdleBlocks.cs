@@ -57,6 +57,15 @@ public static class IdleBlocks
     }
 
     /// <summary>
+    /// Returns the subnets in which a host can request its first block before it has an endpoint. Only routed networks
+    /// qualify. In L2, containers often have fixed addresses, which would become loans from a host that uses none.
+    /// </summary>
+    public static IEnumerable<SubnetSpec> FindWithoutFirstBlock(HostNetworkState state) =>
+        state.Spec is { IsRouted: true } spec
+            ? spec.Subnets.Where(s => GetLowWaterMark(s, state) > 0 && !state.HasBlockIn(s))
+            : [];
+
+    /// <summary>
     /// Whether this host should request another address block in advance. False if it has none in the subnet yet.
     /// </summary>
     public static bool IsLowOnAddresses(SubnetSpec subnet, HostNetworkState state)

@@ -156,11 +156,12 @@ public sealed record BindDefaultSubnetCommand(NetworkRequest Request, NetworkId 
         return await Bind(id, spec, context);
     }
 
-    private async Task<Result<NetworkReply>> Bind(NetworkId id, NetworkSpec spec, CommandContext context) =>
-        await context.Bindings.Bind(new(id, Key, id == Id) { Pools = [.. spec.Subnets.Select(s => s.Prefix)] })
-            is { } refusal
-            ? refusal
-            : new NetworkReply(id, context.GetLocalName(id) ?? spec.Name);
+    private async Task<Result<NetworkReply>> Bind(NetworkId id, NetworkSpec spec, CommandContext context)
+    {
+        ImmutableArray<Prefix> pools = [.. spec.Subnets.Select(s => s.Prefix)];
+        var refusal = await context.Bindings.Bind(new(id, Key, id == Id) { Pools = pools, ClaimsFirstBlocks = true });
+        return refusal is null ? new NetworkReply(id, context.GetLocalName(id) ?? spec.Name) : refusal;
+    }
 
     private Refusal RefuseToDiscardUpdate(NetworkId id, List<string> differences) =>
         new(

@@ -1,6 +1,7 @@
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Runtime.Endpoints;
+using IpvlanActors.Runtime.Networks;
 
 namespace IpvlanActors.Runtime.Commands;
 
@@ -13,6 +14,9 @@ namespace IpvlanActors.Runtime.Commands;
 public sealed record BindNetworkCommand(string Network, string Key, bool IsCreator, RuntimeNetwork Requested)
     : AdminCommand<NetworkReply>(CommandQueue.Networks)
 {
+    /// <summary>Whether containers are likely to follow, so that the host claims its first address blocks.</summary>
+    public bool ExpectsContainers { get; init; }
+
     public override Refusal? CheckLimits() =>
         InputLimits.CheckLength(("network", Network), ("runtime network ID", Key));
 
@@ -22,7 +26,12 @@ public sealed record BindNetworkCommand(string Network, string Key, bool IsCreat
         if ((notFound ?? BindRules.Check(id, Key, Requested, context.Models.View.Current)) is { } refusal)
             return refusal;
         var pools = Requested.UsesClusterIpam ? Requested.Pools : [];
-        if (await context.Bindings.Bind(new(id, Key, IsCreator) { Pools = pools }) is { } refused)
+        var bind = new Bind(id, Key, IsCreator)
+        {
+            Pools = pools,
+            ClaimsFirstBlocks = ExpectsContainers && Requested.UsesClusterIpam,
+        };
+        if (await context.Bindings.Bind(bind) is { } refused)
             return refused;
 
         // A runtime network that repeats the definition shares the network with its creator. Binding by name must also

@@ -33,6 +33,9 @@ internal sealed class AddressAllocator(
             "the network is not attached on this host. Run 'ipvlanctl network inspect' to see why."
         );
 
+    /// <summary>Whether an allocation would neither be refused nor wait for the registry's confirmation.</summary>
+    public bool CanAllocateNow => node.ReadModels.Confirmation.Current.IsCompleted && CheckCanAllocate() is null;
+
     /// <summary>Whether the registry has fenced this host, so that waiting for its confirmation is pointless.</summary>
     private bool IsRejected => node.ReadModels.Registration.Current.Refusal is { Code: RefusalCodes.Fenced };
 

@@ -42,6 +42,8 @@ internal sealed class HostBlocks(
     /// </summary>
     private readonly Dictionary<Claim, long> _recalled = [];
 
+    private bool _wantsFirstBlocks;
+    private ActorTask? _firstClaims;
     private long? _firstCompared;
     private ComparedBlocks _compared = ComparedBlocks.Empty;
     private CatalogueEntry? _comparedEntry;
@@ -51,17 +53,22 @@ internal sealed class HostBlocks(
     private int HostCount => node.ReadModels.Catalogue.Current.Hosts.Count;
 
     /// <summary>
-    /// The error that prevents releasing all address blocks while a block request is pending, or null if none is. The
-    /// registry could otherwise grant a block after this host has reported that it owns none.
+    /// Returns the error that prevents releasing all address blocks while an endpoint's block request is pending, or
+    /// null. The registry could otherwise grant a block after this host has reported that it owns none.
     /// </summary>
-    public Refusal? SurrenderRefusal =>
-        !HasPending
+    public async ActorTask<Refusal?> CheckCanSurrender()
+    {
+        _wantsFirstBlocks = false;
+        while (_firstClaims is { IsCompleted: false } running)
+            await running;
+        return !HasPending
             ? null
             : new(
                 RefusalCodes.NetworkInUse,
                 $"host {node.Host} is requesting an address block in this network for an endpoint. Retry in a few "
                     + "seconds."
             );
+    }
 
     /// <summary>Requests a block. Concurrent callers for the same subnet and address share one request.</summary>
     /// <returns>Null once this host owns the block, or the refusal.</returns>
@@ -211,6 +218,8 @@ internal sealed class HostBlocks(
 
         FenceEndpoints();
         ReleaseUnheld(entry, unverified);
+        if (_wantsFirstBlocks)
+            ClaimFirst();
     }
 
     /// <summary>Lends one address from this host's blocks to another host.</summary>
@@ -343,6 +352,36 @@ internal sealed class HostBlocks(
                 .Except(_recalled.Keys)
                 .Where(c => !node.ReadModels.GetUnjournaledAddresses(network.Id).Any(c.Block.Contains)),
         ]);
+    }
+
+    /// <summary>
+    /// Requests this host's first blocks in the background, so that its first container needs no other host. If that
+    /// fails, the first allocation requests them.
+    /// </summary>
+    public void ClaimFirst()
+    {
+        _wantsFirstBlocks = network.Entry is null; // A new network's entry arrives after the reply to its creation.
+        if (
+            network.Entry is { } entry
+            && HostCount > 1
+            && !node.ReadModels.IsRegistryDown
+            && network.Addresses.CanAllocateNow
+            && _firstClaims is not { IsCompleted: false }
+        )
+        {
+            _firstClaims = ClaimFirst(entry);
+        }
+    }
+
+    private async ActorTask ClaimFirst(CatalogueEntry entry)
+    {
+        var claims = IdleBlocks
+            .FindWithoutFirstBlock(network.PendingState)
+            .Where(s => FreeBlocks.CanPreallocate(s, entry, HostCount))
+            .Select(s => Claim(new(s.Prefix, null)))
+            .ToList();
+        foreach (var claim in claims)
+            await claim;
     }
 
     /// <summary>

@@ -75,9 +75,10 @@ internal sealed class HostNetworkActor
     public ITimerScheduler Timers { get; set; } = null!;
 
     /// <summary>
-    /// The number of events between snapshots. Each container adds two events, so a full replay gets slow.
+    /// The number of events between snapshots. Each container adds two events, so a full replay gets slow. The interval
+    /// grows with the state, which keeps the cost of snapshots per event constant.
     /// </summary>
-    protected override int SnapshotInterval => 2_000;
+    protected override int SnapshotInterval => Math.Max(2_000, State.Holders.Count + State.Blocks.Count);
 
     protected override void PreStart() =>
         Timers.StartPeriodicTimer(nameof(PeriodicCheck), new PeriodicCheck(), CheckInterval);
@@ -504,6 +505,8 @@ internal sealed class HostNetworkActor
             new BindNetwork(_node.Now(bind.Caller), bind.Key, bind.IsCreator) { Pools = bind.Pools }
         );
         _node.CrashPoint("network-bind.journaled");
+        if (refusal is null && bind.ClaimsFirstBlocks && PendingState.IsAttached)
+            _blocks.ClaimFirst();
         return refusal;
     }
 

@@ -79,6 +79,9 @@ public sealed record Bind(NetworkId Network, string Key, bool IsCreator) : Audit
 {
     /// <inheritdoc cref="Domain.Ipam.NetworkBound.Pools"/>
     public ImmutableArray<Prefix> Pools { get; init; } = [];
+
+    /// <inheritdoc cref="Commands.BindNetworkCommand.ExpectsContainers"/>
+    public bool ClaimsFirstBlocks { get; init; }
 }
 
 /// <summary>Removes the container runtime's binding.</summary>

@@ -133,7 +133,7 @@ internal sealed class NetworkLifecycle(
     public async ActorTask<Result<SurrenderResult>> Surrender()
     {
         await hostAccess.RemoveIfLast();
-        if (blocks.SurrenderRefusal is { } busy)
+        if (await blocks.CheckCanSurrender() is { } busy)
             return busy;
 
         // Limit the reply's size. If the network's removal fails, the unlisted blocks are released when this host next
@@ -153,13 +153,14 @@ internal sealed class NetworkLifecycle(
     public async ActorTask<Result<SurrenderResult>> PrepareUpdate(PrepareUpdateRequest update)
     {
         await hostAccess.RemoveIfLast();
+        var busy = await blocks.CheckCanSurrender();
         var command = new PrepareUpdate(node.Now(), update.Spec, node.HostName);
         var decision = HostNetworkDecider.Decide(command, network.PendingState);
         if (decision is Decision<HostNetworkEvent>.Refused refused)
             return WithContainerNames(refused.Reason);
         if (update.IsDryRun)
             return new SurrenderResult([]);
-        if ((blocks.SurrenderRefusal ?? await network.Execute(command)) is { } refusal)
+        if ((busy ?? await network.Execute(command)) is { } refusal)
             return refusal;
         var released = ((Decision<HostNetworkEvent>.Accepted)decision).Events.OfType<BlockSurrendered>();
         return new SurrenderResult([
@@ -188,7 +189,7 @@ internal sealed class NetworkLifecycle(
     public async ActorTask<Refusal?> LeaveCluster()
     {
         await hostAccess.RemoveIfLast();
-        if (blocks.SurrenderRefusal is { } busy)
+        if (await blocks.CheckCanSurrender() is { } busy)
             return busy;
 
         var refusal = await network.Execute(new DetachNetwork(node.Now()));

@@ -9,14 +9,20 @@ namespace IpvlanActors.Tests.Unit.Docker;
 /// A fake dockerd that replays recorded calls against the real plugin and node, and changes links as dockerd would.
 /// Recorded pools and addresses are replaced with those that the plugin returns.
 /// </summary>
-internal sealed class Dockerd(TestHost host, TestNode node, StartingContainers? starting = null)
+internal sealed class Dockerd(
+    TestHost host,
+    TestNode node,
+    StartingContainers? starting = null,
+    bool isMirroring = false
+)
 {
     private readonly DockerPlugin _plugin = new(
         new(node.DaemonNode),
         node.Context.ReadModels,
         new(null),
         starting,
-        static () => { }
+        static () => { },
+        isMirroring: isMirroring
     );
     private readonly Dictionary<string, string> _pools = [];
     private readonly Dictionary<string, string> _addresses = [];

@@ -87,7 +87,15 @@ internal sealed class DockerIntegration(DockerSettings settings, string data) : 
             services.Start(reconciler.Service);
         }
 
-        var plugin = new DockerPlugin(commands, models, version, starting, () => reconciler?.RequestResync(), deferred)
+        var plugin = new DockerPlugin(
+            commands,
+            models,
+            version,
+            starting,
+            () => reconciler?.RequestResync(),
+            deferred,
+            settings.AutoCreate
+        )
         {
             OnCall = () => names?.OnPluginCalled(),
         };

@@ -23,17 +23,22 @@ internal sealed class DockerPlugin
     /// use, or uses a Docker network that is not mapped to an ipvland network.
     /// </param>
     /// <param name="deferred">Null without access to dockerd's API.</param>
+    /// <param name="isMirroring">Whether <c>docker.auto-create</c> is on.</param>
     public DockerPlugin(
         DockerCommands commands,
         ReadModels models,
         DockerVersion version,
         StartingContainers? starting,
         Action requestResync,
-        DeferredNetworks? deferred = null
+        DeferredNetworks? deferred = null,
+        bool isMirroring = false
     )
     {
         (_starting, _requestResync) = (starting, requestResync);
-        _networks = new(commands, models, _pools, version, new(commands, starting), deferred, requestResync);
+        _networks = new(commands, models, _pools, version, new(commands, starting), deferred, requestResync)
+        {
+            IsMirroring = isMirroring,
+        };
         _ipam = new(commands, models, _pools, starting, deferred, requestResync);
     }
 

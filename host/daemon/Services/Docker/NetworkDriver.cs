@@ -26,6 +26,9 @@ internal sealed class NetworkDriver(
     public const string NetworkKey = "network";
     private const int IdDigits = 32;
 
+    /// <summary>Whether a <see cref="DockerNetworkMirror"/> creates Docker networks on this host.</summary>
+    public bool IsMirroring { get; init; }
+
     public async Task<JsonObject?> Handle(string method, string body) =>
         method switch
         {
@@ -137,7 +140,11 @@ internal sealed class NetworkDriver(
             throw Refuse(refusal.Code, refusal.Text);
         CheckPlaceholders(requested, name);
         var id = ToNetworkId(call.NetworkID);
-        var bind = new BindNetworkCommand(name, call.NetworkID, IsCreator: !exists || existing == id, requested);
+        var bind = new BindNetworkCommand(name, call.NetworkID, IsCreator: !exists || existing == id, requested)
+        {
+            // A mirror binds the network on every host, and removing a network needs each host that owns a block.
+            ExpectsContainers = !(exists && IsMirroring),
+        };
         if (exists)
             await commands.SendOrThrow(bind);
         else if (!options.ContainsKey(NetworkKey) && !IsSwarmId(call.NetworkID) && IsIdentifiedByName(requested))
@@ -210,7 +217,7 @@ internal sealed class NetworkDriver(
         if (created.Name != request.Name) // An equivalent network, whose options have been compared already.
         {
             var withoutOptions = bind.Requested with { Options = request.Options.Clear() };
-            bind = new(created.Network.Value, bind.Key, IsCreator: false, withoutOptions);
+            bind = bind with { Network = created.Network.Value, IsCreator = false, Requested = withoutOptions };
         }
 
         await commands.SendOrThrow(bind);
