@@ -1,6 +1,8 @@
 using IpvlanActors.Daemon.Services;
 using IpvlanActors.Daemon.Services.Docker;
 using IpvlanActors.Daemon.Services.Docker.Engine;
+using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Runtime.Commands;
 using IpvlanActors.Tests.Unit.Ctl;
 using IpvlanActors.Tests.Unit.Runtime;
 using Microsoft.AspNetCore.Http;
@@ -29,6 +31,41 @@ public sealed class DockerNameWatcherTests : DockerPluginTestBase
             context.Response.StatusCode = Interlocked.Increment(ref inspections) == 1 ? 500 : 200;
             return context.Response.WriteAsync(container);
         });
+        await using var services = Watch(dockerd, connected + "\n");
+
+        await Eventually.True(() => Node.View.Endpoints.Values.Any(e => e.Names.Container == "db"), "db is named");
+        Assert.Equal<string>(["primary"], Assert.Single(Node.View.Endpoints.Values).Names.Aliases);
+        Assert.Equal("primary", Assert.Single(Node.View.Endpoints.Values).Names.HostName);
+    }
+
+    [Fact]
+    public async Task Container_that_an_earlier_version_named_gets_its_labels()
+    {
+        var pool = await CreateNetwork('a', "10.1.0.0/24", ("parent", "eth0"));
+        await StartContainer(pool, 'a', 'b', "10.1.0.2/24");
+        var names = new EndpointNames { Runtime = EndpointNames.Docker, Container = "db" };
+        await Node.Ask(new NameEndpointCommand(Assert.Single(Node.View.Endpoints).Key, names));
+        await using var dockerd = await FakeNode.Start();
+        dockerd.On("GET /networks", "[]");
+        dockerd.On(
+            $"GET /networks/{Id('a')}",
+            $$"""{"Name":"dn","Containers":{"c":{"Name":"db","EndpointID":"{{Id('b')}}"} } }"""
+        );
+        dockerd.On(
+            "GET /containers/c/json",
+            $$"""
+            {"Id":"c","Name":"/db","Config":{"Labels":{"tier":"x"} },
+             "NetworkSettings":{"Networks":{"dn":{"EndpointID":"{{Id('b')}}"} } } }
+            """
+        );
+
+        await using var services = Watch(dockerd, "");
+
+        await Eventually.True(() => Node.View.Endpoints.Values.Any(e => e.Names.Labels.Contains("tier=x")), "labelled");
+    }
+
+    private ServiceRunner Watch(FakeNode dockerd, string events)
+    {
         dockerd.Fallback = async (context, _) =>
         {
             if (context.Request.Path.Value != "/events")
@@ -37,23 +74,20 @@ public sealed class DockerNameWatcherTests : DockerPluginTestBase
                 return;
             }
 
-            await context.Response.WriteAsync(connected + "\n");
+            await context.Response.WriteAsync(events);
             await context.Response.Body.FlushAsync();
             await Task.Delay(Timeout.InfiniteTimeSpan, context.RequestAborted);
         };
 
-        using var api = new DockerApi(dockerd.Socket);
-        await using var services = new ServiceRunner(Node.DaemonNode);
+        var services = new ServiceRunner(Node.DaemonNode);
         var watcher = new DockerNameWatcher(
             new(Node.DaemonNode),
             Node.Context.ReadModels,
-            api,
+            services.Own(new DockerApi(dockerd.Socket)),
             new("/nonexistent"),
             Node.System.Log
         );
         services.Start(watcher.Service);
-        await Eventually.True(() => Node.View.Endpoints.Values.Any(e => e.Names.Container == "db"), "db is named");
-        Assert.Equal<string>(["primary"], Assert.Single(Node.View.Endpoints.Values).Names.Aliases);
-        Assert.Equal("primary", Assert.Single(Node.View.Endpoints.Values).Names.HostName);
+        return services;
     }
 }

@@ -144,12 +144,15 @@ internal sealed class DockerNameWatcher(
             models.DockerNetworkNames.Current = next;
     }
 
-    /// <summary>Catches up on the containers that connected or were renamed while no events were received.</summary>
+    /// <summary>
+    /// Catches up on the containers that connected or were renamed while no events were received, and on the names and
+    /// labels that an earlier version did not record.
+    /// </summary>
     private async Task NameContainersOf(string network)
     {
-        foreach (var (container, (name, endpoint)) in (await api.InspectNetwork(network))?.Containers ?? [])
+        foreach (var (container, (_, endpoint)) in (await api.InspectNetwork(network))?.Containers ?? [])
         {
-            if (FindEndpoint(endpoint) is { } known && known.Names.Container != name)
+            if (FindEndpoint(endpoint) is not null)
                 await NameContainer(container);
         }
     }
