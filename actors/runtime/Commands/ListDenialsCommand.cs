@@ -12,6 +12,7 @@ public sealed record ListDenialsCommand() : ReaderCommand<DenialReport>(CommandQ
 {
     /// <summary>Leaves room in a client's message for the gaps.</summary>
     private const int ClientBytes = 48_000;
+    private const int MaxVacated = 10;
 
     /// <summary>The deadline for all hosts. Shorter than the 12 s after which the .NET client retries.</summary>
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(10);
@@ -31,7 +32,8 @@ public sealed record ListDenialsCommand() : ReaderCommand<DenialReport>(CommandQ
             .Where(r => r.Result.Refused is null)
             .SelectMany(r => r.Result.Value.Denials, (r, denial) => (r.Host, Denial: denial))
             .OrderBy(d => d.Denial.Idle)
-            .DistinctBy(d => d.Denial with { Packets = 0, Idle = default });
+            .DistinctBy(d => d.Denial with { Packets = 0, Idle = default })
+            .ToList();
         var gaps = replies.Select(r =>
             r.Result.Refusal?.Text
             ?? (
@@ -40,7 +42,23 @@ public sealed record ListDenialsCommand() : ReaderCommand<DenialReport>(CommandQ
                     : null
             )
         );
-        return new DenialReport([.. denials.Select(d => Describe(d.Denial, d.Host))], [.. gaps.OfType<string>()]);
+        var vacated = denials
+            .SelectMany(d => new[] { d.Denial.Source, d.Denial.Destination })
+            .Distinct()
+            .Where(IsVacated)
+            .Take(MaxVacated)
+            .Select(a => $"no container has {a} now. A rule for that address would apply to its next holder.");
+        return new DenialReport(
+            [.. denials.Select(d => Describe(d.Denial, d.Host))],
+            [.. gaps.OfType<string>(), .. vacated]
+        );
+
+        // In L2, an address without a container may belong to a device on the LAN.
+        bool IsVacated(Ip address) =>
+            Find(address).Endpoint is null
+            && models.Catalogue.Current.Networks.Values.Any(n =>
+                n.Spec.IsRouted && n.Blocks.FindLongestMatch(Prefix.Single(address)) is not null
+            );
 
         string GetName(HostId host) => host == node.Host ? node.HostName : KnownMembers.GetName(host, models);
 

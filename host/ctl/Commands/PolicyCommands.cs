@@ -87,14 +87,17 @@ internal static class PolicyCommands
                 var (target, list) = (s.Parsed.GetValue(to), s.Parsed.GetValue(ports));
                 var error =
                     target is null && s.Get(source) is null ? "TO or --as is required"
-                    : list is not [_, ..] && ushort.TryParse(target, out _)
-                        ? $"'{target}' looks like a port, so TO is missing. For a network with this name, add 'all'."
+                    : target is not null && LooksLikePort(target)
+                        ? $"'{target}' looks like a port, so TO is missing. For a network of that name, use a file."
                     : null;
                 return error is not null
                     ? Task.FromResult(s.ReportError(error, "usage", ExitCode.Usage))
                     : Send(s, toRequest(new(s.Get(from), target, list is [_, ..] ? list : null, s.Get(source))));
             });
     }
+
+    private static bool LooksLikePort(string text) =>
+        text.Split('-', '/').All(p => ushort.TryParse(p, out _) || p is "tcp" or "udp" or "sctp" or "icmp" or "all");
 
     private static Verb List(GlobalOptions globals) =>
         new Verb("ls", "List the rules", "ipvlanctl policy ls")

@@ -79,7 +79,7 @@ internal sealed class YamlLoader
             root = document;
         }
 
-        return root ?? throw Stop(0, "the file is empty. It must have a 'networks:' section.");
+        return root ?? throw Stop(0, "the file is empty. It must have a 'networks:' or 'allow:' section.");
     }
 
     private YamlNode Read(ParsingEvent start, int depth)

@@ -73,6 +73,13 @@ public sealed class PolicyClusterTests : IAsyncLifetime
             ("denied", "shop/web", "192.0.2.1", "53/udp", "h1"),
             (denial.Verdict, denial.From, denial.To, denial.Port, denial.Host)
         );
+        Assert.Empty((await client.Denials()).Gaps);
+        _hosts[0].Filters.Denials = [new(I("10.1.0.9"), address, PortRange.Of(6, 80), true, 1, TimeSpan.Zero)];
+        Assert.StartsWith(
+            "no container has 10.1.0.9",
+            (await client.Denials()).Gaps.Single(),
+            StringComparison.Ordinal
+        );
 
         var rules = _hosts[1].ReadModels.Catalogue.Current.Policy;
         await _hosts[0].Stop();
