@@ -97,7 +97,11 @@ public static class SqliteJournalFile
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new IOException($"cannot write the backup {target}: {e.Message} Specify another directory.", e);
+            throw new IOException(
+                $"cannot write the backup {target} ({e.Message.TrimEnd('.')}). Specify a writable directory, such as "
+                    + "that of the journal.",
+                e
+            );
         }
 
         try

@@ -29,6 +29,9 @@ internal sealed class FilterReconciler : IDisposable
     private readonly HashSet<EndpointId> _inherited = [];
     private readonly long _startRevision;
     private long? _waitingSince;
+
+    /// <summary>When a pod was last found without filters from the previous process.</summary>
+    private long? _podsWereOpen;
     private long _lastVerified;
     private DesiredFilters? _desired;
     private (HostFilter? Filter, KernelFault? Fault) _host = (HostFilter.Empty, null);
@@ -179,6 +182,15 @@ internal sealed class FilterReconciler : IDisposable
             );
         }
 
+        if (_podsWereOpen is { } found && !HasPassed(found, GapLifetime))
+        {
+            yield return HealthCondition.Warning(
+                HealthCodes.PolicyRestored,
+                "some pods had no filters when ipvland started. They have them now",
+                "This is expected after networkPolicy has been turned on. Otherwise check for pods with NET_ADMIN."
+            );
+        }
+
         static HealthCondition Unenforced(string text, KernelFault fault) =>
             HealthCondition.Error(HealthCodes.PolicyUnenforced, $"{text}: {fault.Text}", fault.SuggestedFix ?? "");
     }
@@ -242,7 +254,9 @@ internal sealed class FilterReconciler : IDisposable
         else
             _awaited.Remove(id);
         var wasComplete = isSame && last!.Result is { Fault: null, HasLink: true } && mode == FilterMode.Verify;
-        if ((result.WasMissing && last is not null) || (result.HasChanged && wasComplete))
+        if (result.WasMissing && isInherited && last is { Result: null } && endpoint.Names.Pod.Length > 0)
+            _podsWereOpen = Now;
+        else if ((result.WasMissing && last is not null) || (result.HasChanged && wasComplete))
             _gaps[GetName(id)] = Now;
     }
 

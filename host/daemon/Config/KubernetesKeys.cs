@@ -100,7 +100,9 @@ internal static class KubernetesKeys
                 .Select(item =>
                     System.Net.IPNetwork.TryParse(item, out var subnet)
                         ? subnet.ToString()
-                        : throw value.Invalid($"contains '{item}'. Use subnets such as 10.244.0.0/16.")
+                        : throw value.Invalid(
+                            $"contains '{item}', which is not a subnet. Use a form such as 10.244.0.0/16."
+                        )
                 ),
         ];
 

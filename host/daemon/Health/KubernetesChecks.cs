@@ -18,8 +18,9 @@ internal static class KubernetesChecks
             yield break;
         yield return CheckResult.Warning(
             "kubernetes",
-            "this is a Kubernetes node, but NetworkPolicy is not enforced on ipvland networks because ipvlan traffic "
-                + "bypasses the host's firewall",
+            "this is a Kubernetes node, but NetworkPolicy is not enforced on ipvland networks, because "
+                + (watchesPolicies ? "none is named pods" : "networkPolicy is off")
+                + ". Other controllers do not see ipvlan traffic",
             "Install the chart with networkPolicy=true and a network named pods, or isolate pods with "
                 + "'-o policy=closed' and 'ipvlanctl policy allow'."
         );
