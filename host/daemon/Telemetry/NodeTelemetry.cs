@@ -18,6 +18,9 @@ internal sealed class NodeTelemetry : IDisposable
 
     /// <summary>ASP.NET Core's own source: a request is the root of a command's trace.</summary>
     private const string RequestSource = "Microsoft.AspNetCore";
+
+    /// <summary>The SDK reserves 88 bytes for each possible series, and its default limit is 2,000.</summary>
+    private const int FewSeries = 64;
     private readonly NodeGauges _gauges;
     private readonly TracerProvider? _traces;
 
@@ -34,7 +37,8 @@ internal sealed class NodeTelemetry : IDisposable
             .AddAttributes([new("host.name", daemon.Node.Context.HostName)]);
         var metrics = Sdk.CreateMeterProviderBuilder()
             .SetResourceBuilder(node)
-            .AddMeter(Instruments.MeterName, RuntimeMeter);
+            .AddMeter(Instruments.MeterName, RuntimeMeter)
+            .AddView(i => HasManySeries(i.Name) ? null : new() { CardinalityLimit = FewSeries });
         if (enableScraping)
             metrics.AddPrometheusExporter(o => o.ScrapeResponseCacheDurationMilliseconds = 0);
         if (daemon.Settings.Collector is { } collector)
@@ -60,6 +64,18 @@ internal sealed class NodeTelemetry : IDisposable
         _traces?.Dispose();
         _gauges.Dispose();
     }
+
+    /// <summary>Whether a metric has a series for each network, host, or value from a long list.</summary>
+    private static bool HasManySeries(string metric) =>
+        metric
+            is "ipvland.endpoints"
+                or "ipvland.blocks"
+                or "ipvland.addresses"
+                or "ipvland.gossip.age"
+                or "ipvland.command.duration"
+                or "ipvland.kernel.operations"
+                or "ipvland.health.conditions"
+                or "dotnet.exceptions";
 
     /// <summary>
     /// Sets the full URL, because no signal path is appended to an explicit endpoint (OTLP/HTTP specification,

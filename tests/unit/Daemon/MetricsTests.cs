@@ -99,6 +99,20 @@ public sealed partial class MetricsTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Each_of_many_networks_has_its_own_series()
+    {
+        for (var n = 0; n < 70; n++)
+            Assert.IsType<NetworkReply>(
+                await _host.Ask(TestNode.BuildCreate($"n{n}", $"10.1.{n}.0/24", ("parent", "eth0")))
+            );
+
+        var scraped = await _http.GetStringAsync("/metrics");
+
+        Assert.Equal(0, Value(scraped, "ipvland_blocks", "network=\"n69\""));
+        Assert.DoesNotContain("otel_metric_overflow", scraped, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Single_host_reports_one_voter_that_tolerates_no_failure()
     {
         await Eventually.True(() => _host.ReadModels.Cluster.Current.IsRegistryHere, "the registry is located");
