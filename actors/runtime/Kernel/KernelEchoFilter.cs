@@ -1,3 +1,5 @@
+using IpvlanActors.Domain.Feeds;
+
 namespace IpvlanActors.Runtime.Kernel;
 
 /// <summary>A message that the reconciler sends itself to start a reconciliation.</summary>
@@ -17,6 +19,7 @@ internal sealed class KernelEchoFilter(ITimerScheduler timers)
 
     private const string Links = "links";
     private const string Routes = "routes";
+    private const string Verify = "verify";
     private const string Parent = "parent";
     private const string Run = "run";
     private const string ForeignRoutes = "foreign-routes";
@@ -36,10 +39,14 @@ internal sealed class KernelEchoFilter(ITimerScheduler timers)
     public void RecordRun() => StartWindow(Run);
 
     /// <summary>
-    /// Schedules a reconciliation one second after the last route change, to verify routes and undo external changes.
+    /// Schedules a reconciliation after the last route change, to verify routes and undo external changes.
     /// </summary>
-    public void RecordRouteChange() =>
-        timers.StartSingleTimer(Routes, new RunRequested(WithSandboxes: false), SuppressionWindow);
+    /// <param name="hosts">The number of hosts in the cluster.</param>
+    public void RecordRouteChange(int hosts)
+    {
+        StartWindow(Routes);
+        timers.StartSingleTimer(Verify, new RunRequested(WithSandboxes: false), RelayPacing.GetQuietPeriod(hosts));
+    }
 
     /// <summary>
     /// Schedules a reconciliation after another program changed an IPv6 route. A routing daemon may do so constantly,

@@ -68,6 +68,8 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
 
     public IStash Stash { get; set; } = null!;
 
+    private int HostCount => _node.ReadModels.Catalogue.Current.Hosts.Count;
+
     private bool UsesForeignRoutes => !_node.ReadModels.Kernel.Current.Observed.ForeignRoutes.IsEmpty;
 
     protected override void PreStart()
@@ -236,7 +238,7 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
             return existing;
 
         if (spec.IsRouted)
-            _echo.RecordRouteChange();
+            _echo.RecordRouteChange(HostCount);
         if (network.OwnsParent)
             _echo.RecordParentChange();
         return request.DetachedState is null ? _attached[request.Network] = TryCreate(network) : TryDelete(network);
@@ -278,7 +280,7 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
     private void Apply(ImmutableArray<KernelOp> ops)
     {
         _activeRequests++;
-        _echo.RecordRouteChange();
+        _echo.RecordRouteChange(HostCount);
         _netlink
             .Apply(ops)
             .PipeTo(

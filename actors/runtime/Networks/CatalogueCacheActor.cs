@@ -1,4 +1,5 @@
 using Akka.Persistence;
+using IpvlanActors.Domain.Feeds;
 
 namespace IpvlanActors.Runtime.Networks;
 
@@ -15,13 +16,10 @@ internal sealed class CatalogueCacheActor(NodeContext node) : UntypedPersistentA
     /// </summary>
     private const double ItemsPerSecond = 3_000;
 
-    /// <summary>The delay that coalesces a burst of changes into one snapshot.</summary>
-    private static readonly TimeSpan DebounceDelay = TimeSpan.FromSeconds(1);
-
     private static readonly TimeSpan SaveTimeout = TimeSpan.FromSeconds(10);
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private TimeSpan _saveDelay = DebounceDelay;
+    private TimeSpan _saveDelay = RelayPacing.GetQuietPeriod(hosts: 1);
     private long _savedRules;
 
     public override string PersistenceId => PersistenceIds.Catalogue;
@@ -60,7 +58,8 @@ internal sealed class CatalogueCacheActor(NodeContext node) : UntypedPersistentA
             case SaveTick:
                 var catalogue = node.ReadModels.Catalogue.Current;
                 var items = catalogue.Tombstones.All.Count + catalogue.Networks.Values.Sum(n => 1 + n.Blocks.Count);
-                _saveDelay = DebounceDelay + TimeSpan.FromSeconds(items / ItemsPerSecond);
+                _saveDelay =
+                    RelayPacing.GetQuietPeriod(catalogue.Hosts.Count) + TimeSpan.FromSeconds(items / ItemsPerSecond);
                 _savedRules = catalogue.Policy.Revision;
                 SaveSnapshot(catalogue);
                 break;

@@ -18,24 +18,16 @@ internal sealed class RelayActor(
 {
     public const string Name = "relay";
 
-    // An isolated change is sent immediately. While changes keep arriving, the pause between batches doubles.
-    private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(10);
-    private static readonly TimeSpan MaxPause = TimeSpan.FromMilliseconds(500);
-
-    // Endpoint changes have their own pause, so that they never delay routes. It grows with the cost of a broadcast.
-    private static readonly TimeSpan EndpointPausePerSession = TimeSpan.FromMilliseconds(8);
-    private static readonly TimeSpan MaxEndpointPause = TimeSpan.FromMilliseconds(400);
-
     private readonly Cluster _cluster = Cluster.Get(Context.System);
     private readonly ClusterRoster _roster = ClusterRoster.Get(Context.System);
     private readonly RelayTiming _timing = new(Cluster.Get(Context.System));
     private readonly Dictionary<Address, Session> _sessions = [];
     private readonly RecentNotices _notices = new(node.Clock);
     private readonly AgentTable _table = new();
+    private readonly RelayPacing _pacing = new();
     private readonly PeerFeed _rosterFeed = new();
     private readonly PeerFeed _agentsFeed = new();
     private ImmutableArray<Peer> _listedByOthers = [];
-    private TimeSpan _pause = MinPause;
     private long _publishedAt;
     private long _endpointsPublishedAt;
     private SortedMap<FeedId, Feed> _seen = SortedMap<FeedId, Feed>.Empty;
@@ -147,16 +139,9 @@ internal sealed class RelayActor(
         var changed = current.ChangedSince(_seen);
         _seen = current;
         if (changed.Any(id => !id.IsEndpoints))
-            Schedule(Signal.Publish, _pause, _publishedAt);
-        var pause = EndpointPausePerSession * _sessions.Count;
+            Schedule(Signal.Publish, _pacing.Pause, _publishedAt);
         if (changed.Any(id => id.IsEndpoints))
-        {
-            Schedule(
-                Signal.PublishEndpoints,
-                pause < MaxEndpointPause ? pause : MaxEndpointPause,
-                _endpointsPublishedAt
-            );
-        }
+            Schedule(Signal.PublishEndpoints, _pacing.GetEndpointPause(_sessions.Count), _endpointsPublishedAt);
     }
 
     private void StartServing()
@@ -176,7 +161,7 @@ internal sealed class RelayActor(
     private void OnPeersChanged()
     {
         _havePeersChanged = true;
-        Schedule(Signal.Publish, _pause, _publishedAt);
+        Schedule(Signal.Publish, _pacing.Pause, _publishedAt);
     }
 
     private void Schedule(Signal signal, TimeSpan pause, long since)
@@ -201,11 +186,7 @@ internal sealed class RelayActor(
 
         if (!SendChanges())
             return;
-        var wasQuiet = node.Clock.GetElapsedTime(_publishedAt) > 4 * MaxPause;
-        _pause =
-            wasQuiet ? MinPause
-            : 2 * _pause < MaxPause ? 2 * _pause
-            : MaxPause;
+        _pacing.OnSent(node.Clock.GetElapsedTime(_publishedAt));
         _publishedAt = node.Clock.GetTimestamp();
     }
 
@@ -234,6 +215,8 @@ internal sealed class RelayActor(
             _sessions[request.Caller.Address] = session;
         }
 
+        if (!isNew && session.SentAt != 0)
+            _pacing.OnAcknowledged(node.Clock.GetElapsedTime(session.SentAt));
         session.ReplyTo = request.Caller.IsStaying ? Sender : ActorRefs.Nobody;
         session.Detector.HeartBeat();
         // Retries that queued up while the connection was opening arrive together, and need only one reply.
