@@ -37,7 +37,7 @@ public sealed class LinuxKernel : IKernel
     {
         _connection = new();
         _guard = new(_connection);
-        _links = new(_connection, _guard);
+        _links = new(_connection, _guard) { AsMacvlan = asMacvlan };
         _creator = new(_connection, _guard) { AsMacvlan = asMacvlan };
         _slaves = new(_connection);
         _scanner = new(_connection, _slaves);

@@ -11,6 +11,9 @@ internal sealed class HostLinks(NetlinkConnection connection, ParentModeGuard gu
     /// </summary>
     private const int FirstIndex = 1 << 30;
 
+    /// <summary>Whether links for container runtimes are macvlan links, for benchmarks.</summary>
+    public bool AsMacvlan { get; init; }
+
     public static int NewIndex() => FirstIndex + Random.Shared.Next(FirstIndex - 1);
 
     public KernelFault? Create(CreateDummy op)
@@ -46,10 +49,10 @@ internal sealed class HostLinks(NetlinkConnection connection, ParentModeGuard gu
         var parent = connection.IndexOf(slave.Parent);
         if (parent == 0)
             return Errno.Fault(Errno.ENODEV, command, $"link {slave.Parent} not found");
-        if (guard.Check(slave.Network, slave.Parent, slave.Mode, slave.Flag) is { } conflict)
+        if (!AsMacvlan && guard.Check(slave.Network, slave.Parent, slave.Mode, slave.Flag) is { } conflict)
             return conflict;
         var failures = connection.Host.Batch(
-            (ref writer, sequence) => LinkRequests.CreateRuntimeLink(ref writer, sequence, parent, slave),
+            (ref writer, sequence) => LinkRequests.CreateRuntimeLink(ref writer, sequence, parent, slave, AsMacvlan),
             (ref writer, sequence) => LinkRequests.SetAlias(ref writer, sequence, slave.Name, slave.Alias)
         );
         if (failures[0] is { Errno: Errno.EEXIST } && failures[1] is null)

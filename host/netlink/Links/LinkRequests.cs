@@ -66,13 +66,22 @@ internal static class LinkRequests
     }
 
     /// <summary>Creates a slave in the host namespace and leaves it down.</summary>
-    public static void CreateRuntimeLink(ref NetlinkWriter writer, uint sequence, int parentIndex, RuntimeLink slave)
+    public static void CreateRuntimeLink(
+        ref NetlinkWriter writer,
+        uint sequence,
+        int parentIndex,
+        RuntimeLink slave,
+        bool asMacvlan = false
+    )
     {
         BeginCreate(ref writer, sequence, 0, slave.Name);
         writer.U32(IfLink.IFLA_LINK, (uint)parentIndex);
         if (slave.Mtu is { } mtu)
             writer.U32(IfLink.IFLA_MTU, (uint)mtu);
-        EndSlave(ref writer, slave.Mode, slave.Flag);
+        if (asMacvlan)
+            EndMacvlan(ref writer);
+        else
+            EndSlave(ref writer, slave.Mode, slave.Flag);
     }
 
     public static void CreateNatLink(
@@ -123,6 +132,11 @@ internal static class LinkRequests
     )
     {
         BeginCreateInNamespace(ref writer, sequence, parentIndex, namespaceFd, slave);
+        EndMacvlan(ref writer);
+    }
+
+    private static void EndMacvlan(ref NetlinkWriter writer)
+    {
         var info = writer.Open(IfLink.IFLA_LINKINFO);
         writer.Bytes(IfLink.IFLA_INFO_KIND, "macvlan"u8);
         var data = writer.Open(IfLink.IFLA_INFO_DATA);
