@@ -102,9 +102,11 @@ public sealed partial class MetricsTests : IAsyncLifetime
     public async Task Each_of_many_networks_has_its_own_series()
     {
         for (var n = 0; n < 70; n++)
+        {
             Assert.IsType<NetworkReply>(
                 await _host.Ask(TestNode.BuildCreate($"n{n}", $"10.1.{n}.0/24", ("parent", "eth0")))
             );
+        }
 
         var scraped = await _http.GetStringAsync("/metrics");
 
