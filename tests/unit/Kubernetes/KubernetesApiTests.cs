@@ -107,7 +107,7 @@ public sealed class KubernetesApiTests : IDisposable
     }
 
     [Theory]
-    [InlineData("IPVLAND_KUBERNETES_POD_SUBNETS", "10.244.0.0", "Use subnets")]
+    [InlineData("IPVLAND_KUBERNETES_POD_SUBNETS", "10.244.0.0", "which is not a subnet")]
     [InlineData("IPVLAND_KUBERNETES_POD_OPTIONS", "nat", "NAME=VALUE")]
     [InlineData("IPVLAND_CLUSTER_SEEDS", "192.0.2.1:4053", "certificateSecret")]
     public void Invalid_settings_stop_the_daemon(string variable, string value, string advice)
