@@ -86,10 +86,11 @@ public static class SqliteJournalFile
         if (Path.Exists(target))
             throw new IOException($"backup file {target} already exists. Specify a different file.");
 
-        if (!Directory.Exists(Path.GetDirectoryName(target)))
-            throw new IOException($"backup directory {Path.GetDirectoryName(target)} not found. Create it first.");
+        var (directory, data) = (Path.GetDirectoryName(target)!, Path.GetDirectoryName(Path.GetFullPath(source)));
+        if (!Directory.Exists(directory))
+            throw new IOException($"backup directory {directory} not found. Create it first, or use {data}.");
 
-        var tempPath = Path.Combine(Path.GetDirectoryName(target)!, $".{Path.GetFileName(target)}.{Guid.NewGuid():N}");
+        var tempPath = Path.Combine(directory, $".{Path.GetFileName(target)}.{Guid.NewGuid():N}");
         try
         {
             // SQLite's error would not distinguish the destination from the journal.
@@ -97,11 +98,8 @@ public static class SqliteJournalFile
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new IOException(
-                $"cannot write the backup {target} ({e.Message.TrimEnd('.')}). Specify a writable directory, such as "
-                    + "that of the journal.",
-                e
-            );
+            var cause = e.Message.Replace(tempPath, directory, StringComparison.Ordinal).TrimEnd('.');
+            throw new IOException($"cannot write the backup {target} ({cause}). Use a directory such as {data}.", e);
         }
 
         try

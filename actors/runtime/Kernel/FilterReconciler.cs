@@ -186,8 +186,8 @@ internal sealed class FilterReconciler : IDisposable
         {
             yield return HealthCondition.Warning(
                 HealthCodes.PolicyRestored,
-                "some pods had no filters when ipvland started. They have them now",
-                "This is expected after networkPolicy has been turned on. Otherwise check for pods with NET_ADMIN."
+                "some pods got their filters only when ipvland started, as is expected if networkPolicy was off",
+                "If it was on, check for pods with NET_ADMIN."
             );
         }
 

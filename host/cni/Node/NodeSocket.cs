@@ -70,8 +70,9 @@ internal sealed class NodeSocket(string path, TimeSpan timeout, string caller)
                 : e.Message;
             throw new CniException(
                 CniCode.TryAgain,
-                $"ipvland is unreachable at {path} ({reason}). Start it with 'systemctl start ipvland', or set "
-                    + "\"socket\" in the network configuration. On Kubernetes, see the log of this node's ipvland pod"
+                $"ipvland is unreachable at {path} ({reason}). During a boot, it may still be starting. On "
+                    + "Kubernetes, see the log of this node's ipvland pod. Start it with 'systemctl start ipvland' "
+                    + "elsewhere, or set \"socket\" in the network configuration"
             )
             {
                 IsNodeUnreachable = true,

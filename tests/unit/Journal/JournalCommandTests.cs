@@ -92,9 +92,10 @@ public sealed class JournalCommandTests : IDisposable
         (code, _, var error) = Run("backup", copy);
         Assert.Equal(1, code);
         Assert.Contains("exists", error, StringComparison.Ordinal);
-        Assert.Equal(
-            "ipvland journal: backup directory /nonexistent not found. Create it first.\n",
-            Run("backup", "/nonexistent/copy.db").Error
+        Assert.StartsWith(
+            "ipvland journal: backup directory /nonexistent not found. Create it first, or use /",
+            Run("backup", "/nonexistent/copy.db").Error,
+            StringComparison.Ordinal
         );
     }
 
