@@ -47,7 +47,7 @@ public sealed record ListDenialsCommand() : ReaderCommand<DenialReport>(CommandQ
             .Distinct()
             .Where(IsVacated)
             .Take(MaxVacated)
-            .Select(a => $"no container has {a} now. A rule for that address would apply to its next holder.");
+            .Select(a => $"no known container has {a}. A rule for that address would apply to its next holder.");
         return new DenialReport(
             [.. denials.Select(d => Describe(d.Denial, d.Host))],
             [.. gaps.OfType<string>(), .. vacated]

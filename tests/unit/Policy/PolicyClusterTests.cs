@@ -76,7 +76,7 @@ public sealed class PolicyClusterTests : IAsyncLifetime
         Assert.Empty((await client.Denials()).Gaps);
         _hosts[0].Filters.Denials = [new(I("10.1.0.9"), address, PortRange.Of(6, 80), true, 1, TimeSpan.Zero)];
         Assert.StartsWith(
-            "no container has 10.1.0.9",
+            "no known container has 10.1.0.9",
             (await client.Denials()).Gaps.Single(),
             StringComparison.Ordinal
         );
