@@ -143,8 +143,8 @@ internal static class ClusterKeys
             defaultText: "3",
             """
             Number of hosts that store a SQLite registry once the cluster has three hosts. With 3, the registry fails
-            over automatically and needs two of them. With 1, it depends on a single host, and hosts of version 0.10
-            can join. Use the same value on every host.
+            over automatically and needs two of them. With 1, it depends on a single host. Use the same value on every
+            host.
             """
         );
 

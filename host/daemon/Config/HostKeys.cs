@@ -35,8 +35,7 @@ internal static class HostKeys
             defaultText: "forever",
             """
             How long the journal keeps the history of endpoints and their addresses. Older history is deleted at startup
-            and every hour. Current state is never deleted. Releases without this setting cannot open a compacted
-            journal.
+            and every hour. Current state is never deleted. Compaction can prevent a rollback.
             """
         );
 

@@ -62,7 +62,7 @@ internal static class KubernetesKeys
             defaultText: "auto",
             """
             Whether to create the network `pods` and install its CNI configuration. `auto` does so unless the cluster
-            was created by hand, as with version 0.10.
+            was created by hand.
             """
         );
 
