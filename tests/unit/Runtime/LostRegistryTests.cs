@@ -4,7 +4,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>Tests a three-host cluster that loses the first host, which holds the registry's journal.</summary>
+/// <summary>Tests a three-host cluster that loses the first host, which holds the registry's only journal.</summary>
 public sealed class LostRegistryTests : IAsyncLifetime
 {
     private readonly ClusterHost _one;
@@ -14,9 +14,9 @@ public sealed class LostRegistryTests : IAsyncLifetime
     public LostRegistryTests()
     {
         var ports = FreePort.Take(3);
-        _one = new("h1", "10.0.0.1", ports[0], ports);
-        _two = new("h2", "10.0.0.2", ports[1], ports);
-        _three = new("h3", "10.0.0.3", ports[2], ports);
+        _one = new("h1", "10.0.0.1", ports[0], ports) { KeepsOneVoter = true };
+        _two = new("h2", "10.0.0.2", ports[1], ports) { KeepsOneVoter = true };
+        _three = new("h3", "10.0.0.3", ports[2], ports) { KeepsOneVoter = true };
     }
 
     public async Task InitializeAsync()

@@ -28,9 +28,10 @@ public abstract class ClientClusterTestBase : IAsyncLifetime
             () =>
                 Hosts.All(h =>
                     h.ReadModels.Catalogue.Current.Hosts.Count == 3
+                    && h.View.Host.Voters.Length == 3
                     && h.ReadModels.Cluster.Current.Members.Count(m => m is { Status: "Up", Reachable: true }) == 3
                 ),
-            "all hosts are cluster members",
+            "all hosts are cluster members and voters",
             seconds: 60
         );
     }
