@@ -98,7 +98,10 @@ internal sealed record HairpinFilters(int Parent, int NatLink)
         TunnelFilters.SkipHardware(ref writer);
     }
 
-    /// <summary>Records a new connection in the host's conntrack, or applies the translation of a known one.</summary>
+    /// <summary>
+    /// Records a new connection in the host's conntrack, or applies the translation of a known one. Source NAT without
+    /// an address changes only a port that is in use by another entry. The kernel would drop that packet otherwise.
+    /// </summary>
     public static void Track(ref NetlinkWriter writer, int verdict, ushort order)
     {
         var action = FilterMessages.BeginAction(
@@ -108,7 +111,7 @@ internal sealed record HairpinFilters(int Parent, int NatLink)
             new tc_gact { action = verdict },
             order
         );
-        writer.U16(TCA_CT_ACTION, TCA_CT_ACT_COMMIT | TCA_CT_ACT_NAT);
+        writer.U16(TCA_CT_ACTION, TCA_CT_ACT_COMMIT | TCA_CT_ACT_NAT | TCA_CT_ACT_NAT_SRC);
         FilterMessages.EndAction(ref writer, action);
     }
 

@@ -55,6 +55,7 @@ internal static class TrafficControl
     public const ushort TCA_CT_ACTION = 3;
     public const ushort TCA_CT_ACT_COMMIT = 1;
     public const ushort TCA_CT_ACT_NAT = 8;
+    public const ushort TCA_CT_ACT_NAT_SRC = 16;
 
     public const ushort TCA_BPF_ACT = 1;
     public const ushort TCA_BPF_OPS_LEN = 4;

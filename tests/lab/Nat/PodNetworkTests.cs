@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Tests.Lab.Support;
@@ -78,6 +79,27 @@ public abstract class PodNetworkTestBase(PodNetworkFixture cluster) : IAsyncLife
 
         foreach (var (node, _) in clients)
             await Nft(node.Namespace, "delete table inet proxy");
+    }
+
+    /// <summary>Both connections would have the same replies, unless the node changes the port of one.</summary>
+    [NatFact]
+    public async Task Client_can_use_one_source_port_for_a_published_port_and_for_the_pod_behind_it()
+    {
+        var (server, sibling) = (await cluster.AddPod(cluster.H1, Publish(8080, 80)), await cluster.AddPod(cluster.H1));
+        var port = 20000;
+        foreach (var (client, sources) in new[] { (cluster.H2.Namespace, H2), (sibling.Namespace, sibling.Addresses) })
+        {
+            await WaitUntilReachable(client, server);
+            foreach (var (source, node, pod) in sources.Zip(H1, server.Addresses))
+            {
+                IPEndPoint[] paths = [new(IPAddress.Parse(node), 8080), new(IPAddress.Parse(pod), 80)];
+                foreach (var protocol in new[] { ProtocolType.Udp, ProtocolType.Tcp })
+                {
+                    await AssertSharedPort(client, new(IPAddress.Parse(source), port++), protocol, paths);
+                    await AssertSharedPort(client, new(IPAddress.Parse(source), port++), protocol, paths[1], paths[0]);
+                }
+            }
+        }
     }
 
     [NatFact]
@@ -214,10 +236,11 @@ public abstract class PodNetworkTestBase(PodNetworkFixture cluster) : IAsyncLife
         await AssertSeenAs(H1[0], nested.Path, $"{Outside[0]}:80");
     }
 
-    private static string Publish(int port) =>
+    private static string Publish(int port, int target = 15006) =>
         $$"""
-            { "runtimeConfig": { "portMappings": [ { "hostPort": {{port}}, "containerPort": 15006, "protocol": "tcp" },
-              { "hostPort": {{port}}, "containerPort": 15006, "protocol": "udp" } ] } }
+            { "runtimeConfig": { "portMappings": [
+              { "hostPort": {{port}}, "containerPort": {{target}}, "protocol": "tcp" },
+              { "hostPort": {{port}}, "containerPort": {{target}}, "protocol": "udp" } ] } }
             """;
 
     private static Task AddService(LabHost node, Pod server) =>
@@ -234,6 +257,24 @@ public abstract class PodNetworkTestBase(PodNetworkFixture cluster) : IAsyncLife
     {
         foreach (var address in server.Addresses)
             await Eventually.Holds(async () => Assert.True(await client.PingOnce(address), address), 30, cluster.Nodes);
+    }
+
+    private static async Task AssertSharedPort(
+        Netns client,
+        IPEndPoint source,
+        ProtocolType protocol,
+        params IPEndPoint[] servers
+    )
+    {
+        using Socket first = Open(client.Path, protocol),
+            second = Open(client.Path, protocol);
+        foreach (var (socket, server) in new[] { first, second }.Zip(servers))
+        {
+            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, true);
+            socket.Bind(source);
+            var seen = await Query(socket, server.ToString());
+            Assert.Equal((server, protocol, source.Address.ToString()), (server, protocol, seen));
+        }
     }
 
     /// <summary>Asserts in both families which address a server sees.</summary>
