@@ -102,7 +102,7 @@ internal sealed class DeferredNetworks(
                     return;
                 if ((await List())?.Find(n => n.Id == id) is not { } docker)
                     continue;
-                if (await Attempt(docker) is { } refused)
+                if (await Attempt(docker) is { } refused && IsPending(id))
                 {
                     log.Warning(
                         "Docker network {Name} is not usable yet: {Cause}",
