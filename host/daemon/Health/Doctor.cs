@@ -36,6 +36,7 @@ internal static class Doctor
         var (seeds, database) = (ClusterChecks.CheckSeeds(daemon.Settings.Seeds), HealthChecks.RefreshDatabase(daemon));
         var view = models.View.Current;
         var observed = LinkChecks.RefreshIfParentIsMissing(view, models.Kernel.Current.Observed, ObserveKernel);
+        await HealthChecks.RefreshFirewall(models);
         List<HealthCondition> findings =
         [
             .. await HealthChecks.RefreshKernel(daemon, ProbeKernel) ? [KernelWorks] : Array.Empty<HealthCondition>(),

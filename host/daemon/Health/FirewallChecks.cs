@@ -43,6 +43,25 @@ internal static class FirewallChecks
             : [CheckResult.Passed(Check, $"no nftables chain drops connections to {kind} networks by default")];
     }
 
+    /// <summary>
+    /// Checks only NAT networks whose parent lacks the default route, which do not work at all behind Docker's forward
+    /// chain. Other hosts skip the listing, which is slow with large rulesets such as kube-proxy's.
+    /// </summary>
+    public static async Task<IReadOnlyList<HealthCondition>> RunForForwardedNat(
+        HostView view,
+        Func<Task<string?>> listRuleset,
+        MachineFiles machine
+    )
+    {
+        var networks = view
+            .Networks.Values.Where(n => n is { Spec: { HasNat: true, HasHairpin: false }, Parent: not null })
+            .Where(n => n.Spec!.Subnets.Any(s => GetUplink(machine, s) is { } uplink && uplink != n.Parent!.Name))
+            .ToList();
+        if (networks.Count == 0 || await listRuleset() is not { } json || TryParse(json) is not { } ruleset)
+            return [];
+        return [.. networks.SelectMany(n => EvaluateForwarding(n.Spec!, n.Parent!.Name, ruleset, machine))];
+    }
+
     public static Task<string?> ListRuleset() =>
         Task.Run(() => NftProgram.Run("nft list", ["--json", "list", "ruleset"]) is (var json, null) ? json : null);
 
@@ -97,14 +116,9 @@ internal static class FirewallChecks
     ) =>
         from subnet in network.Subnets
         where network.HasNat
-        from uplink in NatChecks.GetDefaultLinks(machine, subnet.Prefix.Family).Take(1)
-        where (network.HasHairpin || uplink != parent.Value) && LinkName.TryParse(uplink, out _)
-        from drop in ruleset.FindDroppingChains(
-            subnet.Prefix,
-            LinkName.Parse(uplink),
-            isForwarded: true,
-            isPublished: true
-        )
+        let uplink = GetUplink(machine, subnet)
+        where uplink is not null && (network.HasHairpin || uplink != parent)
+        from drop in ruleset.FindDroppingChains(subnet.Prefix, uplink.Value, isForwarded: true, isPublished: true)
         select CheckResult.Warning(
             Check,
             $"the host's firewall ({drop.Chain}) drops traffic from {uplink} to {subnet.Prefix} in NAT network "
@@ -112,6 +126,12 @@ internal static class FirewallChecks
                 + (network.HasHairpin ? "the network uses L3 mode" : $"the parent is {parent}"),
             $"To allow it, {FirewallAdvice.Format(ruleset, drop, subnet.Prefix)}."
         );
+
+    private static LinkName? GetUplink(MachineFiles machine, SubnetSpec subnet) =>
+        NatChecks.GetDefaultLinks(machine, subnet.Prefix.Family) is [var link, ..]
+        && LinkName.TryParse(link, out var name)
+            ? name
+            : null;
 
     private static FirewallRuleset? TryParse(string json)
     {

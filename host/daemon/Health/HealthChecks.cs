@@ -44,6 +44,11 @@ internal static class HealthChecks
             return results;
         });
 
+    public static Task RefreshFirewall(ReadModels models) =>
+        RecordAsync(models, FirewallChecks.Check, () =>
+            FirewallChecks.RunForForwardedNat(models.View.Current, FirewallChecks.ListRuleset, Files)
+        );
+
     public static void RefreshEncryption(ReadModels models, EncryptionChecks checks) =>
         Record(models, HealthCodes.Encryption, () =>
             checks.SelectLasting(EncryptionChecks.Run(models), DateTimeOffset.UtcNow)

@@ -65,6 +65,8 @@ internal sealed class HealthMonitor(DaemonContext daemon, Func<KernelFeatures> p
         HealthChecks.RefreshEncryption(Models, _encryption);
         if (isFull || !inputs.SequenceEqual(_previousInputs, ReferenceEqualityComparer.Instance))
             HealthChecks.RefreshMachine(daemon);
+        if (isFull || !ReferenceEquals(inputs[^1], _previousInputs[^1]))
+            await HealthChecks.RefreshFirewall(Models).WaitAsync(stop);
         _previousInputs = inputs;
 
         // Report a missing kernel feature before the first join. Probe again, because a module may be installed later.

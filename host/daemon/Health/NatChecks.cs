@@ -30,8 +30,8 @@ internal static class NatChecks
             "nat",
             $"containers in network {network.Spec!.Name} receive no {family.Name()} replies from outside: {cause}, "
                 + "and forwarding is off",
-            $"Run 'sysctl -w {keepRouters}net/{setting}=1', and allow the network's subnets in the firewall's forward "
-                + "chain."
+            $"Run 'sysctl -w {keepRouters}net/{setting}=1', add that to a file in /etc/sysctl.d, and allow the "
+                + "network's subnets in the firewall's forward chain."
                 + (
                     keepRouters.Length > 0
                         ? " With forwarding on, links ignore router advertisements unless accept_ra is 2."

@@ -70,9 +70,13 @@ public sealed class NatTests(NatHostFixture fixture) : IClassFixture<NatHostFixt
     [Trait("run", "full")]
     public async Task VLAN_parent_uses_the_hosts_default_route_once_forwarding_is_on()
     {
+        const string Dropped = "drops traffic from eth0 to 10.6.0.0/24";
+        await OnHost("iptables -P FORWARD DROP");
         await Host.CreateNetwork("--subnet 10.6.0.0/24 --subnet fd06::/64 -o parent=eth0.20 -o nat=on vlan_net");
         var container = await Host.RunContainer("vlan_net --publish 8020:80 --publish 8020:80/udp");
+        await Eventually.Holds(async () => Assert.Matches(Dropped, (await Host.Ctl.Run("status")).Out), 20, Host);
         await OnHost("iptables -P FORWARD ACCEPT");
+        Assert.DoesNotMatch(Dropped, (await Host.Ctl.Run("doctor")).Out);
         await fixture.TypeManual(2);
         using (new AddressEcho(container.Namespace.Path))
             await AssertOutsideTraffic(container.Namespace.Path, 8020);

@@ -144,6 +144,13 @@ public sealed class DoctorFirewallTests : DoctorTestBase
         var view = new RouteScene("parent=eth0 ipvlan_mode=l3s nat=on").View;
         var findings = await FirewallChecks.Run(view, () => Task.FromResult<string?>(ruleset), Machine);
         AssertFinding(findings, "firewall", level, text);
+
+        var conditions = await FirewallChecks.RunForForwardedNat(
+            view,
+            () => uplink == "eth0" ? throw new InvalidOperationException() : Task.FromResult<string?>(ruleset),
+            Machine
+        );
+        Assert.Equal(findings.Where(f => f.Level == "warning"), conditions);
     }
 
     [Theory]
