@@ -20,10 +20,10 @@ internal static class ConflictTexts
 
         var otherId = state.FindByName(other.Name)!.Value;
         var differences = string.Join("; ", NetworkDifferences.Between(spec, other));
+        var exceptions = differences.Length > 0 ? $" but differ in {differences}" : "";
         var reason =
-            sameName is not null
-                ? "have the same name" + (differences.Length > 0 ? $" but differ in {differences}" : "")
-            : overlap is not null ? "have overlapping subnets"
+            sameName is not null ? $"have the same name{exceptions}"
+            : overlap is not null ? $"have overlapping subnets{exceptions}"
             : $"use parent {spec.Parents.Name} with different modes or flags";
         return new(
             ConflictKind.Network,

@@ -8,8 +8,10 @@ internal static class NetworkDifferences
     /// <summary>Returns the names of the properties that differ. An omitted option equals its default.</summary>
     public static IEnumerable<string> Between(NetworkSpec first, NetworkSpec second)
     {
-        if (!GetSubnets(first).SetEquals(GetSubnets(second)))
-            yield return "subnets, gateways or address ranges";
+        if (!first.Subnets.Select(s => s.Prefix).ToHashSet().SetEquals(second.Subnets.Select(s => s.Prefix)))
+            yield return "--subnet";
+        else if (!GetSubnets(first).SetEquals(GetSubnets(second)))
+            yield return "--gateway, --ip-range or --aux-address";
         if (first.Internal != second.Internal)
             yield return "--internal";
         foreach (var name in first.Options.Keys.Union(second.Options.Keys).Order(StringComparer.Ordinal))

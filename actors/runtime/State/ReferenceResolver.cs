@@ -91,7 +91,9 @@ public static class ReferenceResolver
         var listed = ResolveOwnName(text, models);
         if (listed.Refusal?.Code == RefusalCodes.NetworkUnknown && ResolveNetwork(text, models) is (var docker, null))
         {
-            var advice = $"Run 'docker network rm {text}' on each host that has it, or use its ID {docker.Short}.";
+            var advice =
+                $"Run 'docker network rm {text}' on each host that has it. If the network remains, run "
+                + $"'ipvlanctl network rm {docker.Short}'.";
             return new Refusal(RefusalCodes.NetworkUnknown, $"{text} is only a network's name in Docker. {advice}");
         }
 

@@ -37,7 +37,8 @@ public sealed class RefusedMergeTests : MergeScenario
         H2.AutoMerge = false;
         await Restart(H2, H1);
         await WaitForConflict(H2, "ipvlanctl cluster merge");
-        Assert.Contains("overlapping subnets", AssertRefused(await Merge(H2)).Text, StringComparison.Ordinal);
+        var conflict = AssertRefused(await Merge(H2)).Text;
+        Assert.Contains("overlapping subnets but differ in --subnet.", conflict, StringComparison.Ordinal);
         Assert.Equal(RefusalCodes.NetworkInUse, AssertRefused(await H2.Ask(new RemoveNetworkCommand("trial"))).Code);
         await H2.Ask(new RemoveEndpointCommand("b"));
         AssertSuccess<NetworkReply>(await H2.Ask(new RemoveNetworkCommand("trial")));
