@@ -77,7 +77,7 @@ power_off() {
 
 # power_on HOST: boots it, and starts ipvland if the unit is enabled. It gets a default route if GATEWAY is set.
 power_on() {
-  ip link add "port-$1" up master switch type veth peer name "$1"
+  ip link add "port-$1" up master switch type veth peer name "$1" address "02:00:00:00:01:0${1#h}"
   SYSTEM=$1 setsid --fork unshare --uts tests/lab/uml/systemd.sh -r "/run/hosts/$1/root" /run/hosts/{idle,image.tar} \
     > "$LOGS/$1-boot.txt" 2>&1
   eventually on "$1" ip link set eth0 up
