@@ -14,6 +14,8 @@ internal sealed class FilterActor(NodeContext node, Func<IFilterTables> openTabl
     /// <summary>Docker takes at least 18 ms between creating a namespace and moving a link into it.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(2);
 
+    private static readonly TimeSpan OverduePollInterval = TimeSpan.FromMilliseconds(10);
+
     /// <summary>The interval for retries, and for ending the wait for other hosts after a start.</summary>
     private static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(5);
 
@@ -70,8 +72,9 @@ internal sealed class FilterActor(NodeContext node, Func<IFilterTables> openTabl
                 break;
             case Signal.Poll:
                 _isPolling = false;
+                var wasWaiting = _filters.IsWaitingForRuntime;
                 _filters.Poll();
-                if (!_filters.IsWaitingForRuntime)
+                if (wasWaiting && !_filters.IsWaitingForRuntime)
                     Report();
                 break;
             default:
@@ -79,10 +82,11 @@ internal sealed class FilterActor(NodeContext node, Func<IFilterTables> openTabl
                 return;
         }
 
-        if (!_isPolling && _filters.IsWaitingForRuntime)
+        if (!_isPolling && (_filters.IsWaitingForRuntime || _filters.HasOverdueContainers))
         {
             _isPolling = true;
-            Task.Delay(PollInterval).PipeTo(Self, success: () => Signal.Poll);
+            var delay = _filters.IsWaitingForRuntime ? PollInterval : OverduePollInterval;
+            Task.Delay(delay).PipeTo(Self, success: () => Signal.Poll);
         }
     }
 

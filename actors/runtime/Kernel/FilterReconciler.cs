@@ -23,6 +23,9 @@ internal sealed class FilterReconciler : IDisposable
     private readonly HashSet<EndpointId> _awaited = [];
     private readonly Dictionary<string, long> _gaps = [];
 
+    /// <summary>The Docker endpoints whose namespace is still missing after the grace period.</summary>
+    private readonly HashSet<EndpointId> _overdue = [];
+
     /// <summary>
     /// The endpoints that were connected at the start, and so may have filters from a previous process.
     /// </summary>
@@ -57,6 +60,9 @@ internal sealed class FilterReconciler : IDisposable
 
     /// <summary>Whether a container runtime has yet to create a namespace or move a link.</summary>
     public bool IsWaitingForRuntime => _awaited.Count > 0;
+
+    /// <summary>Whether a namespace is late. On a busy host, Docker can take minutes to create it.</summary>
+    public bool HasOverdueContainers => _overdue.Count > 0;
 
     public IEnumerable<KernelFault> Faults =>
         _installed.Values.Select(i => i.Result?.Fault).Append(_host.Fault).OfType<KernelFault>();
@@ -120,7 +126,7 @@ internal sealed class FilterReconciler : IDisposable
 
     public void Poll()
     {
-        foreach (var endpoint in _awaited.ToList())
+        foreach (var endpoint in _awaited.Union(_overdue).ToList())
             UpdateContainer(endpoint, FilterMode.Update);
     }
 
@@ -154,16 +160,14 @@ internal sealed class FilterReconciler : IDisposable
             {
                 yield return Unenforced($"the filters of {GetName(endpoint)} are outdated or missing", fault);
             }
-            else if (
-                installed is { Container.Sandbox.Inode: 0, Result.HasSandbox: false }
-                && !_awaited.Contains(endpoint)
-            )
+            else if (_overdue.Contains(endpoint))
             {
                 yield return HealthCondition.Error(
                     HealthCodes.PolicyUnenforced,
                     $"{GetName(endpoint)} has no filters, because ipvland cannot see "
                         + installed.Container.Sandbox.Path,
-                    "Run ipvland in dockerd's mount namespace, or remove the endpoint if its container is gone."
+                    "Unless its container is still starting, run ipvland in dockerd's mount namespace, or remove the "
+                        + "endpoint if the container is gone."
                 );
             }
         }
@@ -248,11 +252,14 @@ internal sealed class FilterReconciler : IDisposable
         _models.Policy.HasFilters = true;
         var isMoving = endpoint!.IsHandedOver && last?.Result?.HasLink != true;
         var result = _tables.Value.Apply(container, isMoving ? FilterMode.Prepare : mode ?? FilterMode.Update);
+        if (_overdue.Remove(id) && result.HasSandbox)
+            next = next with { Since = Now };
         _installed[id] = next with { Result = result, Written = Now };
+        _awaited.Remove(id);
         if (isMoving && result is { Fault: null, HasLink: false } && !HasPassed(next.Since, GracePeriod))
             _awaited.Add(id);
-        else
-            _awaited.Remove(id);
+        else if (container.Sandbox.Inode == 0 && result is { Fault: null, HasSandbox: false })
+            _overdue.Add(id);
         var wasComplete = isSame && last!.Result is { Fault: null, HasLink: true } && mode == FilterMode.Verify;
         if (result.WasMissing && isInherited && last is { Result: null } && endpoint.Names.Pod.Length > 0)
             _podsWereOpen = Now;
@@ -287,6 +294,7 @@ internal sealed class FilterReconciler : IDisposable
         _installed.Remove(endpoint);
         _inherited.Remove(endpoint);
         _awaited.Remove(endpoint);
+        _overdue.Remove(endpoint);
     }
 
     private bool HasPassed(long since, TimeSpan time) => _node.Clock.GetElapsedTime(since) >= time;
@@ -296,7 +304,7 @@ internal sealed class FilterReconciler : IDisposable
             ? $"endpoint {e.Names.GetDisplayName(e.Name)}"
             : $"endpoint {id.Short}";
 
-    /// <param name="Since">The time at which the endpoint first needed filters.</param>
+    /// <param name="Since">When the endpoint first needed filters, or got its overdue namespace.</param>
     private sealed record Installed(ContainerFilter Container, EndpointFilter? OnHost, long Since)
     {
         /// <summary>The result of the last write, or null if this process has made none.</summary>

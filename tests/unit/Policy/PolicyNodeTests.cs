@@ -179,6 +179,28 @@ public sealed class PolicyNodeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Docker_container_that_starts_late_gets_its_filters_before_its_link()
+    {
+        var (clock, id) = (new SkewedClock(), Domain.Addressing.EndpointId.From(Guid.NewGuid()));
+        _api.Host.Clock = clock;
+        await _api.Restart();
+        await Create("shop", "closed");
+        await Node.AssertSuccess<EndpointReply>(new CreateEndpointCommand("shop", id, "10.1.0.9", null, null, null));
+        await Node.AssertSuccess<HandOverReply>(new HandOverEndpointCommand(id, "/run/netns/late"));
+
+        clock.Skew = TimeSpan.FromMinutes(1);
+        await Run("policy allow any shop 80"); // runs the periodic check, so that the next one is 30 s away
+        await Eventually.True(IsUnenforced, "the missing namespace is reported");
+        _api.Host.Container("late");
+
+        await Eventually.True(() => Filters.Containers.ContainsKey(id), "the namespace has its filters", seconds: 10);
+        await Eventually.True(() => !IsUnenforced(), "the error ends");
+
+        bool IsUnenforced() =>
+            Node.Context.ReadModels.Reported.Get("policy").Any(c => c.Code == HealthCodes.PolicyUnenforced);
+    }
+
+    [Fact]
     public async Task Caller_that_is_restricted_to_some_networks_cannot_change_rules()
     {
         var command = new ChangePolicyCommand([new("mine", "any", [])], []);
@@ -205,5 +227,12 @@ public sealed class PolicyNodeTests : IAsyncLifetime
     {
         await File.WriteAllTextAsync(_file, text);
         return await Run($"{command} -f {_file}");
+    }
+
+    private sealed class SkewedClock : TimeProvider
+    {
+        public TimeSpan Skew { get; set; }
+
+        public override long GetTimestamp() => base.GetTimestamp() + (long)(Skew.TotalSeconds * TimestampFrequency);
     }
 }
