@@ -217,6 +217,9 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
             """;
         Directory.CreateDirectory(_folder);
         (await Shell.Run("mount", ["-t", "tmpfs", "lab-docker", _folder])).EnsureSuccess();
+
+        // runc makes the mount of a container's root private, which would hide new namespaces from a managed plugin.
+        (await Shell.Run("mount", ["--mkdir", "-t", "tmpfs", "lab-docker", $"{_folder}/data"])).EnsureSuccess();
         (await Shell.Run("sh", ["-ec", Image, _folder, Iptables])).EnsureSuccess();
         _containerd = Launch(
             Containerd,

@@ -5,9 +5,9 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Docker;
 
-/// <summary>Migrates networks that an older dockerd created, and that the current one keeps but would reject.</summary>
+/// <summary>Tests networks that an older dockerd creates, and that the current one keeps but would reject.</summary>
 [Trait("run", "full")]
-public sealed class OlderNetworkMigrationTests(DockerHostFixture fixture) : DockerHostTestBase(fixture)
+public sealed class OlderDockerTests(DockerHostFixture fixture) : DockerHostTestBase(fixture)
 {
     [OlderDockerFact]
     public async Task Network_with_host_bits_is_migrated_and_rolled_back_with_its_addresses()
@@ -36,6 +36,32 @@ public sealed class OlderNetworkMigrationTests(DockerHostFixture fixture) : Dock
         }
 
         await Docker.Clear("ipvlan");
+    }
+
+    /// <summary>An example from Docker's ipvlan documentation, which Docker 25 and later reject themselves.</summary>
+    [OlderDockerFact]
+    public async Task Subnets_with_host_bits_set_are_accepted_and_normalized()
+    {
+        await Docker.Stop();
+        await Docker.Start(program: Dockerd.InstalledProgram);
+        await Docker.RunChecked(
+            "network create -d ipvland --subnet=172.16.80.0/24 --gateway=172.16.80.1 -o parent=eth0.10 nm10"
+        );
+        await Docker.RunChecked(
+            "network create -d ipvland --subnet=172.16.50.0/22 --gateway=172.16.50.1 -o parent=eth0.20 nm20"
+        );
+        await Docker.RunChecked(
+            "network create -d ipvland --subnet=10.1.100.0/16 --gateway=10.1.100.1 -o parent=eth0.30 nm30"
+        );
+        await Docker.RunChecked("run --net=nm20 --name=k20 -id alpine /bin/sh");
+        await AssertConfigured(
+            "k20",
+            ["172.16.48.1/22"],
+            ["172.16.48.0/22 dev eth0 proto kernel scope link src 172.16.48.1", "default via 172.16.50.1 dev eth0"]
+        );
+        await Docker.Clear(DockerHostFixture.Driver);
+        await Docker.Stop();
+        await Docker.Start();
     }
 
     [AttributeUsage(AttributeTargets.Method)]

@@ -63,26 +63,6 @@ public class DocumentTests(DockerHostFixture fixture) : DockerHostTestBase(fixtu
     }
 
     [DockerFact]
-    public async Task Subnets_with_host_bits_set_are_accepted_and_normalized()
-    {
-        await Docker.RunChecked(
-            "network create -d ipvland --subnet=172.16.80.0/24 --gateway=172.16.80.1 -o parent=eth0.10 nm10"
-        );
-        await Docker.RunChecked(
-            "network create -d ipvland --subnet=172.16.50.0/22 --gateway=172.16.50.1 -o parent=eth0.20 nm20"
-        );
-        await Docker.RunChecked(
-            "network create -d ipvland --subnet=10.1.100.0/16 --gateway=10.1.100.1 -o parent=eth0.30 nm30"
-        );
-        await Docker.RunChecked("run --net=nm20 --name=k20 -id alpine /bin/sh");
-        await AssertConfigured(
-            "k20",
-            ["172.16.48.1/22"],
-            ["172.16.48.0/22 dev eth0 proto kernel scope link src 172.16.48.1", "default via 172.16.50.1 dev eth0"]
-        );
-    }
-
-    [DockerFact]
     public async Task L3_without_a_parent_routes_between_its_subnets()
     {
         await Docker.RunChecked(
