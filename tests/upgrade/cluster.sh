@@ -27,6 +27,16 @@ eventually() {
   done
 }
 
+# expect_failure PATTERN COMMAND...: checks that the command fails, with output that matches the regular expression.
+expect_failure() {
+  local output
+  if output=$("${@:2}" 2>&1) || [[ ! $output =~ $1 ]]; then
+    echo "Expected '${*:2}' to fail with '$1', got '$output'" >&2
+    return 1
+  fi
+  echo "$output"
+}
+
 # query HOST CONDITION ARGUMENT...: tests the JSON output of 'ipvlanctl ARGUMENT...' with jq.
 query() {
   local json
@@ -34,25 +44,33 @@ query() {
   jq -e "$2" <<< "$json" > /dev/null || { echo "$1: expected $2 in $(jq -c . <<< "$json")" >&2; return 1; }
 }
 
-create_hosts() {
-  local host registry=true
+create_standalone_hosts() {
+  local host
   mkdir -p $DATA
   ip link add switch up type bridge
   for host in "${HOSTS[@]}"; do
     ip netns add "$host"
     ip link add "port-$host" up master switch type veth peer name eth0 netns "$host"
-    printf '%s\n' "link set lo up" "link set eth0 up" "address add 10.0.0.${host#h}/24 dev eth0" | ip -n "$host" -batch -
-    cat > "$DATA/$host.conf" << EOF
+    printf '%s\n' "link set "{lo,eth0}" up" "address add 10.0.0.${host#h}/24 dev eth0" | ip -n "$host" -batch -
+    echo "ipvland { host.name = $host, docker.enabled = off }" > "$DATA/$host.conf"
+    chmod 600 "$DATA/$host.conf"
+  done
+}
+
+configure_with_files() { # HOST CERTIFICATE-DIRECTORY REGISTRY-SETTING
+  cat >> "$DATA/$1.conf" << EOF
 ipvland {
-  host.name = $host
-  docker.enabled = off
-  cluster { bind = "10.0.0.${host#h}", seeds = ["10.0.0.1:4053", "10.0.0.2:4053"], registry = $registry }
-  security.tls { ca = "$LOGS/certs/ca.pem", certificate = "$LOGS/certs/$host.pem", key = "$LOGS/certs/$host.key" }
+  cluster { bind = "10.0.0.${1#h}", seeds = ["10.0.0.1:4053", "10.0.0.2:4053"], registry = $3 }
+  security.tls { ca = "$2/ca.pem", certificate = "$2/$1.pem", key = "$2/$1.key" }
 }
 EOF
-    chmod 600 "$DATA/$host.conf"
-    registry=false
-  done
+}
+
+create_hosts() {
+  local host
+  create_standalone_hosts
+  configure_with_files h1 "$LOGS/certs" true
+  for host in "${HOSTS[@]:1}"; do configure_with_files "$host" "$LOGS/certs" false; done
 }
 
 # start HOST OLD|NEW: starts the daemon without waiting for it. VOTERS sets registry.voters, which OLD does not know.
@@ -86,6 +104,24 @@ wait_for_cluster() {
   done
 }
 
+# start_enrolled_cluster OLD|NEW: forms a cluster with 'init' and 'join', and runs a container on each host.
+start_enrolled_cluster() {
+  local host token
+  create_standalone_hosts
+  for host in "${HOSTS[@]}"; do start "$host" "$1"; done
+  for host in "${HOSTS[@]}"; do eventually query "$host" '.state == "ready"' status; done
+  token=$(ctl h1 cluster init --advertise eth0 | sed -n 's/.* --token //p')
+  for host in "${HOSTS[@]:1}"; do ctl "$host" cluster join 10.0.0.1 --token "$token"; done
+  wait_for_cluster
+  run_first_containers
+}
+
+run_first_containers() {
+  local host
+  create_network h1 shared 10.100.0.0/16
+  for host in "${HOSTS[@]}"; do run_container "$host-first" shared; done
+}
+
 # change HOST ARGUMENT...: runs an ipvlanctl command that needs other hosts. Version 0.9 rejoins the cluster up to three
 # times when a peer is slow, even after it is ready. The resulting refusals are retried while a host runs that version.
 change() {
@@ -98,7 +134,8 @@ change() {
   done
 }
 
-create_network() { change "$1" network create --subnet "$3" -o parent=eth0 -o ipvlan_mode=l3 "$2"; } # HOST NAME SUBNET
+# create_network HOST NAME SUBNET [OPTION...]
+create_network() { change "$1" network create --subnet "$3" -o parent=eth0 -o ipvlan_mode=l3 "${@:4}" "$2"; }
 
 address_of() { ip -n "$1" -o -4 address show scope global | awk -F '[ /]+' '{ print $4 }'; }
 

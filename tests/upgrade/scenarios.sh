@@ -3,6 +3,8 @@
 
 # shellcheck source=tests/upgrade/cluster.sh
 . tests/upgrade/cluster.sh
+# shellcheck source=tests/upgrade/security.sh
+. tests/upgrade/security.sh
 
 NETWORKS=0
 
@@ -11,8 +13,7 @@ start_previous_release() {
   create_hosts
   for host in "${HOSTS[@]}"; do start "$host" OLD; done
   wait_for_cluster
-  create_network h1 shared 10.100.0.0/16
-  for host in "${HOSTS[@]}"; do run_container "$host-first" shared; done
+  run_first_containers
   borrow h2 h1
   check_containers
   start_pings
@@ -104,6 +105,42 @@ rejoin() {
   run_container h2-after after
 }
 
+# A host of the previous release joins a cluster that already has a closed network.
+unenforced_policy() {
+  HOSTS=(h1 h2)
+  create_hosts
+  start h1 NEW
+  eventually has_members h1 1
+  eventually query h1 '.state == "ready"' status
+  create_network h1 closed 10.100.0.0/16 -o policy=closed
+  ctl h1 policy allow closed closed 80
+
+  start h2 OLD
+  eventually has_members h2 2
+  eventually query h2 '.state == "ready"' status
+  run_container h2-first closed
+  run_container h2-second closed
+  eventually inside h2-first ping -c 1 -W 1 "${ADDRESS[h2-second]}"
+  eventually query h1 'any(.conditions[]; .code == "policy-unenforced" and (.text | contains("on h2")))' status
+}
+
+# Rolls an enrolled cluster back to its backups, after events that the previous release cannot read.
+restore() {
+  local host
+  start_enrolled_cluster OLD
+  check_containers
+  start_pings
+  for host in "${HOSTS[@]}"; do ctl "$host" journal backup "$DATA/$host.db"; done
+  for host in "${HOSTS[@]}"; do replace "$host" NEW; done
+  wait_for_voters
+  ctl h1 access issue billing --out "$DATA/billing.ipvland"
+  ctl h1 policy allow shared shared 80
+  use_cluster
+  for host in "${HOSTS[@]}"; do stop "$host"; done
+  expect_failure "CredentialIssued.*PolicyChanged" "$OLD/ipvland" journal verify --data "$DATA/h1"
+  roll_back_to_backups
+}
+
 # Checks the sections "Roll back" in host/manual/upgrade.md.
 rollback() {
   local host VOTERS=""
@@ -137,7 +174,7 @@ return_to_one_voter() {
   replace h2 NEW
   stop h3
   start h3 OLD
-  eventually query h3 'any(.problems[]; test("protocol version|requires ipvland 0.11"))' status
+  eventually query h3 'any(.problems[]; test("protocol version|requires ipvland [0-9]"))' status
   VOTERS=1
   replace h3 NEW
   for host in h1 h2; do replace "$host" NEW; done
