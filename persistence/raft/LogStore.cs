@@ -86,26 +86,26 @@ internal sealed class LogStore(SqliteDatabase database)
                 return;
             }
 
-            using var update = connection.Prepare(
+            var update = writer.GetStatement(
                 "UPDATE raft_state SET revision = $revision, state = $state WHERE revision = $revision - 1",
                 ("$revision", SqliteType.Integer),
                 ("$state", SqliteType.Blob)
             );
             if (update.Bind(revision, state).ExecuteNonQuery() != 1)
                 throw new InvalidOperationException("an earlier write to the replicated log failed");
-            StoreEntries(connection, change, trimmed);
+            StoreEntries(writer, change, trimmed);
         }
     }
 
-    private static void StoreEntries(SqliteConnection connection, LogChange change, long trimmed)
+    private static void StoreEntries(WriteConnection writer, LogChange change, long trimmed)
     {
-        using var delete = connection.Prepare(
+        var delete = writer.GetStatement(
             "DELETE FROM raft_log WHERE position <= $trimmed OR position >= $from",
             ("$trimmed", SqliteType.Integer),
             ("$from", SqliteType.Integer)
         );
         delete.Bind(trimmed, change.From).ExecuteNonQuery();
-        using var insert = connection.Prepare(
+        var insert = writer.GetStatement(
             "INSERT INTO raft_log VALUES ($position, $entry)",
             ("$position", SqliteType.Integer),
             ("$entry", SqliteType.Blob)

@@ -12,56 +12,9 @@ internal sealed class WriteConnection : IDisposable
     private const long WalSizeLimit = 32 * 1024 * 1024;
 
     private readonly SqliteConnection _connection;
-    private readonly Lazy<SqliteCommand> _insertEvent;
-    private readonly Lazy<SqliteCommand> _recordDeleted;
-    private readonly Lazy<SqliteCommand> _deleteEvents;
-    private readonly Lazy<SqliteCommand> _saveSnapshot;
-    private readonly Lazy<SqliteCommand> _deleteSnapshots;
-    private readonly SqliteCommand _begin;
-    private readonly SqliteCommand _commit;
+    private readonly Dictionary<string, SqliteCommand> _statements = new(StringComparer.Ordinal);
 
-    private WriteConnection(SqliteConnection connection)
-    {
-        _connection = connection;
-        _begin = connection.Prepare("BEGIN IMMEDIATE");
-        _commit = connection.Prepare("COMMIT");
-        _insertEvent = new(
-            () =>
-                Prepare(
-                    Schema.InsertEvent,
-                    ("$id", SqliteType.Text),
-                    ("$nr", SqliteType.Integer),
-                    ("$manifest", SqliteType.Text),
-                    ("$timestamp", SqliteType.Integer),
-                    ("$payload", SqliteType.Blob),
-                    ("$tags", SqliteType.Text),
-                    ("$serializer", SqliteType.Integer)
-                ),
-            isThreadSafe: false
-        );
-        _recordDeleted = new(
-            () => Prepare(Schema.RecordDeleted, ("$id", SqliteType.Text), ("$to", SqliteType.Integer)),
-            false
-        );
-        _deleteEvents = new(
-            () => Prepare(Schema.DeleteEvents, ("$id", SqliteType.Text), ("$to", SqliteType.Integer)),
-            false
-        );
-        _saveSnapshot = new(
-            () =>
-                Prepare(
-                    Schema.SaveSnapshot,
-                    ("$id", SqliteType.Text),
-                    ("$nr", SqliteType.Integer),
-                    ("$at", SqliteType.Integer),
-                    ("$manifest", SqliteType.Text),
-                    ("$payload", SqliteType.Blob),
-                    ("$serializer", SqliteType.Integer)
-                ),
-            false
-        );
-        _deleteSnapshots = new(() => Prepare(Schema.DeleteSnapshots, ReadConnection.SnapshotParameters), false);
-    }
+    private WriteConnection(SqliteConnection connection) => _connection = connection;
 
     /// <summary>The connection itself, for the tables of a plugin that extends this one.</summary>
     public SqliteConnection Sqlite => _connection;
@@ -104,9 +57,13 @@ internal sealed class WriteConnection : IDisposable
         }
     }
 
-    public void Begin() => _begin.ExecuteNonQuery();
+    /// <summary>Returns a statement that is compiled only on its first use. The caller must not dispose it.</summary>
+    public SqliteCommand GetStatement(string sql, params ReadOnlySpan<(string, SqliteType)> parameters) =>
+        _statements.GetValueOrDefault(sql) ?? (_statements[sql] = _connection.Prepare(sql, parameters));
 
-    public void Commit() => _commit.ExecuteNonQuery();
+    public void Begin() => GetStatement("BEGIN IMMEDIATE").ExecuteNonQuery();
+
+    public void Commit() => GetStatement("COMMIT").ExecuteNonQuery();
 
     public void Checkpoint() => _connection.Checkpoint();
 
@@ -121,7 +78,7 @@ internal sealed class WriteConnection : IDisposable
     /// </summary>
     public void RunInSavepoint(Action<WriteConnection> statements)
     {
-        _connection.Execute("SAVEPOINT together");
+        GetStatement("SAVEPOINT together").ExecuteNonQuery();
         try
         {
             statements(this);
@@ -132,7 +89,7 @@ internal sealed class WriteConnection : IDisposable
             throw;
         }
 
-        _connection.Execute("RELEASE together");
+        GetStatement("RELEASE together").ExecuteNonQuery();
     }
 
     /// <summary>Inserts rows atomically. A single insert is already atomic and needs no savepoint.</summary>
@@ -145,8 +102,17 @@ internal sealed class WriteConnection : IDisposable
     }
 
     private void Insert(EventRow row) =>
-        _insertEvent
-            .Value.Bind(
+        GetStatement(
+                Schema.InsertEvent,
+                ("$id", SqliteType.Text),
+                ("$nr", SqliteType.Integer),
+                ("$manifest", SqliteType.Text),
+                ("$timestamp", SqliteType.Integer),
+                ("$payload", SqliteType.Blob),
+                ("$tags", SqliteType.Text),
+                ("$serializer", SqliteType.Integer)
+            )
+            .Bind(
                 row.PersistenceId,
                 row.SequenceNr,
                 row.Payload.Manifest,
@@ -163,8 +129,12 @@ internal sealed class WriteConnection : IDisposable
     public void DeleteEvents(string persistenceId, long toSequenceNr) =>
         RunInSavepoint(_ =>
         {
-            _recordDeleted.Value.Bind(persistenceId, toSequenceNr).ExecuteNonQuery();
-            _deleteEvents.Value.Bind(persistenceId, toSequenceNr).ExecuteNonQuery();
+            GetStatement(Schema.RecordDeleted, ("$id", SqliteType.Text), ("$to", SqliteType.Integer))
+                .Bind(persistenceId, toSequenceNr)
+                .ExecuteNonQuery();
+            GetStatement(Schema.DeleteEvents, ("$id", SqliteType.Text), ("$to", SqliteType.Integer))
+                .Bind(persistenceId, toSequenceNr)
+                .ExecuteNonQuery();
         });
 
     /// <returns>The number of deleted events.</returns>
@@ -216,8 +186,16 @@ internal sealed class WriteConnection : IDisposable
     }
 
     public void Save(SnapshotRow row) =>
-        _saveSnapshot
-            .Value.Bind(
+        GetStatement(
+                Schema.SaveSnapshot,
+                ("$id", SqliteType.Text),
+                ("$nr", SqliteType.Integer),
+                ("$at", SqliteType.Integer),
+                ("$manifest", SqliteType.Text),
+                ("$payload", SqliteType.Blob),
+                ("$serializer", SqliteType.Integer)
+            )
+            .Bind(
                 row.PersistenceId,
                 row.SequenceNr,
                 row.CreatedAt,
@@ -228,8 +206,8 @@ internal sealed class WriteConnection : IDisposable
             .ExecuteNonQuery();
 
     public void Delete(SnapshotRange range) =>
-        _deleteSnapshots
-            .Value.Bind(range.PersistenceId, range.FromNr, range.ToNr, range.FromAt, range.ToAt)
+        GetStatement(Schema.DeleteSnapshots, ReadConnection.SnapshotParameters)
+            .Bind(range.PersistenceId, range.FromNr, range.ToNr, range.FromAt, range.ToAt)
             .ExecuteNonQuery();
 
     /// <summary>Tests that the disk is writable by filling a scratch table with more than a typical write.</summary>
@@ -245,7 +223,4 @@ internal sealed class WriteConnection : IDisposable
     public object? Scalar(string sql) => _connection.Scalar(sql);
 
     public void Dispose() => _connection.Dispose();
-
-    private SqliteCommand Prepare(string sql, params ReadOnlySpan<(string, SqliteType)> parameters) =>
-        _connection.Prepare(sql, parameters);
 }
