@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using IpvlanActors.Runtime.Clients;
-using IpvlanActors.Runtime.Networks.Lan;
 using Wire = IpvlanActors.Client.Wire;
 
 namespace IpvlanActors.Runtime.Commands;
@@ -129,8 +128,6 @@ internal sealed class JoinEndpointHandler(CommandContext context)
     /// </summary>
     private readonly KeyedLock<ulong> _joins = new();
 
-    private readonly AddedAddresses _added = new(context.Node, context.Kernel);
-
     /// <summary>Joins the container unless an earlier request with the same key did.</summary>
     public Task<Result<EndpointReply>> HandleOnce(JoinEndpointCommand command, CommandContext call) =>
         context.Keys.Run<EndpointReply>(command.Key!, IdempotencyKey.Serialize(command), async key =>
@@ -187,7 +184,7 @@ internal sealed class JoinEndpointHandler(CommandContext context)
         join = join with { Sandbox = sandbox, LinkPrefixes = linkPrefixes, Trace = call.Trace };
         var result = await context.Ports.Run(join, () =>
             _joins.Run(sandbox.Inode, () =>
-                _added.Join(join, call.AskEndpoint, () => IdempotencyKey.Of(id.Value).NewId())
+                context.AddedAddresses.Join(join, call.AskEndpoint, () => IdempotencyKey.Of(id.Value).NewId())
             )
         );
         if (result.Refused is not null)

@@ -17,6 +17,8 @@ internal sealed class AddedAddresses(NodeContext node, NetlinkWorkerPool netlink
     /// <summary>How long addresses that were found are skipped without another search.</summary>
     private static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(10);
 
+    private readonly SharedRuns<(NetworkId, bool IsExhaustive)> _searches = new();
+
     /// <summary>Returns the addresses that the last search found, each with a description of its holder.</summary>
     /// <param name="except">An endpoint whose own link is ignored, or null.</param>
     public static ImmutableDictionary<Ip, string> GetHolders(
@@ -64,8 +66,12 @@ internal sealed class AddedAddresses(NodeContext node, NetlinkWorkerPool netlink
             ? Search(create.Network)
             : Task.CompletedTask;
 
+    /// <summary>Completes after a search that started after this call. Concurrent callers share one.</summary>
     /// <param name="isExhaustive">See <see cref="AddressSearch.IsExhaustive"/>.</param>
-    public async Task Search(NetworkId network, bool isExhaustive = false)
+    public Task Search(NetworkId network, bool isExhaustive = false) =>
+        _searches.Run((network, isExhaustive), () => SearchNow(network, isExhaustive));
+
+    private async Task SearchNow(NetworkId network, bool isExhaustive)
     {
         var view = node.View.Current;
         if (view.Networks.GetValueOrDefault(network) is not { Parent: { } parent } state)
