@@ -29,6 +29,9 @@ internal sealed class EndpointActor(NodeContext node, EndpointId endpoint, IActo
     /// <summary>Set once the endpoint's addresses are being released. It can then no longer be connected.</summary>
     private bool _hasEnded;
 
+    /// <summary>Endpoints have no snapshots, so a join need not wait for a query that looks for one.</summary>
+    public override Recovery Recovery { get; } = new(SnapshotSelectionCriteria.None);
+
     internal static Refusal JustRemoved =>
         new(RefusalCodes.EndpointUnknown, "the endpoint was removed concurrently. Retry the request.");
 
