@@ -71,10 +71,10 @@ internal static class DockerServer
 
         context.Response.StatusCode = response is null ? StatusCodes.Status404NotFound : StatusCodes.Status200OK;
         context.Response.ContentType = ContentType;
-        await context.Response.WriteAsync(
-            (response ?? DockerJson.Failure($"ipvland does not implement {method}.")).ToJsonString(),
-            CancellationToken.None
-        );
+        response ??= DockerJson.Failure($"ipvland does not implement {method}.");
+        var body = Encoding.UTF8.GetBytes(response.ToJsonString());
+        context.Response.ContentLength = body.Length; // A chunked response would need a second write.
+        await context.Response.Body.WriteAsync(body, CancellationToken.None);
     }
 
     private static async Task<string> ReadBody(HttpContext context)
