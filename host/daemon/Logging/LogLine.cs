@@ -23,7 +23,7 @@ public static partial class LogLine
     {
         var cause = e.Cause is null ? "" : $" | {e.Cause.GetType().Name}: {e.Cause.Message}";
         var detail =
-            e.Cause?.StackTrace is { } stack && e.LogLevel() == LogLevel.ErrorLevel ? " | " + ToSingleLine(stack) : "";
+            e.LogLevel() == LogLevel.ErrorLevel && e.Cause?.StackTrace is { } stack ? " | " + ToSingleLine(stack) : "";
         return string.Create(
             CultureInfo.InvariantCulture,
             $"{e.Timestamp.ToString(TimeFormat, CultureInfo.InvariantCulture)} {GetLevelName(e), -5} {GetSource(e)}: "
@@ -42,7 +42,7 @@ public static partial class LogLine
             json.WriteString("time", e.Timestamp.ToString(TimeFormat, CultureInfo.InvariantCulture));
             json.WriteString("level", GetLevelName(e));
             json.WriteString("actor", GetSource(e));
-            json.WriteString("message", e.Message?.ToString() is { } text ? WithDockerNames(text, models) : null);
+            json.WriteString("message", e.Message is null ? null : WithDockerNames(FormatMessage(e), models));
             if (e.Message is LogMessage message)
                 WriteValues(json, message);
             if (e.Cause is not null)
@@ -80,7 +80,19 @@ public static partial class LogLine
     internal static bool IsAkkaDetail(LogEvent e) =>
         e.LogLevel() == LogLevel.InfoLevel
             ? GetSource(e) is Remoting or "Cluster" or "CoordinatedShutdown"
-            : IsRemotingEvent(e) && RedundantWarning().IsMatch(e.Message?.ToString() ?? "");
+            : IsRemotingEvent(e) && RedundantWarning().IsMatch(FormatMessage(e));
+
+    /// <summary>
+    /// Formats the message, with only the text of any exception that Akka.Remote passes as a value. The first stack
+    /// trace makes a native program build and keep an index of all its methods.
+    /// </summary>
+    internal static string FormatMessage(LogEvent e) =>
+        e.Message is LogMessage message && IsRemotingEvent(e) && message.Parameters().Any(p => p is Exception)
+            ? SemanticLogMessageFormatter.Instance.Format(
+                message.Format,
+                message.Parameters().Select(p => p is Exception cause ? cause.Message : p)
+            )
+            : e.Message?.ToString() ?? "";
 
     [GeneratedRegex(@"^AssociationError .*Error \[failed to connect to |^Association to .* is irrecoverably failed")]
     private static partial Regex RedundantWarning();
@@ -128,11 +140,7 @@ public static partial class LogLine
     /// <summary>Returns the message without the stack traces and internals that Akka.Remote adds to warnings.</summary>
     private static string GetMessage(LogEvent e)
     {
-        var text = (e.Message?.ToString() ?? "").Replace(
-            "Akka.Remote.EndpointDisassociatedException: ",
-            "",
-            StringComparison.Ordinal
-        );
+        var text = FormatMessage(e);
         if (IsRemotingEvent(e) && ConnectionFailure().Match(text) is { Success: true } failure)
             return failure.Groups[1].Value;
         return IsRemotingEvent(e) && text.IndexOf("\n   at ", StringComparison.Ordinal) is var stack and > 0

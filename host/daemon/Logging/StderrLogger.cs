@@ -63,12 +63,12 @@ internal sealed class RepeatedLogFilter(TimeProvider clock)
 
     public bool ShouldSuppress(LogEvent e)
     {
-        if (!LogLine.IsRemotingEvent(e) || e.Message?.ToString() is not { } text)
+        if (!LogLine.IsRemotingEvent(e))
             return false;
         if (e.Cause?.GetType().Name == "EndpointDisassociatedException")
             return true;
         foreach (var (old, _) in _lastLogged.Where(t => clock.GetElapsedTime(t.Value) >= SuppressionPeriod).ToList())
             _lastLogged.Remove(old);
-        return !_lastLogged.TryAdd(text, clock.GetTimestamp());
+        return !_lastLogged.TryAdd(LogLine.FormatMessage(e), clock.GetTimestamp());
     }
 }

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Akka.Event;
 using IpvlanActors.Daemon.Logging;
 using Microsoft.Extensions.Time.Testing;
@@ -66,6 +67,18 @@ public class RepeatedLogFilterTests
         Assert.False(LogLine.IsAkkaDetail(CreateWarning(Writer, "AssociationError [a] -> b: Error [other] []")));
     }
 
+    [Fact]
+    public void Remoting_warning_is_logged_without_building_a_stack_trace()
+    {
+        var cause = new StackCountingException();
+        var message = new MessageWithValues("Reason is: [{0}]", cause);
+        var warning = new Warning(cause, Writer, typeof(object), message);
+
+        Assert.False(LogLine.IsAkkaDetail(warning) || _filter.ShouldSuppress(warning));
+        Assert.Contains("Reason is: [Disassociated]", LogLine.AsText(warning), StringComparison.Ordinal);
+        Assert.Equal(0, cause.Reads.Value);
+    }
+
     private bool IsSuppressed(string source, string text, int minute)
     {
         _clock.SetUtcNow(_clock.Start.AddMinutes(minute));
@@ -74,4 +87,21 @@ public class RepeatedLogFilterTests
 
     private static Warning CreateWarning(string source, string text) =>
         new(null, source, typeof(RepeatedLogFilterTests), text);
+
+    private sealed class StackCountingException() : Exception("Disassociated")
+    {
+        public StrongBox<int> Reads { get; } = new();
+
+        public override string StackTrace => $"   at frame {++Reads.Value}";
+    }
+
+    private sealed class MessageWithValues(string format, params object[] values)
+        : LogMessage(SemanticLogMessageFormatter.Instance, format)
+    {
+        public override IEnumerable<object> Parameters() => values;
+
+        public override string Unformatted() => string.Join(",", values);
+
+        public override string ToString() => Formatter.Format(Format, values);
+    }
 }
