@@ -40,7 +40,7 @@ internal static class NamespaceLock
             socket.Dispose();
             throw new InvalidOperationException(
                 "another ipvland is running in this network namespace. Stop it first, or use a separate network "
-                    + "namespace."
+                    + "namespace. If it is the host's service, run 'systemctl disable --now ipvland'."
             );
         }
 

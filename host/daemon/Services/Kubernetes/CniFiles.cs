@@ -24,6 +24,9 @@ internal sealed class CniFiles(string source, string target, ILoggingAdapter log
     /// <summary>Whether the operator provides configurations, which replace the default one.</summary>
     public bool HasCustom => Custom.Any();
 
+    /// <summary>Whether the container runtime has a configuration, from any plugin.</summary>
+    public bool HasInstalled => Directory.Exists(target) && InstallCommand.ListNetworkConfigs(target).Any();
+
     private IEnumerable<string> Custom => Directory.Exists(source) ? InstallCommand.ListNetworkConfigs(source) : [];
 
     /// <summary>Installs the operator's configurations, or else the default one.</summary>

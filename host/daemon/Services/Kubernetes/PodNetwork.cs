@@ -86,13 +86,28 @@ internal sealed class PodNetwork(EnrolmentService enrolment, KubernetesApi api, 
         if (isActive && Spec is null)
             await Create(stop);
         enrolment.Models.CreationFailures = [];
-        var differences = Spec is { } spec ? string.Join(", ", FindDifferences(Settings, spec)) : "";
-        var warning = HealthCondition.Warning(
-            HealthCodes.PodNetwork,
-            $"the chart's values apply only when the network {Name} is created, so it lacks {differences}",
-            $"Run 'ipvlanctl network update {Name}' with '-o KEY=VALUE' or '--subnet CIDR', or change the values."
-        );
-        enrolment.Models.Reported.Set(HealthCodes.PodNetwork, differences.Length == 0 ? [] : [warning]);
+        enrolment.Models.Reported.Set(HealthCodes.PodNetwork, FindWarning() is { } warning ? [warning] : []);
+    }
+
+    private HealthCondition? FindWarning()
+    {
+        if (Settings.HasPodNetwork is null && IsUsed == false && !files.HasCustom && !files.HasInstalled)
+        {
+            return HealthCondition.Warning(
+                HealthCodes.PodNetwork,
+                "this node has no pod network. A cluster from 'cluster init' gets one only with the chart's value "
+                    + "podNetwork.enabled=true",
+                "Set that value with 'helm upgrade', or set it to false and install another network plugin."
+            );
+        }
+
+        return Spec is { } spec && string.Join(", ", FindDifferences(Settings, spec)) is { Length: > 0 } differences
+            ? HealthCondition.Warning(
+                HealthCodes.PodNetwork,
+                $"the chart's values apply only when the network {Name} is created, so it lacks {differences}",
+                $"Run 'ipvlanctl network update {Name}' with '-o KEY=VALUE' or '--subnet CIDR', or change the values."
+            )
+            : null;
     }
 
     private async Task Create(CancellationToken stop)
