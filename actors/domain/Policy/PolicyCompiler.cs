@@ -78,7 +78,11 @@ public sealed class PolicyCompiler(PolicyInput input)
             name is not null && !_networks[name].Any(n => input.Networks.Restricted.ContainsKey(n) || IsPodNetwork(n))
         );
         if (isOpen)
-            return $"network {names[0]} is open, so no rule is needed. Close it with '-o policy=closed'";
+        {
+            return $"network {names[0]} is open, so no rule is needed. Close it with "
+                + $"'ipvlanctl network update -o policy=closed {names[0]}'";
+        }
+
         return Array.Find([rule.From, rule.To], s => s.Member is not null && !Identities.Contains(s.Text)) is { } unused
             ? $"no container matches {unused} at present"
             : null;
