@@ -41,12 +41,15 @@ chmod +x "$ROOT/trial/script"
 cp -r "${@:2}" "$ROOT/trial/"
 mount -t tmpfs tmpfs "$ROOT/tmp" # a system that boots tidies up there
 cat > "$ROOT/etc/systemd/system/trial.service" << 'EOF'
+[Unit]
+# An ExecStopPost command could be killed by the stop timeout, and the system would then run forever.
+SuccessAction=exit-force
+FailureAction=exit-force
 [Service]
 Type=oneshot
 Environment=HOME=/root TERM=dumb DEBIAN_FRONTEND=noninteractive PATH=/usr/local/lib/ipvland:/usr/sbin:/usr/bin:/sbin:/bin
 WorkingDirectory=/trial
 ExecStart=/bin/bash -c './script > output 2>&1; echo $$? > code'
-ExecStopPost=/bin/systemctl --force --force exit
 EOF
 
 # A booted machine's mounts are shared, which systemd leaves to others where it is not the machine's own.
