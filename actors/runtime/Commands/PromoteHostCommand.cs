@@ -79,8 +79,13 @@ internal sealed class PromoteHandler(NodeContext node, IActorRef cluster)
         // In a planned move, the registry's previous host briefly leaves the cluster. Give it time to rejoin.
         var rejoinedBy = _clock.Elapsed + (isPlanned ? JoinTimeout : TimeSpan.Zero);
         var isSettled = await WaitUntil(() => IsSettled() || IsSuperseded, Timeout);
-        if (IsSuperseded) // The previous registry may have chosen voters at the same time.
+        if (IsSuperseded)
+        {
+            // The previous registry may have chosen voters at the same time.
+            await WaitUntil(() => !Cluster.HasVoters || !Voters.IsEmpty, Timeout);
             return (Voters.IsEmpty ? null : await AskVoters()) ?? Superseded;
+        }
+
         return isSettled ? new PromotedReply(node.HostName, Registration.Refusal is null ? [] : Missing) : TimedOut();
 
         bool IsSettled() =>

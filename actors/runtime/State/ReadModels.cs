@@ -299,6 +299,9 @@ public sealed record ClusterReadModel(ImmutableArray<ClusterMember> Members, str
 {
     public static ClusterReadModel Empty { get; } = new([], null);
 
+    /// <summary>Whether voters have been announced. This host journals them shortly afterwards.</summary>
+    public bool HasVoters { get; init; }
+
     public bool IsRegistryHere => Members.Any(m => m.IsSelf && m.Address == Registry);
 }
 

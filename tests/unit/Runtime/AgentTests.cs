@@ -107,7 +107,8 @@ public sealed class AgentTests : IAsyncLifetime
     public async Task Agent_can_be_promoted_and_a_stopped_agent_can_be_forgotten()
     {
         await JoinAndWaitForRoutes(_hosts[4], "web", _hosts);
-        Assert.IsType<PromotedReply>(await _hosts[2].Ask(new PromoteHostCommand()));
+        var promoted = await _hosts[2].Ask(new PromoteHostCommand());
+        Assert.True(promoted is PromotedReply, (promoted as Refused)?.Reasons[0].Text);
         await WaitForCluster(_hosts);
         await CreateNetwork(_hosts[3], "db", "10.2.0.0/16", _hosts);
         var refused = Assert.IsType<Refused>(await _hosts[3].Ask(new ForgetHostCommand("h5")));

@@ -89,7 +89,10 @@ internal sealed class ClusterStatus(NodeContext node, ILoggingAdapter log)
             members,
             roster.Registry?.Address.HostPort(),
             _searchStatus ?? (node.ReadModels.ClusterConflicts.Current.IsEmpty ? null : OtherClusterMessage)
-        );
+        )
+        {
+            HasVoters = roster.Leadership is not null,
+        };
         return members.Any(m => m is { IsSelf: true, Status: "Up" });
     }
 }
