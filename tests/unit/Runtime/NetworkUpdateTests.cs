@@ -134,6 +134,10 @@ public sealed class NetworkUpdateTests : IAsyncLifetime
         await Eventually.True(() => GetSpec(_one).Equals(GetSpec(_two)), "h1 recovers the update", seconds: 60);
         Assert.Equal((1, 1300), (GetSpec(_one).Revision, GetSpec(_one).Settings.Mtu));
         await WaitForKernel(_one, $"{block} via 10.0.0.2");
+        await Eventually.True(
+            () => _one.ReadModels.Registration.Current is { Refusal: null, IsPending: false },
+            "the registry completes its recovery"
+        );
         await AssertRefused(_one, TestNode.BuildCreate("db", "10.2.0.0/16"), RefusalCodes.SubnetTaken, "web");
     }
 
