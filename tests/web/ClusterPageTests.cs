@@ -42,6 +42,28 @@ public sealed class ClusterPageTests(Browser browser) : IAsyncLifetime
     }
 
     [BrowserFact]
+    [Trait("run", "full")]
+    public async Task Endpoints_of_other_hosts_keep_updating_after_one_slow_response()
+    {
+        _cluster.SetContainers(2, "postgres");
+        var page = await browser.Open(_cluster.Address);
+        await Expect(page.Locator("#list")).ToContainTextAsync("postgres");
+        await page.RouteAsync("**/v1/directory/endpoints", Delay, new() { Times = 1 });
+
+        await Expect(page.Locator("#list")).ToContainTextAsync("redis");
+        _cluster.SetContainers(2, "nginx");
+
+        await Expect(page.Locator("#list")).ToContainTextAsync("nginx");
+
+        async Task Delay(Microsoft.Playwright.IRoute route)
+        {
+            await Task.Delay(TimeSpan.FromSeconds(3));
+            _cluster.SetContainers(2, "redis");
+            await route.ContinueAsync();
+        }
+    }
+
+    [BrowserFact]
     public async Task Endpoint_is_shown_as_unreachable_while_the_routes_to_its_host_are_withdrawn()
     {
         _cluster.SetContainers(2, "postgres");

@@ -49,6 +49,7 @@ export async function watchDirectory(ownId, onChange) {
   let directory = NOT_LOADED;
   /** @type {string[]} */
   let previous = [];
+  let previousDuration = 0;
   for (;;) {
     const started = performance.now();
     const texts = await Promise.all(PATHS.map(read)).catch(() => null);
@@ -59,7 +60,10 @@ export async function watchDirectory(ownId, onChange) {
       previous = texts;
       onChange((directory = parse(texts, ownId)));
     }
-    await sleep(texts === null ? MIN_INTERVAL_MS : Math.max(MIN_INTERVAL_MS, (performance.now() - started) * DELAY_FACTOR));
+    // One slow poll, as during page load, says nothing about the cost of the next.
+    const duration = texts === null ? 0 : performance.now() - started;
+    await sleep(Math.max(MIN_INTERVAL_MS, Math.min(duration, previousDuration) * DELAY_FACTOR));
+    previousDuration = duration;
     if (document.hidden) await new Promise((resolve) => document.addEventListener('visibilitychange', resolve, { once: true }));
   }
 }
