@@ -11,6 +11,7 @@ public static class NodeHealth
             .Concat(DuplicateConditions.Evaluate(models))
             .Concat(ClusterConditions.Evaluate(models))
             .Concat(NetworkConditions.Evaluate(models))
+            .Concat(NamesakeConditions.Evaluate(models))
             .Concat(LanConditions.Evaluate(models))
             .Concat(LeaseOverlapConditions.Evaluate(models))
             .Concat(RouteConditions.Evaluate(models))

@@ -7,14 +7,14 @@ namespace IpvlanActors.Daemon.Health;
 /// <summary>Warns about Docker features that ipvland networks do not implement.</summary>
 internal static class DockerChecks
 {
-    /// <summary>Finds Docker networks without a subnet that did not join the network of the same name.</summary>
+    /// <summary>Finds separate Docker networks with one name, which may belong to unrelated projects.</summary>
     public static IEnumerable<HealthCondition> CheckNamesakes(ReadModels models) =>
         from network in models.View.Current.Networks.Values
         where network.Binding is { IsRemoved: false } && DockerOrigin.IsGenerated(network.Spec!.Name)
         let name = DockerOrigin.GetName(network.Spec!)
-        where name is not null
+        where name is not null && models.FindNetworksByName(name).IsEmpty // Otherwise it is a health condition.
         from other in models.Catalogue.Current.Networks
-        where other.Key != network.Network && (DockerOrigin.GetName(other.Value.Spec) ?? other.Value.Spec.Name) == name
+        where other.Key != network.Network && DockerOrigin.GetName(other.Value.Spec) == name
         select CheckResult.Warning(
             "docker",
             $"Docker network {name} on this host is separate from network {other.Key.Short}, which has the same name",

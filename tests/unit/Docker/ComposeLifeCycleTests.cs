@@ -3,6 +3,7 @@ using IpvlanActors.Daemon.Cli;
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.State;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
@@ -76,6 +77,28 @@ public sealed class ComposeLifeCycleTests : MergeScenario
             var id = await first.Create(onFirst, async () => other = await second.Create(onSecond));
             return (await Task.WhenAll(first.Run(id), second.Run(other))).Distinct().Count();
         }
+    }
+
+    [Fact]
+    public async Task Network_that_cannot_join_its_namesake_raises_a_warning_until_it_is_removed()
+    {
+        await StartCluster(H1);
+        await using var compose = await ComposeHost.Start(H1);
+        await compose.Up(new("shared"));
+        Assert.Empty(GetWarnings());
+        Assert.IsType<NetworkReply>(
+            await H1.Ask(new CreateNetworkCommand(new() { Name = "shop", Subnets = [Subnet] }))
+        );
+
+        var separate = await compose.Up(Shop);
+
+        Assert.Contains(separate.Short, Assert.Single(GetWarnings()), StringComparison.Ordinal);
+        Assert.Empty(DockerChecks.CheckNamesakes(H1.ReadModels));
+        await compose.Down();
+        await Eventually.True(() => !GetWarnings().Any(), "the warning ends");
+
+        IEnumerable<string> GetWarnings() =>
+            NodeHealth.Evaluate(H1.ReadModels).Where(c => c.Code == HealthCodes.NetworkSplit).Select(c => c.Text);
     }
 
     [Theory]
