@@ -63,7 +63,7 @@ public static class UpgradeAdvice
         + "IPv4 address. Upgrade them first.";
 
     public const string Voting =
-        "this cluster replicates its registry, which requires ipvland 0.11 or later. Upgrade this host, or set "
+        "this cluster replicates its registry, which requires ipvland 1.0 or later. Upgrade this host, or set "
         + "ipvland.registry.voters = 1 on the others.";
 
     public const string RegistryUpdates =
@@ -81,7 +81,7 @@ public static class UpgradeAdvice
         $"cannot issue credentials while a host runs ipvland 0.10 or older. Upgrade {string.Join(", ", hosts)}.";
 
     public static string Option(string option, IEnumerable<string> hosts) =>
-        $"{option} requires version 0.11 on every host, because older hosts would not apply it. Upgrade "
+        $"{option} requires version 1.0 on every host, because older hosts would not apply it. Upgrade "
         + $"{string.Join(", ", hosts)}.";
 
     public static string Queries(string host) =>

@@ -42,7 +42,7 @@ public sealed record ChangeAccessCommand(string Holder, bool IsRevoked) : AdminC
             );
     }
 
-    /// <summary>Checks names only. The registry also checks its certificate, but not before version 0.11.</summary>
+    /// <summary>Checks names only. The registry also checks its certificate, but not before version 1.0.</summary>
     private static Refusal? CheckCanBeUndone(string holder, NodeContext node)
     {
         var cluster = node.ReadModels.Cluster.Current;

@@ -79,7 +79,7 @@ public sealed class NatNodeTests : IAsyncLifetime
         models.Cluster.Current = new([new(Domains.HostB, "b:1", "Up", true, false, false)], null);
 
         Assert.Contains(
-            $"{named} requires version 0.11",
+            $"{named} requires version 1.0",
             OptionSupport.Check(null, spec, models)?.Text,
             StringComparison.Ordinal
         );

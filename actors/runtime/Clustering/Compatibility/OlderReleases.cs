@@ -17,10 +17,10 @@ internal static class OlderReleases
     /// <summary>The role of every registry host since version 0.10.</summary>
     public const string HandoverRole = "hands-over";
 
-    /// <summary>The role of every host since version 0.11.</summary>
+    /// <summary>The role of every host since version 1.0.</summary>
     public const string DeduplicationRole = "deduplicates";
 
-    /// <summary>The role of every host since version 0.11.</summary>
+    /// <summary>The role of every host since version 1.0.</summary>
     public const string VotingRole = "votes";
 
     /// <summary>The role of every host that enforces network policy.</summary>
