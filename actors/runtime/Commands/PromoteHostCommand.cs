@@ -59,7 +59,7 @@ internal sealed class PromoteHandler(NodeContext node, IActorRef cluster)
             () => Cluster.Members.Any(m => m.IsSelf && (!m.CanRunRegistry || m.Status == "Up")),
             JoinTimeout
         );
-        if (!Voters.IsEmpty && await AskVoters() is { } result)
+        if (!Voters.IsEmpty && await AskVoters(expectsRejoin: false) is { } result)
             return result;
         var isPlanned = Cluster.Registry is not null && !Cluster.IsRegistryHere;
         RegistrationReadModel? stale = null;
@@ -81,9 +81,9 @@ internal sealed class PromoteHandler(NodeContext node, IActorRef cluster)
         var isSettled = await WaitUntil(() => IsSettled() || IsSuperseded, Timeout);
         if (IsSuperseded)
         {
-            // The previous registry may have chosen voters at the same time.
+            // The previous registry may have become the only voter just before it left to rejoin without its role.
             await WaitUntil(() => !Cluster.HasVoters || !Voters.IsEmpty, Timeout);
-            return (Voters.IsEmpty ? null : await AskVoters()) ?? Superseded;
+            return (Voters.IsEmpty ? null : await AskVoters(expectsRejoin: true)) ?? Superseded;
         }
 
         return isSettled ? new PromotedReply(node.HostName, Registration.Refusal is null ? [] : Missing) : TimedOut();
@@ -102,8 +102,9 @@ internal sealed class PromoteHandler(NodeContext node, IActorRef cluster)
     }
 
     /// <summary>Has the leader hand over, which needs no recovery.</summary>
+    /// <param name="expectsRejoin">Whether to wait for a leader even while most voters are absent.</param>
     /// <returns>Null if the voters have no leader, so that the promotion must be forced.</returns>
-    private async Task<Result<PromotedReply>?> AskVoters()
+    private async Task<Result<PromotedReply>?> AskVoters(bool expectsRejoin)
     {
         node.ReadModels.VoterIntent = VoterIntent.Lead;
         try
@@ -117,9 +118,8 @@ internal sealed class PromoteHandler(NodeContext node, IActorRef cluster)
             bool IsLeaderless()
             {
                 lastLeaderAt = Cluster.Registry is null ? lastLeaderAt : _clock.Elapsed;
-                var reachable = Voters.Count(v => !node.ReadModels.IsHostStale(v));
-                return Cluster.Registry is null
-                    && (2 * reachable <= Voters.Length || _clock.Elapsed - lastLeaderAt >= ElectionTimeout);
+                var mayElect = expectsRejoin || 2 * Voters.Count(v => !node.ReadModels.IsHostStale(v)) > Voters.Length;
+                return Cluster.Registry is null && (!mayElect || _clock.Elapsed - lastLeaderAt >= ElectionTimeout);
             }
         }
         finally
