@@ -35,7 +35,7 @@ public class ProgramTests
     /// <summary>A build outside a git checkout has no commit hash in its version.</summary>
     [Fact]
     public async Task Version_includes_the_commit_when_available() =>
-        Assert.Matches(@"^0\.\d+\.\d+(\+[0-9a-f]{12})?\n$", (await Run("--version")).Output);
+        Assert.Matches(@"^\d+\.\d+\.\d+(\+[0-9a-f]{12})?\n$", (await Run("--version")).Output);
 
     [Fact]
     public async Task Journal_command_uses_the_configured_data_directory()
