@@ -19,6 +19,8 @@ internal sealed class CommandDispatcherActor(
     IActorRef watch
 ) : UntypedActor
 {
+    private static readonly TimeSpan NetworkArrivalTimeout = TimeSpan.FromSeconds(3);
+
     /// <summary>The limit is high because most commands only wait for the registry or the kernel.</summary>
     private const int MaxConcurrent = 250;
 
@@ -74,6 +76,7 @@ internal sealed class CommandDispatcherActor(
         Result reply;
         try
         {
+            await WaitForNetwork(command, context.Models); // Authorization depends on what the reference resolves to.
             reply = (command.Authorize(request.Principal, context.Models) ?? command.CheckLimits()) is { } refusal
                 ? Result.From(refusal)
                 : await RunInQueue(command, context);
@@ -87,6 +90,17 @@ internal sealed class CommandDispatcherActor(
         span?.SetTag(Instruments.OutcomeTag, outcome);
         Instruments.RecordCommand(name, outcome, Stopwatch.GetElapsedTime(started), span);
         return reply.Refused is { } refused ? WithDockerNames(refused, context.Models) : reply;
+    }
+
+    /// <summary>A network's creation is acknowledged before the other hosts learn of it.</summary>
+    private static async Task WaitForNetwork(INodeCommand command, ReadModels models)
+    {
+        if (command.GetRequiredNetwork() is not { Length: > 0 } network || models.Catalogue.Current.Hosts.Count < 2)
+            return;
+        await models.WaitUntil(
+            () => ReferenceResolver.ResolveNetwork(network, models).Refusal?.Code != RefusalCodes.NetworkUnknown,
+            NetworkArrivalTimeout
+        );
     }
 
     private static Result<Done> WithDockerNames(Refused refused, ReadModels models) =>

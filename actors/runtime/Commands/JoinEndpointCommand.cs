@@ -52,6 +52,8 @@ public sealed record JoinEndpointCommand(
     /// <summary>The idempotency key, valid while the endpoint exists. See <see cref="CreateNetworkCommand"/>.</summary>
     public string? Key { get; init; }
 
+    public override string? GetRequiredNetwork() => Expected is null ? Network : null;
+
     /// <summary>A missing network is created under the literal name, even if that also refers to another one.</summary>
     protected override Result<string>? GetTargetNetwork(ReadModels models) =>
         Expected is { CreateIfMissing: true } ? Network : ResolveNetwork(Network, models);

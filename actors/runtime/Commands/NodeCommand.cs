@@ -14,6 +14,9 @@ public interface INodeCommand
     /// <summary>Whether the command changes state. If so, its outcome is unknown after a timeout.</summary>
     bool IsMutating { get; }
 
+    /// <summary>An existing network that the command needs, and that another host may have just created.</summary>
+    string? GetRequiredNetwork();
+
     /// <summary>Returns why the caller may not run the command, or null if the command is allowed.</summary>
     Refusal? Authorize(Principal caller, ReadModels models);
 
@@ -45,6 +48,8 @@ public enum CommandQueue
 public abstract record NodeCommand<TReply>(CommandQueue Queue, bool IsMutating) : INodeCommand, IRequest<TReply>
     where TReply : notnull
 {
+    public virtual string? GetRequiredNetwork() => null;
+
     public abstract Refusal? Authorize(Principal caller, ReadModels models);
 
     public abstract Refusal? CheckLimits();

@@ -16,6 +16,25 @@ namespace IpvlanActors.Tests.Unit.Services;
 public sealed class ClientTests : ClientClusterTestBase
 {
     [Fact]
+    public async Task Join_that_reaches_a_host_before_its_network_waits_for_it()
+    {
+        await CreateWebNetwork();
+        await Join("h2", "first");
+        HostNamed("h2").Kernel.AddSandbox("/run/netns/early");
+
+        var join = Client.On("h2").JoinEndpoint(new("late", "early"));
+        await Client.CreateNetwork(
+            new("late")
+            {
+                Subnets = ["10.2.0.0/16"],
+                Options = new Dictionary<string, string> { ["parent"] = "eth0", ["ipvlan_mode"] = "l3" },
+            }
+        );
+
+        Assert.Equal("joined", (await join).State);
+    }
+
+    [Fact]
     public async Task Client_outside_the_cluster_manages_networks_and_endpoints_on_chosen_hosts()
     {
         var web = await CreateWebNetwork();
