@@ -84,9 +84,11 @@ start() {
   DAEMON[$1]=$! VERSION[$1]=${!version}
 }
 
+# Releases before 1.0 handle SIGTERM twice, and abort after their shutdown if the second handler runs late.
 stop() {
   kill "${DAEMON[$1]}"
-  wait "${DAEMON[$1]}"
+  wait "${DAEMON[$1]}" ||
+    [[ ${VERSION[$1]} = 0.* && $(tail -n 5 "$LOGS/$1.log") = *ProcessTerminationHandler.Cancel* ]]
 }
 
 has_members() { # HOST COUNT

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using System.Runtime.InteropServices;
 using Akka.Actor;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Health;
@@ -171,15 +170,7 @@ public static class NodeCommand
     private static async Task<bool> WaitForShutdown(Task left, CancellationToken cancellationToken)
     {
         var stopped = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        using var term = PosixSignalRegistration.Create(PosixSignal.SIGTERM, c => Stop(c));
-        using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, c => Stop(c));
         await using var cancel = cancellationToken.Register(() => stopped.TrySetResult());
         return await Task.WhenAny(stopped.Task, left) != left;
-
-        void Stop(PosixSignalContext signal)
-        {
-            signal.Cancel = true;
-            stopped.TrySetResult();
-        }
     }
 }
