@@ -46,6 +46,16 @@ public sealed class NodeLifecycleTests
         Assert.Equal(new End(IdentityEnd.Foreign), (New(recorded, 1) with { Authority = "late" }).Decide());
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Cluster_recorded_during_another_nodes_claim_is_automatic_only_if_a_founder_created_it(bool hasFounded)
+    {
+        var claimed = Updated(New(ClusterRecord.Empty, 1));
+        var recorded = Updated(New(claimed, 2) with { Authority = Pin, HasFounded = hasFounded });
+        Assert.Equal((Pin, hasFounded), (recorded.Authority, recorded.IsAutomatic));
+    }
+
     [Fact]
     public void New_node_founds_nothing_while_a_join_secret_names_a_cluster() =>
         Assert.IsType<JoinWithFile>((New(ClusterRecord.Empty, 5) with { JoinFileAuthority = Pin }).Decide());

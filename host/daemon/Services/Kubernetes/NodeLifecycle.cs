@@ -24,6 +24,9 @@ internal sealed record NodeLifecycle(ClusterRecord Record, Guid Host, string Nam
     /// <summary>The UID of the Node for which the data was last accepted, or null if it never was.</summary>
     public string? AcceptedNode { get; init; }
 
+    /// <summary>Whether this host created its cluster as the founder, even if it has since lost that claim.</summary>
+    public bool HasFounded { get; init; }
+
     public bool MayAllocate { get; init; }
 
     public string Address { get; init; } = "";
@@ -130,10 +133,11 @@ internal sealed record NodeLifecycle(ClusterRecord Record, Guid Host, string Nam
             : HasContainers || HasPeerNode || Peers.IsEmpty;
         if (!belongsHere)
             return SetAside();
+        var isFromChart = HasFounded || Record.Founder == Node || (isUnused && AcceptedNode is not null);
         var record = ClusterRecord.Empty with
         {
             Authority = Authority!,
-            IsAutomatic = Record.IsAutomatic && (isUnused || (Peers.IsEmpty && Record.Founder == Node)),
+            IsAutomatic = Record.IsAutomatic && Peers.IsEmpty && isFromChart,
             Registry = IsRegistryHere ? Host : default,
         };
         return new Update(record.With(Self), "recording this host's cluster");

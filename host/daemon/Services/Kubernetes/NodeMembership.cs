@@ -14,6 +14,7 @@ internal sealed class NodeMembership(EnrolmentService enrolment, KubernetesApi a
 
     private readonly NodeEnrolment _enroller = new(enrolment, api);
     private long? _registryLostAt;
+    private bool _hasFounded;
 
     private ReadModels Models => enrolment.Models;
 
@@ -115,6 +116,7 @@ internal sealed class NodeMembership(EnrolmentService enrolment, KubernetesApi a
             Authority = settings.Enrolment is null ? null : enrolment.GetPin(),
             JoinFileAuthority = _enroller.ReadJoinFile()?.Token.Pin,
             AcceptedNode = settings.Identity.KubernetesNode,
+            HasFounded = _hasFounded,
             MayAllocate = Models.Hold is null,
             Address = enrolment.Self,
             HasContainers = view.Endpoints.Values.Any(e => e.Sandbox is { Path: not Sandbox.HostPath }),
@@ -153,6 +155,7 @@ internal sealed class NodeMembership(EnrolmentService enrolment, KubernetesApi a
                 Hold(wait.Cause);
                 return false;
             case LifecycleStep.Found:
+                _hasFounded = true;
                 await Change(_enroller.Found, stop);
                 return true;
             case LifecycleStep.Join join:
