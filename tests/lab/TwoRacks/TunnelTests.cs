@@ -152,6 +152,22 @@ public sealed class TunnelTests(TwoRackFixture racks) : IClassFixture<TwoRackFix
         await WaitForDoctorFinding("TCP packets of full size pass through the tunnel to h3");
     }
 
+    [LabFact]
+    [Trait("run", "full")]
+    public async Task Doctor_accepts_a_slow_tunnel()
+    {
+        await JoinContainers(NetworkArguments);
+        await racks.Routers[0].Tc("qdisc add dev between root tbf rate 800kbit burst 8k limit 1m");
+        try
+        {
+            await WaitForDoctorFinding("TCP packets of full size pass through the tunnel to h3");
+        }
+        finally
+        {
+            await racks.Routers[0].Tc("qdisc del dev between root");
+        }
+    }
+
     private Task WaitForDoctorFinding(string finding) =>
         Eventually.Holds(
             async () =>

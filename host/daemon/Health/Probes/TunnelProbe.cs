@@ -27,7 +27,7 @@ internal static class TunnelProbe
 {
     private const int PayloadBytes = 256 * 1024;
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan ExchangeTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(2);
 
     public static async Task<TunnelProbeResult> Run(TunnelEndpoint end)
     {
@@ -59,21 +59,28 @@ internal static class TunnelProbe
         }
     }
 
+    /// <summary>Returns whether the data comes back intact. A slow path passes while data keeps arriving.</summary>
     private static async Task<bool> Exchange(NetworkStream stream)
     {
         var (sent, received) = (RandomNumberGenerator.GetBytes(PayloadBytes), new byte[PayloadBytes]);
         try
         {
-            using var timeout = new CancellationTokenSource(ExchangeTimeout);
-            await Task.WhenAll(
-                stream.WriteAsync(sent, timeout.Token).AsTask(),
-                stream.ReadExactlyAsync(received, timeout.Token).AsTask()
-            );
+            using var timeout = new CancellationTokenSource(StallTimeout);
+            await Task.WhenAll(stream.WriteAsync(sent, timeout.Token).AsTask(), Receive(stream, received, timeout));
             return received.AsSpan().SequenceEqual(sent);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
             return false;
+        }
+    }
+
+    private static async Task Receive(NetworkStream stream, Memory<byte> rest, CancellationTokenSource timeout)
+    {
+        while (!rest.IsEmpty)
+        {
+            rest = rest[await stream.ReadAtLeastAsync(rest, 1, cancellationToken: timeout.Token)..];
+            timeout.CancelAfter(StallTimeout);
         }
     }
 }
