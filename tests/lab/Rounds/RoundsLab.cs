@@ -24,7 +24,7 @@ internal sealed partial class RoundsLab : IAsyncDisposable
     {
         (_rack, _database, _machines) = (rack, database, machines);
         _clients = [.. machines.Select(m => new ContainerWorkload(m, [.. _networks.Select(n => (n.Key, n.Value))]))];
-        _splitMonitor = new(machines);
+        _splitMonitor = new(machines, hasDatabase: database is not null);
         _registry = database is null ? machines[0] : null;
     }
 

@@ -9,13 +9,17 @@ namespace IpvlanActors.Tests.Lab.Rounds;
 /// Polls all hosts to detect a split brain: a host is up in a cluster that lacks another host that is also up. This
 /// happens briefly during every join, so only lasting splits are reported.
 /// </summary>
-internal sealed class SplitBrainMonitor(IReadOnlyList<LabMachine> machines) : IAsyncDisposable
+internal sealed class SplitBrainMonitor(IReadOnlyList<LabMachine> machines, bool hasDatabase) : IAsyncDisposable
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
     /// <summary>How long a split is tolerated. Membership changes take 1-2 s to spread on a busy machine.</summary>
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(4);
 
+    /// <summary>The split brain resolver's <c>stable-after</c>, after which a minority leaves its cluster.</summary>
+    private static readonly TimeSpan ResolverDelay = TimeSpan.FromSeconds(7);
+
+    private readonly Dictionary<LabMachine, Stopwatch> _isolated = [];
     private readonly CancellationTokenSource _end = new();
     private readonly List<string> _seen = [];
     private Stopwatch? _splitDuration;
@@ -79,6 +83,14 @@ internal sealed class SplitBrainMonitor(IReadOnlyList<LabMachine> machines) : IA
     private void Evaluate((LabMachine Machine, ClusterStatus? Status)[] all)
     {
         var up = all.Where(a => FindMember(a.Status, a.Machine) is { Status: "Up" }).ToList();
+        foreach (var (machine, status) in all)
+        {
+            if (IsIsolated(status, machine))
+                _isolated.TryAdd(machine, Stopwatch.StartNew());
+            else
+                _isolated.Remove(machine);
+        }
+
         up.RemoveAll(a => IsCutOff(a.Status!, a.Machine));
         var splits =
             from one in up
@@ -97,10 +109,16 @@ internal sealed class SplitBrainMonitor(IReadOnlyList<LabMachine> machines) : IA
 
     /// <summary>
     /// Returns whether a host reaches none of its members and runs no registry. Such a host is not a second cluster,
-    /// but it cannot learn that the others have removed it until it is reconnected.
+    /// but it cannot learn that the others have removed it until it is reconnected. With a database, whose terms admit
+    /// one writer, the same applies to any host until the resolver is due to remove it.
     /// </summary>
-    private static bool IsCutOff(ClusterStatus cluster, LabMachine machine) =>
-        FindMember(cluster, machine) is { Registry: false } self
+    private bool IsCutOff(ClusterStatus cluster, LabMachine machine) =>
+        _isolated.TryGetValue(machine, out var since)
+        && (FindMember(cluster, machine) is { Registry: false } || (hasDatabase && since.Elapsed < ResolverDelay));
+
+    private static bool IsIsolated(ClusterStatus? cluster, LabMachine machine) =>
+        cluster is not null
+        && FindMember(cluster, machine) is { } self
         && cluster.Members.Any(m => m != self)
         && cluster.Members.All(m => m == self || !m.Reachable);
 
