@@ -16,7 +16,9 @@ public sealed partial record Schedule
         private readonly HashSet<int> _parentless = [];
         private readonly HashSet<int> _full = [];
         private readonly HashSet<int> _copied = [];
-        private readonly HashSet<int> _clones = [];
+
+        /// <summary>The original of each running clone.</summary>
+        private readonly Dictionary<int, int> _clones = [];
         private readonly HashSet<int> _misconfigured = [];
         private int _partitions;
 
@@ -41,7 +43,7 @@ public sealed partial record Schedule
             var other = (host + 1 + _random.Next(hosts - 1)) % hosts;
             if (
                 !IsPossible(act, host)
-                || (act == Act.Clone && !(IsHealthy(other) && other > 0))
+                || (act == Act.Clone && !(IsHealthy(other) && other > 0 && !_clones.ContainsValue(other)))
                 || (act == Act.Forget && !_off.Contains(other))
                 || (act == Act.Noise && !IsUp(other))
             )
@@ -49,7 +51,7 @@ public sealed partial record Schedule
                 return null;
             }
 
-            Apply(act, act == Act.Clone ? other : host);
+            Apply(act, host, other);
             return Step.NeedsTwoHosts(act)
                 ? new(act, host, other, act == Act.Noise ? number : 0)
                 : new(act, host, Number: number);
@@ -71,6 +73,9 @@ public sealed partial record Schedule
         private bool IsPossible(Act act, int host) =>
             act switch
             {
+                // These clones have their original's machine IDs, so they take its place once it is no longer a member.
+                Act.Kill or Act.Stop or Act.PowerOff or Act.Restart or Act.Renumber when _clones.ContainsValue(host) =>
+                    false,
                 Act.Start => _killed.Contains(host),
                 Act.Boot => _off.Contains(host),
                 Act.Mend => _partitions > 0,
@@ -78,7 +83,7 @@ public sealed partial record Schedule
                 Act.FreeDisk => _full.Contains(host),
                 Act.RestoreDisk => _copied.Contains(host) && IsHealthy(host),
                 Act.Part or Act.Isolate or Act.PartOneWay or Act.PartAgents => _partitions == 0,
-                Act.Unclone => _clones.Contains(host) && IsUp(host),
+                Act.Unclone => _clones.ContainsKey(host) && IsUp(host),
                 Act.Fit => _misconfigured.Contains(host) && IsUp(host),
                 Act.Misfit => host > 0 && AreAllHealthy() && _partitions == 0, // A peer must detect the mismatch.
                 Act.Blackout => AreAllHealthy(),
@@ -99,12 +104,12 @@ public sealed partial record Schedule
             IsUp(host)
             && !_parentless.Contains(host)
             && !_full.Contains(host)
-            && !_clones.Contains(host)
+            && !_clones.ContainsKey(host)
             && !_misconfigured.Contains(host);
 
         private bool AreAllHealthy() => Enumerable.Range(0, hosts).All(IsHealthy);
 
-        private void Apply(Act act, int host)
+        private void Apply(Act act, int host, int other)
         {
             _ = act switch
             {
@@ -117,7 +122,7 @@ public sealed partial record Schedule
                 Act.FillDisk => _full.Add(host),
                 Act.FreeDisk => _full.Remove(host),
                 Act.CopyDisk => _copied.Add(host),
-                Act.Clone => _clones.Add(host),
+                Act.Clone => _clones.TryAdd(other, host),
                 Act.Unclone => _clones.Remove(host),
                 Act.Misfit => _misconfigured.Add(host),
                 Act.Fit => _misconfigured.Remove(host),
