@@ -58,7 +58,7 @@ public sealed class EnrolledClusterTests : EnrolmentTestBase
     public async Task Hosts_find_each_other_through_any_one_of_them_after_all_addresses_change()
     {
         await StartCluster(3);
-        await WaitForCluster(H1, H2, H3);
+        await WaitForVoters();
 
         // Each host is the contact once, because only one of them wins the election.
         for (var contact = 0; contact < Hosts.Count; contact++)

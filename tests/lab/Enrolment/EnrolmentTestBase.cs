@@ -116,6 +116,23 @@ public abstract class EnrolmentTestBase : IAsyncLifetime
             hosts
         );
 
+    protected async Task WaitForVoters()
+    {
+        await WaitForCluster([.. Hosts]);
+        foreach (var host in Hosts)
+        {
+            await Eventually.Holds(
+                async () =>
+                {
+                    Assert.Equal("1", await host.Ctl.RunChecked("cluster status --format {{.failureTolerance}}"));
+                    Assert.True(File.Exists(GetPath(host, "ca.key")));
+                },
+                40,
+                [.. Hosts]
+            );
+        }
+    }
+
     protected static Task WaitForCondition(LabHost host, string code) =>
         Eventually.Holds(
             async () => Assert.Contains((await host.Ctl.Status()).Conditions, c => c.Code == code),

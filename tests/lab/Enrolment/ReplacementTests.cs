@@ -84,21 +84,4 @@ public sealed class ReplacementTests : EnrolmentTestBase
         static async Task SetLink(LabHost host, string state) =>
             (await host.Namespace.Run("ip", "link", "set", "eth0", state)).EnsureSuccess();
     }
-
-    private async Task WaitForVoters()
-    {
-        await WaitForCluster([.. Hosts]);
-        foreach (var host in Hosts)
-        {
-            await Eventually.Holds(
-                async () =>
-                {
-                    Assert.Equal("1", await host.Ctl.RunChecked("cluster status --format {{.failureTolerance}}"));
-                    Assert.True(File.Exists(GetPath(host, "ca.key")));
-                },
-                40,
-                [.. Hosts]
-            );
-        }
-    }
 }
