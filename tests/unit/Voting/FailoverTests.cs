@@ -33,6 +33,19 @@ public sealed class FailoverTests
     }
 
     [Fact]
+    public async Task Host_that_uses_PostgreSQL_does_not_record_the_voters_of_members_that_use_SQLite()
+    {
+        await using var cluster = new VotingCluster(3);
+        var leader = await cluster.Start();
+        await using var moved = new ClusterHost("h4", "10.0.0.4", FreePort.Take(1)[0], leader.Port) { Database = "" };
+
+        await moved.Start();
+
+        await Eventually.True(() => moved.View.Host.Cluster is not null, "the host has met the cluster");
+        Assert.False(moved.View.Host.HasHadVoters);
+    }
+
+    [Fact]
     [Trait("run", "full")]
     public async Task Minority_grants_nothing_and_serves_its_own_blocks_until_a_second_voter_returns()
     {

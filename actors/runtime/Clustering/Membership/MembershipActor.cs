@@ -236,10 +236,14 @@ internal sealed class MembershipActor(
         return decision;
     }
 
+    /// <summary>
+    /// Journals a member's cluster. A host that has moved to PostgreSQL omits the voters of members that have not,
+    /// because they would keep it from running the registry after a move back.
+    /// </summary>
     private void Record(MembershipReport member)
     {
         if (member.Cluster != default)
-            host.Tell(new ClusterDiscovered(member.Cluster, member.Term, member.Voters));
+            host.Tell(new ClusterDiscovered(member.Cluster, member.Term, settings.IsShared ? [] : member.Voters));
     }
 
     private void Form(string reason)
