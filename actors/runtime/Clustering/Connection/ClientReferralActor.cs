@@ -53,7 +53,8 @@ internal sealed class ClientReferralActor(NodeContext node) : UntypedActor, IWit
                 _receptionist.Tell(state.Copy(members: [.. contacts]));
                 _hasReferred = true;
                 break;
-            case ClusterEvent.MemberUp when _hasReferred:
+            // A client that asked while this host was the only member would forget its other contacts.
+            case ClusterEvent.MemberUp up when _hasReferred && up.Member.Address != _cluster.SelfAddress:
                 _cluster.SendCurrentClusterState(_receptionist);
                 _hasReferred = false;
                 break;
