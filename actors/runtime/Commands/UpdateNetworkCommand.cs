@@ -21,8 +21,6 @@ public sealed record UpdateNetworkCommand(string Network, NetworkChange Change)
     /// <summary>The revision that the network must have, or null for any.</summary>
     public long? ExpectedRevision { get; init; }
 
-    public override string GetRequiredNetwork() => Network;
-
     protected override Result<string>? GetTargetNetwork(ReadModels models) => ResolveNetwork(Network, models);
 
     public override Refusal? CheckLimits() =>

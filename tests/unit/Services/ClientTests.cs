@@ -22,7 +22,12 @@ public sealed class ClientTests : ClientClusterTestBase
         await Join("h2", "first");
         HostNamed("h2").Kernel.AddSandbox("/run/netns/early");
 
-        var join = Client.On("h2").JoinEndpoint(new("late", "early"));
+        // A lower bound, which a slow machine cannot break. The margin allows for the timer's resolution.
+        var waited = Stopwatch.StartNew();
+        var refused = await AssertRefused(() => Client.On("h2").JoinEndpoint(new("late", "early")));
+        Assert.Equal("network-unknown", refused.Code);
+        Assert.True(waited.Elapsed > TimeSpan.FromSeconds(2.9), $"refused after {waited.Elapsed}");
+
         await Client.CreateNetwork(
             new("late")
             {
@@ -31,7 +36,7 @@ public sealed class ClientTests : ClientClusterTestBase
             }
         );
 
-        Assert.Equal("joined", (await join).State);
+        Assert.Equal("joined", (await Client.On("h2").JoinEndpoint(new("late", "early"))).State);
     }
 
     [Fact]
