@@ -114,7 +114,9 @@ internal sealed class VoterSurvey(NodeContext node, ActorSystem system, TimeSpan
         )
         {
             Overdue = [.. _silentSince.Where(s => now - s.Value >= voterTimeout).Select(s => s.Key)],
-            IsComplete = others.Count == answers.Length && AreAllHostsPresent(),
+            IsComplete =
+                others.Count == answers.Length
+                && AreAllHostsPresent(KnownMembers.GetAll(node.ReadModels), _roster.Current.Primaries.Values),
         };
     }
 
@@ -146,12 +148,15 @@ internal sealed class VoterSurvey(NodeContext node, ActorSystem system, TimeSpan
     private static ActorSelection Select(ActorSystem system, Address address) =>
         system.ActorSelection(new RootActorPath(address) / "user" / VoterActor.Name);
 
-    /// <summary>A host that lost its data has a new ID. Its old one is gone if another host has its address.</summary>
-    private bool AreAllHostsPresent()
+    /// <summary>
+    /// A host that lost its data has a new ID. Its old one is gone if another host has its address. A leaving member
+    /// counts as absent: it is not queried, and may be about to rejoin as the promoted host.
+    /// </summary>
+    internal static bool AreAllHostsPresent(IReadOnlyCollection<KnownMember> known, IEnumerable<Peer> peers)
     {
-        var (known, present) = (KnownMembers.GetAll(node.ReadModels), _roster.Current.Primaries);
+        var present = peers.Where(p => p.IsStaying).ToDictionary(p => p.Host!.Value);
         var addresses = present.Values.Select(p => KnownMembers.HostPort(p.Address.ToString())).ToHashSet();
-        return !known.IsEmpty && known.All(m => present.ContainsKey(m.Host) || addresses.Contains(m.Address));
+        return known.Count > 0 && known.All(m => present.ContainsKey(m.Host) || addresses.Contains(m.Address));
     }
 
     private async Task<VoterStatus?> Ask(Peer peer, VoterQuestion question)
