@@ -103,8 +103,8 @@ internal sealed class MergeSurvey(NodeContext node, ClusterSystem connection)
 
     private async Task<ImmutableArray<HostReport>> WithPeers(HostReport first, MergeCheck check)
     {
-        // This host is still listed at its previous address after enrolling, and querying that would time out.
-        var addresses = first.Members.Where(m => m.Host != node.Host).Select(m => m.Address);
+        // After enrolling or a restore, a host lists itself at its previous address, and querying that would time out.
+        var addresses = first.Members.Where(m => m.Host != node.Host && m.Host != first.Host).Select(m => m.Address);
         var reports = await Task.WhenAll(addresses.Except(["", Self, check.Address]).Select(FetchReport));
         var peers = reports.OfType<HostReport>().Where(r => first.Members.Any(m => m.Host == r.Host));
         return [.. peers.Prepend(first).DistinctBy(r => r.Host)];
