@@ -292,6 +292,19 @@ public sealed partial class RegistryActorTests : TestKit
         }
     }
 
+    [Fact]
+    public async Task Host_that_registers_before_it_is_a_known_member_is_asked_for_its_report()
+    {
+        await Create(Id('a'), "web");
+        var registration = Ask(new RegisterHostRequest(At(Two), "h2") { NeedsMerge = true });
+        await Ask(new RegisterHostRequest(At(One), "h1"));
+        Assert.False(registration.IsCompleted);
+
+        _hosts.Known[Two] = Sys.ActorOf(Props.Create<CooperativeHost>(Two));
+
+        Assert.IsType<HostKnown>(await registration);
+    }
+
     private static NetworkId Id(char digit) => NetworkId.Parse(new string(digit, 32));
 
     private static Stamp At(HostId host) => new(DateTimeOffset.UnixEpoch, host);

@@ -8,9 +8,13 @@ namespace IpvlanActors.Runtime.Clustering.Registry;
 // Recovery: repairs the registry from the state that hosts report, using RegistryMerge. Normally one host's state is
 // merged while the registry keeps serving. If the registry has lost events, a full recovery runs instead: no address
 // blocks are assigned until every host has reported.
-internal sealed partial class RegistryActor
+internal sealed partial class RegistryActor : IWithTimers
 {
     private const int MaxNamedHosts = 5;
+
+    /// <summary>The lookups for one report last about as long as its host waits before it registers again.</summary>
+    private const int MaxLookups = 25;
+    private static readonly TimeSpan LookupInterval = TimeSpan.FromMilliseconds(200);
 
     private readonly Dictionary<HostId, HostReport> _reports = [];
     private readonly Dictionary<HostId, FeedReassembler> _partialReports = [];
@@ -24,6 +28,8 @@ internal sealed partial class RegistryActor
 
     /// <summary>The merge that is being journaled, or null. Meanwhile, nothing is served or published.</summary>
     private PendingMerge? _merge;
+
+    public ITimerScheduler Timers { get; set; } = null!;
 
     private bool IsAwaitingReport(HostId host) => _afterReport.ContainsKey(host);
 
@@ -76,12 +82,16 @@ internal sealed partial class RegistryActor
 
     /// <summary>
     /// Asks a host for the next missing part of its state report. Called whenever the host re-registers, which retries
-    /// lost messages.
+    /// lost messages. A host that joined through another member can register before gossip has announced it here.
     /// </summary>
-    private void RequestReport(HostId host)
+    private void RequestReport(HostId host, int lookups = 0)
     {
         _partialReports.TryAdd(host, FeedReassembler.Empty);
-        hosts.Find(host)?.Tell(new HostReportRequest(_partialReports[host].Parts.Count) { IsDetailed = true }, Self);
+        Timers.Cancel(host);
+        if (hosts.Find(host) is { } member)
+            member.Tell(new HostReportRequest(_partialReports[host].Parts.Count) { IsDetailed = true }, Self);
+        else if (lookups < MaxLookups)
+            Timers.StartSingleTimer(host, new LookUpHost(host, lookups + 1), LookupInterval);
     }
 
     private void OnReportPart(HostReportPart message)
@@ -267,6 +277,8 @@ internal sealed partial class RegistryActor
         Resume();
         merge.OnMerged?.Invoke();
     }
+
+    private sealed record LookUpHost(HostId Host, int Lookups);
 
     private sealed class PendingMerge
     {

@@ -125,6 +125,10 @@ internal sealed partial class RegistryActor(NodeContext node, IHostDirectory hos
                 HandleEnrolment(enrolment, Sender);
                 break;
 
+            case LookUpHost(var host, var lookups):
+                if (_partialReports.ContainsKey(host))
+                    RequestReport(host, lookups);
+                break;
             case HostReportPart part:
                 OnReportPart(part);
                 break;
