@@ -55,4 +55,31 @@ public sealed class AdmissionTests : TestKit
         node.Tell(new RegistryRefused(new(RefusalCodes.NotReady, "it starts")));
         ExpectMsg<RegistrationEnded>();
     }
+
+    [Fact]
+    public void Refused_host_registers_again_as_soon_as_the_registry_changes()
+    {
+        var listeners = new ClusterListeners(ActorRefs.Nobody, ActorRefs.Nobody, ActorRefs.Nobody);
+        var node = Sys.ActorOf(
+            Props.Create<ClusterNodeActor>(_node, TestActor, listeners, new CatalogueGate(_node, listeners))
+        );
+        Send(new Admitted());
+        ExpectMsg<RegisterHostRequest>();
+        node.Tell(new RegistryRefused(new(RefusalCodes.NotReady, "the registry is recovering")));
+        ExpectMsg<RegistrationEnded>();
+
+        Send(new ClusterNodeActor.RegistryChanged());
+        ExpectMsg<RegisterHostRequest>();
+
+        Send(new ClusterNodeActor.RegistryChanged());
+        ExpectNoMsg(TimeSpan.FromMilliseconds(100));
+
+        void Send(object message)
+        {
+            node.Tell(message);
+            node.Tell(new Identify(1));
+            ExpectMsg<ActorIdentity>();
+            ((TestScheduler)Sys.Scheduler).Advance(TimeSpan.FromMilliseconds(1));
+        }
+    }
 }

@@ -39,6 +39,7 @@ internal sealed class ClusterNodeActor(
     private RegisterHostRequest? _registration;
 
     private bool _registerAgain;
+    private bool _wasRefused;
     private long _registrationSentAt;
     private bool _admitted;
 
@@ -71,7 +72,12 @@ internal sealed class ClusterNodeActor(
             case Register when _registration is not null:
                 _registerAgain = true;
                 break;
+            case RegistryChanged:
+                if (_wasRefused)
+                    ScheduleRegistration(TimeSpan.Zero);
+                break;
             case Register:
+                _wasRefused = false;
                 _registrationSentAt = node.Clock.GetTimestamp();
                 _registration = _report.BuildRegistration(gate.NeedsMerge());
                 supervisor.Tell(_registration);
@@ -89,6 +95,7 @@ internal sealed class ClusterNodeActor(
                 supervisor.Tell(new RegistrationEnded());
                 break;
             case RegistryRefused refused:
+                _wasRefused = true;
                 host.Host.Tell(refused);
                 ScheduleRegistration(RegisterRetryInterval);
                 supervisor.Tell(new RegistrationEnded());
@@ -158,4 +165,7 @@ internal sealed class ClusterNodeActor(
     }
 
     internal sealed record Register;
+
+    /// <summary>The registry has started or has published its state, so a refused registration may succeed.</summary>
+    internal sealed record RegistryChanged;
 }

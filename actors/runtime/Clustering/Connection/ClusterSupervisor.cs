@@ -169,6 +169,8 @@ public sealed class ClusterSupervisor(
                 break;
             case RegistryLocated located when Sender.Equals(_connection.Cluster?.Locator):
                 _requests.OnRegistryLocated(located.Registry);
+                if (located.Registry is not null)
+                    _connection.Cluster!.Node.Tell(new ClusterNodeActor.RegistryChanged());
                 break;
             case RegistrationEnded or RegistryLocated:
                 break; // from an old connection

@@ -67,6 +67,8 @@ internal sealed record ClusterSystem(
         {
             if (gate.Offer(catalogue))
                 clusterNode.Tell(new ClusterNodeActor.Register());
+            else
+                clusterNode.Tell(new ClusterNodeActor.RegistryChanged());
         };
         var store = new Latest<SortedMap<FeedId, Feed>>(SortedMap<FeedId, Feed>.Empty);
         var feeds = system.ActorOf(Props.Create<FeedsActor>(node.Host, host, store, onCatalogue), FeedsActor.Name);
