@@ -29,7 +29,8 @@ internal sealed class RoundLog(string profile)
         Write($"{profile} {_rounds}: {outcome}");
         if (outcome.Faults.IsEmpty)
             return true;
-        var reproduction = $"""to reproduce: IPVLAND_SCHEDULE="{string.Join(" / ", _sinceBegin)}" ./tests/run rounds""";
+        var reproduction =
+            $"""to reproduce: IPVLAND_SCHEDULE="{string.Join(" / ", _sinceBegin)}" ./tests/run rounds 1""";
         _failures.Add($"round {_rounds}: {outcome}\n    {reproduction}");
         Write($"    {reproduction}");
         if (Machine.ResultsDirectory is { } folder)
