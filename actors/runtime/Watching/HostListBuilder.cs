@@ -19,6 +19,12 @@ public sealed class HostListBuilder
             .ToDictionary(g => g.Key, g => g.Count());
     }
 
+    /// <summary>A host that stopped before it had cached a catalogue has only the hosts in its journal.</summary>
+    private IEnumerable<HostId> RegisteredHosts =>
+        _models.Catalogue.Current.Hosts is { IsEmpty: false } hosts
+            ? hosts.Keys
+            : KnownMembers.GetAll(_models).Select(m => m.Host);
+
     public static IEnumerable<MemberDetail> Build(ReadModels models)
     {
         var builder = new HostListBuilder(models);
@@ -32,7 +38,7 @@ public sealed class HostListBuilder
         [
             .. members.Select(builder.FromMember),
             .. members.Any(m => m.IsSelf) ? [] : builder.FromWaitingSelf(),
-            .. models.Catalogue.Current.Hosts.Keys.Where(h => !present.Contains(h)).Select(builder.FromAbsentHost),
+            .. builder.RegisteredHosts.Where(h => !present.Contains(h)).Select(builder.FromAbsentHost),
         ];
     }
 
@@ -59,10 +65,10 @@ public sealed class HostListBuilder
     private IEnumerable<MemberDetail> FromWaitingSelf()
     {
         var self = _models.View.Current.Host;
-        if (self.Id is not { } id || !_models.Catalogue.Current.Hosts.TryGetValue(id, out var known))
+        if (self.Id is not { } id || !RegisteredHosts.Contains(id))
             yield break;
         yield return new(
-            known.Name,
+            KnownMembers.GetName(id, _models),
             id.ToString(),
             "",
             "waiting",
@@ -76,7 +82,7 @@ public sealed class HostListBuilder
     private MemberDetail FromAbsentHost(HostId host) =>
         WithHealth(
             new(
-                _models.Catalogue.Current.HostName(host),
+                KnownMembers.GetName(host, _models),
                 host.ToString(),
                 "",
                 "gone",

@@ -73,6 +73,22 @@ public class HostListBuilderTests
         );
     }
 
+    [Fact]
+    public void Host_without_a_cached_catalogue_lists_the_hosts_in_its_journal()
+    {
+        var journaled = HostView.Empty.Host with
+        {
+            Id = HostA,
+            Cluster = new(Guid.NewGuid(), 1, [new(HostA, "h1", "10.0.0.1:4053"), new(HostB, "h2", "10.0.0.2:4053")]),
+        };
+        var models = new ReadModels(new HostViewStore(HostView.Empty with { Host = journaled }));
+
+        Assert.Equal(
+            [("h1", "waiting"), ("h2", "gone")],
+            HostListBuilder.Build(models).Select(h => (h.Host, h.Status))
+        );
+    }
+
     private void SetMembership(bool reachable)
     {
         _models.Cluster.Current = new(
