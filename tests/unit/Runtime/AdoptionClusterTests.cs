@@ -112,7 +112,7 @@ public sealed class AdoptionClusterTests : IAsyncLifetime
     [Fact]
     public async Task Containers_are_unchanged_when_a_missing_data_directory_returns()
     {
-        await _two.Join("web", "c1");
+        var block = await _two.Join("web", "c1");
         var before = _two.Kernel.ToString();
         var old = _two.View.Host.Id;
         await _two.Kill();
@@ -135,6 +135,10 @@ public sealed class AdoptionClusterTests : IAsyncLifetime
             "the host is registered only under its newest ID"
         );
         Assert.All(_two.View.Endpoints.Values, e => Assert.True(e.IsJoined, e.Reason));
+        await Eventually.True(
+            () => _two.Kernel.ToString().Contains($"unreachable {block} ", StringComparison.Ordinal),
+            "the new host identity has installed the route for its block"
+        );
         foreach (var line in before.Split('\n'))
             Assert.Contains(line, _two.Kernel.ToString(), StringComparison.Ordinal);
     }
