@@ -65,6 +65,7 @@ public static class HealthCodes
     public const string AddressConflict = "address-conflict";
     public const string AddressDuplicated = "address-duplicated";
     public const string ContainerUnknown = "container-unknown";
+    public const string ContainerAdopted = "container-adopted";
     public const string ContainerStopped = "container-stopped";
     public const string DockerNetworkUnknown = "docker-network-unknown";
 

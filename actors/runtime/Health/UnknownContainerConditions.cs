@@ -2,12 +2,35 @@ using IpvlanActors.Domain.Reconciling;
 
 namespace IpvlanActors.Runtime.Health;
 
-/// <summary>Reports running containers that are missing from the journal, with recovery advice.</summary>
+/// <summary>Reports running containers that are or were missing from the journal, with recovery advice.</summary>
 internal static class UnknownContainerConditions
 {
     private const int MaxListed = 10;
 
-    public static IEnumerable<HealthCondition> Evaluate(ReadModels models)
+    public static IEnumerable<HealthCondition> Evaluate(ReadModels models) =>
+        CheckOrphans(models).Concat(CheckAdopted(models));
+
+    /// <summary>Warns where traffic depends on what an adoption loses: ports need NAT, and rules match names.</summary>
+    private static IEnumerable<HealthCondition> CheckAdopted(ReadModels models)
+    {
+        var names = models
+            .Adopted.GetIncomplete(models.View.Current)
+            .Where(e => models.Policy.IsActive || models.GetSpec(e.Network) is { HasNat: true })
+            .Select(e => $"{e.Name} ({e.Addresses[0].Address})")
+            .Order(StringComparer.Ordinal)
+            .ToList();
+        if (names.Count == 0)
+            yield break;
+        var more = names.Count > MaxListed ? $" and {names.Count - MaxListed} more" : "";
+        yield return HealthCondition.Warning(
+            HealthCodes.ContainerAdopted,
+            "endpoints that were missing from the journal have been recovered, but may lack their names, labels and "
+                + $"published ports: {string.Join(", ", names.Take(MaxListed))}{more}",
+            "Restart their containers, or remove the endpoints and join again."
+        );
+    }
+
+    private static IEnumerable<HealthCondition> CheckOrphans(ReadModels models)
     {
         var orphans = models.Kernel.Current.Orphans.All;
         foreach (var orphan in orphans.Take(MaxListed))

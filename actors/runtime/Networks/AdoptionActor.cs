@@ -122,6 +122,8 @@ internal sealed class AdoptionActor(NodeContext node, IActorRef networks, IActor
         }
 
         _adopted.Add(endpoint);
+        if (node.View.Current.Endpoints.TryGetValue(endpoint, out var adopted))
+            node.ReadModels.Adopted.Add(adopted);
         UpdateRefusals(refusals => refusals.Remove(endpoint));
     }
 

@@ -212,6 +212,8 @@ public sealed record ReadModels(HostViewStore View)
     /// <summary>The reason each container missing from the journal has not been adopted yet, by endpoint ID.</summary>
     public Latest<ImmutableDictionary<EndpointId, Refusal>> Adoptions { get; } = new([]);
 
+    public AdoptedEndpoints Adopted { get; } = new();
+
     /// <summary>The MAC address that last responded for each of this host's addresses found in use elsewhere.</summary>
     public Latest<ImmutableDictionary<(NetworkId Network, Ip Address), string>> AddressResponders { get; } = new([]);
 

@@ -107,14 +107,16 @@ internal sealed partial class DockerJson : JsonSerializerContext
             ]
             : [];
 
+    /// <summary>Returns the address part of a port mapping, including its colon.</summary>
+    public static string FormatHostAddress(string? address) =>
+        address is null or "" ? ""
+        : address.Contains(':', StringComparison.Ordinal) ? $"[{address}]:"
+        : $"{address}:";
+
     /// <param name="anyPort">The text that stands for an omitted host port, including its colon.</param>
     private static string Format(PortBinding port, string anyPort)
     {
-        var address = port.HostIP switch
-        {
-            null or "" => "",
-            var ip => ip.Contains(':', StringComparison.Ordinal) ? $"[{ip}]:" : $"{ip}:",
-        };
+        var address = FormatHostAddress(port.HostIP);
         var hostPort = port.HostPortEnd > port.HostPort ? $"{port.HostPort}-{port.HostPortEnd}" : $"{port.HostPort}";
         return $"{address}{(port.HostPort > 0 ? $"{hostPort}:" : anyPort)}{port.Port}/{GetProtocolName(port.Proto)}";
     }

@@ -171,7 +171,7 @@ internal sealed class DockerNameWatcher(
         }
     }
 
-    private static EndpointNames GetNames(DockerContainer container, string network, DockerEndpoint settings)
+    internal static EndpointNames GetNames(DockerContainer container, string network, DockerEndpoint settings)
     {
         var (name, id) = (container.Name.TrimStart('/'), string.Concat(container.Id.Take(EndpointNames.ShortIdLength)));
         var labels = container.Config?.Labels ?? [];

@@ -36,6 +36,7 @@ internal sealed class DockerReconciler(
     private static readonly TimeSpan MissingGracePeriod = TimeSpan.FromSeconds(5);
 
     private readonly DockerBindingRestorer _bindingRestorer = new(commands, models, api, driver, log);
+    private readonly DockerEndpointRestorer _endpointRestorer = new(commands, models, api);
     private readonly UnboundNetworkReporter _unbound = new(models, api, driver, MissingGracePeriod);
     private readonly DockerStartRetrier _starts = new(models, api, log);
     private readonly MissingItemTracker<EndpointId> _endpoints = new(MissingGracePeriod);
@@ -58,7 +59,11 @@ internal sealed class DockerReconciler(
 
     private async Task PollIfDue(CancellationToken stop)
     {
-        var needsSync = _starts.DetectChange() || _bindingRestorer.NeedsSync || networks?.NeedsSync == true;
+        var needsSync =
+            _starts.DetectChange()
+            || _bindingRestorer.NeedsSync
+            || _endpointRestorer.NeedsSync
+            || networks?.NeedsSync == true;
         if (TimeProvider.System.GetTimestamp() < Volatile.Read(ref _nextPoll) && !needsSync)
             return;
         Volatile.Write(ref _nextPoll, long.MaxValue);
@@ -68,11 +73,14 @@ internal sealed class DockerReconciler(
 
     private async Task Poll(CancellationToken stop)
     {
+        _endpointRestorer.BeginPoll();
         try
         {
             if (!await _bindingRestorer.Rebuild())
                 SchedulePoll(RetryInterval);
             await ReleaseMissing();
+            if (!await _endpointRestorer.Restore())
+                SchedulePoll(RetryInterval);
             if (networks is not null)
                 await networks.Synchronize();
             await _starts.Retry(stop);

@@ -117,7 +117,16 @@ internal sealed record DockerContainerState(string Status, bool Running, string?
 
 internal sealed record DockerContainerConfig(Dictionary<string, string>? Labels, string? Hostname = null);
 
-internal sealed record DockerHostConfig(string NetworkMode, DockerRestartPolicy? RestartPolicy);
+internal sealed record DockerHostConfig(string NetworkMode, DockerRestartPolicy? RestartPolicy)
+{
+    /// <summary>The -p options by container port, such as <c>80/tcp</c>.</summary>
+    public Dictionary<string, List<DockerHostPort>?>? PortBindings { get; init; }
+
+    public bool PublishAllPorts { get; init; }
+}
+
+/// <param name="HostPort">A port, a range, or empty for any port.</param>
+internal sealed record DockerHostPort(string? HostIp, string? HostPort);
 
 internal sealed record DockerRestartPolicy(string? Name);
 
