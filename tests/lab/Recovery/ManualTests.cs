@@ -248,6 +248,7 @@ public sealed partial class ManualTests : IAsyncLifetime
 
     /// <summary>
     /// Waits until each host lists exactly these hosts as up. A host that just stopped may still be listed for a while.
+    /// A retired host has no socket while it replaces its identity.
     /// </summary>
     private async Task WaitForMembers(IReadOnlyCollection<LabMachine> hosts)
     {
@@ -258,7 +259,7 @@ public sealed partial class ManualTests : IAsyncLifetime
                 host,
                 $"""
                 for try in $(seq 100); do
-                  up=$(ipvlanctl cluster status | sed -n 's/ .* Up  *yes .*//p' | sort | xargs)
+                  up=$(ipvlanctl cluster status | sed -n 's/ .* Up  *yes .*//p' | sort | xargs) || up=
                   [ "$up" != "{names}" ] || exit 0
                   sleep 1
                 done
