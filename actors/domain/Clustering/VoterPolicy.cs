@@ -17,6 +17,9 @@ public abstract record VoterStep
     /// <summary>Makes a host give up a seat that has been removed.</summary>
     public sealed record Dismiss(Seat Seat) : VoterStep;
 
+    /// <summary>Tells the host that must end the group about it. A restored host may never have heard of it.</summary>
+    public sealed record Remind(HostId Host) : VoterStep;
+
     /// <summary>Ends the group, and recovers the registry on this host from the hosts' reports.</summary>
     public sealed record Promote(string Reason) : VoterStep;
 }
@@ -77,7 +80,9 @@ public sealed record VoterPolicy(VoterStatus Own, ImmutableArray<VoterStatus> Ot
         if (best is not null && HasMajority(best.Replica.Voters, v => holders.Exists(s => s.Replica.Seat == v.Id)))
             return null;
         best ??= All.OrderByDescending(s => s.CatalogueVersion).ThenBy(s => s.Host).First();
-        return best.Host == Own.Host ? new VoterStep.Promote("most voters have lost their copy of the journal") : null;
+        return best.Host == Own.Host
+            ? new VoterStep.Promote("most voters have lost their copy of the journal")
+            : new VoterStep.Remind(best.Host);
     }
 
     private static bool HasMajority(ImmutableArray<Seat> voters, Func<Seat, bool> isPresent) =>

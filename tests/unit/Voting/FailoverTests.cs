@@ -1,5 +1,6 @@
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Voting.VotingCluster;
@@ -102,6 +103,27 @@ public sealed class FailoverTests
             blocks.ToHashSet()
         );
         Assert.Equal(count > 1, leader.View.Host.Cluster!.Term > term);
+    }
+
+    /// <summary>This state remains when the other hosts are restored to a time before that group existed.</summary>
+    [Fact]
+    public async Task Cluster_recovers_if_only_a_host_without_a_seat_remembers_the_latest_voters()
+    {
+        await using var cluster = new VotingCluster(3);
+        var leader = await cluster.Start();
+        var block = await cluster.Claim(leader);
+        var witness = cluster.Without(leader).MaxBy(h => h.View.Host.Id)!; // a tie promotes the lowest ID
+        var known = witness.View.Host.Cluster!;
+        var lostTerm = known.Term + 5;
+
+        witness
+            .Node.System.ActorSelection("/user/node/host")
+            .Tell(new VotersAnnounced(new(known.Id, lostTerm, 1, 0, 0, known.Voters)));
+
+        await Eventually.True(() => cluster.All.All(h => h.View.Host.Cluster!.Term > lostTerm), "a new term begins");
+        leader = await Settle(cluster.All, voters: 3);
+        await cluster.Claim(witness);
+        Assert.Contains(block, leader.ReadModels.Catalogue.Current.Networks.Values.Single().Blocks.Keys);
     }
 
     [Fact]

@@ -66,9 +66,9 @@ public sealed class VoterPolicyTests
     [InlineData("1v 2 3", true, "Promote")]
     [InlineData("1v 2 3", false, "")]
     [InlineData("1v 2F 3", true, "")]
-    [InlineData("1 2v 3", true, "")]
+    [InlineData("1 2v 3", true, "Remind 2")]
     [InlineData("1 2 3", true, "Promote")]
-    [InlineData("1 2 3N", true, "")]
+    [InlineData("1 2 3N", true, "Remind 3")]
     public void Best_host_recovers_only_when_all_hosts_confirm_that_most_seats_are_gone(
         string answers,
         bool isComplete,
@@ -122,6 +122,7 @@ public sealed class VoterPolicyTests
             VoterStep.Remove remove => $"Remove {Name(remove.Seat.Host)}",
             VoterStep.HandOver handOver => $"HandOver {Name(handOver.Successor.Host)}",
             VoterStep.Dismiss dismiss => $"Dismiss {Name(dismiss.Seat.Host)}",
+            VoterStep.Remind remind => $"Remind {Name(remind.Host)}",
             _ => step.GetType().Name,
         };
 

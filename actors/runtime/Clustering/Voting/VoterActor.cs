@@ -74,6 +74,10 @@ internal sealed class VoterActor(
             case ReplicaPacket packet:
                 replica.Receive(packet.Data).PipeTo(Sender, success: reply => new ReplicaPacket(reply));
                 break;
+            case VoterQuestion { Leadership: { Election: 0 } group }
+                when !Host.Voters.IsEmpty && group.Term == Host.Cluster!.Term:
+                Sender.Tell(new VoterAnswer(GetStatus())); // A reminder may list the voters of an earlier moment.
+                break;
             case VoterQuestion question:
                 if (question.DismissedSeat != default)
                     _ = replica.GiveUp(question.DismissedSeat);
@@ -179,11 +183,12 @@ internal sealed class VoterActor(
             host.Tell(new VotersAnnounced(known));
         }
 
-        _roster.SetLeadership(
-            _leadership
-                ?? (state.Voters.IsEmpty ? null : new(state.Cluster!.Id, state.Cluster.Term, 0, 0, 0, state.Voters))
-        );
+        _roster.SetLeadership(_leadership ?? GetJournaledGroup(state));
     }
+
+    /// <summary>Returns the voters without an election or a leader, or null if the host knows none.</summary>
+    private static Leadership? GetJournaledGroup(HostState state) =>
+        state.Voters.IsEmpty ? null : new(state.Cluster!.Id, state.Cluster.Term, 0, 0, 0, state.Voters);
 
     private void LogAnnouncement(Leadership leadership)
     {
@@ -266,7 +271,9 @@ internal sealed class VoterActor(
                 _log.Info("handing the registry to host {Host}", GetName(successor.Host));
                 return replica.HandOver(successor);
             case VoterStep.Dismiss dismiss:
-                return _survey.Dismiss(dismiss.Seat);
+                return _survey.Notify(dismiss.Seat.Host, new(null, dismiss.Seat.Id));
+            case VoterStep.Remind remind:
+                return _survey.Notify(remind.Host, new(GetJournaledGroup(Host)));
             default:
                 _log.Warning("promoting this host, because {Reason}", ((VoterStep.Promote)step).Reason);
                 promote();

@@ -89,8 +89,8 @@ internal sealed class VoterSurvey(NodeContext node, ActorSystem system, TimeSpan
         return [.. await Task.WhenAll(asked.Select(peer => Ask(peer, new(null))))];
     }
 
-    public Task Dismiss(Seat seat) =>
-        Task.WhenAll(Others.Where(p => p.Host == seat.Host).Select(peer => Ask(peer, new(null, seat.Id))));
+    public Task Notify(HostId host, VoterQuestion question) =>
+        Task.WhenAll(Others.Where(p => p.Host == host).Select(peer => Ask(peer, question)));
 
     public VoterPolicy CreatePolicy(VoterStatus own, ImmutableArray<VoterStatus?> answers)
     {
