@@ -17,7 +17,7 @@ public abstract record VoterStep
     /// <summary>Makes a host give up a seat that has been removed.</summary>
     public sealed record Dismiss(Seat Seat) : VoterStep;
 
-    /// <summary>Tells the host that must end the group about it. A restored host may never have heard of it.</summary>
+    /// <summary>Sends the latest voters to the host chosen for recovery, whose backup may predate them.</summary>
     public sealed record Remind(HostId Host) : VoterStep;
 
     /// <summary>Ends the group, and recovers the registry on this host from the hosts' reports.</summary>

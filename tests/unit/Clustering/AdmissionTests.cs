@@ -40,10 +40,7 @@ public sealed class AdmissionTests : TestKit
     [Fact]
     public void Host_registers_only_once_admitted_and_reports_the_end_of_the_attempt()
     {
-        var listeners = new ClusterListeners(ActorRefs.Nobody, ActorRefs.Nobody, ActorRefs.Nobody);
-        var node = Sys.ActorOf(
-            Props.Create<ClusterNodeActor>(_node, TestActor, listeners, new CatalogueGate(_node, listeners))
-        );
+        var node = StartNode();
         node.Tell(new ClusterNodeActor.Register());
         ExpectNoMsg(TimeSpan.FromMilliseconds(100));
 
@@ -59,10 +56,7 @@ public sealed class AdmissionTests : TestKit
     [Fact]
     public void Refused_host_registers_again_as_soon_as_the_registry_changes()
     {
-        var listeners = new ClusterListeners(ActorRefs.Nobody, ActorRefs.Nobody, ActorRefs.Nobody);
-        var node = Sys.ActorOf(
-            Props.Create<ClusterNodeActor>(_node, TestActor, listeners, new CatalogueGate(_node, listeners))
-        );
+        var node = StartNode();
         Send(new Admitted());
         ExpectMsg<RegisterHostRequest>();
         node.Tell(new RegistryRefused(new(RefusalCodes.NotReady, "the registry is recovering")));
@@ -81,5 +75,13 @@ public sealed class AdmissionTests : TestKit
             ExpectMsg<ActorIdentity>();
             ((TestScheduler)Sys.Scheduler).Advance(TimeSpan.FromMilliseconds(1));
         }
+    }
+
+    private IActorRef StartNode()
+    {
+        var listeners = new ClusterListeners(ActorRefs.Nobody, ActorRefs.Nobody, ActorRefs.Nobody);
+        return Sys.ActorOf(
+            Props.Create<ClusterNodeActor>(_node, TestActor, listeners, new CatalogueGate(_node, listeners))
+        );
     }
 }
