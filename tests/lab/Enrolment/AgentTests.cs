@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using IpvlanActors.Tests.Lab.Support;
 using Xunit;
 
@@ -30,6 +31,7 @@ public sealed class AgentTests : EnrolmentTestBase
         Assert.Matches(@"10\.0\.0\.[1-7]\b", connections);
         Assert.DoesNotMatch(@"10\.0\.0\.8\b", connections);
 
-        Assert.Matches(@" h9 +web +active", await h8.Ctl.RunChecked("whois 10.9.9.9"));
+        var whois = (await h8.Ctl.Run("whois 10.9.9.9")).EnsureSuccess();
+        Assert.True(Regex.IsMatch(whois.Out, " h9 +web +active"), $"{whois}\n{h8.Daemon.LogTail()}");
     }
 }
