@@ -15,7 +15,8 @@ HERE=$(dirname "$(readlink -f "$0")")
 . "$HERE/../../../host/setup.sh"
 
 CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/ipvland/vm-kernel
-LIMIT=1800 MEMORY=3G WRITABLE="" ENVIRONMENT=()
+LIMIT=1800 MEMORY=3G WRITABLE=""
+ENVIRONMENT=(DOTNET_EnableWriteXorExecute=0) # the JIT's page remapping is slow under emulation
 
 usage() { sed -n '2,/^set /{/^#/{s/^# \{0,1\}//;p}}' "$0"; }
 
@@ -54,7 +55,8 @@ build_initrd() {
     virtio_pci 9pnet_virtio 9p overlay | awk '$1 == "insmod" && !seen[$2]++ { print $2 }')
   printf '%s' "$CACHE/lib/modules" > "$root/modules-path"
   printf '%s' "$WRITABLE" > "$root/writable-path"
-  printf 'cd %q && exec env -i PATH=%q HOME=/root LANG=C.UTF-8 VMLAB=1 %s %s\n' \
+  # Every context switch empties the emulator's lookup caches, and batch scheduling causes fewer of them.
+  printf 'cd %q && exec chrt --batch 0 env -i PATH=%q HOME=/root LANG=C.UTF-8 VMLAB=1 %s %s\n' \
     "$PWD" "$PATH:/usr/sbin:/sbin" "${ENVIRONMENT[*]@Q}" "${*@Q}" > "$root/command"
   (cd "$root" && find . | busybox cpio -o -H newc 2> /dev/null) > "$root.cpio"
 }
@@ -88,7 +90,7 @@ SHARES=(-virtfs "local,path=/,mount_tag=host,security_model=none,readonly=on,mul
 [ -z "$WRITABLE" ] || SHARES+=(-virtfs "local,path=$WRITABLE,mount_tag=writable,security_model=none")
 # These options skip self-tests and hardening, which are slow under emulation, and clock checks that fail under load.
 OPTIONS="console=ttyS0 quiet panic=-1 mitigations=off init_on_alloc=0 cryptomgr.notests apparmor=0"
-OPTIONS+=" no_timer_check tsc=reliable"
+OPTIONS+=" norandmaps no_timer_check tsc=reliable"
 timeout --foreground --kill-after 5 "$LIMIT" qemu-system-x86_64 -accel tcg -cpu Nehalem -m "$MEMORY" \
   -nodefaults -nic none -display none -no-reboot -kernel "$CACHE/kernel" -initrd "$WORK/initrd.cpio" \
   -append "$OPTIONS" "${SHARES[@]}" -serial "file:$WORK/console" -serial stdio < /dev/null &
