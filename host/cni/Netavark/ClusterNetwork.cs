@@ -18,6 +18,8 @@ internal sealed record ClusterNetwork(
 
     public bool UsesDhcp { get; private init; }
 
+    public bool IsCreatedByDocker { get; private init; }
+
     public static ClusterNetwork Read(byte[] body)
     {
         using var document = JsonDocument.Parse(body);
@@ -43,6 +45,7 @@ internal sealed record ClusterNetwork(
             HasNat = BooleanText.Parse(network.ReadObject("options")?.ReadString("nat") ?? "") == true,
             HasDns = BooleanText.Parse(network.ReadObject("options")?.ReadString("dns") ?? "") == true,
             UsesDhcp = network.ReadObject("options")?.ReadString("addresses") == "dhcp",
+            IsCreatedByDocker = network.ReadObject("labels")?.ReadString("ipvland.docker.origin").Length > 0,
         };
     }
 }

@@ -124,6 +124,8 @@ internal sealed class NetavarkPlugin
             }
 
             var network = _node.GetNetwork(name ?? createRequest.Name, ClusterNetwork.Read);
+            if (name is null && !options.NamesNetwork && network.IsCreatedByDocker)
+                RecordUse(network.Name, GetUser(createRequest));
             foreach (var warning in PodmanNetwork.GetWarnings(createRequest, options, network))
                 Warn(warning);
             CniResultWriter.Write(_environment.Output, json => PodmanNetwork.Write(json, request, network));
@@ -142,7 +144,7 @@ internal sealed class NetavarkPlugin
     {
         // Version 0.9 rejects this field and may run during an upgrade, so it is sent only when needed. A DHCP network
         // needs it immediately, because it has no subnet that could be reported as taken.
-        var sharing = createRequest with { SharedAs = $"podman-{Environment.MachineName}.{createRequest.Name}" };
+        var sharing = createRequest with { SharedAs = GetUser(createRequest) };
         try
         {
             return _node.Create(usesDhcp ? sharing : createRequest);
@@ -154,6 +156,25 @@ internal sealed class NetavarkPlugin
         catch (CniException e) when (e.Reason == "subnet-taken" && !usesDhcp)
         {
             return _node.Create(sharing);
+        }
+    }
+
+    private static string GetUser(CreateNetworkRequest request) => $"podman-{Environment.MachineName}.{request.Name}";
+
+    /// <summary>Keeps Docker from removing the network while Podman's containers are stopped.</summary>
+    private void RecordUse(string network, string user)
+    {
+        var label = $"ipvland.user.{user}";
+        try
+        {
+            _node.SetLabel(network, label, Environment.MachineName);
+        }
+        catch (CniException e)
+        {
+            Warn(
+                $"Docker may remove network {network} while it has no containers. To keep it, run 'ipvlanctl network "
+                    + $"update --label {label}={Environment.MachineName} {network}' later. Cause: {e.FullMessage}"
+            );
         }
     }
 

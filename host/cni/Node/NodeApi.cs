@@ -17,6 +17,8 @@ internal sealed class NodeApi(NodeSocket socket)
     /// </summary>
     private const int MaxHoldMilliseconds = 60_000;
 
+    private static readonly TimeSpan ConflictDelay = TimeSpan.FromMilliseconds(100);
+
     /// <summary>
     /// Joins a container. Version 0.9, which may still be running during an upgrade, rejects the names as an unknown
     /// field, and 0.10 rejects the host name. An invalid request changes nothing, so it is repeated without them.
@@ -43,6 +45,24 @@ internal sealed class NodeApi(NodeSocket socket)
 
     public T GetNetwork<T>(string network, Func<byte[], T> read) =>
         Read(Send("GET", $"/v1/networks/{Escape(network)}", []), read);
+
+    /// <summary>Sets a network's label. Retries if another host's update takes the next revision first.</summary>
+    public void SetLabel(string network, string key, string value)
+    {
+        var deadline = Environment.TickCount64 + MaxRetryMilliseconds;
+        while (true)
+        {
+            try
+            {
+                Send("PATCH", $"/v1/networks/{Escape(network)}", NodeJson.WriteLabel(key, value));
+                return;
+            }
+            catch (CniException e) when (e.Reason == "network-differs" && Environment.TickCount64 < deadline)
+            {
+                Wait(ConflictDelay);
+            }
+        }
+    }
 
     public void RemoveNetwork(string network) => SendAllowingNotFound("DELETE", $"/v1/networks/{Escape(network)}");
 
@@ -92,9 +112,14 @@ internal sealed class NodeApi(NodeSocket socket)
                 return (status, response);
             if (!holds && ReadReasons(status, response)[0].Code == "fenced")
                 return (status, response);
-            using var waitHandle = new ManualResetEvent(false);
-            waitHandle.WaitOne(delay);
+            Wait(delay);
         }
+    }
+
+    private static void Wait(TimeSpan delay)
+    {
+        using var waitHandle = new ManualResetEvent(false);
+        waitHandle.WaitOne(delay);
     }
 
     private static byte[] Body(int status, byte[] body) =>
