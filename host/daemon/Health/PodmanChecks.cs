@@ -9,7 +9,7 @@ internal static class PodmanChecks
     /// <summary>The label in which the plugin records the host whose Podman created the network.</summary>
     private const string CreatorLabel = "podman";
 
-    /// <summary>Precedes HOST.NAME in the label of a network that Podman shares under another name.</summary>
+    /// <summary>Precedes HOST.NAME in the label of a network that Podman has joined.</summary>
     private const string UserLabelPrefix = "ipvland.user.podman-";
 
     private const string NetworksDirectory = "/etc/containers/networks";
