@@ -80,7 +80,7 @@ spec:
       terminationGracePeriodSeconds: 20
       initContainers:
         - name: install-cni
-          image: ipvland:1.0.0
+          image: ipvland:1.1.0
           args: [install-cni]
           securityContext:
             readOnlyRootFilesystem: true
@@ -91,7 +91,7 @@ spec:
             - { name: cni-bin, mountPath: /opt/cni/bin }
       containers:
         - name: ipvland
-          image: ipvland:1.0.0
+          image: ipvland:1.1.0
           env:
             - name: IPVLAND_HOST_NAME
               valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
