@@ -8,8 +8,8 @@ FULL_MINUTES=5
 # shellcheck disable=SC2034 # used by full.sh
 FULL_PHASES=(
   {format,lint,lint-selftest,unit,web,sample}:none
-  {native,missing-modules,lab,docker-20,nat,e2e,upgrade,upgrade-oldest,upgrade-first,soak,rounds,load-soak}:faults
-  {robustness,kubernetes,guards,sample-cluster}:faults
+  {native,missing-modules,lab,docker-20,nat,e2e,upgrade,upgrade-0.10,upgrade-oldest,upgrade-first}:faults
+  {soak,rounds,load-soak,robustness,kubernetes,guards,sample-cluster}:faults
   {runtimes,docker-long,package,power-cut,compose,image,daemonset,services,arm64}:shipped
 )
 
@@ -108,6 +108,10 @@ phase_docker-20() {
   else
     skip_suite docker-20 "Docker 20.10 is available only on Debian 12"
   fi
+}
+
+phase_upgrade-0.10() {
+  run_suite upgrade-0.10 1 env --unset IPVLAND_PREVIOUS IPVLAND_RELEASE=89b80de tests/upgrade/run --built --full
 }
 
 phase_upgrade-oldest() {

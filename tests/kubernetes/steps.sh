@@ -96,10 +96,13 @@ contains() { [[ $("${@:2}" 2>&1 | tee /dev/fd/3) = *"$1"* ]]; } 3>> "$LOGS/check
 # not COMMAND...: unlike '!', it triggers 'set -e'.
 not() { ! "$@" > /dev/null; }
 
-# Adds the image ipvland:0.10.0: the current one with the programs of the previous release.
+# Prints a directory with version 0.10, whose installation the manifest and the chart must take over.
+release_0_10() { env --unset IPVLAND_PREVIOUS IPVLAND_RELEASE=89b80de tests/upgrade/previous "$@"; }
+
+# Adds the image ipvland:0.10.0: the current one with the programs of that version.
 add_previous_image() {
   local programs root=$RIG/previous
-  programs=$(tests/upgrade/previous --native)
+  programs=$(release_0_10 --native)
   mkdir "$root"
   read_image "$(read_image manifest.json | jq -r '.[].Layers[]')" | tar -xz -C "$root"
   rm -rf "$root"/usr/share/dotnet "$root"/usr/lib/ipvland/*

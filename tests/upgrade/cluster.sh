@@ -73,11 +73,11 @@ create_hosts() {
   for host in "${HOSTS[@]:1}"; do configure_with_files "$host" "$LOGS/certs" false; done
 }
 
-# start HOST OLD|NEW: starts the daemon without waiting for it. VOTERS sets registry.voters, which OLD does not know.
+# start HOST OLD|NEW: starts the daemon without waiting for it. VOTERS sets registry.voters, which 0.x does not know.
 start() {
   local version=$2_VERSION
   sed -i '/registry.voters/d' "$DATA/$1.conf"
-  [[ $2 = OLD || -z ${VOTERS:-} ]] || echo "ipvland.registry.voters = $VOTERS" >> "$DATA/$1.conf"
+  [[ ${!version} = 0.* || -z ${VOTERS:-} ]] || echo "ipvland.registry.voters = $VOTERS" >> "$DATA/$1.conf"
   step "Start ${!version} on $1" | tee -a "$LOGS/$1.log"
   nsenter --net="/run/netns/$1" "${!2}/ipvland" --config "$DATA/$1.conf" --data "$DATA/$1" --socket "/run/$1.sock" \
     >> "$LOGS/$1.log" 2>&1 &

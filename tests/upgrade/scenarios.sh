@@ -53,12 +53,29 @@ upgrade_in_order() {
   start_previous_release
   for host; do
     replace "$host" NEW
-    if [[ $host = "${!#}" ]]; then wait_for_voters; else refuse_unenforced_options "$host"; fi
+    if [[ $host = "${!#}" ]]; then
+      wait_for_voters
+    elif [[ $OLD_VERSION = 0.* ]]; then
+      refuse_unenforced_options "$host"
+    else
+      change_rules
+    fi
     use_cluster
   done
 }
 
-# An older host would ignore these options.
+# Each host adds and removes a rule, and all others follow.
+change_rules() {
+  local host other
+  for host in "${HOSTS[@]}"; do
+    ctl "$host" policy allow shared shared 80
+    for other in "${HOSTS[@]}"; do eventually query "$other" 'length == 1' policy ls; done
+    ctl "$host" policy rm shared shared 80
+    for other in "${HOSTS[@]}"; do eventually query "$other" 'length == 0' policy ls; done
+  done
+}
+
+# A host before version 1.0 would ignore these options.
 refuse_unenforced_options() { # HOST
   local option refusal
   for option in policy=closed encrypted=on; do
@@ -105,7 +122,7 @@ rejoin() {
   run_container h2-after after
 }
 
-# A host of the previous release joins a cluster that already has a closed network.
+# A host of version 0.10 joins a cluster that already has a closed network.
 unenforced_policy() {
   HOSTS=(h1 h2)
   create_hosts
@@ -124,7 +141,7 @@ unenforced_policy() {
   eventually query h1 'any(.conditions[]; .code == "policy-unenforced" and (.text | contains("on h2")))' status
 }
 
-# Rolls an enrolled cluster back to its backups, after events that the previous release cannot read.
+# Rolls an enrolled cluster back to its backups, after events that version 0.10 cannot read.
 restore() {
   local host
   start_enrolled_cluster OLD
@@ -158,7 +175,7 @@ roll_back_after_ordinary_use() {
   for host in "${HOSTS[@]}"; do replace "$host" NEW; done
   wait_for_voters
   use_cluster
-  [ -n "$VOTERS" ] || return_to_one_voter
+  [[ $OLD_VERSION != 0.10.* ]] || return_to_one_voter
   for host in "${HOSTS[@]:1}" h1; do
     stop "$host"
     "$OLD/ipvland" journal verify --data "$DATA/$host"
@@ -170,7 +187,7 @@ roll_back_after_ordinary_use() {
 
 return_to_one_voter() {
   local host
-  step "The previous release is refused until the cluster has returned to one voter"
+  step "Version 0.10 is refused until the cluster has returned to one voter"
   replace h2 NEW
   stop h3
   start h3 OLD

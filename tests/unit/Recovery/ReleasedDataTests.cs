@@ -28,6 +28,7 @@ public sealed class ReleasedDataTests : IDisposable
     [InlineData("6b6c329", 1, true)]
     [InlineData("6b6c329", 1, false)]
     [InlineData("89b80de", 2, true)]
+    [InlineData("83c0ccb", 2, true)]
     public void Registry_recovery_rebuilds_every_network_and_block_owner(
         string release,
         int registryHost,
@@ -64,6 +65,9 @@ public sealed class ReleasedDataTests : IDisposable
     [Theory]
     [InlineData("89b80de-h1.db", 6442, "@host k1 k10 k12 k12b k15 k8 k9")]
     [InlineData("89b80de-h2.db", 114, "k11 k16 k2 k4 k5")]
+    [InlineData("83c0ccb-h1.db", 6474, "@host k1 k10 k12 k12b k15 k17 k8 k9")]
+    [InlineData("83c0ccb-h2.db", 139, "k11 k16 k18 k2 k4 k5")]
+    [InlineData("83c0ccb-h3.db", 130, "k14 k3 k6 k7")]
     public void Every_event_is_readable_and_every_endpoint_is_restored(string name, int events, string endpoints)
     {
         var journal = Unpack(name);
@@ -72,6 +76,22 @@ public sealed class ReleasedDataTests : IDisposable
         Assert.Empty(JournalCheck.Run(journal).Checks.SelectMany(c => c.Problems));
         var names = HostJournal.LoadView(journal).Endpoints.Values.Select(e => e.Name);
         Assert.Equal(endpoints, string.Join(' ', names.Order(StringComparer.Ordinal)));
+    }
+
+    [Fact]
+    public void Policy_rules_of_version_1_0_are_restored()
+    {
+        var rules = StoredJournal.ReadRegistry(Unpack("83c0ccb-h2.db")).State.Policy.Rules;
+
+        Assert.Equal(
+            [
+                "any shop/tier=front 80/tcp",
+                "shop/k17 shop/db 53/udp",
+                "shop/k17 shop/db 5432/tcp",
+                "shop/k17 shop/db 8000-8080/tcp",
+            ],
+            rules
+        );
     }
 
     /// <summary>Builds the state a host sends for registry recovery, round-tripped through the wire format.</summary>

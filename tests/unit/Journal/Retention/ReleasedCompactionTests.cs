@@ -27,6 +27,7 @@ public sealed class ReleasedCompactionTests : IDisposable
     [InlineData("463c514")]
     [InlineData("6b6c329")]
     [InlineData("89b80de")]
+    [InlineData("83c0ccb")]
     public async Task File_shrinks_and_keeps_its_identity_and_state(string release)
     {
         Extract(release);
