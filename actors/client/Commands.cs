@@ -27,7 +27,7 @@ public sealed record LeaveEndpoint(string Endpoint) : IRequest<EndpointInfo>
     public string Host { get; init; } = "";
 
     Func<Requester, Task<EndpointInfo>> IRequest<EndpointInfo>.Prepare() =>
-        async r => r.ReadEndpoint(await r.SendWithoutRetry(new() { LeaveEndpoint = new() { Endpoint = Endpoint } }));
+        async r => r.ReadEndpoint(await r.SendWithoutRetry(new() { LeaveEndpoint = ToWire.FindEndpoint(Endpoint) }));
 }
 
 /// <summary>
@@ -41,7 +41,7 @@ public sealed record RepairEndpoint(string Endpoint) : IRequest<EndpointInfo>
     public string Host { get; init; } = "";
 
     Func<Requester, Task<EndpointInfo>> IRequest<EndpointInfo>.Prepare() =>
-        async r => r.ReadEndpoint(await r.SendWithoutRetry(new() { RepairEndpoint = new() { Endpoint = Endpoint } }));
+        async r => r.ReadEndpoint(await r.SendWithoutRetry(new() { RepairEndpoint = ToWire.FindEndpoint(Endpoint) }));
 }
 
 /// <summary>Removes an endpoint and releases its addresses. The reply is its last <see cref="EndpointInfo"/>.</summary>
@@ -52,7 +52,7 @@ public sealed record RemoveEndpoint(string Endpoint) : IRequest<EndpointInfo>
     public string Host { get; init; } = "";
 
     Func<Requester, Task<EndpointInfo>> IRequest<EndpointInfo>.Prepare() =>
-        async r => r.ReadEndpoint(await r.SendWithoutRetry(new() { RemoveEndpoint = new() { Endpoint = Endpoint } }));
+        async r => r.ReadEndpoint(await r.SendWithoutRetry(new() { RemoveEndpoint = ToWire.FindEndpoint(Endpoint) }));
 }
 
 /// <summary>

@@ -60,7 +60,7 @@ public sealed record GetEndpoint(string Endpoint) : IRequest<EndpointInfo>
     public string Host { get; init; } = "";
 
     Func<Requester, Task<EndpointInfo>> IRequest<EndpointInfo>.Prepare() =>
-        async r => r.ReadEndpoint(await r.SendQuery(new() { Endpoint = new() { Endpoint = Endpoint } }));
+        async r => r.ReadEndpoint(await r.SendQuery(new() { Endpoint = ToWire.FindEndpoint(Endpoint) }));
 }
 
 /// <summary>Lists the networks. The reply is a read-only list of <see cref="NetworkInfo"/>.</summary>

@@ -8,6 +8,9 @@ internal static class ClientProtocol
     /// <summary>The path of the API actor on every host that serves clients.</summary>
     public const string Path = "/user/" + ActorName;
 
+    /// <summary>The start of the names of the API actor's children that ask a client for its release.</summary>
+    public const string ProbePrefix = "probe-";
+
     /// <summary>The name of the hosts' actor system.</summary>
     public const string System = "ipvland";
 

@@ -21,6 +21,8 @@ internal static partial class ToWire
             Key = network.Key,
         };
 
+    public static Wire.EndpointRef FindEndpoint(string reference) => new() { Endpoint = reference, AnyHost = true };
+
     public static Wire.UpdateNetwork Convert(UpdateNetwork update)
     {
         var add = new CreateNetwork(update.Network)

@@ -27,6 +27,9 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands, Regis
             case Wire.Request request:
                 OnRequest(request);
                 break;
+            case ClientReleaseProbe.Probed probed:
+                RouteInScope(probed.Request, probed.Scope);
+                break;
             case Located located:
                 Route(located.Request, located.Host);
                 break;
@@ -44,17 +47,49 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands, Regis
     {
         request.Asker ??= IdentifyAnonymousClient();
         var host = ResolveHost(request);
-        if (host.Refusal is null && EndpointLocator.Create(request, node, Context.System) is { } locator)
-            Locate(request, locator).PipeTo(Self, Sender);
-        else
+        if (host.Refusal is not null || EndpointLocator.Create(request, node, Context.System) is null)
+        {
             Route(request, host);
+        }
+        else if (EndpointLocator.GetReference(request)!.AnyHost)
+        {
+            RouteInScope(request, EndpointScope.Cluster);
+        }
+        else
+        {
+            Context.ActorOf(
+                Props.Create<ClientReleaseProbe>(GetClientAddress(), request, Sender),
+                $"{ClientProtocol.ProbePrefix}{Guid.NewGuid():N}"
+            );
+        }
     }
 
-    private async Task<Located> Locate(Wire.Request request, EndpointLocator locator)
+    private void RouteInScope(Wire.Request request, EndpointScope scope)
+    {
+        if (scope != EndpointScope.Host && EndpointLocator.Create(request, node, Context.System) is { } locator)
+            Locate(request, locator, scope).PipeTo(Self, Sender);
+        else
+            Route(request, node.Host);
+    }
+
+    /// <summary>A request with an unknown scope runs only if both scopes lead to this host.</summary>
+    private async Task<Located> Locate(Wire.Request request, EndpointLocator locator, EndpointScope scope)
     {
         try
         {
-            return new(request, await locator.Locate());
+            var host = await locator.Locate();
+            if (scope == EndpointScope.Unknown && host.Refusal is null && host.Value != node.Host)
+            {
+                host = new Refusal(
+                    RefusalCodes.ReferenceAmbiguous,
+                    $"'{EndpointLocator.GetReference(request)!.Endpoint}' is on host "
+                        + $"{KnownMembers.GetName(host.Value, node.ReadModels)}, but a client before version 1.0 means "
+                        + $"only {node.HostName}, and this client did not report its version. Specify the host, or "
+                        + "upgrade the client package."
+                );
+            }
+
+            return new(request, host);
         }
         catch (Exception e)
         {
@@ -161,14 +196,15 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands, Regis
         };
 
     /// <summary>
-    /// Identifies a client that has no certificate, and trusts it like a host. Its identity is its network address,
-    /// which Akka embeds in the name of the sending proxy actor. The transport identifies clients with certificates.
+    /// Identifies a client that has no certificate by its network address, and trusts it like a host. The transport
+    /// identifies clients with certificates.
     /// </summary>
-    private Wire.Asker IdentifyAnonymousClient()
-    {
-        var path = ActorPath.TryParse(Uri.UnescapeDataString(Sender.Path.Name), out var client) ? client : Sender.Path;
-        return new() { Name = $"service at {path.Address.HostPort()}", MayChange = true };
-    }
+    private Wire.Asker IdentifyAnonymousClient() =>
+        new() { Name = $"service at {GetClientAddress().HostPort()}", MayChange = true };
+
+    /// <summary>Returns the sender's address, which the receptionist embeds in the name of its proxy actor.</summary>
+    private Address GetClientAddress() =>
+        (ActorPath.TryParse(Uri.UnescapeDataString(Sender.Path.Name), out var client) ? client : Sender.Path).Address;
 
     /// <summary>
     /// Runs a watch request. If the reply is too large, repeats the request with half the item limit.

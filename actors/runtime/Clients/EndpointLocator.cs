@@ -32,12 +32,15 @@ internal sealed class EndpointLocator(Wire.Request request, string reference, No
     /// <summary>Returns null if the request names a host or no endpoint, or if this host is alone.</summary>
     public static EndpointLocator? Create(Wire.Request request, NodeContext node, ActorSystem system) =>
         request.Host.Length == 0
-        && (request.Endpoint ?? request.LeaveEndpoint ?? request.RemoveEndpoint ?? request.RepairEndpoint)
-            is { Endpoint: { Length: > 0 } reference }
+        && GetReference(request) is { Endpoint: { Length: > 0 } reference }
         && InputLimits.CheckLength(("endpoint", reference)) is null
         && GetOtherHosts(node).Any()
             ? new(request, reference, node, system)
             : null;
+
+    /// <summary>Returns the existing endpoint that a request names, or null if it names none.</summary>
+    public static Wire.EndpointRef? GetReference(Wire.Request request) =>
+        request.Endpoint ?? request.LeaveEndpoint ?? request.RemoveEndpoint ?? request.RepairEndpoint;
 
     /// <summary>Returns the endpoint's host.</summary>
     public async Task<Result<HostId>> Locate()

@@ -1,5 +1,7 @@
 using System.Diagnostics;
+using IpvlanActors.Client;
 using IpvlanActors.Testing;
+using IpvlanActors.Tests.Unit.Runtime;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
@@ -37,6 +39,26 @@ public sealed class ReleasedClientTests : IDisposable
         using IpvlanActors.Client;
 
         await using var client = IpvlanClient.Connect(new() { Contacts = [args[0]] });
+        if (args[1] == "remove")
+        {
+            var self = (await client.Cluster()).Self.Name;
+            Console.Write(self);
+            foreach (var name in new[] { "web", self == "h1" ? "only-h2" : "only-h1" })
+            {
+                try
+                {
+                    await client.RemoveEndpoint(name);
+                    Console.Write(" removed");
+                }
+                catch (IpvlanRefusedException e)
+                {
+                    Console.Write($" {e.Code}");
+                }
+            }
+
+            return;
+        }
+
         var options = new Dictionary<string, string> { ["parent"] = "eth0", ["ipvlan_mode"] = "l3" };
         await client.CreateNetwork(new(args[1]) { Subnets = [args[2]], Options = options });
         var endpoint = await client.On("h2").JoinEndpoint(new(args[1], args[1]) { Name = "c1" });
@@ -58,6 +80,9 @@ public sealed class ReleasedClientTests : IDisposable
         }
         """;
 
+    /// <summary>The releases in which a request without a host applied only to the connected host.</summary>
+    private static readonly string[] BeforeSearch = ["463c514", "6b6c329", "89b80de"];
+
     private readonly string _folder = Directory.CreateTempSubdirectory("ipvland-released-").FullName;
 
     public static TheoryData<string> Releases =>
@@ -78,6 +103,36 @@ public sealed class ReleasedClientTests : IDisposable
             var output = await Run("dotnet", $"{client}/Program.dll", cluster["h1"].Contact, client, subnet);
             Assert.Equal("joined network-unknown 2", output);
         }
+
+        await AssertEndpointNamesKeepTheirMeaning(cluster, searchesCluster: !BeforeSearch.Contains(commit[..7]));
+    }
+
+    /// <summary>The program removes a name that both hosts use, and one that only the other host uses.</summary>
+    private async Task AssertEndpointNamesKeepTheirMeaning(IpvlanTestCluster cluster, bool searchesCluster)
+    {
+        await using var client = IpvlanClient.Connect(new() { Contacts = cluster.Contacts });
+        (string Host, string Name)[] all = [("h1", "only-h1"), ("h1", "web"), ("h2", "only-h2"), ("h2", "web")];
+        foreach (var (host, name) in all)
+            await client.On(host).JoinEndpoint(new("old", cluster[host].AddContainer(name)) { Name = name });
+        foreach (var host in cluster.Hosts)
+        {
+            await Eventually.True(
+                async () => (await client.On(host.Name).AllEndpoints("old")).Endpoints.Count == all.Length,
+                $"{host.Name} lists all endpoints"
+            );
+        }
+
+        var output = await Run("dotnet", "old/Program.dll", cluster["h1"].Contact, "remove");
+
+        var (self, other) = output.StartsWith("h1", StringComparison.Ordinal) ? ("h1", "h2") : ("h2", "h1");
+        Assert.Equal(
+            $"{self} {(searchesCluster ? "reference-ambiguous removed" : "removed endpoint-unknown")}",
+            output
+        );
+        List<(string, string)> left = [];
+        foreach (var host in cluster.Hosts)
+            left.AddRange((await client.On(host.Name).Endpoints("old")).Select(e => (host.Name, e.Name)));
+        Assert.Equal(all.Except([searchesCluster ? (other, $"only-{other}") : (self, "web")]), left.Order());
     }
 
     private async Task<string> Run(string program, params string[] arguments)
