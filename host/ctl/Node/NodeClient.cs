@@ -3,6 +3,7 @@ using System.Net.Http.Headers;
 using System.Net.ServerSentEvents;
 using System.Net.Sockets;
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl.Node;
@@ -66,7 +67,11 @@ internal sealed class NodeClient : IDisposable
                     return new NodeCallSuccess(bytes);
                 // Retry-After means that the request was not executed, so it is safe to retry.
                 if (response.Headers.RetryAfter?.Delta is not { } delay || (remaining -= delay) < TimeSpan.Zero)
-                    return new NodeCallError(ReadReasons(bytes, $"{method} /{path}", (int)response.StatusCode));
+                    return await Explain(
+                        ReadReasons(bytes, $"{method} /{path}", (int)response.StatusCode),
+                        path,
+                        cancel
+                    );
                 IsWaitingToRetry = true;
                 await Task.Delay(delay, cancel);
                 IsWaitingToRetry = false;
@@ -132,6 +137,34 @@ internal sealed class NodeClient : IDisposable
         }
     }
 
+    /// <summary>Replaces the API's error for an unknown field or route, which means that the daemon is older.</summary>
+    private async Task<NodeCallError> Explain(
+        IReadOnlyList<ProblemReason> reasons,
+        string path,
+        CancellationToken cancel
+    )
+    {
+        const string VersionPath = "v1/version";
+        var (reason, field) = (reasons[0], reasons[0].FindUnknownField());
+        var isUnknownRoute =
+            reason.Code == RefusalCodes.RequestUnknown
+            && reason.Text.StartsWith("API route ", StringComparison.Ordinal);
+        if (
+            (field is null && !isUnknownRoute)
+            || path == VersionPath
+            || await Send(HttpMethod.Get, VersionPath, null, cancel) is not NodeCallSuccess(var body)
+            || Read(body, ContractJson.Default.VersionReply)?.Version is not { } version
+        )
+        {
+            return new(reasons);
+        }
+
+        var text = field is null
+            ? $"ipvland {version} does not support this command. Upgrade that host"
+            : $"ipvland {version} does not support the option for '{field}'. Upgrade that host, or omit the option";
+        return new([reason with { Text = text }]);
+    }
+
     private NodeCallUnreachable DescribeFailure(Exception? cause) =>
         new(_remote?.DescribeFailure(cause) ?? ConnectionErrorFormatter.Format(_socket, cause));
 
@@ -180,7 +213,7 @@ internal sealed class NodeClient : IDisposable
     /// </summary>
     private static IReadOnlyList<ProblemReason> ReadReasons(byte[] body, string request, int status)
     {
-        var problem = Read(body);
+        var problem = Read(body, ContractJson.Default.Problem);
         return problem switch
         {
             { Reasons: { Count: > 0 } reasons } => reasons,
@@ -195,11 +228,12 @@ internal sealed class NodeClient : IDisposable
         };
     }
 
-    private static Problem? Read(byte[] body)
+    private static T? Read<T>(byte[] body, JsonTypeInfo<T> type)
+        where T : class
     {
         try
         {
-            return body.Length == 0 ? null : JsonSerializer.Deserialize(body, ContractJson.Default.Problem);
+            return body.Length == 0 ? null : JsonSerializer.Deserialize(body, type);
         }
         catch (JsonException)
         {

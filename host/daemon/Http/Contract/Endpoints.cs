@@ -98,6 +98,7 @@ public sealed record RequestedNames
     public IReadOnlyList<string>? Labels { get; init; }
 
     /// <summary>The host name to send to a DHCP server instead of the container's name.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? HostName { get; init; }
 
     /// <summary>The Compose service.</summary>
