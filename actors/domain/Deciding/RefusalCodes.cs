@@ -91,6 +91,9 @@ public static class RefusalCodes
     /// <summary>An apply stopped after making the changes that the message lists. Apply again to continue.</summary>
     public const string ApplyIncomplete = "apply-incomplete";
 
+    /// <summary>With --require-all: the change is recorded, but the named hosts have not confirmed it.</summary>
+    public const string ChangeIncomplete = "change-incomplete";
+
     /// <summary>The operation requires another host to be stopped, but it is still reachable.</summary>
     public const string HostAlive = "host-alive";
 

@@ -44,4 +44,8 @@ public sealed record DenialDetail(
 public sealed record DenialReport(IReadOnlyList<DenialDetail> Denials, IReadOnlyList<string> Gaps);
 
 /// <summary>The result of a change to the policy.</summary>
-public sealed record RuleChanges(IReadOnlyList<RuleDetail> Added, IReadOnlyList<RuleDetail> Removed);
+public sealed record RuleChanges(IReadOnlyList<RuleDetail> Added, IReadOnlyList<RuleDetail> Removed)
+{
+    /// <summary>The hosts that have not confirmed the rules. Absent before version 1.1.</summary>
+    public IReadOnlyList<PendingHost>? PendingHosts { get; init; }
+}

@@ -74,6 +74,9 @@ public sealed record ApplyPlan(ImmutableArray<ApplyStep> Steps, int Kept, Immuta
     /// <summary>Problems that do not prevent the plan, such as a parent for an unknown host.</summary>
     public ImmutableArray<string> Warnings { get; init; } = [];
 
+    /// <summary>The hosts that have not confirmed the networks' definitions.</summary>
+    public ImmutableArray<Listings.PendingHost> PendingHosts { get; init; } = [];
+
     /// <summary>Prefixes an error with its network's name, from which ipvlanctl finds the line in the file.</summary>
     public static Refusal ForNetwork(string name, Refusal error) =>
         error with

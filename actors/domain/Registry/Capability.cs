@@ -53,6 +53,9 @@ public enum Capability
 
     /// <summary>Honours <c>within_rack=tunnel</c>, and NAT in L3 mode.</summary>
     PodNetworks = 1 << 12,
+
+    /// <summary>Publishes its <see cref="AppliedConfiguration"/>.</summary>
+    Confirmation = 1 << 15,
 }
 
 /// <summary>The messages for operations that a host's version does not support.</summary>
@@ -71,6 +74,9 @@ public static class UpgradeAdvice
 
     /// <summary>Follows a host's name.</summary>
     public const string EndpointFeed = "runs ipvland 0.9 or older, which does not publish endpoints";
+
+    /// <summary>Follows a host's name.</summary>
+    public const string Confirmation = "runs ipvland 1.0 or older, which does not confirm changes";
 
     public static string HostUpdates(IEnumerable<string> hosts) =>
         $"cannot update a network: {string.Join(", ", hosts)} would not apply the change, because no ipvland 0.10 or "

@@ -1,17 +1,15 @@
 using System.Security.Cryptography;
+using IpvlanActors.Domain.Listings;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.Commands;
 
 /// <summary>
-/// Revokes or restores a credential holder's access on all hosts. Replies once this node enforces the change. The other
-/// hosts follow immediately.
+/// Revokes or restores a credential holder's access on all hosts. Replies once the reachable hosts enforce it.
 /// </summary>
 /// <param name="Holder">A name, or the hexadecimal SHA-256 hash of one certificate or token.</param>
 public sealed record ChangeAccessCommand(string Holder, bool IsRevoked) : AdminCommand<AccessReply>(CommandQueue.None)
 {
-    private static readonly TimeSpan CatalogueTimeout = TimeSpan.FromSeconds(10);
-
     public override Refusal? CheckLimits() => InputLimits.CheckLength(("holder", Holder));
 
     public override async Task<Result<AccessReply>> Handle(CommandContext context)
@@ -32,9 +30,8 @@ public sealed record ChangeAccessCommand(string Holder, bool IsRevoked) : AdminC
         var changed = await context.AskRegistry(new ChangeAccessRequest(context.Now(), holder, IsRevoked));
         if (changed.Refused is { } refused)
             return refused;
-        var models = context.Models;
-        return await models.WaitUntil(() => models.Catalogue.Current.Version >= changed.Value.Version, CatalogueTimeout)
-            ? new AccessReply(holder)
+        return await context.WaitForCatalogue(changed.Value.Version)
+            ? new AccessReply(holder) { PendingHosts = await context.WaitForHosts(ConfigurationPart.Revocations) }
             : new Refusal(
                 RefusalCodes.NotReady,
                 "the registry recorded the change, but this host has not received it yet. Check with "
@@ -72,7 +69,10 @@ public sealed record ChangeAccessCommand(string Holder, bool IsRevoked) : AdminC
     }
 }
 
-public sealed record AccessReply(string Holder);
+public sealed record AccessReply(string Holder)
+{
+    public ImmutableArray<PendingHost> PendingHosts { get; init; } = [];
+}
 
 /// <summary>Sends a request about join tokens to the registry.</summary>
 public sealed record EnrolmentCommand(IEnrolmentRequest Request) : AdminCommand<JoinTokenList>(CommandQueue.None)

@@ -57,7 +57,6 @@ internal sealed class ApplyNetworksHandler(CommandContext context)
 
     public async Task<Result<ApplyPlan>> Handle(ApplyNetworksCommand command)
     {
-        var started = Stopwatch.GetTimestamp();
         var (desired, models) = (command.Desired, context.Models);
         if (desired.Names.FirstOrDefault() is { } first)
         {
@@ -65,13 +64,15 @@ internal sealed class ApplyNetworksHandler(CommandContext context)
                 return unavailable;
         }
 
-        var existing = ClusterNetworks.GetAll(models);
-        desired = desired with
+        // An invalid request fails without the registry. Any other plan must rest on the registry's current state.
+        var plan = Plan(desired);
+        if (plan.Errors.IsEmpty && !CheckRights(plan).Any())
         {
-            Definitions = [.. desired.Definitions.Select(WithOwnName)],
-            External = [.. desired.External.Select(name => FindByDockerName(name)?.Name ?? name)],
-        };
-        var plan = ApplyPlanner.Plan(desired, existing, context.Node.Pools, () => NetworkId.From(Guid.NewGuid()));
+            if (await context.CatchUp() is { } outdated)
+                return outdated;
+            plan = Plan(desired);
+        }
+
         var forbidden = CheckRights(plan).ToList();
         List<Refusal> errors = [.. forbidden, .. plan.Errors, .. CheckRemovals(plan), .. await CheckHost(plan)];
         if (forbidden.Count == 0)
@@ -86,13 +87,29 @@ internal sealed class ApplyNetworksHandler(CommandContext context)
                     .Select(w => FormatWarning(step, w))
             )
             .ToList();
-        if (!command.IsDryRun && await Execute([.. GetChanges(plan)], started, warnings) is { } failure)
+        if (!command.IsDryRun && await Execute([.. GetChanges(plan)], warnings) is { } failure)
             return failure;
+        var names = plan.Steps.Where(step => step.Action != ApplyAction.Remove).Select(step => step.Spec.Name);
         return plan with
         {
+            PendingHosts = command.IsDryRun
+                ? []
+                : await context.WaitForHosts(ConfigurationPart.Networks, names.ToHashSet()),
             Warnings = [.. warnings.Distinct().Take(MaxErrors).Select(w => NetworkNames.ReplaceGenerated(w, models))],
         };
     }
+
+    private ApplyPlan Plan(DesiredNetworks desired) =>
+        ApplyPlanner.Plan(
+            desired with
+            {
+                Definitions = [.. desired.Definitions.Select(WithOwnName)],
+                External = [.. desired.External.Select(name => FindByDockerName(name)?.Name ?? name)],
+            },
+            ClusterNetworks.GetAll(context.Models),
+            context.Node.Pools,
+            () => NetworkId.From(Guid.NewGuid())
+        );
 
     /// <summary>
     /// Makes a definition with Docker's name, as an export has, refer to that network. The name alone is not enough,
@@ -214,12 +231,12 @@ internal sealed class ApplyNetworksHandler(CommandContext context)
     }
 
     /// <returns>The reasons why the steps stopped, or null if all of them succeeded.</returns>
-    private async Task<Refused?> Execute(ImmutableArray<ApplyStep> steps, long started, List<string> warnings)
+    private async Task<Refused?> Execute(ImmutableArray<ApplyStep> steps, List<string> warnings)
     {
         foreach (var (index, step) in steps.Index())
         {
             var reasons =
-                Stopwatch.GetElapsedTime(started) < TimeLimit
+                Stopwatch.GetElapsedTime(context.Started) < TimeLimit
                     ? await Run(step, isDryRun: false, warnings)
                     : [new(RefusalCodes.NotReady, $"apply stopped at its limit of {TimeLimit.TotalSeconds:F0} s.")];
             if (!reasons.IsEmpty)
@@ -239,7 +256,11 @@ internal sealed class ApplyNetworksHandler(CommandContext context)
         ImmutableArray<Refusal> reasons;
         try
         {
-            var result = await ToCommand(step, isDryRun).Run(context);
+            // The apply waits for the other hosts once, after its last step.
+            var command = ToCommand(step, isDryRun);
+            var result = command is UpdateNetworkCommand update
+                ? await context.NetworkUpdates.Handle(update)
+                : await command.Run(context);
             reasons = result.Refused?.Reasons ?? [];
             if (result.Message is NetworkUpdatedReply updated)
                 warnings.AddRange(updated.Warnings.Select(warning => FormatWarning(step, warning)));

@@ -51,6 +51,9 @@ public sealed record CommandContext
     /// <inheritdoc cref="CommandEnvelope.Cancellation"/>
     public CancellationToken Cancellation { get; init; }
 
+    /// <summary>When the command arrived, as a <see cref="Stopwatch"/> timestamp.</summary>
+    internal long Started { get; init; }
+
     internal NodeContext Node { get; }
     internal NetworkServices Services { get; }
     internal ILoggingAdapter Log { get; }

@@ -72,7 +72,12 @@ internal sealed class CommandDispatcherActor(
         Principal.Current = request.Principal;
         var (name, started) = (command.GetType().Name, Stopwatch.GetTimestamp());
         using var span = Spans.Start(name, parent);
-        var context = _context with { Trace = span.ContextOr(parent), Cancellation = request.Cancellation };
+        var context = _context with
+        {
+            Trace = span.ContextOr(parent),
+            Cancellation = request.Cancellation,
+            Started = started,
+        };
         Result reply;
         try
         {

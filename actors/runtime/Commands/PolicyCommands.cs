@@ -9,15 +9,13 @@ using Wire = IpvlanActors.Client.Wire;
 namespace IpvlanActors.Runtime.Commands;
 
 /// <summary>
-/// Adds and removes policy rules in one step. Replies once this host enforces them, and the other hosts follow.
+/// Adds and removes policy rules in one step. Replies once the reachable hosts enforce them.
 /// </summary>
 /// <param name="Remove">The rules to remove. One without ports stands for all rules between its selectors.</param>
 public sealed record ChangePolicyCommand(ImmutableArray<RuleRequest> Allow, ImmutableArray<RuleRequest> Remove)
     : ClientCommand<RuleChanges>(CommandQueue.None)
 {
     private const int MaxRefusals = 100;
-
-    private static readonly TimeSpan CatalogueTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Whether to remove every rule that is not in <see cref="Allow"/>.</summary>
     public bool Prunes { get; init; }
@@ -43,12 +41,16 @@ public sealed record ChangePolicyCommand(ImmutableArray<RuleRequest> Allow, Immu
     public override async Task<Result<RuleChanges>> Handle(CommandContext context)
     {
         var (models, refusals) = (context.Models, new List<Refusal>());
-        var current = models.Catalogue.Current.Policy;
         var add = Allow.SelectMany(r => r.Read(refusals)).Select(r => r.Text).Distinct().ToImmutableArray();
+        foreach (var request in Remove)
+            request.Read(refusals);
+        if (refusals.Count == 0 && await context.CatchUp() is { } outdated)
+            return outdated;
+        var current = models.Catalogue.Current.Policy;
         var existing = Remove.IsEmpty ? [] : current.Parse().ToList();
         var remove = Remove.SelectMany(r => FindRules(r, existing, refusals)).Distinct().ToImmutableArray();
         if (refusals.Count > 0)
-            return new Refused([.. refusals.Take(MaxRefusals)]);
+            return new Refused([.. refusals.Distinct().Take(MaxRefusals)]);
         if (models.Policy.FindOlderHosts() is { IsEmpty: false } older)
             return new Refusal(RefusalCodes.ConfigurationInvalid, PolicyAdvice.Upgrade(older));
         if (!IsDryRun && await Apply(new(context.Now(), add, remove, Prunes), context) is { } refused)
@@ -57,7 +59,10 @@ public sealed record ChangePolicyCommand(ImmutableArray<RuleRequest> Allow, Immu
         return new RuleChanges(
             [.. ListRulesCommand.Describe(add.Where(r => !current.Rules.Contains(r)), compiler)],
             [.. ListRulesCommand.Describe((Prunes ? current.Rules : remove.AsEnumerable()).Except(add), null)]
-        );
+        )
+        {
+            PendingHosts = IsDryRun ? [] : await context.WaitForHosts(ConfigurationPart.Rules),
+        };
     }
 
     [ModuleInitializer]
@@ -86,7 +91,7 @@ public sealed record ChangePolicyCommand(ImmutableArray<RuleRequest> Allow, Immu
         var (changed, models) = (await context.AskRegistry(new ChangePolicyRequest(change)), context.Models);
         if (changed.Refused is { } refused)
             return refused;
-        if (!await models.WaitUntil(() => models.Catalogue.Current.Version >= changed.Value.Version, CatalogueTimeout))
+        if (!await context.WaitForCatalogue(changed.Value.Version))
         {
             const string Text =
                 "the registry recorded the change, but this host has not received it yet. Check with "

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Listings;
 using IpvlanActors.Runtime.Clients;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Kernel;
@@ -8,8 +9,8 @@ using Wire = IpvlanActors.Client.Wire;
 namespace IpvlanActors.Runtime.Commands;
 
 /// <summary>
-/// Changes a network in place. Replies once the registry has journaled the change and this host has applied it. The
-/// other hosts follow, including those that are down.
+/// Changes a network in place. Replies once the registry has journaled the change and the reachable hosts have applied
+/// it. The other hosts follow when they return.
 /// </summary>
 /// <param name="Network">A name, an ID or a unique ID prefix.</param>
 public sealed record UpdateNetworkCommand(string Network, NetworkChange Change)
@@ -28,8 +29,22 @@ public sealed record UpdateNetworkCommand(string Network, NetworkChange Change)
         ?? NetworkSpecReader.CheckLimits(Change.Definition ?? Change.Add)
         ?? NetworkSpecReader.CheckLimits(new() { Name = Network, Subnets = [.. Change.Removals] });
 
-    public override Task<Result<NetworkUpdatedReply>> Handle(CommandContext context) =>
-        context.NetworkUpdates.Handle(this);
+    public override async Task<Result<NetworkUpdatedReply>> Handle(CommandContext context)
+    {
+        var result = await context.NetworkUpdates.Handle(this);
+        if (result is { Refused: null, Value: { Changes.IsEmpty: true } unchanged })
+        {
+            // Only the registry knows whether the network still matches.
+            if (await context.CatchUp() is { } outdated)
+                return outdated;
+            result = await context.NetworkUpdates.Handle(this with { Network = unchanged.Network.Value });
+        }
+
+        if (result.Refused is not null || IsDryRun)
+            return result;
+        var pending = await context.WaitForHosts(ConfigurationPart.Networks, new HashSet<string> { result.Value.Name });
+        return result.Value with { PendingHosts = pending };
+    }
 
     [ModuleInitializer]
     internal static void ServeClients() =>
@@ -66,6 +81,8 @@ public sealed record NetworkUpdatedReply(NetworkId Network, string Name, Immutab
     public long Revision { get; init; }
 
     public ImmutableArray<string> Warnings { get; init; } = [];
+
+    public ImmutableArray<PendingHost> PendingHosts { get; init; } = [];
 }
 
 /// <summary>
@@ -74,8 +91,6 @@ public sealed record NetworkUpdatedReply(NetworkId Network, string Name, Immutab
 /// </summary>
 internal sealed class UpdateNetworkHandler(CommandContext context)
 {
-    private static readonly TimeSpan CatalogueTimeout = TimeSpan.FromSeconds(10);
-
     /// <summary>Each update builds on the previous revision, so concurrent ones would refuse each other.</summary>
     private readonly KeyedLock<NetworkId> _updates = new();
 
@@ -182,12 +197,22 @@ internal sealed class UpdateNetworkHandler(CommandContext context)
     }
 
     /// <summary>The update stands even if this host cannot apply it, so a failure is only a warning.</summary>
-    private async Task<NetworkUpdatedReply> ApplyHere(NetworkGranted granted, NetworkUpdatedReply reply)
+    private async Task<Result<NetworkUpdatedReply>> ApplyHere(NetworkGranted granted, NetworkUpdatedReply reply)
     {
         var models = context.Models;
-        await models.WaitUntil(() => models.Catalogue.Current.Version >= granted.Version, CatalogueTimeout);
+        var isListed = await context.WaitForCatalogue(granted.Version);
         reply = reply with { Revision = granted.Spec.Revision };
-        return ((await context.Attach(granted))?.Text ?? (await models.Policy.Sync())?.Text) is { } failure
+        var failure = (await context.Attach(granted))?.Text ?? (await models.Policy.Sync())?.Text;
+        if (!isListed)
+        {
+            return new Refusal(
+                RefusalCodes.NotReady,
+                "the registry recorded the update, but this host has not received the registry's state, so it cannot "
+                    + $"tell where the update is in force. Check with 'ipvlanctl network inspect {reply.Name}'."
+            );
+        }
+
+        return failure is not null
             ? reply with
             {
                 Warnings = reply.Warnings.Add($"the network is not ready on host {context.Node.HostName}: {failure}"),

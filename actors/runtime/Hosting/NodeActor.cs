@@ -148,6 +148,7 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
         var services = new NetworkServices(netlink, reconciler, cluster, routes, machine.DefaultLink);
         var networks = NetworksActor.Supervised(node, services).Start(Context, "networks");
         Context.ActorOf(Props.Create<AdoptionActor>(node, networks, reconciler), "adoption");
+        Context.ActorOf(Props.Create<RolloutActor>(node, networks, catalogue), "rollout");
         var ownEndpoints = new Latest<Feed>(Feed.Empty);
         var directory = Context.ActorOf(Props.Create<DirectoryActor>(node, ownEndpoints), "directory");
         WhoisSearch.Serve(node, machine.OpenHistory);

@@ -20,7 +20,7 @@ internal sealed class CatalogueCacheActor(NodeContext node) : UntypedPersistentA
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private TimeSpan _saveDelay = RelayPacing.GetQuietPeriod(hosts: 1);
-    private long _savedRules;
+    private Catalogue _flushed = Catalogue.Empty;
 
     public override string PersistenceId => PersistenceIds.Catalogue;
 
@@ -35,10 +35,7 @@ internal sealed class CatalogueCacheActor(NodeContext node) : UntypedPersistentA
     protected override void OnRecover(object message)
     {
         if (message is SnapshotOffer { Snapshot: Catalogue cached } && node.ReadModels.Catalogue.Current.Version == 0)
-        {
-            node.ReadModels.Catalogue.Current = cached;
-            _savedRules = cached.Policy.Revision;
-        }
+            _flushed = node.ReadModels.Catalogue.Current = cached;
     }
 
     protected override void OnCommand(object message)
@@ -49,8 +46,11 @@ internal sealed class CatalogueCacheActor(NodeContext node) : UntypedPersistentA
                 BackfillClusterId();
                 Sender.Tell(Done.Instance);
                 break;
-            case CatalogueCompared when node.ReadModels.Catalogue.Current.Policy.Revision != _savedRules:
-                Self.Tell(new SaveTick()); // A restart without the registry must not bring back a removed rule.
+            case Flush when IsFlushed(node.ReadModels.Catalogue.Current):
+                Sender.Tell(Done.Instance);
+                break;
+            case Flush:
+                Save(node.ReadModels.Catalogue.Current, Sender, publishes: false);
                 break;
             case CatalogueCompared when !Timers.IsTimerActive(new SaveTick()):
                 Timers.StartSingleTimer(new SaveTick(), new SaveTick(), _saveDelay);
@@ -60,11 +60,10 @@ internal sealed class CatalogueCacheActor(NodeContext node) : UntypedPersistentA
                 var items = catalogue.Tombstones.All.Count + catalogue.Networks.Values.Sum(n => 1 + n.Blocks.Count);
                 _saveDelay =
                     RelayPacing.GetQuietPeriod(catalogue.Hosts.Count) + TimeSpan.FromSeconds(items / ItemsPerSecond);
-                _savedRules = catalogue.Policy.Revision;
                 SaveSnapshot(catalogue);
                 break;
             case Amend amend:
-                Save(amend.Change(node.ReadModels.Catalogue.Current), Sender);
+                Save(amend.Change(node.ReadModels.Catalogue.Current), Sender, publishes: true);
                 break;
             case SaveSnapshotFailure failure:
                 _log.Warning("failed to cache the catalogue for the next start: {Cause}", failure.Cause.Message);
@@ -77,8 +76,11 @@ internal sealed class CatalogueCacheActor(NodeContext node) : UntypedPersistentA
         }
     }
 
-    /// <summary>Saves the copy of the registry's state, then publishes it. Other messages wait until then.</summary>
-    private void Save(Catalogue catalogue, IActorRef replyTo) =>
+    private bool IsFlushed(Catalogue catalogue) =>
+        catalogue.Policy.Equals(_flushed.Policy) && catalogue.Revoked.Keys.ToHashSet().SetEquals(_flushed.Revoked.Keys);
+
+    /// <summary>Saves the copy of the registry's state, then replies. Other messages wait until then.</summary>
+    private void Save(Catalogue catalogue, IActorRef replyTo, bool publishes) =>
         RunTask(async () =>
         {
             var metadata = new SnapshotMetadata(SnapshotterId, SnapshotSequenceNr, node.Clock.GetUtcNow().UtcDateTime);
@@ -89,7 +91,9 @@ internal sealed class CatalogueCacheActor(NodeContext node) : UntypedPersistentA
                 return;
             }
 
-            node.ReadModels.Catalogue.Current = catalogue;
+            _flushed = Catalogue.Empty with { Policy = catalogue.Policy, Revoked = catalogue.Revoked };
+            if (publishes)
+                node.ReadModels.Catalogue.Current = catalogue;
             replyTo.Tell(Done.Instance);
         });
 
@@ -117,6 +121,12 @@ internal sealed class CatalogueCacheActor(NodeContext node) : UntypedPersistentA
     /// Changes the cached registry state while no registry is running. The reply is <see cref="Done"/> or a refusal.
     /// </summary>
     internal sealed record Amend(Func<Catalogue, Catalogue> Change) : IRequest<Done>;
+
+    /// <summary>
+    /// Stores changed rules and revocations immediately, so that a restart without the registry cannot bring back the
+    /// previous ones. The reply is <see cref="Done"/> or a refusal.
+    /// </summary>
+    internal sealed record Flush : IRequest<Done>;
 
     private sealed record SaveTick;
 }

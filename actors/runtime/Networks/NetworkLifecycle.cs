@@ -110,25 +110,13 @@ internal sealed class NetworkLifecycle(
     {
         if (report.GetNetworkProblem(network.Id) is { } problem)
             return new(RefusalCodes.NetworkDegraded, problem.Text);
-        return report.Failed.FirstOrDefault(f => AffectsNetwork(f.Op)).Fault switch
+        return report.FindFault(network.State) switch
         {
             null => null,
             { Class: FaultClass.Unsupported } fault => KernelRefusal.FromFault(fault),
             var fault => new(RefusalCodes.KernelRefused, fault.Text),
         };
     }
-
-    private bool AffectsNetwork(KernelOp operation) =>
-        operation switch
-        {
-            CreateDummy op => op.Name == network.State.Parent?.Name,
-            CreateVlan op => op.Name == network.State.Parent?.Name,
-            SetNat or CreateNatLink => network.State.Spec is { HasNat: true },
-            SetEncryption => network.State.Spec is { IsEncrypted: true },
-            SetHairpin op => op.Hairpin.Parent == network.State.Parent?.Name,
-            AddRoute op => network.State.Spec?.Subnets.Any(s => s.Prefix.Overlaps(op.Route.Destination)) == true,
-            _ => false,
-        };
 
     public async ActorTask<Result<SurrenderResult>> Surrender()
     {

@@ -31,6 +31,9 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
     /// </summary>
     private readonly Dictionary<NetworkId, List<IActorRef>> _detaching = [];
 
+    /// <summary>The callers of <see cref="AwaitUpdates"/>.</summary>
+    private readonly List<IActorRef> _awaitingUpdates = [];
+
     /// <summary>The networks whose actor still exists but no longer processes messages.</summary>
     private readonly HashSet<NetworkId> _stopping = [];
 
@@ -48,7 +51,8 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
         new(Props.Create<NetworksActor>(node, services, new RecentNetworkChanges()))
         {
             ReplayedTypes = [typeof(CatalogueUpdate)],
-            ShouldRedeliver = static message => message is INetworkMessage or NetworkGranted or LeaveAll,
+            ShouldRedeliver = static message =>
+                message is INetworkMessage or NetworkGranted or LeaveAll or AwaitUpdates,
         };
 
     /// <summary>Stops a failed child instead of restarting it. It recovers from its journal on next use.</summary>
@@ -63,7 +67,7 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
 
     protected override void PostStop()
     {
-        foreach (var replyTo in _detaching.Values.SelectMany(callers => callers))
+        foreach (var replyTo in _detaching.Values.SelectMany(callers => callers).Concat(_awaitingUpdates))
             FailureReplies.Tell(replyTo, FailureReplies.ToLocalReply(FailureReplies.Interrupted));
     }
 
@@ -76,6 +80,9 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
                 break;
             case CatalogueUpdate update:
                 ApplyCatalogue(update.Catalogue);
+                break;
+            case AwaitUpdates:
+                _awaitingUpdates.Add(Sender);
                 break;
             case LeaveAll:
                 BeginLeave(Sender);
@@ -121,7 +128,16 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
                 Unhandled(message);
                 break;
         }
+
+        if (_awaitingUpdates.Count > 0 && !_attaching.Keys.Any(IsUpdating))
+        {
+            _awaitingUpdates.ForEach(replyTo => replyTo.Tell(Done.Instance));
+            _awaitingUpdates.Clear();
+        }
     }
+
+    private bool IsUpdating(NetworkId network) =>
+        _attaching[network].Spec.Revision > 0 && !node.ReadModels.AttachFailures.Current.ContainsKey(network);
 
     private void ApplyCatalogue(Catalogue catalogue)
     {
@@ -392,3 +408,6 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
 
 /// <summary>Detaches all networks so that this host can leave the cluster.</summary>
 internal sealed record LeaveAll : IRequest<Done>;
+
+/// <summary>Replies once each network update that this host has received is in force or has failed.</summary>
+internal sealed record AwaitUpdates : IRequest<Done>;

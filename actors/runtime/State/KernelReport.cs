@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Reconciling;
 
 namespace IpvlanActors.Runtime.State;
@@ -63,6 +64,23 @@ public sealed record KernelReport(
     /// <summary>Returns a problem that affects the whole network on this host, or null if there is none.</summary>
     public KernelProblem? GetNetworkProblem(NetworkId network) =>
         Problems.FirstOrDefault(p => p.Endpoint is null && p.Networks.Contains(network));
+
+    /// <summary>Returns the error of a failed operation that the network needs, or null if there is none.</summary>
+    public KernelFault? FindFault(HostNetworkState network) =>
+        Failed
+            .FirstOrDefault(f =>
+                f.Op switch
+                {
+                    CreateDummy op => op.Name == network.Parent?.Name,
+                    CreateVlan op => op.Name == network.Parent?.Name,
+                    SetNat or CreateNatLink => network.Spec is { HasNat: true },
+                    SetEncryption => network.Spec is { IsEncrypted: true },
+                    SetHairpin op => op.Hairpin.Parent == network.Parent?.Name,
+                    AddRoute op => network.Spec?.Subnets.Any(s => s.Prefix.Overlaps(op.Route.Destination)) == true,
+                    _ => false,
+                }
+            )
+            .Fault;
 
     /// <summary>Returns a copy of this report for a later reconciliation that failed, keeping the findings.</summary>
     public KernelReport WithFailure(Exception cause) =>

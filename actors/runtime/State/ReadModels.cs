@@ -106,6 +106,8 @@ public sealed record ReadModels(HostViewStore View)
 
     public PolicyState Policy => LazyInitializer.EnsureInitialized(ref field, () => new(this));
 
+    public RolloutState Rollout => LazyInitializer.EnsureInitialized(ref field, () => new(this));
+
     /// <summary>The addresses that <see cref="DuplicateAudit"/> has found in use on several hosts.</summary>
     public Latest<IReadOnlyList<DuplicateAddress>> Duplicates { get; } = new([]);
 

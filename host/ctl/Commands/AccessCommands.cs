@@ -39,28 +39,35 @@ internal static class AccessCommands
             _ => Path
         );
 
-    private static Verb Revoke(GlobalOptions globals)
-    {
-        var holder = CreateHolderArgument();
-        return new Verb(
-            "revoke",
-            "Immediately revoke all certificates and tokens with this name on every host",
-            "ipvlanctl access revoke ops"
-        )
-            .With(holder)
-            .WithAction(globals, s =>
-                s.Execute(HttpMethod.Put, $"{Path}/{Session.Escape(s.Get(holder))}", s.Get(holder))
-            );
-    }
+    private static Verb Revoke(GlobalOptions globals) =>
+        Change(
+            new(
+                "revoke",
+                "Immediately revoke all certificates and tokens with this name on every host",
+                "ipvlanctl access revoke ops"
+            ),
+            globals,
+            HttpMethod.Put
+        );
 
-    private static Verb Allow(GlobalOptions globals)
+    private static Verb Allow(GlobalOptions globals) =>
+        Change(
+            new("allow", "Restore access for a revoked certificate or token", "ipvlanctl access allow ops"),
+            globals,
+            HttpMethod.Delete
+        );
+
+    private static Verb Change(Verb verb, GlobalOptions globals, HttpMethod method)
     {
         var holder = CreateHolderArgument();
-        return new Verb("allow", "Restore access for a revoked certificate or token", "ipvlanctl access allow ops")
-            .With(holder)
-            .WithAction(globals, s =>
-                s.Execute(HttpMethod.Delete, $"{Path}/{Session.Escape(s.Get(holder))}", s.Get(holder))
-            );
+        return RolloutReport.Attach(verb.With(holder), globals, (s, rollout) =>
+            s.SendAndHandle(method, $"{Path}/{Session.Escape(s.Get(holder))}", null, body =>
+            {
+                // Before version 1.1, the response has no body.
+                rollout.Add(body.Length == 0 ? null : Session.Read(body, c => c.AccessResult).PendingHosts);
+                return s.Print(s.Json ? JsonText.Format(body) : $"{Table.Sanitize(s.Get(holder))}\n");
+            })
+        );
     }
 
     private static System.CommandLine.Argument<string> CreateHolderArgument() =>

@@ -35,7 +35,7 @@ internal sealed class ApplyCommand
     {
         _file.Aliases.Add("-f");
         _file.Required = true;
-        return new Verb(
+        var verb = new Verb(
             "apply",
             "Create and update networks to match a file, and add its policy rules",
             "ipvlanctl apply -f networks.yaml --dry-run",
@@ -45,12 +45,11 @@ internal sealed class ApplyCommand
         {
             Fields = c => c.ApplyReply,
             ProgressText = "waiting for the cluster's registry to apply the file",
-        }
-            .With(_file, _dryRun, _prune, _skipDriverless)
-            .WithAction(globals, s => s.CatchInvalidResponse(() => Run(s)));
+        }.With(_file, _dryRun, _prune, _skipDriverless);
+        return RolloutReport.Attach(verb, globals, (s, rollout) => s.CatchInvalidResponse(() => Run(s, rollout)));
     }
 
-    private async Task<int> Run(Session session)
+    private async Task<int> Run(Session session, RolloutReport rollout)
     {
         var path = session.Get(_file)!;
         var (bytes, unreadable) = await ReadFile(path);
@@ -61,24 +60,36 @@ internal sealed class ApplyCommand
         if (file.Errors.Count > 0)
             return Report(session, path, [.. file.Errors, .. await FindFurtherErrors(session, file)]);
         if (file.Rules.Count == 0)
-            return await ApplyNetworks(session, path, file, session.Get(_dryRun));
+            return await ApplyNetworks(session, rollout, path, file, session.Get(_dryRun));
 
         // Add the rules before a network is closed, but only once the networks are known to be valid.
         if (await Send(session, file, isDryRun: true) is NodeCallError(var invalid))
             return Report(session, path, [.. invalid.Select(r => Locate(r, file).Error)]);
         var rules = new PolicyRequest(file.Rules, DryRun: session.Get(_dryRun));
         return
-            await PolicyCommands.Send(session, rules, session.Json || session.Template is not null, hasNotes: false)
+            await PolicyCommands.Send(
+                session,
+                rollout,
+                rules,
+                session.Json || session.Template is not null,
+                hasNotes: false
+            )
                 is var code
                     and not ExitCode.Success
             ? code
-            : await ApplyNetworks(session, path, file, session.Get(_dryRun));
+            : await ApplyNetworks(session, rollout, path, file, session.Get(_dryRun));
     }
 
-    private async Task<int> ApplyNetworks(Session session, string path, NetworkFile file, bool isDryRun) =>
+    private async Task<int> ApplyNetworks(
+        Session session,
+        RolloutReport rollout,
+        string path,
+        NetworkFile file,
+        bool isDryRun
+    ) =>
         await Send(session, file, isDryRun) switch
         {
-            NodeCallSuccess(var body) => session.CatchInvalidResponse(() => Print(session, body)),
+            NodeCallSuccess(var body) => session.CatchInvalidResponse(() => Print(session, rollout, body)),
             NodeCallError(var reasons) => Report(session, path, [.. reasons.Select(r => Locate(r, file).Error)]),
             var unreachable => session.ReportError(unreachable),
         };
@@ -227,12 +238,14 @@ internal sealed class ApplyCommand
         return ExitCode.Refused;
     }
 
-    private static int Print(Session session, byte[] body)
+    private static int Print(Session session, RolloutReport rollout, byte[] body)
     {
         session.Render(body, session.Json, c => c.ApplyReply, ApplyFormatter.Write);
+        var reply = Session.Read(body, c => c.ApplyReply);
+        if (!reply.DryRun)
+            rollout.Add(reply.PendingHosts);
         if (session.Json)
             return ExitCode.Success;
-        var reply = Session.Read(body, c => c.ApplyReply);
         foreach (var warning in reply.Warnings)
             session.WriteNote(warning);
         if (reply.Kept > 0)

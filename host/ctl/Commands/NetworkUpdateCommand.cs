@@ -84,7 +84,7 @@ internal sealed class NetworkUpdateCommand
         )
         {
             Fields = c => c.NetworkUpdateResult,
-            ProgressText = "waiting for the cluster's registry to update the network",
+            ProgressText = "waiting for the hosts to update the network",
             Keys = ("Driver options (-o key=value)", [.. NetworkOptions.All.Select(o => (o.Usage, o.EffectText))]),
         };
         verb.Validators.Add(result =>
@@ -92,16 +92,19 @@ internal sealed class NetworkUpdateCommand
             if (changes.All(option => result.GetResult(option) is not { Implicit: false }))
                 result.AddError("specify at least one change, such as --subnet-add CIDR or -o key=value");
         });
-        return verb.With([_name, .. changes, _dryRun]).WithAction(globals, Run);
+        return RolloutReport.Attach(verb.With([_name, .. changes, _dryRun]), globals, Run);
     }
 
-    private Task<int> Run(Session session) =>
+    private Task<int> Run(Session session, RolloutReport rollout) =>
         session.SendAndHandle(
             HttpMethod.Patch,
             $"v1/networks/{Session.Escape(session.Get(_name))}",
             JsonSerializer.SerializeToUtf8Bytes(BuildRequest(session), ContractJson.Default.UpdateNetworkRequest),
             body =>
-                session.Render(
+            {
+                if (!session.Get(_dryRun))
+                    rollout.Add(Session.Read(body, c => c.NetworkUpdateResult).PendingHosts);
+                return session.Render(
                     body,
                     session.Json,
                     c => c.NetworkUpdateResult,
@@ -114,7 +117,8 @@ internal sealed class NetworkUpdateCommand
                         if (session.Get(_dryRun))
                             session.WriteNote("dry run: nothing was changed");
                     }
-                )
+                );
+            }
         );
 
     private UpdateNetworkRequest BuildRequest(Session session) =>

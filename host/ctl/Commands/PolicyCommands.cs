@@ -22,7 +22,13 @@ internal static class PolicyCommands
     /// <summary>Sends a change, and prints the rules that it added and removed.</summary>
     /// <param name="isQuiet">Whether to print only errors.</param>
     /// <param name="hasNotes">Whether to point out rules without effect, as for a network that does not exist.</param>
-    public static Task<int> Send(Session session, PolicyRequest request, bool isQuiet = false, bool hasNotes = true) =>
+    public static Task<int> Send(
+        Session session,
+        RolloutReport rollout,
+        PolicyRequest request,
+        bool isQuiet = false,
+        bool hasNotes = true
+    ) =>
         session.SendAndHandle(
             HttpMethod.Post,
             RulesPath,
@@ -31,7 +37,10 @@ internal static class PolicyCommands
             {
                 if (!isQuiet)
                     session.Render(body, session.Json, c => c.RuleChanges, (c, page) => Write(c, request.DryRun, page));
-                var notes = Session.Read(body, c => c.RuleChanges).Added.Select(r => r.Note).Where(n => n.Length > 0);
+                var changes = Session.Read(body, c => c.RuleChanges);
+                if (!request.DryRun)
+                    rollout.Add(changes.PendingHosts);
+                var notes = changes.Added.Select(r => r.Note).Where(n => n.Length > 0);
                 foreach (var note in notes.Distinct().Where(_ => hasNotes && !session.Json))
                     session.WriteNote(note);
                 return ExitCode.Success;
@@ -81,19 +90,18 @@ internal static class PolicyCommands
             Arity = ArgumentArity.ZeroOrMore,
         };
         var source = Flags.One("--as", "CIDR", "Instead of TO: the addresses from which FROM may send, or any");
-        return verb.With(from, to, ports, source)
-            .WithAction(globals, s =>
-            {
-                var (target, list) = (s.Parsed.GetValue(to), s.Parsed.GetValue(ports));
-                var error =
-                    target is null && s.Get(source) is null ? "TO or --as is required"
-                    : target is not null && LooksLikePort(target)
-                        ? $"'{target}' looks like a port, so TO is missing. For a network of that name, use a file."
-                    : null;
-                return error is not null
-                    ? Task.FromResult(s.ReportError(error, "usage", ExitCode.Usage))
-                    : Send(s, toRequest(new(s.Get(from), target, list is [_, ..] ? list : null, s.Get(source))));
-            });
+        return RolloutReport.Attach(verb.With(from, to, ports, source), globals, (s, rollout) =>
+        {
+            var (target, list) = (s.Parsed.GetValue(to), s.Parsed.GetValue(ports));
+            var error =
+                target is null && s.Get(source) is null ? "TO or --as is required"
+                : target is not null && LooksLikePort(target)
+                    ? $"'{target}' looks like a port, so TO is missing. For a network of that name, use a file."
+                : null;
+            return error is not null
+                ? Task.FromResult(s.ReportError(error, "usage", ExitCode.Usage))
+                : Send(s, rollout, toRequest(new(s.Get(from), target, list is [_, ..] ? list : null, s.Get(source))));
+        });
     }
 
     private static bool LooksLikePort(string text) =>
@@ -111,27 +119,26 @@ internal static class PolicyCommands
         file.Required = true;
         var prune = Flags.Switch("--prune", "Remove all rules of the cluster that the file does not list");
         var dryRun = Flags.Switch("--dry-run", "Validate the file and show the changes without making them");
-        return new Verb(
+        var verb = new Verb(
             "apply",
             "Add the rules in a file, in one step",
             "ipvlanctl policy apply -f policy.yaml",
             "ipvlanctl policy apply -f policy.yaml --prune --dry-run"
-        )
-            .With(file, prune, dryRun)
-            .WithAction(globals, async s =>
-            {
-                var (path, errors) = (s.Get(file)!, new List<FileError>());
-                var (bytes, unreadable) = await ApplyCommand.ReadFile(path);
-                if (bytes is null)
-                    return s.ReportError($"cannot read {path}: {unreadable}", FileError.Invalid, ExitCode.Refused);
-                var root = YamlText.Decode(bytes, errors) is { } text ? YamlLoader.Load(text, errors) : null;
-                var rules = root is null ? null : RuleReader.Read(root, errors);
-                if (rules is null && errors.Count == 0)
-                    errors.Add(new(0, "the file has no 'allow:' section. Write 'allow: []' for no rules."));
-                return errors.Count > 0
-                    ? ApplyCommand.Report(s, path, errors)
-                    : await Send(s, new(rules, Prune: s.Get(prune), DryRun: s.Get(dryRun)));
-            });
+        );
+        return RolloutReport.Attach(verb.With(file, prune, dryRun), globals, async (s, rollout) =>
+        {
+            var (path, errors) = (s.Get(file)!, new List<FileError>());
+            var (bytes, unreadable) = await ApplyCommand.ReadFile(path);
+            if (bytes is null)
+                return s.ReportError($"cannot read {path}: {unreadable}", FileError.Invalid, ExitCode.Refused);
+            var root = YamlText.Decode(bytes, errors) is { } text ? YamlLoader.Load(text, errors) : null;
+            var rules = root is null ? null : RuleReader.Read(root, errors);
+            if (rules is null && errors.Count == 0)
+                errors.Add(new(0, "the file has no 'allow:' section. Write 'allow: []' for no rules."));
+            return errors.Count > 0
+                ? ApplyCommand.Report(s, path, errors)
+                : await Send(s, rollout, new(rules, Prune: s.Get(prune), DryRun: s.Get(dryRun)));
+        });
     }
 
     private static Verb Denied(GlobalOptions globals) =>

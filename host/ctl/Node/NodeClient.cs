@@ -53,6 +53,8 @@ internal sealed class NodeClient : IDisposable
             for (var remaining = MaxTotalRetryDelay; ; )
             {
                 using var request = new HttpRequestMessage(method, path);
+                if (method != HttpMethod.Get)
+                    request.Headers.TryAddWithoutValidation("Prefer", "return=representation");
                 if (body is not null)
                 {
                     request.Content = new ByteArrayContent(body)

@@ -6,6 +6,8 @@ namespace IpvlanActors.Daemon.Http;
 internal static class AccessApi
 {
     private const string Path = "/v1/access/revoked";
+    private const string PreferenceHint =
+        ". With the header 'Prefer: return=representation', the response is 200 and lists the pending hosts";
 
     public static void Map(IEndpointRouteBuilder app, Node node)
     {
@@ -31,16 +33,21 @@ internal static class AccessApi
                 )
             )
             .WithList<CredentialSummary>("List the client certificates that the cluster issued, keyed by fingerprint");
-        app.MapPut(Path + "/{holder}", (string holder) =>
-                node.Send(new ChangeAccessCommand(holder, IsRevoked: true)).ToNoContent()
-            )
+        app.MapPut(Path + "/{holder}", (string holder, HttpContext http) => Change(node, new(holder, true), http))
             .WithCommand<ChangeAccessCommand>(
-                "Revoke access on every host, by name or by the SHA-256 of a certificate or token",
+                "Revoke access on every host, by name or by the SHA-256 of a certificate or token" + PreferenceHint,
                 null
             );
-        app.MapDelete(Path + "/{holder}", (string holder) =>
-                node.Send(new ChangeAccessCommand(holder, IsRevoked: false)).ToNoContent()
-            )
-            .WithCommand<ChangeAccessCommand>("Restore access for a revoked name, certificate or token", null);
+        app.MapDelete(Path + "/{holder}", (string holder, HttpContext http) => Change(node, new(holder, false), http))
+            .WithCommand<ChangeAccessCommand>(
+                "Restore access for a revoked name, certificate or token" + PreferenceHint,
+                null
+            );
     }
+
+    /// <summary>Released clients expect 204, so a body is sent only on request (RFC 7240).</summary>
+    private static Task<IResult> Change(Node node, ChangeAccessCommand command, HttpContext http) =>
+        http.Request.Headers.GetCommaSeparatedValues("Prefer").Contains("return=representation")
+            ? node.Send(command).ToJson(reply => new AccessResult(reply.Holder, reply.PendingHosts))
+            : node.Send(command).ToNoContent();
 }

@@ -73,7 +73,10 @@ internal static class ApplyApi
             ],
             plan.Kept,
             plan.Warnings
-        );
+        )
+        {
+            PendingHosts = plan.PendingHosts,
+        };
 
     private static NetworkSpec WithDockerName(NetworkId id, NetworkSpec spec, ReadModels models) =>
         spec with

@@ -148,7 +148,10 @@ internal static class NetworkApi
         new(reply.Network.Value, reply.Name) { Warnings = reply.Warnings.IsEmpty ? null : reply.Warnings };
 
     private static NetworkUpdateResult ToUpdated(NetworkUpdatedReply reply) =>
-        new(reply.Network.Value, reply.Name, reply.Revision, [.. reply.Changes.Select(MapChange)], reply.Warnings);
+        new(reply.Network.Value, reply.Name, reply.Revision, [.. reply.Changes.Select(MapChange)], reply.Warnings)
+        {
+            PendingHosts = reply.PendingHosts,
+        };
 
     private static async Task<IResult> Inspect(Node node, string name, bool allHosts, CancellationToken aborted)
     {

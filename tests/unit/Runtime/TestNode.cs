@@ -201,9 +201,8 @@ internal sealed class TestNode
     private async Task StartActors()
     {
         _system.ActorOf(Props.Create<DeadLetterReplyActor>(false), "undelivered");
-        await _system
-            .ActorOf(Props.Create<CatalogueCacheActor>(Context), "catalogue")
-            .Ask<Done>(new CatalogueCacheActor.Load(), WaitTimeout);
+        var catalogue = _system.ActorOf(Props.Create<CatalogueCacheActor>(Context), "catalogue");
+        await catalogue.Ask<Done>(new CatalogueCacheActor.Load(), WaitTimeout);
         var self = HostActor.Supervised(Context).Start(_system, "host");
         Assert.IsType<HostState>(await self.Ask<object>(new HostActor.Start(), WaitTimeout));
         var workers = new NetlinkWorkerPool(
@@ -223,6 +222,7 @@ internal sealed class TestNode
         );
         Networks = NetworksActor.Supervised(Context, services).Start(_system, "networks");
         _system.ActorOf(Props.Create<AdoptionActor>(Context, Networks, Reconciler), "adoption");
+        _system.ActorOf(Props.Create<RolloutActor>(Context, Networks, catalogue), "rollout");
         Func<ImmutableArray<Prefix>> getLocalPrefixes = static () => [];
         Commands = _system.ActorOf(
             Props.Create<CommandDispatcherActor>(Context, services, Networks, getLocalPrefixes, Watch()),

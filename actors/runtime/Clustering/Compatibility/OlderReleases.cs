@@ -26,6 +26,9 @@ internal static class OlderReleases
     /// <summary>The role of every host that enforces network policy.</summary>
     public const string PolicyRole = "filters";
 
+    /// <summary>The role of every host since version 1.1.</summary>
+    public const string ConfirmationRole = "confirms";
+
     /// <summary>
     /// The protocol of a cluster with voters. Version 0.10 and older leave a cluster that advertises it.
     /// </summary>
@@ -42,6 +45,7 @@ internal static class OlderReleases
             DeduplicationRole,
             VotingRole,
             PolicyRole,
+            ConfirmationRole,
         ];
     }
 
@@ -52,6 +56,7 @@ internal static class OlderReleases
     public static Capability GetCapabilities(string[] roles) =>
         (roles.Contains(RelayRole) ? Capability.All & ~Capability.RegistryHandover : Capability.None)
         | (roles.Contains(PolicyRole) ? Capability.Policy : Capability.None)
+        | (roles.Contains(ConfirmationRole) ? Capability.Confirmation : Capability.None)
         | (roles.Contains(DeduplicationRole) ? Capability.Deduplication : Capability.None)
         | (roles.Contains(VotingRole) ? Capability.Voting | Capability.Credentials : Capability.None)
         | (roles.Contains(VotingRole) ? Capability.PodNetworks : Capability.None)

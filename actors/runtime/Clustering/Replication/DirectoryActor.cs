@@ -45,6 +45,7 @@ internal sealed class DirectoryActor(NodeContext node, Latest<Feed> ownFeed) : U
                         _models.View.NextChange,
                         _models.Catalogue.NextChange,
                         _models.Kernel.NextChange,
+                        _models.Rollout.Applied.NextChange,
                         _models.DockerNetworkNames.NextChange
                     )
                     .PipeTo(Self, success: _ => Signal.Changed);
@@ -75,7 +76,13 @@ internal sealed class DirectoryActor(NodeContext node, Latest<Feed> ownFeed) : U
     {
         var view = _models.View.Current;
         var degraded = new LinkProblemIndex(_models.Kernel.Current).FindEndpoints(view);
-        var feed = _own.Update(ownFeed.Current, view, _models.DockerNetworkNames.Current, degraded);
+        var feed = _own.Update(
+            ownFeed.Current,
+            view,
+            _models.DockerNetworkNames.Current,
+            degraded,
+            _models.Rollout.Applied.Current
+        );
         if (ReferenceEquals(feed, directory.FindFeed(node.Host)))
             return directory;
         ownFeed.Current = feed;

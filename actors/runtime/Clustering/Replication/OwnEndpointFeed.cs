@@ -18,11 +18,13 @@ internal sealed class OwnEndpointFeed(HostId self, string bootId)
         Feed current,
         HostView view,
         SortedMap<NetworkId, string> networkNames,
-        ImmutableHashSet<EndpointId>? degraded = null
+        ImmutableHashSet<EndpointId>? degraded = null,
+        AppliedConfiguration? applied = null
     )
     {
         degraded ??= [];
         var changes = GetChanges(view.Endpoints, networkNames, degraded)
+            .Append((applied ?? AppliedConfiguration.None).ToFeedChange())
             .Where(c => _endpoints is null || current.Content.Find(c.Key) != c.Value)
             .ToImmutableArray();
 

@@ -28,7 +28,11 @@ public sealed record ApplyReply(
     IReadOnlyList<AppliedNetwork> Networks,
     int Kept,
     IReadOnlyList<string> Warnings
-);
+)
+{
+    /// <summary>The hosts that have not confirmed the definitions. Absent before version 1.1.</summary>
+    public IReadOnlyList<PendingHost>? PendingHosts { get; init; }
+}
 
 /// <param name="Id">The network's ID, or null if a dry run would create it.</param>
 /// <param name="Action"><c>create</c>, <c>update</c>, <c>remove</c> or <c>none</c>.</param>

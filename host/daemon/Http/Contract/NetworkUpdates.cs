@@ -51,7 +51,11 @@ public sealed record NetworkUpdateResult(
     long Revision,
     IReadOnlyList<NetworkChangeDetail> Changes,
     IReadOnlyList<string> Warnings
-);
+)
+{
+    /// <summary>The hosts that have not confirmed the definition. Absent before version 1.1.</summary>
+    public IReadOnlyList<PendingHost>? PendingHosts { get; init; }
+}
 
 /// <param name="Before">The previous value, or null if it was not set.</param>
 /// <param name="After">The new value, or null if it is removed.</param>

@@ -94,6 +94,10 @@ public sealed record RemovedNetworkSummary(string Id, string Name, DateTimeOffse
 /// <param name="AskedBy">The caller that revoked access, in the same format as in journal events.</param>
 public sealed record RevokedAccess(string Holder, DateTimeOffset Since, string AskedBy);
 
+/// <summary>The result of revoking or restoring access.</summary>
+/// <param name="PendingHosts">The hosts that have not confirmed the revocations.</param>
+public sealed record AccessResult(string Holder, IReadOnlyList<PendingHost> PendingHosts);
+
 /// <param name="Healthy">True if no check found an error. There may still be warnings.</param>
 public sealed record DoctorReport(bool Healthy, IReadOnlyList<DoctorFinding> Findings);
 

@@ -1,0 +1,66 @@
+using System.Diagnostics;
+using IpvlanActors.Domain.Listings;
+using IpvlanActors.Runtime.Clustering.Protocol;
+
+namespace IpvlanActors.Runtime.Commands;
+
+/// <summary>
+/// Keeps the replies of commands that change the whole cluster truthful: they rest on the registry's current state,
+/// and they name the hosts on which the change is not in force.
+/// </summary>
+internal static class Rollouts
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>A command that has run this long replies without waiting, before its caller's timeout.</summary>
+    private static readonly TimeSpan CommandLimit = TimeSpan.FromSeconds(50);
+
+    /// <summary>Waits until this host's catalogue has every change that the registry has acknowledged.</summary>
+    public static async Task<Refused?> CatchUp(this CommandContext context)
+    {
+        var models = context.Models;
+        if (models.Catalogue.Current is { Version: > 0 } old && !old.RegistrySupports(Capability.NetworkUpdates))
+            return null; // Under such a registry, no definition can have changed.
+
+        // No holder has a space in its name, so every release replies with its version and changes nothing.
+        var read = await context.AskRegistry(new ChangeAccessRequest(context.Now(), "no holder", IsRevoked: false));
+        if (read.Refused is { } refused)
+            return refused;
+        return await context.WaitForCatalogue(read.Value.Version)
+            ? null
+            : new(
+                new Refusal(
+                    RefusalCodes.NotReady,
+                    "this host has not received the registry's current state. No changes were made. Check "
+                        + "'ipvlanctl status', then retry."
+                )
+            );
+    }
+
+    public static Task<bool> WaitForCatalogue(this CommandContext context, long version) =>
+        context.Models.WaitUntil(() => context.Models.Catalogue.Current.Version >= version, Timeout);
+
+    /// <summary>Waits until every reachable host has applied this host's catalogue, or has failed to.</summary>
+    /// <param name="networks">The names of the networks that the command concerns, or null for all.</param>
+    /// <returns>The hosts that have not confirmed it.</returns>
+    public static async Task<ImmutableArray<PendingHost>> WaitForHosts(
+        this CommandContext context,
+        ConfigurationPart part,
+        IReadOnlySet<string>? networks = null
+    )
+    {
+        var (rollout, remaining) = (context.Models.Rollout, CommandLimit - Stopwatch.GetElapsedTime(context.Started));
+        var deadline = Task.Delay(
+            TimeSpan.FromTicks(Math.Clamp(remaining.Ticks, 0, Timeout.Ticks)),
+            context.Cancellation
+        );
+        for (var wanted = rollout.Desired; ; )
+        {
+            var (change, isLast) = (rollout.NextChange, deadline.IsCompleted);
+            var pending = rollout.FindPending(part, wanted, networks);
+            if (isLast || pending.TrueForAll(p => p.Host.State != PendingHost.Late))
+                return [.. pending.Select(p => p.Host)];
+            await Task.WhenAny(change, deadline);
+        }
+    }
+}
