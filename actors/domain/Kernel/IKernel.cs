@@ -136,6 +136,9 @@ public sealed record KernelFeatures(bool Ipvlan, bool Vlan, bool Dummy, Immutabl
 {
     /// <summary>Why the socket for <see cref="IKernel.ProbeAddresses"/> cannot be opened, or null if it can.</summary>
     public string? PacketSocketFailure { get; init; }
+
+    /// <summary>Why no container can get a link on any network, or null.</summary>
+    public string? LinkProblem => Ipvlan ? null : Problems.FirstOrDefault();
 }
 
 /// <summary>

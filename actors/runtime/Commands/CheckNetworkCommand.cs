@@ -55,9 +55,7 @@ public sealed record CheckNetworkCommand(string Network, ExpectedNetwork? Expect
     private static async Task<Refusal?> CheckHost(CommandContext context) =>
         context.Models.AllocationRefusal
         ?? (
-            await context.Kernel.Probe() is { Ipvlan: false, Problems: [var problem, ..] }
-                ? new(RefusalCodes.KernelLacks, problem)
-                : null
+            await context.Kernel.Probe() is { LinkProblem: { } problem } ? new(RefusalCodes.KernelLacks, problem) : null
         );
 
     private static Result<NetworkReply> CheckAttached(

@@ -18,6 +18,9 @@ public sealed record ReadModels(HostViewStore View)
     /// <summary>The report of the last reconciliation.</summary>
     public Latest<KernelReport> Kernel { get; } = new(KernelReport.Empty);
 
+    /// <summary>The link types that the kernel supports. All are assumed until the daemon has probed them.</summary>
+    public Latest<KernelFeatures> Features { get; } = new(new(true, true, true, []));
+
     /// <summary>
     /// The cluster's networks, hosts and address block owners, as last received from the registry or loaded from disk.
     /// </summary>

@@ -122,11 +122,14 @@ public static class StateItems
     {
         if (models.AttachFailures.Current.TryGetValue(id, out var reason))
             return ("degraded", reason.Text);
-        if (!models.View.Current.Networks.ContainsKey(id))
+        if (models.Features.Current.LinkProblem is { } missing)
+            return ("degraded", missing);
+        if (!models.View.Current.Networks.TryGetValue(id, out var network))
             return ("attaching", "");
-        return models.Kernel.Current.Problems.FirstOrDefault(p => p.Networks.Contains(id)) is { } problem
-            ? ("degraded", problem.Text)
-            : ("ready", "");
+        var kernel = models.Kernel.Current;
+        var problem = kernel.Problems.FirstOrDefault(p => p.Networks.Contains(id))?.Text
+            ?? (kernel.FindFault(network) is { Class: FaultClass.Unsupported } fault ? fault.Text : null);
+        return problem is null ? ("ready", "") : ("degraded", problem);
     }
 
     /// <returns>

@@ -40,6 +40,7 @@ internal sealed class StateProjection
                     models.Catalogue.Current,
                     models.AttachFailures.Current,
                     models.Directory.Current.NetworkNamesVersion,
+                    models.Features.Current,
                     models.Kernel.Current,
                 ]
             ),

@@ -66,7 +66,7 @@ internal static class KernelProbe
             (ref writer, sequence) => LinkRequests.CreateSlave(ref writer, sequence, parent, netns.Fd, slave)
         );
         return new(
-            CheckSupport(ipvlan, parent, "ipvlan", "ipvlan", "networks cannot be created", problems),
+            CheckSupport(ipvlan, parent, "ipvlan", "ipvlan", "containers cannot be connected", problems),
             CheckSupport(vlan, parent, "802.1q", "8021q", "VLAN parents such as eth0.10 cannot be created", problems),
             CheckSupport(dummy, 1, "dummy", "dummy", "internal and parentless networks cannot be created", problems),
             problems.ToImmutable()

@@ -128,10 +128,16 @@ public sealed class HealthConditionTests : IAsyncLifetime
         await using var services = new ServiceRunner(_daemon.Node);
         new HealthMonitor(_daemon, () => Volatile.Read(ref features)).Start(services, TimeSpan.FromMilliseconds(10));
         await Eventually.True(() => NodeProblems.List(Models).Count(p => p == Problem) == 1, "it is reported");
+        var created = await _node.AssertSuccess<NetworkReply>(
+            TestNode.BuildCreate("lan", "10.1.0.0/24", ("parent", "eth0"))
+        );
+        Assert.Equal([$"no container can join the network on host h1. {Problem}"], created.Warnings.ToList());
+        Assert.Equal(("degraded", Problem), StateItems.GetNetworkState(created.Network, Models));
 
         Volatile.Write(ref features, new(true, true, true, []));
 
         await Eventually.True(() => !Codes.Contains(HealthCodes.Kernel), "the condition clears");
+        Assert.Equal(("ready", ""), StateItems.GetNetworkState(created.Network, Models));
     }
 
     [Fact]

@@ -1,6 +1,7 @@
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
+using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
 
@@ -50,6 +51,8 @@ public sealed class NatRecoveryTests : IAsyncLifetime
         _host.Kernel.FlushRuleset();
         await _node.Reconcile();
         Assert.Contains(NetworkConditions.Evaluate(_node.Context.ReadModels), IsAboutNft);
+        var network = _node.View.Networks.Keys.Single();
+        Assert.Equal(("degraded", "no nft"), StateItems.GetNetworkState(network, _node.Context.ReadModels));
 
         _node.KernelGate.BeforeApply = _ => { };
         await _node.Reconcile();
