@@ -31,8 +31,10 @@ public static class BindRules
         if (view.Networks.GetValueOrDefault(network)?.Spec is not { } spec)
             return null; // The bind command reports the unknown network.
         var link = view.Networks[network].Parent?.Name.Value;
+        var gap = ProtectionGap.Find(requested.Options, spec);
         var conflicting = (DockerOrigin.HadOptions(spec, requested.Options) ? [] : requested.Options.ToList())
             .Where(o => !OptionMatches(o.Key, requested.Options, spec.Options))
+            .Where(o => gap?.Options.Any(weaker => weaker.Key == o.Key) != true)
             .Where(o => o.Key != NetworkOptions.Parent.Key || o.Value != link) // Such as the link of 'auto'.
             .Select(o => $"-o {o.Key}={o.Value}")
             .Concat(requested.Internal && !spec.IsIsolated ? ["--internal"] : [])
@@ -52,7 +54,7 @@ public static class BindRules
             )
             .ToList();
         return unknownPools.Count == 0
-            ? null
+            ? gap?.ToRefusal(RefusalCodes.OptionInvalid)
             : new(
                 RefusalCodes.SubnetInvalid,
                 $"{string.Join(", ", unknownPools)} is not a subnet of network {spec.Name} "

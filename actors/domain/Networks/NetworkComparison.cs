@@ -21,15 +21,18 @@ public static class NetworkComparison
         var (expected, refusals) = NetworkSpecReader.Read(request);
         if (expected is null)
             return refusals;
-        return
+        var gap = ProtectionGap.Find(request.Options, spec);
+        ImmutableArray<Refusal> others =
         [
             .. DescribeDifferences(request, expected, spec, host)
+                .Where(difference => gap?.Differences.Contains(difference) != true)
                 .Select(difference => new Refusal(
                     RefusalCodes.NetworkDiffers,
                     $"network {spec.Name} {difference}. Match its settings, use a different name, change it with "
                         + $"'ipvlanctl network update', or remove it with 'ipvlanctl network rm {spec.Name}'."
                 )),
         ];
+        return gap is null ? others : others.Add(gap.ToRefusal(RefusalCodes.NetworkDiffers));
     }
 
     private static IEnumerable<string> DescribeDifferences(

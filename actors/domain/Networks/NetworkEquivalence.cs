@@ -3,7 +3,8 @@ namespace IpvlanActors.Domain.Networks;
 /// <summary>
 /// Decides whether an existing network can stand in for a definition from another host or container runtime. Names and
 /// labels do not matter. An omitted gateway, range or option matches any value, except for the ipvlan mode and flag.
-/// An updated network also stands in for the definition that it had before (<see cref="DockerOrigin"/>).
+/// An updated network also stands in for the definition that it had before (<see cref="DockerOrigin"/>), unless
+/// it has a <see cref="ProtectionGap"/>.
 /// </summary>
 public static class NetworkEquivalence
 {
@@ -44,7 +45,12 @@ public static class NetworkEquivalence
     )
     {
         if (DockerOrigin.HadDefinition(existing, requested))
+        {
+            foreach (var difference in ProtectionGap.Find(requested.Options, existing)?.Differences ?? [])
+                yield return difference;
             yield break;
+        }
+
         var (wanted, actual) = (
             requested.IsIsolated ? "no parent" : $"parent {parents.Requested}",
             existing.IsIsolated ? "no parent" : $"parent {parents.Existing}"

@@ -23,7 +23,10 @@ public static class PolicyOption
 
     /// <summary>Whether a definition goes from open to audit or closed, or from audit to closed.</summary>
     public static bool IsTightened(NetworkSpec? current, NetworkSpec next) =>
-        (GetValue(current), GetValue(next)) is (Open, not Open) or (Audit, Closed);
+        IsStricter(GetValue(next), GetValue(current));
+
+    internal static bool IsStricter(string value, string other) =>
+        (other, value) is (Open, Audit or Closed) or (Audit, Closed);
 
     internal static IEnumerable<Refusal> Check(ImmutableSortedDictionary<string, string> options, ParentChoice parents)
     {

@@ -41,6 +41,8 @@ internal sealed class SharedNetworks(CommandContext context)
         var parents = (parent, attached ?? existing.Parents.ForHost(context.Node.HostName));
         if (NetworkEquivalence.FindDifferences(request, requested, existing, parents).ToList() is [_, ..] differences)
         {
+            if (ProtectionGap.Find(requested.Options, existing) is { } gap && gap.Explains(differences))
+                return gap.ToRefusal(overlap.Code);
             return overlap with
             {
                 Text =

@@ -56,6 +56,7 @@ public static class HealthCodes
     public const string PolicyRestored = "policy-restored";
     public const string PolicyOutdated = "policy-outdated";
     public const string NetworkSplit = "network-split";
+    public const string NetworkUnprotected = "network-unprotected";
     public const string LeaseFailed = "lease-failed";
     public const string LeaseLost = "lease-lost";
     public const string LeaseUnrenewed = "lease-unrenewed";

@@ -1,5 +1,8 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Health;
 
@@ -50,6 +53,9 @@ internal static class PodmanChecks
             );
         }
 
+        foreach (var condition in CheckProtection(machine, view))
+            yield return condition;
+
         foreach (var file in GetConfigFiles(machine).Where(f => OmitsPluginDirectory(machine.ReadLines(f))))
         {
             yield return CheckResult.Warning(
@@ -75,6 +81,33 @@ internal static class PodmanChecks
             "If that is not intended, re-create it with '-o parent=auto', and with '-o no_default_route=1' instead of "
                 + "--internal."
         );
+
+    private static IEnumerable<HealthCondition> CheckProtection(MachineFiles machine, HostView view) =>
+        from file in machine.ListFiles(NetworksDirectory, "*.json").Order(StringComparer.Ordinal)
+        let name = Path.GetFileNameWithoutExtension(file)
+        let options = ReadOptions(machine, file)
+        from network in view.Networks.Values
+        where network.Spec?.Name == options.GetValueOrDefault("network", name)
+        from condition in ProtectionConditions.Check("Podman", name, options, network.Spec!)
+        select condition;
+
+    /// <summary>Returns the options in a network's file. They are empty for another driver or an invalid file.</summary>
+    private static Dictionary<string, string> ReadOptions(MachineFiles machine, string file)
+    {
+        try
+        {
+            return
+                JsonNode.Parse(string.Join('\n', machine.ReadLines(file))) is JsonObject network
+                && network["driver"]?.ToString() == "ipvland"
+                && network["options"] is JsonObject options
+                ? options.ToDictionary(o => o.Key, o => o.Value?.ToString() ?? "")
+                : [];
+        }
+        catch (Exception e) when (e is JsonException or ArgumentException)
+        {
+            return []; // Podman ignores such a file too.
+        }
+    }
 
     private static IEnumerable<string> GetConfigFiles(MachineFiles machine) =>
         machine.ListFiles("/etc/containers/containers.conf.d", "*.conf").Prepend("/etc/containers/containers.conf");

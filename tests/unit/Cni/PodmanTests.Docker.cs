@@ -1,5 +1,6 @@
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Runtime.Health;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
 
@@ -8,6 +9,39 @@ namespace IpvlanActors.Tests.Unit.Cni;
 /// <summary>Tests a Compose network that Docker creates and Podman joins by its name.</summary>
 public sealed partial class PodmanTests
 {
+    [Theory]
+    [InlineData("db_net", "")]
+    [InlineData("shared", "")]
+    [InlineData("alias", "db_net")]
+    public async Task Opened_network_refuses_a_closed_definition_and_is_reported_for_an_existing_one(
+        string name,
+        string target
+    )
+    {
+        const string Subnet = """{"subnet":"10.1.0.0/16"}""";
+        const string Options = """{"parent":"eth0","policy":"closed"}""";
+        const string Fix = "'ipvlanctl network update -o policy=closed db_net'";
+        await CreateNetwork(Subnet, Options);
+        var definition = Network(Subnet, Options, name);
+        if (target.Length > 0)
+            definition["options"]!["network"] = target;
+        var created = (await Run(definition, "create")).Result();
+        var folder = Directory.CreateDirectory(Path.Combine(_cni.PluginDirectory, "etc/containers/networks"));
+        await File.WriteAllTextAsync(Path.Combine(folder.FullName, $"{name}.json"), created.ToJsonString());
+        await File.WriteAllTextAsync(Path.Combine(folder.FullName, "damaged.json"), "{");
+        Assert.DoesNotContain(Findings(), f => f.Code == HealthCodes.NetworkUnprotected);
+
+        var open = new NetworkRequest { Name = "" };
+        open = open with { Options = open.Options.Add("policy", "open") };
+        await _cni.Node.AssertSuccess<NetworkUpdatedReply>(new UpdateNetworkCommand("db_net", new() { Add = open }));
+
+        Assert.Contains(Fix, Error(await Run(definition, "create")), StringComparison.Ordinal);
+        var warning = Assert.Single(Findings(), f => f.Code == HealthCodes.NetworkUnprotected);
+        Assert.Contains(Fix, warning.Advice, StringComparison.Ordinal);
+        _cni.Host.Container("c1");
+        (await Run(Container(created), "setup", "/run/netns/c1")).Result();
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -203,6 +203,21 @@ public sealed class SharedNetworkTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Closed_configuration_closes_its_own_network_and_is_refused_by_another_open_one()
+    {
+        await _cni.AddOrThrow(Fixed("one", "10.1.0.5/24"), "c1");
+        var (own, other) = (Fixed("one", "10.1.0.6/24"), Fixed("two", "10.1.0.7/24"));
+        (own["policy"], other["policy"]) = ("closed", "closed");
+
+        var refused = (await _cni.Add(other, "c3")).Error();
+        Assert.Contains("'ipvlanctl network update -o policy=closed one'", refused.Text, StringComparison.Ordinal);
+
+        await _cni.AddOrThrow(own, "c2");
+        Assert.Equal(PolicyOption.Closed, PolicyOption.GetValue(Network));
+        await _cni.AddOrThrow(other, "c3");
+    }
+
+    [Fact]
     public async Task Network_of_an_operator_is_joined_but_never_changed()
     {
         _cni.Host.Kernel.AddLink("eth1");

@@ -66,6 +66,8 @@ internal sealed class ComposeHost : IAsyncDisposable
     public Task RestoreBindings() =>
         new DockerBindingRestorer(new(_host.Node), _host.ReadModels, _api, "ipvland", NoLogger.Instance).Rebuild();
 
+    public UnprotectedNetworkReporter CreateReporter() => new(_host.ReadModels, _api);
+
     /// <param name="beforeListing">Runs between the plugin's response and dockerd's listing of the network.</param>
     /// <returns>Docker's ID for the network.</returns>
     /// <exception cref="InvalidOperationException">The plugin refused a call.</exception>

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using IpvlanActors.Daemon.Cli;
 using IpvlanActors.Daemon.Health;
+using IpvlanActors.Daemon.Services.Docker;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Runtime.Health;
@@ -175,6 +176,63 @@ public sealed class ComposeLifeCycleTests : MergeScenario
     }
 
     [Fact]
+    public async Task Opened_network_is_reported_while_Docker_has_it_and_refused_with_the_fix_after_down()
+    {
+        const string Options = "policy=closed encrypted=on";
+        await StartCluster(H1);
+        await using var compose = await ComposeHost.Start(H1);
+        ComposeNetwork[] files =
+        [
+            new("bank", Options: Options),
+            new(Name: null, Options: Options),
+            new("fixed", Subnet: Subnet, Options: Options),
+            new("named", Subnet: "10.9.0.0/24", Options: $"{Options} network=vault"),
+        ];
+        foreach (var file in files)
+        {
+            var docker = await compose.Create(file);
+            var id = await compose.Run(docker);
+            var name = H1.View.Networks[id].Spec!.Name; // Messages replace a generated name with Docker's.
+            var fix = "update -o policy=closed -o encrypted=on " + (DockerOrigin.IsGenerated(name) ? "" : $"{name}'");
+            var reporter = compose.CreateReporter();
+            await SetProtection(id, "audit", "off");
+
+            Assert.True(reporter.DetectChange());
+            Assert.Contains(fix, Assert.Single(await GetAdvice(reporter)), StringComparison.Ordinal);
+            Assert.Equal(id, await compose.Run(docker));
+
+            await compose.Down();
+            Assert.True(reporter.DetectChange());
+            await AssertRefused(compose.Up(file), fix);
+            await compose.Down();
+
+            await SetProtection(id, "closed", "on");
+            Assert.Equal(id, await compose.Up(file));
+            Assert.Empty(await GetAdvice(reporter));
+            await compose.Down();
+        }
+
+        Task SetProtection(NetworkId id, string policy, string encrypted) =>
+            Update(
+                H1,
+                id,
+                new()
+                {
+                    Add = new() { Name = "", Options = Pair("policy", policy).Add("encrypted", encrypted) },
+                }
+            );
+
+        async Task<IEnumerable<string>> GetAdvice(UnprotectedNetworkReporter reporter)
+        {
+            await reporter.Update();
+            return NodeHealth
+                .Evaluate(H1.ReadModels)
+                .Where(c => c.Code == HealthCodes.NetworkUnprotected)
+                .Select(c => c.Advice);
+        }
+    }
+
+    [Fact]
     public async Task Updated_network_that_two_hosts_share_is_joined_again_and_keeps_its_name_while_both_are_down()
     {
         await StartCluster(H1, H2);
@@ -194,6 +252,7 @@ public sealed class ComposeLifeCycleTests : MergeScenario
         Assert.Equal(id, await second.Up(file));
 
         await second.Down();
+        await AssertRefused(second.Create(file with { Options = "policy=audit" }), "network update -o policy=audit ");
         await first.Down();
         await PublishName(null);
         await AssertRefused(first.Create(file with { Options = "mtu=1200" }), "overlaps network app_back,");

@@ -38,6 +38,7 @@ internal sealed class DockerReconciler(
     private readonly DockerBindingRestorer _bindingRestorer = new(commands, models, api, driver, log);
     private readonly DockerEndpointRestorer _endpointRestorer = new(commands, models, api);
     private readonly UnboundNetworkReporter _unbound = new(models, api, driver, MissingGracePeriod);
+    private readonly UnprotectedNetworkReporter _unprotected = new(models, api);
     private readonly DockerStartRetrier _starts = new(models, api, log);
     private readonly MissingItemTracker<EndpointId> _endpoints = new(MissingGracePeriod);
     private readonly MissingItemTracker<string> _bindings = new(MissingGracePeriod);
@@ -61,6 +62,7 @@ internal sealed class DockerReconciler(
     {
         var needsSync =
             _starts.DetectChange()
+            || _unprotected.DetectChange()
             || _bindingRestorer.NeedsSync
             || _endpointRestorer.NeedsSync
             || networks?.NeedsSync == true;
@@ -85,6 +87,7 @@ internal sealed class DockerReconciler(
                 await networks.Synchronize();
             await _starts.Retry(stop);
             await _unbound.Update();
+            await _unprotected.Update();
             _lastError = "";
         }
         catch (Exception e)
