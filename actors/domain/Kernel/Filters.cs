@@ -44,9 +44,13 @@ public sealed record EndpointFilter(EndpointId Endpoint, ImmutableArray<AddressF
     /// <summary>Whether sets that are installed keep their contents, because some peers are not known yet.</summary>
     public bool KeepsPeers { get; init; }
 
+    /// <summary>Whether the host's table checks only the connections that it masquerades to the endpoint.</summary>
+    public bool ChecksOnlyMasqueraded { get; init; }
+
     public bool Equals(EndpointFilter? other) =>
         other is not null
         && (Endpoint, IsClosed, KeepsPeers) == (other.Endpoint, other.IsClosed, other.KeepsPeers)
+        && ChecksOnlyMasqueraded == other.ChecksOnlyMasqueraded
         && Addresses.SequenceEqual(other.Addresses);
 
     public override int GetHashCode() => Endpoint.GetHashCode();
@@ -64,7 +68,7 @@ public sealed record ContainerFilter(NetworkId Network, EndpointId Endpoint, San
     public bool FiltersOutbound { get; init; } = true;
 }
 
-/// <summary>The desired contents of the host's table, which covers endpoints whose traffic passes its hooks.</summary>
+/// <summary>The desired contents of the host's table.</summary>
 /// <param name="KeepsOthers">Whether installed filters of endpoints that are not listed remain.</param>
 public sealed record HostFilter(ImmutableArray<EndpointFilter> Endpoints, bool KeepsOthers)
 {

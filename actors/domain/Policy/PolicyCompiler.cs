@@ -15,6 +15,8 @@ public sealed record PolicyInput(
 {
     public Workloads Workloads { get; init; } = Workloads.None;
 
+    public HostId Host { get; init; }
+
     /// <summary>The addresses of the local host, which may connect to all of its containers.</summary>
     public ImmutableArray<Ip> HostAddresses { get; init; } = [];
 }
@@ -26,6 +28,9 @@ public enum FilterPlace : byte
 
     /// <summary>A container whose host translates destinations, so that replies can have another source.</summary>
     ContainerBehindHost,
+
+    /// <summary>A container on another host, which does not exempt this one.</summary>
+    RemoteContainer,
     Host,
 }
 
@@ -33,7 +38,7 @@ public enum FilterPlace : byte
 /// Compiles rules and endpoints to filters. The results depend only on the input. Endpoints that match the same rules
 /// share their sets, which are computed once, so an instance is not thread-safe.
 /// </summary>
-public sealed class PolicyCompiler(PolicyInput input)
+public sealed partial class PolicyCompiler(PolicyInput input)
 {
     private static readonly Prefix Loopback = Prefix.Parse("127.0.0.0/8");
 
@@ -168,7 +173,10 @@ public sealed class PolicyCompiler(PolicyInput input)
         if (own.Endpoint is not { } endpoint)
             return new(FilterVerdict.Allow, IsRestricted: false);
         var isolation = GetIsolation(endpoint, isInbound);
-        var filter = Compile(endpoint, FilterPlace.Container)
+        var filter = Compile(
+            endpoint,
+            endpoint.Host == input.Host ? FilterPlace.Container : FilterPlace.RemoteContainer
+        )
             .Addresses.FirstOrDefault(a => a.Local.Contains(own.Address));
         var verdict = filter?.Evaluate(isInbound ? filter.Inbound : filter.Outbound, peer.Address, port)
             ?? isolation.Default;
@@ -180,8 +188,7 @@ public sealed class PolicyCompiler(PolicyInput input)
         };
 
         bool Allows(PodPolicy policy) =>
-            Pods.GetGrants(endpoint.Names, policy, isInbound)
-                .Any(r => r.Contains(peer.Address) && r.Ports.Contains(port));
+            Pods.GetGrants(endpoint.Names, policy, isInbound).Any(r => r.Contains(peer.Address) && r.Ports.Contains(port));
     }
 
     private IEnumerable<string> GetSelectors(FlowEnd end) =>
@@ -241,7 +248,7 @@ public sealed class PolicyCompiler(PolicyInput input)
         return (isInbound, place) switch
         {
             (true, FilterPlace.Host) => host.Append(FlowRange.Of(Loopback)),
-            (true, _) => host,
+            (true, not FilterPlace.RemoteContainer) => host,
             (false, FilterPlace.ContainerBehindHost) when endpoint.Names.Pod.Length > 0 => Everything.SelectMany(all =>
                 FlowRange.Except(all, input.Networks.All[endpoint.Network].Subnets.Select(s => s.Prefix))
             ),

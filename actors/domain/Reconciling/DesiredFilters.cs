@@ -37,12 +37,31 @@ public sealed class DesiredFilters(PolicyCompiler compiler)
                 Link = endpoint.IsHandedOver ? null : endpoint.Interface,
                 FiltersOutbound = !isBehindHost,
             },
-            isBehindHost ? compiler.Compile(entry, FilterPlace.Host) : null
+            isBehindHost ? compiler.Compile(entry, FilterPlace.Host)
+            : spec is { IsIsolated: true, HasHostAccess: false } ? null
+            : ForMasqueraded(filter)
         );
     }
 
+    /// <summary>Returns the host's filters for the containers of other hosts that would admit its clients.</summary>
+    public IEnumerable<EndpointFilter> ForOtherHosts() =>
+        compiler
+            .FindRemoteEndpointsAdmittingHost()
+            .Where(e => compiler.Input.Networks.All.GetValueOrDefault(e.Network) is { IsIsolated: false })
+            .OrderBy(e => e.Endpoint)
+            .Select(e => ForMasqueraded(compiler.Compile(e, FilterPlace.Container)))
+            .OfType<EndpointFilter>();
+
     /// <summary>Returns whether the host's hooks see both directions of the network's outbound connections.</summary>
     public static bool PassesHost(NetworkSpec spec) => spec.Mode == IpvlanMode.L3S || spec.HasNat;
+
+    private static EndpointFilter? ForMasqueraded(EndpointFilter filter) =>
+        filter.Addresses.Any(a => a.Inbound.Default != FilterVerdict.Allow)
+            ? filter with
+            {
+                ChecksOnlyMasqueraded = true,
+            }
+            : null;
 
     /// <summary>
     /// An open network needs filters too if its containers could otherwise get around a rule: by forging an address on

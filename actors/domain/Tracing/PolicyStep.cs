@@ -8,7 +8,14 @@ public static class PolicyStep
 {
     /// <summary>Returns the report unchanged if no policy applies to the connection.</summary>
     /// <param name="port">The TCP port that was tested, or 0 for ping.</param>
-    public static TraceReport AddTo(TraceReport report, PolicyCompiler policy, TraceSelection selection, ushort port)
+    /// <param name="hostAddresses">The addresses of the source's host.</param>
+    public static TraceReport AddTo(
+        TraceReport report,
+        PolicyCompiler policy,
+        TraceSelection selection,
+        ushort port,
+        IEnumerable<Ip> hostAddresses
+    )
     {
         var source = new FlowEnd(selection.SourceAddress, selection.Source);
         var target = new FlowEnd(selection.TargetAddress, selection.Target);
@@ -18,6 +25,14 @@ public static class PolicyStep
             return report;
         var needed = new AllowRule(policy.Suggest(source), policy.Suggest(target), traffic);
         var verdict = Describe(finding, needed, finding.IsInbound ? report.Target : report.Source);
+        if (!verdict.IsBroken && IsHostDenied())
+        {
+            verdict = Verdict.Broken(
+                $"{report.Source.Host} masquerades the connection, and no rule allows {traffic} from that host to "
+                    + needed.To,
+                $"Run 'ipvlanctl policy allow ADDRESS {needed.To} {traffic}' with the address of {report.Source.Host}."
+            );
+        }
 
         // The probes of a denied connection fail, which is a consequence and not a finding. So is the silence of ping.
         var isPingDenied = IsPingDenied(policy, selection);
@@ -32,6 +47,18 @@ public static class PolicyStep
             : step
         );
         return report with { Steps = steps.ToImmutableArray().Insert(1, verdict.ToStep(StepNames.Policy)) };
+
+        // The target's host sees only the masqueraded address. A probe that passed had one that is allowed.
+        bool IsHostDenied() =>
+            report is { Source.State.IsTranslated: true, FirstBroken: not null }
+            && selection.Target is { } remote
+            && remote.Host != selection.Source.Host
+            && hostAddresses
+                .Where(address => address.Family == target.Address.Family)
+                .Select(address => policy.Explain(new(address, null), target, traffic).Verdict)
+                .Distinct()
+                .ToList()
+                is [FilterVerdict.Deny];
     }
 
     public static bool IsPingDenied(PolicyCompiler policy, TraceSelection selection) =>

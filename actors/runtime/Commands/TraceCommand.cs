@@ -35,9 +35,14 @@ public sealed record TraceCommand(string From, string To, int? Port = null)
             return refusal!;
         var (source, target) = await Probe(context.Node, selection, (ushort)(Port ?? 0));
         var report = TraceDiagnosis.Diagnose(source, target, Port ?? 0);
-        return context.Models.Policy.IsActive
-            ? PolicyStep.AddTo(report, new(context.Models.Policy.GetInput()), selection, (ushort)(Port ?? 0))
-            : report;
+        if (!context.Models.Policy.IsActive)
+            return report;
+        var (input, host) = (context.Models.Policy.GetInput(), selection.Source.Host);
+        var addresses =
+            host == input.Host
+                ? input.HostAddresses
+                : context.Models.OtherHosts.Current.Where(a => a.Value == host).Select(a => a.Key);
+        return PolicyStep.AddTo(report, new(input), selection, (ushort)(Port ?? 0), addresses);
     }
 
     /// <summary>

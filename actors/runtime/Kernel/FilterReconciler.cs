@@ -37,6 +37,7 @@ internal sealed class FilterReconciler : IDisposable
     private long? _podsWereOpen;
     private long _lastVerified;
     private DesiredFilters? _desired;
+    private List<EndpointFilter> _remote = [];
     private (HostFilter? Filter, KernelFault? Fault) _host = (HostFilter.Empty, null);
 
     public FilterReconciler(NodeContext node, Func<IFilterTables> openTables, Action onHostTableDeleted)
@@ -85,6 +86,7 @@ internal sealed class FilterReconciler : IDisposable
             _lastVerified = Now;
         foreach (var endpoint in _installed.Keys.Union(_node.View.Current.Endpoints.Keys).ToList())
             UpdateContainer(endpoint, mode);
+        UpdateRemote();
         UpdateHost(mode);
     }
 
@@ -267,12 +269,30 @@ internal sealed class FilterReconciler : IDisposable
             _gaps[GetName(id)] = Now;
     }
 
+    private void UpdateRemote()
+    {
+        // Keep equal objects, whose encoding is cached.
+        var last = _remote.ToHashSet();
+        _remote =
+        [
+            .. _desired!
+                .ForOtherHosts()
+                .Where(filter => !_installed.ContainsKey(filter.Endpoint))
+                .Select(filter => filter with { KeepsPeers = _waitingSince is not null })
+                .Select(filter => last.TryGetValue(filter, out var same) ? same : filter),
+        ];
+    }
+
     private void UpdateHost(FilterMode? mode)
     {
         // Containers that the journal lacks keep their filters until they are adopted.
         var kernel = _models.Kernel.Current;
         var keepsOthers = _desired is null || IsLoading || !kernel.IsScanComplete || kernel.Orphans.ByNetwork.Count > 0;
-        var host = new HostFilter([.. _installed.Values.Select(i => i.OnHost).OfType<EndpointFilter>()], keepsOthers);
+
+        // So do the containers of other hosts, until their feeds have arrived.
+        keepsOthers = keepsOthers || (_waitingSince is not null && _desired!.Compiler.AdmitsHostByAddress);
+        var local = _installed.Values.Select(i => i.OnHost).OfType<EndpointFilter>();
+        var host = new HostFilter([.. local, .. _remote], keepsOthers);
         if (host.Endpoints.IsEmpty && _host.Filter == HostFilter.Empty)
             host = HostFilter.Empty;
         var isSame = host == _host.Filter && _host.Fault is null;

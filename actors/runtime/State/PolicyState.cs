@@ -18,6 +18,12 @@ public sealed class PolicyState(ReadModels models)
     /// <summary>The Kubernetes objects. If they are used at all, set them before the node starts.</summary>
     public Latest<Workloads> Workloads { get; } = new(Domain.Policy.Workloads.None);
 
+    /// <summary>
+    /// Reads the UID of a pod from the API server, or null if it does not exist. Throws <see cref="IOException"/> on
+    /// failure. Null unless the node enforces NetworkPolicies.
+    /// </summary>
+    public Func<EndpointNames, Task<string?>>? FindPodUid { get; set; }
+
     /// <summary>Whether any endpoint can need filters.</summary>
     public bool IsActive => Workloads.Current.IsActive || !GetNetworks().Restricted.IsEmpty;
 
@@ -48,6 +54,7 @@ public sealed class PolicyState(ReadModels models)
             return new(_rules, networks, _names.All, GetEndpoints(directory))
             {
                 Workloads = Workloads.Current,
+                Host = _seen.View.Host.Id ?? default,
                 HostAddresses = [.. models.OwnAddresses.Where(a => !a.IsLoopback && !(a.IsV6 && a.IsLinkLocal))],
             };
         }

@@ -30,7 +30,8 @@ internal sealed class RuleBuilder
     public RuleBuilder Meta(uint key, params byte[] value) =>
         Add((ref w) => w.LoadMeta(key)).Compare(NFT_CMP_EQ, value);
 
-    public RuleBuilder MetaNot(uint key, byte value) => Add((ref w) => w.LoadMeta(key)).Compare(NFT_CMP_NEQ, value);
+    public RuleBuilder MetaNot(uint key, params byte[] value) =>
+        Add((ref w) => w.LoadMeta(key)).Compare(NFT_CMP_NEQ, value);
 
     public RuleBuilder Family(IpFamily family) => Meta(NFT_META_NFPROTO, (byte)family);
 
@@ -63,18 +64,18 @@ internal sealed class RuleBuilder
         if (prefix.IsDefault)
             return this;
         Add((ref w) => w.LoadPayload(header, offset, prefix.First.BitWidth / 8));
-        if (!prefix.IsSingle)
-        {
-            Add(
-                (ref w) =>
-                    w.Mask(ToBytes(Prefix.Create(prefix.Last.SetLowBits(prefix.First.BitWidth), prefix.Length).First))
-            );
-        }
-        return Compare(NFT_CMP_EQ, ToBytes(prefix.First));
+        return ComparePrefix(prefix);
     }
 
     public RuleBuilder Address(Prefix prefix, bool isSource) =>
         Family(prefix.Family).Address(GetOffset(prefix.Family, isSource), prefix);
+
+    /// <summary>Matches the address from which the connection was opened, before any source NAT.</summary>
+    public RuleBuilder Client(Prefix prefix)
+    {
+        Family(prefix.Family).LoadClient(NFT_REG32_00, prefix.Family);
+        return ComparePrefix(prefix);
+    }
 
     /// <summary>Matches if a conntrack state or status has one of the bits.</summary>
     public RuleBuilder HasBits(uint key, uint bits) =>
@@ -85,18 +86,18 @@ internal sealed class RuleBuilder
 
     /// <summary>Looks up <c>ADDRESS . PROTOCOL . PORT</c> in a set.</summary>
     public RuleBuilder Flow(IpFamily family, bool isSource, uint port, string set, bool isNegated = false) =>
-        Family(family)
-            .LoadService(LoadAddress(NFT_REG32_00, family, isSource), port)
-            .Expression("lookup", (ref w) =>
-            {
-                w.Text(NFTA_LOOKUP_SET, set);
-                w.Number(NFTA_LOOKUP_SREG, NFT_REG32_00);
-                w.Number(NFTA_LOOKUP_FLAGS, isNegated ? NFT_LOOKUP_F_INV : 0);
-            });
+        Family(family).LoadService(LoadAddress(NFT_REG32_00, family, isSource), port).Lookup(set, isNegated);
+
+    /// <summary>Like <see cref="Flow"/>, with the address of <see cref="Client"/>.</summary>
+    public RuleBuilder ClientFlow(IpFamily family, uint port, string set) =>
+        Family(family).LoadService(LoadClient(NFT_REG32_00, family), port).Lookup(set, isNegated: false);
 
     /// <summary>Counts the packet under <c>SOURCE . DESTINATION . PROTOCOL . PORT</c> in a set.</summary>
-    public NftRule Record(IpFamily family, uint port, string set) =>
-        LoadService(LoadAddress(LoadAddress(NFT_REG32_00, family, isSource: true), family, isSource: false), port)
+    /// <param name="usesClient">Whether the source is that of <see cref="Client"/> instead of the packet's.</param>
+    public NftRule Record(IpFamily family, uint port, string set, bool usesClient)
+    {
+        var next = usesClient ? LoadClient(NFT_REG32_00, family) : LoadAddress(NFT_REG32_00, family, isSource: true);
+        return LoadService(LoadAddress(next, family, isSource: false), port)
             .Expression("dynset", (ref w) =>
             {
                 w.Text(NFTA_DYNSET_SET_NAME, set);
@@ -108,6 +109,7 @@ internal sealed class RuleBuilder
                 w.Close(counter);
             })
             .Finish();
+    }
 
     /// <summary>Takes the verdict that a map has for the packet's address.</summary>
     public NftRule Dispatch(IpFamily family, bool isSource, string map)
@@ -163,6 +165,37 @@ internal sealed class RuleBuilder
                 WriteVerdict(ref w, NFTA_IMMEDIATE_DATA, code, chain);
             })
             .Finish();
+
+    private RuleBuilder ComparePrefix(Prefix prefix)
+    {
+        if (!prefix.IsSingle)
+        {
+            Add(
+                (ref w) =>
+                    w.Mask(ToBytes(Prefix.Create(prefix.Last.SetLowBits(prefix.First.BitWidth), prefix.Length).First))
+            );
+        }
+        return Compare(NFT_CMP_EQ, ToBytes(prefix.First));
+    }
+
+    private RuleBuilder Lookup(string set, bool isNegated) => Expression("lookup", (ref w) =>
+        {
+            w.Text(NFTA_LOOKUP_SET, set);
+            w.Number(NFTA_LOOKUP_SREG, NFT_REG32_00);
+            w.Number(NFTA_LOOKUP_FLAGS, isNegated ? NFT_LOOKUP_F_INV : 0);
+        });
+
+    /// <inheritdoc cref="LoadAddress"/>
+    private uint LoadClient(uint register, IpFamily family)
+    {
+        Expression("ct", (ref w) =>
+        {
+            w.Number(NFTA_CT_DREG, register);
+            w.Number(NFTA_CT_KEY, family == IpFamily.V4 ? NFT_CT_SRC_IP : NFT_CT_SRC_IP6);
+            w.Bytes(NFTA_CT_DIRECTION, [IP_CT_DIR_ORIGINAL]);
+        });
+        return register + (uint)(family.BitWidth() / 32);
+    }
 
     private RuleBuilder LoadConntrack(uint key) => Expression("ct", (ref w) =>
         {

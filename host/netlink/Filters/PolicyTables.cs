@@ -9,7 +9,7 @@ using static IpvlanActors.Netlink.Uapi.NfTables;
 namespace IpvlanActors.Netlink.Filters;
 
 /// <summary>Lays out filters as chains and sets. See actors/design/policy.md.</summary>
-internal sealed class PolicyTables
+internal sealed partial class PolicyTables
 {
     public const string AuditChain = "audit";
 
@@ -38,6 +38,8 @@ internal sealed class PolicyTables
     private static readonly Prefix Multicast = Prefix.Parse("224.0.0.0/4");
     private static readonly Prefix[] LinkSources = [Prefix.Parse("fe80::/10"), Prefix.Parse("::/128")];
 
+    private static readonly byte[] LoopbackIndex = BitConverter.GetBytes(1);
+
     private readonly RuleBuilder _rule = new();
     private readonly ConditionalWeakTable<FlowSet, HashSet<NftElement>> _elements = [];
 
@@ -55,13 +57,15 @@ internal sealed class PolicyTables
                 $"{index}_v{GetVersion(address.Local.Family)}",
                 address,
                 filter.KeepsPeers,
-                filtersOutbound
+                filtersOutbound ? Chains.To | Chains.From : Chains.To
             );
         }
-        AddVerdicts(table, filter.Addresses, ContainerRecords);
+        AddVerdicts(table, filter.Addresses, isOnHost: false);
         table.Chains["receive"] = new([.. Dispatch(filter, link, true)], new(NF_INET_PRE_ROUTING, ReceivePriority));
         if (filtersOutbound)
             table.Chains["send"] = new([.. Dispatch(filter, link, false)], new(NF_INET_POST_ROUTING, SendPriority));
+        else if (link is { } device && filter.Addresses.Any(a => a.Outbound.Default == FilterVerdict.Deny))
+            table.Chains["send"] = new([.. DenyLinkSources(device)], new(NF_INET_POST_ROUTING, SendPriority));
         return table;
     }
 
@@ -117,25 +121,30 @@ internal sealed class PolicyTables
         }
 
         var addresses = host.Endpoints.SelectMany(GetHostAddresses).OrderBy(a => a.Filter.IsDelegated).ToList();
-        AddVerdicts(table, [.. addresses.Select(a => a.Filter)], HostRecords);
+        AddVerdicts(table, [.. addresses.Select(a => a.Filter)], isOnHost: true);
+        AddMasqueradeHooks(table, addresses);
+        var behindHost = host.Endpoints.Where(e => !e.ChecksOnlyMasqueraded).SelectMany(GetHostAddresses);
+        if (behindHost.OrderBy(a => a.Filter.IsDelegated).ToList() is { Count: > 0 } own)
+            AddHostHooks(table, own);
+        return table;
+    }
+
+    private void AddHostHooks(NftTable table, List<(string Name, AddressFilter Filter)> addresses)
+    {
         List<NftRule> input = [_rule.HasBits(NFT_CT_STATE, Related).Accept()];
         List<NftRule> output = [.. input];
+        List<NftRule> forward = [.. input];
         foreach (var family in Families)
         {
             var (to, from) = ($"to_v{GetVersion(family)}", $"from_v{GetVersion(family)}");
-            var own = addresses.Where(a => a.Filter.Local.Family == family).DistinctBy(a => a.Filter.Local).ToList();
-            foreach (var (map, chain) in new[] { (to, "to_"), (from, "from_") })
-            {
-                var elements = own.Select(a => new NftElement(
-                    Octets.Wrap(ToBytes(a.Filter.Local.First)),
-                    null,
-                    chain + a.Name
-                ));
-                table.Sets[map] = new(NftSetKind.Dispatch, family, [.. elements]);
-            }
-
+            AddMap(table, to, family, "to_", addresses);
+            AddMap(table, from, family, "from_", addresses);
             input.Add(_rule.Dispatch(family, isSource: false, to));
             output.Add(_rule.Dispatch(family, isSource: true, from));
+
+            // The link of host_access is a sibling, so its packets skip the output hook. Those on lo have passed it.
+            input.Add(_rule.MetaNot(NFT_META_IIF, LoopbackIndex).Dispatch(family, isSource: true, from));
+            forward.Add(_rule.Dispatch(family, isSource: true, from));
 
             // Check a local client of a published port before masquerading gives it the host's address.
             output.Add(
@@ -145,7 +154,23 @@ internal sealed class PolicyTables
 
         table.Chains["input"] = new(input, new(NF_INET_LOCAL_IN, 0));
         table.Chains["output"] = new(output, new(NF_INET_LOCAL_OUT, 0));
-        return table;
+        table.Chains["forward"] = new(forward, new(NF_INET_FORWARD, 0));
+    }
+
+    /// <summary>Maps each address of a family to its chain. The first endpoint with an address gets it.</summary>
+    private static void AddMap(
+        NftTable table,
+        string map,
+        IpFamily family,
+        string chainPrefix,
+        List<(string Name, AddressFilter Filter)> addresses
+    )
+    {
+        var elements = addresses
+            .Where(a => a.Filter.Local.Family == family)
+            .DistinctBy(a => a.Filter.Local)
+            .Select(a => new NftElement(Octets.Wrap(ToBytes(a.Filter.Local.First)), null, chainPrefix + a.Name));
+        table.Sets[map] = new(NftSetKind.Dispatch, family, [.. elements]);
     }
 
     private static int GetVersion(IpFamily family) => family == IpFamily.V4 ? 4 : 6;
@@ -158,9 +183,19 @@ internal sealed class PolicyTables
     private NftTable CreateHostPart(EndpointFilter endpoint)
     {
         var part = new NftTable();
+        var chains = endpoint.ChecksOnlyMasqueraded ? Chains.Masqueraded : Chains.To | Chains.From | Chains.Masqueraded;
         foreach (var (name, address) in GetHostAddresses(endpoint))
-            AddAddress(part, name, address, endpoint.KeepsPeers, filtersOutbound: true, isOnHost: true);
+            AddAddress(part, name, address, endpoint.KeepsPeers, chains);
         return part;
+    }
+
+    /// <summary>Denies connections from link-local addresses, which the host cannot attribute to an endpoint.</summary>
+    private IEnumerable<NftRule> DenyLinkSources(LinkName link)
+    {
+        yield return _rule.HasBits(NFT_CT_STATE, Related | NF_CT_STATE_UNTRACKED_BIT).Accept();
+        yield return _rule.Direction(IP_CT_DIR_REPLY).Accept();
+        foreach (var source in LinkSources)
+            yield return _rule.Link(NFT_META_OIFNAME, link).Address(source, isSource: true).Goto(DenyChain);
     }
 
     /// <summary>
@@ -174,7 +209,7 @@ internal sealed class PolicyTables
         var chains = filter
             .Addresses.Select((a, n) => (Filter: a, Name: $"{prefix}{n}_v{GetVersion(a.Local.Family)}"))
             .ToList();
-        yield return _rule.Meta(index, BitConverter.GetBytes(1)).Accept(); // lo
+        yield return _rule.Meta(index, LoopbackIndex).Accept();
 
         // Conntrack leaves neighbour discovery and MLD untracked.
         yield return _rule.HasBits(NFT_CT_STATE, Related | NF_CT_STATE_UNTRACKED_BIT).Accept();
@@ -191,26 +226,23 @@ internal sealed class PolicyTables
             yield return _rule.Link(name, device).Drop();
     }
 
-    private void AddAddress(
-        NftTable table,
-        string name,
-        AddressFilter filter,
-        bool keepsPeers,
-        bool filtersOutbound,
-        bool isOnHost = false
-    )
+    private void AddAddress(NftTable table, string name, AddressFilter filter, bool keepsPeers, Chains chains)
     {
-        var family = filter.Local.Family;
+        var (family, isOnHost) = (filter.Local.Family, chains.HasFlag(Chains.Masqueraded));
         var inbound = (filter.Inbound.Default, Set: AddSet($"in_{name}", filter.Inbound.Allowed));
-        var outbound = (filter.Outbound.Default, Set: AddSet($"out_{name}", filter.Outbound.Allowed));
         var closed = filter.ClosedPeers.Ranges.IsEmpty
             ? null
             : AddSet($"closed_v{GetVersion(family)}", filter.ClosedPeers);
+        if (isOnHost && IsProtected(filter))
+            table.Chains[MasqueradePrefix + name] = new([.. GetMasqueradeRules(filter, inbound.Set, closed)]);
+        if (!chains.HasFlag(Chains.To))
+            return;
+        var outbound = (filter.Outbound.Default, Set: AddSet($"out_{name}", filter.Outbound.Allowed));
         var audited = filter.AuditedPeers.Ranges.IsEmpty
             ? null
             : AddSet($"audited_v{GetVersion(family)}", filter.AuditedPeers);
         table.Chains[$"to_{name}"] = new([.. GetRules(inbound, outbound, isPeerSource: true)]);
-        if (filtersOutbound)
+        if (chains.HasFlag(Chains.From))
             table.Chains[$"from_{name}"] = new([.. GetRules(outbound, inbound, isPeerSource: false)]);
 
         string AddSet(string set, FlowSet flows)
@@ -253,8 +285,9 @@ internal sealed class PolicyTables
         }
     }
 
-    private void AddVerdicts(NftTable table, IReadOnlyList<AddressFilter> filters, uint size)
+    private void AddVerdicts(NftTable table, IReadOnlyList<AddressFilter> filters, bool isOnHost)
     {
+        var size = isOnHost ? HostRecords : ContainerRecords;
         table.Chains[DenyChain] = new([.. Record(DenyChain, DenialLifetime), _rule.Drop()]);
         if (
             filters.Any(f =>
@@ -284,8 +317,8 @@ internal sealed class PolicyTables
                 yield return Skip(Original().Meta(NFT_META_L4PROTO, PortRange.Tcp).Dscp(family, TcpProbe.Dscp));
 
                 // In place of a destination port, ICMP has a checksum, which would fill the set.
-                yield return Original().Meta(NFT_META_L4PROTO, icmp).Record(family, SourcePort, set);
-                yield return Original().MetaNot(NFT_META_L4PROTO, icmp).Record(family, DestinationPort, set);
+                yield return Original().Meta(NFT_META_L4PROTO, icmp).Record(family, SourcePort, set, isOnHost);
+                yield return Original().MetaNot(NFT_META_L4PROTO, icmp).Record(family, DestinationPort, set, isOnHost);
 
                 RuleBuilder Original() => _rule.Direction(IP_CT_DIR_ORIGINAL).Family(family);
             }
@@ -307,5 +340,15 @@ internal sealed class PolicyTables
         // Each field is padded to four bytes.
         static Octets ToKey(Ip address, byte protocol, ushort port) =>
             Octets.Wrap([.. ToBytes(address), protocol, 0, 0, 0, (byte)(port >> 8), (byte)port, 0, 0]);
+    }
+
+    /// <summary>The chains of one address.</summary>
+    [Flags]
+    private enum Chains
+    {
+        None = 0,
+        To = 1,
+        From = 2,
+        Masqueraded = 4,
     }
 }

@@ -4,6 +4,7 @@ namespace IpvlanActors.Netlink.Uapi;
 internal static class NfFilters
 {
     public const byte NFPROTO_NETDEV = 5;
+    public const uint NF_INET_FORWARD = 2;
     public const uint NF_INET_POST_ROUTING = 4;
     public const uint NF_NETDEV_INGRESS = 0;
     public const uint NF_NETDEV_EGRESS = 1;
@@ -62,8 +63,11 @@ internal static class NfFilters
     public const uint NFT_CT_STATE = 0;
     public const uint NFT_CT_DIRECTION = 1;
     public const uint NFT_CT_STATUS = 2;
+    public const uint NFT_CT_SRC_IP = 19;
+    public const uint NFT_CT_SRC_IP6 = 21;
     public const byte IP_CT_DIR_REPLY = 1;
     public const uint NF_CT_STATE_UNTRACKED_BIT = 1 << 6;
+    public const uint IPS_SRC_NAT = 1 << 4;
     public const uint IPS_DST_NAT = 1 << 5;
 
     public const ushort NFTA_FWD_SREG_DEV = 1;

@@ -30,6 +30,8 @@ public sealed class IsolationFixture : TwoRackFixture, IAsyncLifetime
 
     public const int OtherL2Vlan = 40;
 
+    public const string BridgeLink = "docker0";
+
     private const int L2Vlan = 10;
     private const int MachineNumber = 100;
 
@@ -42,6 +44,12 @@ public sealed class IsolationFixture : TwoRackFixture, IAsyncLifetime
 
     /// <summary>A container on h1 in an L2 network on a parent of its own, without <c>host_access</c>.</summary>
     public Target OtherL2 { get; private set; } = null!;
+
+    /// <summary>A container on h1 in a NAT network that always stays open.</summary>
+    public Target OtherNat { get; private set; } = null!;
+
+    /// <summary>A namespace behind <see cref="BridgeLink"/> of h1, like a container on Docker's bridge.</summary>
+    public Target Bridge { get; private set; } = null!;
 
     protected override string? SkipReason => NatFactAttribute.SkipReason;
 
@@ -64,6 +72,9 @@ public sealed class IsolationFixture : TwoRackFixture, IAsyncLifetime
         Modes["Isolated"] = await CreateMode(null, "l3");
         await H1.CreateNetwork("--subnet=10.1.40.0/24 --subnet=fd01:40::/64 -o parent=eth0.40 other");
         OtherL2 = await Run(H1, "other");
+        await H1.CreateNetwork("--subnet=10.80.0.0/16 --subnet=fd80::/48 -o parent=eth0 -o nat=on other-nat");
+        OtherNat = await Run(H1, "other-nat");
+        Bridge = await AddBridgeContainer();
     }
 
     protected override async Task Prepare(IReadOnlyList<(Netns Space, string Address)> hosts)
@@ -113,6 +124,24 @@ public sealed class IsolationFixture : TwoRackFixture, IAsyncLifetime
         await Eventually.Holds(() => host.Ctl.ReadyNetwork(network), seconds: 20, host);
         var container = await host.RunContainer(network);
         return new(container.Namespace, await TunnelTests.GetAddresses(container));
+    }
+
+    private async Task<Target> AddBridgeContainer()
+    {
+        var space = (await H1.NewContainer()).Namespace;
+        await H1.Namespace.Ip(
+            $"link add {BridgeLink} up type veth peer name eth0 netns {space.Name}",
+            $"addr add 172.17.0.1/16 dev {BridgeLink}",
+            $"addr add fd17::1/64 dev {BridgeLink} nodad"
+        );
+        await space.Ip(
+            "link set eth0 up",
+            "addr add 172.17.0.2/16 dev eth0",
+            "addr add fd17::2/64 dev eth0 nodad",
+            "route add default via 172.17.0.1",
+            "route add default via fd17::1"
+        );
+        return new(space, "172.17.0.2", "fd17::2");
     }
 
     private async Task<Mode> CreateMode(int? vlan, string mode, string options = "")

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Isolation;
 
-public sealed class IsolationTests(IsolationFixture lab) : IClassFixture<IsolationFixture>
+public sealed partial class IsolationTests(IsolationFixture lab) : IClassFixture<IsolationFixture>
 {
     private const int TunnelPort = 4055;
 
@@ -25,10 +25,7 @@ public sealed class IsolationTests(IsolationFixture lab) : IClassFixture<Isolati
     [NatFact]
     public async Task Every_cell_of_the_reachability_table_in_the_manual_is_correct()
     {
-        var table = Manual
-            .Where(line => line.StartsWith("| ", StringComparison.Ordinal))
-            .Select(line => line.Replace("`", "", StringComparison.Ordinal).Trim('|', ' ').Split(" | "))
-            .ToList();
+        var table = ReadTable("## Reachability");
         Assert.Equal(lab.Modes.Keys, table[0].Skip(1));
         Assert.NotEmpty(table.Skip(1));
         await AssertAll(
@@ -121,6 +118,17 @@ public sealed class IsolationTests(IsolationFixture lab) : IClassFixture<Isolati
             await lab.H1.Namespace.Ip("rule del pref 9");
         }
     }
+
+    /// <summary>Returns the cells of the first table after a heading.</summary>
+    private static List<string[]> ReadTable(string heading) =>
+        [
+            .. Manual
+                .SkipWhile(line => line != heading)
+                .SkipWhile(line => !line.StartsWith('|'))
+                .TakeWhile(line => line.StartsWith('|'))
+                .Where(line => line.StartsWith("| ", StringComparison.Ordinal))
+                .Select(line => line.Replace("`", "", StringComparison.Ordinal).Trim('|', ' ').Split(" | ")),
+        ];
 
     private static IEnumerable<Probe> To(Target from, Reach expected, params Target[] targets) =>
         targets.SelectMany(

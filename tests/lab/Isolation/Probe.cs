@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using IpvlanActors.Tests.Lab.Support;
 using Xunit;
@@ -38,6 +39,11 @@ internal sealed class Probe(string name, Netns from, Netns to, string address, R
 
     /// <summary>The destination of datagrams, if it is not the server itself.</summary>
     public IPEndPoint? Via { get; init; }
+
+    /// <summary>The address to connect to by the client's routes, or null to reach the server through eth0.</summary>
+    public IPAddress? Dialled { get; init; }
+
+    public bool IsFromLinkLocal { get; init; }
 
     private Reach Expected => expected;
 
@@ -113,13 +119,30 @@ internal sealed class Probe(string name, Netns from, Netns to, string address, R
     {
         (_server, _client) = (to.Enter(CreateSockets), from.Enter(CreateSockets));
         _server.Udp.Bind(new IPEndPoint(_address, Port));
-        _server.Tcp.Bind(new IPEndPoint(_address, 0));
+        _server.Tcp.Bind(new IPEndPoint(_address, Dialled is null ? 0 : Port));
         _server.Tcp.Listen();
+        if (Dialled is not null)
+            return;
 
         // A bound socket sends through the link even without a route, and even to 127.0.0.1.
         _client.Udp.SetRawSocketOption(SolSocket, SoBindToDevice, "eth0"u8);
         _client.Tcp.SetRawSocketOption(SolSocket, SoBindToDevice, "eth0"u8);
+        if (!IsFromLinkLocal)
+            return;
+        var source = new IPEndPoint(from.Enter(FindLinkLocal), 0);
+        _client.Udp.Bind(source);
+        _client.Tcp.Bind(source);
     }
+
+    private static IPAddress FindLinkLocal() =>
+        NetworkInterface
+            .GetAllNetworkInterfaces()
+            .SelectMany(link => link.GetIPProperties().UnicastAddresses)
+            .First(a => a.Address.IsIPv6LinkLocal)
+            .Address;
+
+    private EndPoint GetDestination(Socket server) =>
+        Dialled is null ? server.LocalEndPoint! : new IPEndPoint(Dialled, Port);
 
     private (Socket Udp, Socket Tcp) CreateSockets() =>
         (
@@ -129,13 +152,13 @@ internal sealed class Probe(string name, Netns from, Netns to, string address, R
 
     private void Connect()
     {
-        if (Via is null && Port == 0)
-            Try(() => _client.Tcp.Connect(_server.Tcp.LocalEndPoint!));
+        if (Via is null && (Port == 0 || Dialled is not null))
+            Try(() => _client.Tcp.Connect(GetDestination(_server.Tcp)));
     }
 
     private void Exchange()
     {
-        Try(() => _client.Udp.SendTo(Payload, Via ?? _server.Udp.LocalEndPoint!));
+        Try(() => _client.Udp.SendTo(Payload, Via ?? GetDestination(_server.Udp)));
         if (_server.Udp.Available > 0)
         {
             _observed |= Reach.UdpArrives;

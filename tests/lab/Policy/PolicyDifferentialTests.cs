@@ -19,7 +19,7 @@ namespace IpvlanActors.Tests.Lab.Policy;
 [Trait("run", "full")]
 public sealed class PolicyDifferentialTests(TwoHostFixture fixture) : IClassFixture<TwoHostFixture>
 {
-    private const string PodOptions = "-o nat=on -o ipvlan_mode=l3 -o ipvlan_flag=vepa";
+    internal const string PodOptions = "-o nat=on -o ipvlan_mode=l3 -o ipvlan_flag=vepa";
 
     private static int Steps => GetSetting("IPVLAND_STEPS", 4);
 

@@ -69,6 +69,70 @@ public sealed class PolicyTests(TwoHostFixture fixture) : IClassFixture<TwoHostF
     }
 
     [NatFact]
+    public async Task NodePort_of_any_node_admits_only_the_clients_that_a_rule_allows()
+    {
+        await using var lab = await PolicyLab.Create(
+            fixture,
+            PolicyDifferentialTests.PodOptions,
+            "-o policy=closed shop"
+        );
+        var (db, ctl) = (await lab.Run(0, "shop", "db"), fixture.H1.Ctl);
+        var (own, other) = (AddNode(0), AddNode(1));
+        var proxy = $$"""
+            table inet proxy {
+              chain ports {
+                type nat hook prerouting priority -100
+                fib daddr type local meta l4proto { tcp, udp } th dport 30080 dnat ip to {{db.Addresses[0]}}:80
+                fib daddr type local meta l4proto { tcp, udp } th dport 30080 dnat ip6 to [{{db.Addresses[1]}}]:80
+              }
+              chain hide { type nat hook postrouting priority 99; ct status dnat masquerade; }
+            }
+            """;
+        foreach (var host in lab.Hosts)
+            (await host.Namespace.Run("nft", proxy)).EnsureSuccess();
+        var (viaOwn, viaOther) = (Between(lab.Machine, own, 30080), Between(lab.Machine, other, 30080));
+        var (fromOwn, fromOther) = (Between(own, db, 80), Between(other, db, 80));
+        try
+        {
+            await lab.Matrix.AssertEventually(fromOwn, [.. viaOwn, .. viaOther, .. fromOther], lab.Hosts);
+            var denied = await ctl.RunChecked("policy denied");
+            Assert.Matches(@"10\.0\.0\.100 +shop/db +80/tcp +denied", denied);
+
+            await Allow(lab.Machine);
+            await lab.Matrix.AssertEventually(viaOwn, [.. viaOther, .. fromOther], lab.Hosts);
+            await Allow(lab.Machine, other);
+            await lab.Matrix.AssertEventually([.. viaOwn, .. viaOther, .. fromOther], [], lab.Hosts);
+            await Allow(other);
+            await lab.Matrix.AssertEventually([.. fromOwn, .. fromOther], [.. viaOwn, .. viaOther], lab.Hosts);
+        }
+        finally
+        {
+            foreach (var host in lab.Hosts)
+                await host.Namespace.Run("nft", "delete table inet proxy");
+        }
+
+        Party AddNode(int host) =>
+            lab.Matrix.Add(
+                new(
+                    $"h{host + 1}",
+                    null,
+                    [IPAddress.Parse($"10.0.0.{host + 1}"), IPAddress.Parse($"fd00::{host + 1}")]
+                ),
+                lab.Hosts[host].Namespace
+            );
+
+        Task Allow(params Party[] clients) =>
+            lab.SetRules(0, clients.SelectMany(c => c.Addresses).Select(a => new TypedRule($"{a}", "shop/db", "all")));
+
+        static Flow[] Between(Party client, Party server, int port) =>
+            [
+                .. from pair in client.Addresses.Zip(server.Addresses)
+                from protocol in (string[])["tcp", "udp"]
+                select new Flow(client, pair.First, server, pair.Second, protocol, port),
+            ];
+    }
+
+    [NatFact]
     public Task Random_rules_hold_in_the_kernel() =>
         PolicyDifferentialTests.CheckRules(fixture, "-o ipvlan_mode=l3", 0, 2);
 
