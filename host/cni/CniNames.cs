@@ -19,6 +19,7 @@ internal static class CniNames
                     ? call.ContainerId[..ShortIdLength]
                     : NameSyntax.KeepIfValid(call.ContainerId),
             Pod = pod,
+            PodUid = FindArgument(call.Args, "K8S_POD_UID=") is { Length: > 0 } uid ? uid : null,
             Namespace = FindArgument(call.Args, "K8S_POD_NAMESPACE="),
         };
     }

@@ -44,6 +44,7 @@ public static class DirectoryItems
 
         /// <summary><c>KEY=VALUE</c>. Repeated.</summary>
         Label = 16,
+        PodUid = 17,
     }
 
     public static FeedChange Put(DirectoryEntry entry)
@@ -69,6 +70,7 @@ public static class DirectoryItems
         WriteText(value, Tag.Namespace, names.Namespace);
         foreach (var label in names.Labels)
             WriteText(value, Tag.Label, label);
+        WriteText(value, Tag.PodUid, names.PodUid ?? "");
         return new(Drop(entry.Endpoint).Key, Octets.CopyFrom(value.WrittenSpan));
     }
 
@@ -97,7 +99,7 @@ public static class DirectoryItems
         var secondary = ImmutableArray<InterfaceAddress>.Empty;
         var aliases = ImmutableArray<string>.Empty;
         var labels = ImmutableArray<string>.Empty;
-        var texts = new string?[(int)Tag.Namespace + 1];
+        var texts = new string?[(int)Tag.PodUid + 1];
         for (var rest = item.Value.Span; !rest.IsEmpty; rest = rest[(FieldHeaderBytes + rest[1])..])
         {
             if (rest.Length < FieldHeaderBytes || rest.Length < FieldHeaderBytes + rest[1])
@@ -128,7 +130,7 @@ public static class DirectoryItems
                 case Tag.Label:
                     labels = labels.Add(Encoding.UTF8.GetString(data));
                     break;
-                case <= Tag.Namespace:
+                case <= Tag.Namespace or Tag.PodUid:
                     texts[rest[0]] = Encoding.UTF8.GetString(data);
                     break;
             }
@@ -148,6 +150,7 @@ public static class DirectoryItems
             Service = GetText(Tag.Service),
             Project = GetText(Tag.Project),
             Pod = GetText(Tag.Pod),
+            PodUid = texts[(int)Tag.PodUid],
             Namespace = GetText(Tag.Namespace),
         };
         return new(host, id, network.Value, texts[(int)Tag.Name] ?? id.Short, names, addresses, isJoined)

@@ -34,6 +34,7 @@ public static class EndpointNameRules
             ("service", names.Service),
             ("project", names.Project),
             ("pod", names.Pod),
+            ("pod UID", names.PodUid ?? ""),
             ("namespace", names.Namespace),
         ];
         return optional

@@ -49,6 +49,10 @@ public sealed record EndpointNames
     /// <summary>The Kubernetes pod.</summary>
     public string Pod { get; init; } = "";
 
+    /// <summary>The pod's UID, which a re-created pod does not share, or null if it is unknown.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? PodUid { get; init; }
+
     /// <summary>The pod's Kubernetes namespace.</summary>
     public string Namespace { get; init; } = "";
 
@@ -108,7 +112,7 @@ public sealed record EndpointNames
         && (Runtime, Container, ContainerId, Network)
             == (other.Runtime, other.Container, other.ContainerId, other.Network)
         && (Service, Project, Pod, Namespace) == (other.Service, other.Project, other.Pod, other.Namespace)
-        && HostName == other.HostName
+        && (HostName, PodUid) == (other.HostName, other.PodUid)
         && Labels.SequenceEqual(other.Labels)
         && Aliases.SequenceEqual(other.Aliases);
 

@@ -12,7 +12,7 @@ internal sealed class PodGrants(Workloads workloads, IEnumerable<DirectoryEntry>
     private List<Pod> Pods =>
         field ??= [
             .. from endpoint in endpoints
-            let info = workloads.Pods.GetValueOrDefault(endpoint.Names.QualifiedPod)
+            let info = workloads.FindPod(endpoint)
             where info is not null
             select new Pod(endpoint.Names.Namespace, info, [.. PolicyCompiler.GetAddresses(endpoint)]),
         ];
@@ -21,24 +21,26 @@ internal sealed class PodGrants(Workloads workloads, IEnumerable<DirectoryEntry>
     /// Returns the policies that isolate a pod in one direction, or null if it is not isolated. A pod that has started
     /// before its labels are known is isolated without any rule.
     /// </summary>
-    public List<PodPolicy>? FindPolicies(EndpointNames pod, bool isInbound)
+    public List<PodPolicy>? FindPolicies(DirectoryEntry pod, bool isInbound)
     {
         if (workloads.IsLoading)
             return [];
-        var policies = _policies[pod.Namespace].Where(p => (isInbound ? p.Ingress : p.Egress) is not null).ToList();
+        var policies = _policies[pod.Names.Namespace]
+            .Where(p => (isInbound ? p.Ingress : p.Egress) is not null)
+            .ToList();
         if (policies.Count == 0)
             return null;
-        if (!workloads.Pods.TryGetValue(pod.QualifiedPod, out var info))
+        if (workloads.FindPod(pod) is not { } info)
             return [];
         return policies.FindAll(p => p.Pods.Matches(info.Labels)) is { Count: > 0 } selecting ? selecting : null;
     }
 
     /// <summary>Returns a text that is equal for pods with the same grants.</summary>
-    public string GetKey(EndpointNames pod, List<PodPolicy> policies) =>
-        $"{pod.Namespace} {string.Join(',', policies.Select(p => p.Name))} "
-        + string.Join(',', workloads.Pods.GetValueOrDefault(pod.QualifiedPod)?.Ports ?? []);
+    public string GetKey(DirectoryEntry pod, List<PodPolicy> policies) =>
+        $"{pod.Names.Namespace} {string.Join(',', policies.Select(p => p.Name))} "
+        + string.Join(',', workloads.FindPod(pod)?.Ports ?? []);
 
-    public IEnumerable<FlowRange> GetGrants(EndpointNames pod, PodPolicy policy, bool isInbound)
+    public IEnumerable<FlowRange> GetGrants(DirectoryEntry pod, PodPolicy policy, bool isInbound)
     {
         foreach (var rule in (isInbound ? policy.Ingress : policy.Egress) ?? [])
         {
@@ -50,8 +52,7 @@ internal sealed class PodGrants(Workloads workloads, IEnumerable<DirectoryEntry>
                 var grants =
                     port.Name is null ? peers.Select(p => p with { Ports = port.Range })
                     : isInbound
-                        ? Find(port, workloads.Pods[pod.QualifiedPod])
-                            .SelectMany(_ => peers, (r, p) => p with { Ports = r })
+                        ? Find(port, workloads.FindPod(pod)!).SelectMany(_ => peers, (r, p) => p with { Ports = r })
                     : ResolveDestinations(peers, port);
                 foreach (var grant in grants)
                     yield return grant;

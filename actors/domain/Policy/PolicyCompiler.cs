@@ -188,7 +188,7 @@ public sealed partial class PolicyCompiler(PolicyInput input)
         };
 
         bool Allows(PodPolicy policy) =>
-            Pods.GetGrants(endpoint.Names, policy, isInbound).Any(r => r.Contains(peer.Address) && r.Ports.Contains(port));
+            Pods.GetGrants(endpoint, policy, isInbound).Any(r => r.Contains(peer.Address) && r.Ports.Contains(port));
     }
 
     private IEnumerable<string> GetSelectors(FlowEnd end) =>
@@ -197,7 +197,7 @@ public sealed partial class PolicyCompiler(PolicyInput input)
         );
 
     private Isolation GetIsolation(DirectoryEntry endpoint, bool isInbound) =>
-        IsPod(endpoint) && Pods.FindPolicies(endpoint.Names, isInbound) is { } policies
+        IsPod(endpoint) && Pods.FindPolicies(endpoint, isInbound) is { } policies
             ? new(isInbound, FilterVerdict.Deny, policies)
             : new(isInbound, PolicyNetworks.GetVerdict(input.Networks.All.GetValueOrDefault(endpoint.Network)), null);
 
@@ -214,7 +214,7 @@ public sealed partial class PolicyCompiler(PolicyInput input)
         var (isInbound, verdict, policies) = isolation;
         var rules = isInbound ? input.Rules.ByTo : input.Rules.ByFrom;
         var matched = selectors.FindAll(rules.Contains);
-        var podKey = policies is null ? "" : Pods.GetKey(endpoint.Names, policies);
+        var podKey = policies is null ? "" : Pods.GetKey(endpoint, policies);
         var key =
             $"{family} {isInbound} {place} {endpoint.Network} {endpoint.Names.Pod.Length > 0} {podKey} "
             + string.Join(' ', matched);
@@ -228,7 +228,7 @@ public sealed partial class PolicyCompiler(PolicyInput input)
                 {
                     Ports = rule.Ports!.Value,
                 };
-            var fromPolicies = (policies ?? []).SelectMany(p => Pods.GetGrants(endpoint.Names, p, isInbound));
+            var fromPolicies = (policies ?? []).SelectMany(p => Pods.GetGrants(endpoint, p, isInbound));
             _sets[key] = allowed = FlowSet.Create(
                 family,
                 fromRules.Concat(fromPolicies).Concat(GetImplicitGrants(endpoint, isInbound, place))

@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Domain.Policy;
@@ -25,6 +26,20 @@ public sealed record Workloads(string Network)
     public ImmutableDictionary<string, ImmutableDictionary<string, string>> Namespaces { get; init; } = [];
 
     public bool IsActive => IsLoading || !Policies.IsEmpty;
+
+    /// <summary>
+    /// Returns the pod of an endpoint, or null if it is unknown. A name alone may belong to an earlier or later pod, so
+    /// the UID must match. An endpoint without a recorded UID must have an address that the pod's status lists.
+    /// </summary>
+    public PodInfo? FindPod(DirectoryEntry endpoint) =>
+        Pods.GetValueOrDefault(endpoint.Names.QualifiedPod) is { } pod
+        && (
+            endpoint.Names.PodUid is { } uid
+                ? uid == pod.Uid
+                : endpoint.AllAddresses.Any(a => pod.Addresses.Contains(a.Address))
+        )
+            ? pod
+            : null;
 }
 
 /// <param name="Ports">The named ports of the pod's containers.</param>
@@ -33,8 +48,16 @@ public sealed record PodInfo(
     ImmutableArray<(string Name, PortRange Port)> Ports
 )
 {
+    /// <summary>The UID by which the kubelet knows the pod.</summary>
+    public string Uid { get; init; } = "";
+
+    /// <summary>The addresses in the pod's status.</summary>
+    public ImmutableArray<Ip> Addresses { get; init; } = [];
+
     public bool Equals(PodInfo? other) =>
         other is not null
+        && Uid == other.Uid
+        && Addresses.SequenceEqual(other.Addresses)
         && Labels.Count == other.Labels.Count
         && Labels.All(other.Labels.Contains)
         && Ports.SequenceEqual(other.Ports);

@@ -161,6 +161,11 @@ internal sealed class JoinEndpointHandler(CommandContext context)
             (command, linkPrefixes) = translated.Value;
         }
 
+        var identified = await PodIdentity.AddUid(command.Names, command.Network, context.Models.Policy);
+        if (identified.Refused is { } unidentified)
+            return unidentified;
+        command = command with { Names = identified.Value };
+
         if (
             command.Expected is { } expectedNetwork
             && await context.ExpectedNetworks.Ensure(command.Network, expectedNetwork) is { } refused

@@ -183,6 +183,7 @@ internal static class NodeJson
         Text(json, "service", names.Service);
         Text(json, "project", names.Project);
         Text(json, "pod", names.Pod);
+        Text(json, "podUid", names.PodUid);
         Text(json, "namespace", names.Namespace);
         json.WriteEndObject();
     }

@@ -20,6 +20,7 @@ internal static class NamesMapper
                 Service = names.Service ?? "",
                 Project = names.Project ?? "",
                 Pod = names.Pod ?? "",
+                PodUid = string.IsNullOrEmpty(names.PodUid) ? null : names.PodUid,
                 Namespace = names.Namespace ?? "",
             };
 }

@@ -150,6 +150,7 @@ internal static class EndpointsMapping
                 Service = names.Service,
                 Project = names.Project,
                 Pod = names.Pod,
+                PodUid = names.PodUid ?? "",
                 Namespace = names.Namespace,
             };
 
@@ -168,6 +169,7 @@ internal static class EndpointsMapping
                 Service = p.Service,
                 Project = p.Project,
                 Pod = p.Pod,
+                PodUid = p.PodUid.Length > 0 ? p.PodUid : null,
                 Namespace = p.Namespace,
             };
 

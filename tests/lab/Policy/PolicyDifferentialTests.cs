@@ -120,7 +120,12 @@ public sealed class PolicyDifferentialTests(TwoHostFixture fixture) : IClassFixt
                 EndpointId.Parse(e.Value.Endpoint.Id),
                 NetworkId.Parse(e.Value.Endpoint.NetworkId),
                 e.Key.Name,
-                new() { Pod = e.Key.Name, Namespace = e.Key.Namespace },
+                new()
+                {
+                    Pod = e.Key.Name,
+                    PodUid = e.Key.Name,
+                    Namespace = e.Key.Namespace,
+                },
                 [.. e.Value.Endpoint.Addresses.Select(InterfaceAddress.Parse)],
                 IsJoined: true
             )

@@ -101,6 +101,7 @@ public sealed class NodeJsonTests
                 Network = "network",
                 Aliases = ["a"],
                 HostName = "hostname",
+                PodUid = "poduid",
                 Service = "service",
                 Project = "project",
                 Pod = "pod",

@@ -87,7 +87,7 @@ public sealed class CompilerTests
         Assert.Equal((FilterVerdict.Deny, FilterVerdict.Allow), GetDefaults(known));
         Assert.Equal(
             (FilterVerdict.Allow, FilterVerdict.Allow),
-            GetDefaults(known with { Pods = known.Pods.Add("a/new", new([], [])) })
+            GetDefaults(known with { Pods = known.Pods.Add("a/new", new([], []) { Uid = "new" }) })
         );
 
         (FilterVerdict, FilterVerdict) GetDefaults(Workloads workloads)
@@ -253,7 +253,12 @@ public sealed class CompilerTests
                     Network(GetNumber(p.Network!)),
                     p.Name,
                     p.Namespace.Length > 0
-                        ? new() { Pod = p.Name, Namespace = p.Namespace }
+                        ? new()
+                        {
+                            Pod = p.Name,
+                            PodUid = p.Name,
+                            Namespace = p.Namespace,
+                        }
                         : new() { Aliases = [.. p.Aliases], Labels = [.. p.Labels] },
                     [.. p.Addresses.Select(a => new InterfaceAddress(I(a.ToString()), 16))],
                     IsJoined: true

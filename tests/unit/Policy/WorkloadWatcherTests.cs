@@ -85,6 +85,21 @@ public sealed class WorkloadWatcherTests : IDisposable
         Assert.Single(_workloads.Policies);
     }
 
+    [Fact]
+    public async Task Pod_UID_is_read_from_the_server_and_not_from_the_watched_objects()
+    {
+        const string Pod = """{ "metadata": { "namespace": "shop", "name": "web", "uid": "new" } }""";
+        var (watcher, names) = (
+            new WorkloadWatcher(_api, _ => { }),
+            new Domain.Endpoints.EndpointNames { Pod = "web", Namespace = "shop" }
+        );
+        _server.Responses = new([List("7", "", Pod), Empty]);
+
+        Assert.Equal("new", await watcher.FindPodUid(names));
+        Assert.Null(await watcher.FindPodUid(names));
+        Assert.Equal("?fieldSelector=metadata.name%3Dweb", _server.Requests[0]);
+    }
+
     private static string Item(string name, string version) =>
         $$"""{ "metadata": { "namespace": "shop", "name": "{{name}}", "resourceVersion": "{{version}}" } }""";
 

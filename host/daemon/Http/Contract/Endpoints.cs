@@ -110,6 +110,10 @@ public sealed record RequestedNames
     /// <summary>The Kubernetes pod.</summary>
     public string? Pod { get; init; }
 
+    /// <summary>The pod's UID, by which NetworkPolicies tell it from another pod of the same name.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? PodUid { get; init; }
+
     /// <summary>The pod's Kubernetes namespace.</summary>
     public string? Namespace { get; init; }
 }

@@ -35,8 +35,11 @@ internal sealed class KubernetesIntegration
         }
 
         _services.AddRange(network.Service, Readiness.Service);
-        if (settings.EnforcesPolicies)
-            _services.AddRange(new WorkloadWatcher(_api, w => enrolment.Models.Policy.Workloads.Current = w).Services);
+        if (!settings.EnforcesPolicies)
+            return;
+        var watcher = new WorkloadWatcher(_api, w => enrolment.Models.Policy.Workloads.Current = w);
+        enrolment.Models.Policy.FindPodUid = watcher.FindPodUid;
+        _services.AddRange(watcher.Services);
     }
 
     public NodeAdmission Admission { get; }

@@ -33,7 +33,18 @@ internal static class WorkloadReader
                 where protocol is not null && (string?)port["name"] is { Length: > 0 }
                 select ((string)port["name"]!, PortRange.Of(protocol.Value, (ushort)port["containerPort"]!)),
             ]
-        );
+        )
+        {
+            // The API object of a static pod is a mirror with another UID, and names the kubelet's in an annotation.
+            Uid = (string?)(pod["metadata"]?["annotations"]?["kubernetes.io/config.mirror"] ?? pod["metadata"]?["uid"])
+                ?? "",
+            Addresses =
+            [
+                .. Items(pod["status"]?["podIPs"])
+                    .Select(item => Ip.TryParse((string?)item["ip"], out var address) ? address : (Ip?)null)
+                    .OfType<Ip>(),
+            ],
+        };
 
     public static PodPolicy ReadPolicy(JsonNode policy)
     {

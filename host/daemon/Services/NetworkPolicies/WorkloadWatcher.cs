@@ -1,4 +1,6 @@
+using System.Text.Json.Nodes;
 using IpvlanActors.Daemon.Services.Kubernetes;
+using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Runtime.Health;
 
@@ -12,6 +14,7 @@ internal sealed class WorkloadWatcher
 {
     private readonly Lock _lock = new();
     private readonly TaskCompletionSource _hasPolicies = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly KubernetesApi _api;
     private readonly Action<Workloads> _publish;
     private readonly ObjectMirror<PodPolicy> _policies;
     private readonly ObjectMirror<PodInfo> _pods;
@@ -19,7 +22,7 @@ internal sealed class WorkloadWatcher
 
     public WorkloadWatcher(KubernetesApi api, Action<Workloads> publish)
     {
-        _publish = publish;
+        (_api, _publish) = (api, publish);
         _policies = new(api, "apis/networking.k8s.io/v1/networkpolicies", WorkloadReader.ReadPolicy, Publish);
         _pods = new(api, "api/v1/pods", WorkloadReader.ReadPod, Publish);
         _namespaces = new(api, "api/v1/namespaces", WorkloadReader.ReadLabels, Publish);
@@ -40,6 +43,22 @@ internal sealed class WorkloadWatcher
                 WaitUntilNeeded = _hasPolicies.Task.WaitAsync,
             },
         ];
+
+    /// <summary>Returns a pod's UID from a consistent read, or null if the pod does not exist.</summary>
+    /// <exception cref="KubernetesException">The API server did not reply.</exception>
+    public async Task<string?> FindPodUid(EndpointNames names)
+    {
+        // The service account may list pods, but not get them.
+        var path =
+            $"api/v1/namespaces/{Uri.EscapeDataString(names.Namespace)}/pods"
+            + $"?fieldSelector={Uri.EscapeDataString($"metadata.name={names.Pod}")}";
+        var items = (await _api.Get(path, CancellationToken.None))["items"] as JsonArray ?? [];
+        return items
+            .OfType<JsonNode>()
+            .Where(pod => WorkloadReader.GetKey(pod) == names.QualifiedPod)
+            .Select(pod => WorkloadReader.ReadPod(pod).Uid)
+            .FirstOrDefault(uid => uid.Length > 0);
+    }
 
     private static DaemonService Follow<T>(string kind, ObjectMirror<T> mirror) =>
         new($"the watch of {kind}", mirror.Update)

@@ -87,7 +87,7 @@ public sealed record KubernetesOracle(List<JsonNode> Policies)
                 .Where(p => p.Network is not null)
                 .ToImmutableDictionary(
                     p => $"{p.Namespace}/{p.Name}",
-                    p => WorkloadReader.ReadPod(ToJson(p.Labels, p.NamedPort))
+                    p => WorkloadReader.ReadPod(ToJson(p.Labels, p.NamedPort)) with { Uid = p.Name }
                 ),
         };
 
