@@ -146,7 +146,8 @@ internal sealed record ClientProfile(IReadOnlyList<string> Contacts, MeshCredent
     {
         try
         {
-            return File.ReadAllText(path);
+            return CredentialFile.ReadText(path)
+                ?? throw new CredentialsException($"cannot read {description}: {CredentialFile.TooLarge}.");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {

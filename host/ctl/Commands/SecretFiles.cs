@@ -1,4 +1,5 @@
 using System.Text;
+using IpvlanActors.Client.Security;
 
 namespace IpvlanActors.Ctl.Commands;
 
@@ -7,17 +8,17 @@ internal static class SecretFiles
 {
     public const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
-    private const int MaxLength = 16_384;
-
     /// <summary>Passes the text of a file, or of standard input for <c>-</c>, to an action.</summary>
-    public static async Task<int> Read(Session session, string path, Func<string, Task<int>> action)
+    public static Task<int> Read(Session session, string path, Func<string, Task<int>> action) =>
+        ReadBytes(session, path, bytes => action(CredentialFile.Decode(bytes)));
+
+    public static async Task<int> ReadBytes(Session session, string path, Func<byte[], Task<int>> action)
     {
-        var buffer = new byte[MaxLength];
-        int length;
+        byte[]? bytes;
         try
         {
             await using var stream = path == "-" ? Console.OpenStandardInput() : File.OpenRead(path);
-            length = await stream.ReadAtLeastAsync(buffer, MaxLength, throwOnEndOfStream: false);
+            bytes = CredentialFile.Read(stream);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -28,7 +29,9 @@ internal static class SecretFiles
             );
         }
 
-        return await action(Encoding.UTF8.GetString(buffer, 0, length));
+        return bytes is null
+            ? session.ReportError($"cannot read {path}: {CredentialFile.TooLarge}", "file", ExitCode.Refused)
+            : await action(bytes);
     }
 
     /// <summary>Creates a new file that only its owner can read.</summary>

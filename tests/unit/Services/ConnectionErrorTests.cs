@@ -108,6 +108,8 @@ public sealed class ConnectionErrorTests : IDisposable
         var text = File.ReadAllText(path);
         File.WriteAllText(path, text[..200]);
         AssertRejected(path, "is not a profile");
+        File.WriteAllText(path, text + new string('#', CredentialFile.MaxBytes));
+        AssertRejected(path, "larger than 1 MiB");
         File.WriteAllText(
             path,
             "key = other.key\n" + text[..text.IndexOf("-----BEGIN PRIVATE", StringComparison.Ordinal)]

@@ -1,0 +1,41 @@
+using System.Text;
+
+namespace IpvlanActors.Client.Security;
+
+/// <summary>Reads profiles, keys, tokens and certificate requests, which are small and may come from Windows.</summary>
+internal static class CredentialFile
+{
+    public const int MaxBytes = 1 << 20;
+
+    public const string TooLarge = "it is larger than 1 MiB. Check that this is the right file";
+
+    /// <returns>The bytes, or null if there are more than <see cref="MaxBytes"/>.</returns>
+    public static byte[]? Read(Stream stream)
+    {
+        using var content = new MemoryStream();
+        var buffer = new byte[8192];
+        for (int count; content.Length <= MaxBytes && (count = stream.Read(buffer)) > 0; )
+            content.Write(buffer, 0, count);
+        return content.Length <= MaxBytes ? content.ToArray() : null;
+    }
+
+    /// <returns>The file's text, or null if it has more than <see cref="MaxBytes"/>.</returns>
+    public static string? ReadText(string path)
+    {
+        using var stream = File.OpenRead(path);
+        return Read(stream) is { } bytes ? Decode(bytes) : null;
+    }
+
+    /// <summary>Decodes UTF-8 or UTF-16, with or without a byte order mark.</summary>
+    public static string Decode(byte[] bytes)
+    {
+        var encoding = bytes switch
+        {
+            [not 0, 0, ..] => Encoding.Unicode,
+            [0, not 0, ..] => Encoding.BigEndianUnicode,
+            _ => Encoding.UTF8,
+        };
+        using var reader = new StreamReader(new MemoryStream(bytes), encoding, detectEncodingFromByteOrderMarks: true);
+        return reader.ReadToEnd();
+    }
+}
