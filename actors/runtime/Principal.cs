@@ -41,7 +41,8 @@ public sealed record Principal(string Name)
             return null;
         var rights =
             role == CallerRole.Reader ? "has read-only access"
-            : Networks.IsEmpty ? "may only manage networks and endpoints"
+            : role == CallerRole.Attach ? "may only read and manage endpoints"
+            : Networks.IsEmpty ? "may only manage networks, endpoints and policy rules"
             : $"may only manage networks named {string.Join(" or ", Networks)}";
         var name = required.ToString().ToLowerInvariant();
         return new(
@@ -67,7 +68,10 @@ public enum CallerRole : byte
     /// <summary>Reads everything and changes nothing.</summary>
     Reader,
 
-    /// <summary>Manages networks and endpoints.</summary>
+    /// <summary>Manages the endpoints of existing networks.</summary>
+    Attach,
+
+    /// <summary>Manages networks and policy rules.</summary>
     Client,
 
     /// <summary>Administers the node and the cluster.</summary>

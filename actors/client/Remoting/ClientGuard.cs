@@ -48,11 +48,12 @@ internal sealed class ClientGuard(PeerCertificate peer)
     }
 
     /// <summary>The certificate's identity and permissions in wire format.</summary>
-    private Wire.Asker Principal =>
+    public Wire.Asker Principal =>
         new()
         {
             Name = $"certificate {peer.Name}",
             MayChange = peer.MayBeHost || peer.Role is CertificateRole.Client or CertificateRole.Admin,
+            MayAttach = peer.Role is CertificateRole.Attach,
             Networks = { peer.Networks },
         };
 

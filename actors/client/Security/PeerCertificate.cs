@@ -14,7 +14,7 @@ public enum CertificateRole : byte
     /// <summary>Join the cluster as the host named in the certificate.</summary>
     Host,
 
-    /// <summary>Manage networks and endpoints through the API.</summary>
+    /// <summary>Manage networks, endpoints and policy rules through the API.</summary>
     Client,
 
     /// <summary>Use the API read-only.</summary>
@@ -22,6 +22,9 @@ public enum CertificateRole : byte
 
     /// <summary>Use the whole API, including cluster administration. Cannot join the cluster as a host.</summary>
     Admin,
+
+    /// <summary>Read, and manage the endpoints of existing networks. Version 1.0 and older reject this role.</summary>
+    Attach,
 }
 
 /// <summary>
@@ -70,8 +73,8 @@ public sealed record PeerCertificate(string Name, CertificateRole Role, Immutabl
         if (!Enum.TryParse<CertificateRole>(parts[0], ignoreCase: true, out var role) || !Enum.IsDefined(role))
         {
             throw new CredentialsException(
-                $"certificate {name} has the unknown role '{parts[0]}'. This version supports host, admin, client and "
-                    + "reader."
+                $"certificate {name} has the unknown role '{parts[0]}'. This version supports host, admin, client, "
+                    + "attach and reader."
             );
         }
 

@@ -190,7 +190,10 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands, Regis
             Principal = new(request.Asker.Name)
             {
                 // The client protocol has no administrative requests, so it never grants the admin role.
-                Role = request.Asker.MayChange ? CallerRole.Client : CallerRole.Reader,
+                Role =
+                    request.Asker.MayChange ? CallerRole.Client
+                    : request.Asker.MayAttach ? CallerRole.Attach
+                    : CallerRole.Reader,
                 Networks = [.. request.Asker.Networks],
             },
         };

@@ -17,7 +17,7 @@ public sealed record JoinEndpointCommand(
     string? Ip,
     string? Ip6,
     string Interface
-) : ClientCommand<EndpointReply>(CommandQueue.Endpoints)
+) : AttachCommand<EndpointReply>(CommandQueue.Endpoints)
 {
     /// <summary>
     /// The expected network configuration, and whether to create a missing network. If null, the network must exist and
@@ -53,6 +53,9 @@ public sealed record JoinEndpointCommand(
     public string? Key { get; init; }
 
     public override string? GetRequiredNetwork() => Expected is null ? Network : null;
+
+    /// <summary>A join with a definition can create or update the network.</summary>
+    protected override CallerRole GetRequiredRole() => Expected is null ? Role : CallerRole.Client;
 
     /// <summary>A missing network is created under the literal name, even if that also refers to another one.</summary>
     protected override Result<string>? GetTargetNetwork(ReadModels models) =>

@@ -81,7 +81,7 @@ public abstract record ClientCommand<TReply>(CommandQueue Queue, bool IsMutating
 
     public sealed override Refusal? Authorize(Principal caller, ReadModels models)
     {
-        if (caller.Require(Role) is { } forbidden)
+        if (caller.Require(GetRequiredRole()) is { } forbidden)
             return forbidden;
         if (caller.Networks.IsEmpty || caller.Networks.Contains("*") || GetTargetNetwork(models) is not { } network)
             return null;
@@ -94,6 +94,8 @@ public abstract record ClientCommand<TReply>(CommandQueue Queue, bool IsMutating
             );
     }
 
+    protected virtual CallerRole GetRequiredRole() => Role;
+
     /// <summary>Returns the name that must match <see cref="Principal.Networks"/>, or null to skip the check.</summary>
     protected abstract Result<string>? GetTargetNetwork(ReadModels models);
 
@@ -105,6 +107,15 @@ public abstract record ClientCommand<TReply>(CommandQueue Queue, bool IsMutating
 
     protected static Result<string> ResolveEndpointNetwork(string endpoint, ReadModels models) =>
         ReferenceResolver.ResolveEndpoint(endpoint, models).Map(e => StateItems.GetNetworkName(e.Network, models));
+}
+
+/// <summary>A command that changes only an endpoint, and so also accepts the attach role.</summary>
+public abstract record AttachCommand<TReply>(CommandQueue Queue) : ClientCommand<TReply>(Queue), IRequiresRole
+    where TReply : notnull
+{
+    public static new CallerRole Role => CallerRole.Attach;
+
+    protected override CallerRole GetRequiredRole() => Role;
 }
 
 /// <summary>A command for administrators and for the daemon's own services, such as the Docker plugin.</summary>

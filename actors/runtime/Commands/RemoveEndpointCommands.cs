@@ -10,7 +10,7 @@ using Wire = IpvlanActors.Client.Wire;
 namespace IpvlanActors.Runtime.Commands;
 
 /// <summary>Deletes an endpoint's link but keeps its addresses.</summary>
-public sealed record LeaveEndpointCommand(string Endpoint) : ClientCommand<EndpointReply>(CommandQueue.Removals)
+public sealed record LeaveEndpointCommand(string Endpoint) : AttachCommand<EndpointReply>(CommandQueue.Removals)
 {
     protected override Result<string>? GetTargetNetwork(ReadModels models) => ResolveEndpointNetwork(Endpoint, models);
 
@@ -33,7 +33,7 @@ public sealed record LeaveEndpointCommand(string Endpoint) : ClientCommand<Endpo
 }
 
 /// <summary>Removes an endpoint and releases its addresses.</summary>
-public sealed record RemoveEndpointCommand(string Endpoint) : ClientCommand<EndpointReply>(CommandQueue.Removals)
+public sealed record RemoveEndpointCommand(string Endpoint) : AttachCommand<EndpointReply>(CommandQueue.Removals)
 {
     /// <summary>The network to search for the endpoint, or null for all networks.</summary>
     public string? Network { get; init; }

@@ -9,7 +9,7 @@ using Wire = IpvlanActors.Client.Wire;
 namespace IpvlanActors.Runtime.Commands;
 
 /// <summary>Restores the configuration of an endpoint's link, or re-creates the link if it is missing.</summary>
-public sealed record RepairEndpointCommand(string Endpoint) : ClientCommand<EndpointReply>(CommandQueue.Endpoints)
+public sealed record RepairEndpointCommand(string Endpoint) : AttachCommand<EndpointReply>(CommandQueue.Endpoints)
 {
     protected override Result<string>? GetTargetNetwork(ReadModels models) => ResolveEndpointNetwork(Endpoint, models);
 

@@ -4,6 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
 using IpvlanActors.Client.Security;
+using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl.Commands;
 
@@ -16,20 +17,23 @@ internal static class CredentialCommands
     {
         var role = Flags.Choice(
             "--role",
-            "reader: read only; client: manage networks and endpoints; admin: use the whole API (default: client)",
+            "reader: read only; attach: also join and remove endpoints; client: also manage networks and policy rules, "
+                + "and so open any network; admin: use the whole API (default: client)",
             "reader",
+            "attach",
             "client",
             "admin"
         );
         var networks = Flags.One(
             "--networks",
             "PATTERNS",
-            "Let a client change only these networks. Comma-separated names with wildcards, such as 'team-a-*,lab'"
+            "Restrict the attach or client role to these networks, and forbid changes to rules. Comma-separated names "
+                + "with wildcards, such as 'team-a-*,lab'"
         );
         var verb = new Verb(
             "issue",
             "Write a profile with which a service or ipvlanctl connects to the cluster from any machine",
-            "ipvlanctl access issue billing --role client",
+            "ipvlanctl access issue billing --role attach",
             "ipvlanctl access issue billing --request billing.csr --networks 'billing-*'"
         )
         {
@@ -58,7 +62,7 @@ internal static class CredentialCommands
             c => c.CredentialSummary,
             "names",
             new("NAME", "name"),
-            new("ROLE", "role", "reader", "client", "admin"),
+            new("ROLE", "role", "reader", "attach", "client", "admin"),
             new("NETWORKS", "networks"),
             new("STATE", "state", "valid", "expired", "revoked"),
             new("EXPIRES", "expires"),
@@ -105,10 +109,28 @@ internal static class CredentialCommands
                     body = body with { Days = ushort.Parse(count, CultureInfo.InvariantCulture) };
                 var file = s.Get(output) ?? $"{System.IO.Path.GetFileName(body.Name)}.ipvland";
                 return s.Get(request) is { } path
-                    ? SecretFiles.Read(s, path, pem => WriteProfile(s, body with { SigningRequest = pem }, file, null))
+                    ? SecretFiles.ReadBytes(s, path, bytes => WriteProfileForRequest(s, body, file, path, bytes))
                     : WriteProfileWithKey(s, body, file);
             });
     }
+
+    private static Task<int> WriteProfileForRequest(
+        Session session,
+        IssueCredentialRequest request,
+        string file,
+        string source,
+        byte[] content
+    ) =>
+        (SigningRequestText.FromDer(content) ?? SigningRequestText.Find(CredentialFile.Decode(content))) is { } pem
+            ? WriteProfile(session, request with { SigningRequest = pem }, file, null)
+            : Task.FromResult(
+                session.ReportError(
+                    $"invalid certificate request: {source} contains no PKCS #10 request in PEM or DER format. Create "
+                        + "one with 'openssl req -new', 'keytool -certreq' or 'certreq -new'",
+                    RefusalCodes.RequestInvalid,
+                    ExitCode.Refused
+                )
+            );
 
     /// <summary>Generates the key here, so that no host receives it.</summary>
     private static Task<int> WriteProfileWithKey(Session session, IssueCredentialRequest request, string file)
@@ -185,7 +207,7 @@ internal static class CredentialCommands
             return null;
         if (!request.Renew)
             return $"{file} already exists. Replace it with 'ipvlanctl access renew', or use --out for another file";
-        return ClientProfile.FindHolder(File.ReadAllText(file)) == request.Name
+        return ClientProfile.FindHolder(CredentialFile.ReadText(file) ?? "") == request.Name
             ? null
             : $"{file} is not a profile of {request.Name}. Specify another file with --out";
     }

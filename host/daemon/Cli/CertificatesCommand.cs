@@ -45,12 +45,12 @@ public static class CertificatesCommand
         var role = new Option<string>("--role")
         {
             Description =
-                "host: join the cluster under that name; admin: use the whole API; client: manage networks and "
-                + "endpoints; reader: read only",
+                "host: join the cluster under that name; admin: use the whole API; client: manage networks, "
+                + "endpoints and policy rules; attach: read, and join and remove endpoints; reader: read only",
             HelpName = "ROLE",
             DefaultValueFactory = _ => "host",
         };
-        role.AcceptOnlyFromAmong("host", "admin", "client", "reader");
+        role.AcceptOnlyFromAmong("host", "admin", "client", "attach", "reader");
         var networks = NetworkPatterns.CreateOption();
         var hosts = new Argument<string[]>("NAME")
         {

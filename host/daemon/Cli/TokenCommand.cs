@@ -26,11 +26,13 @@ public static class TokenCommand
         });
         var role = new Option<string>("--role")
         {
-            Description = "read: read only; client: manage networks and endpoints; admin: use the whole API",
+            Description =
+                "read: read only; attach: also join and remove endpoints; client: also manage networks and policy "
+                + "rules; admin: use the whole API",
             HelpName = "ROLE",
             DefaultValueFactory = _ => "read",
         };
-        role.AcceptOnlyFromAmong("read", "client", "admin");
+        role.AcceptOnlyFromAmong("read", "attach", "client", "admin");
         var file = new Option<string?>("--file")
         {
             Description = "Append the entry to this token file (ipvland.api.tcp.tokens) instead of printing it",

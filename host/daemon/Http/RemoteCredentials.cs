@@ -90,6 +90,7 @@ internal sealed class RemoteCredentials(DaemonContext daemon)
             CertificateRole.None when daemon.Settings.Tls is { RequiresRole: true } => CallerRole.Client,
             CertificateRole.None or CertificateRole.Host or CertificateRole.Admin => CallerRole.Admin,
             CertificateRole.Client => CallerRole.Client,
+            CertificateRole.Attach => CallerRole.Attach,
             _ => CallerRole.Reader,
         };
 
@@ -98,6 +99,7 @@ internal sealed class RemoteCredentials(DaemonContext daemon)
         {
             TokenRole.Admin => CallerRole.Admin,
             TokenRole.Client => CallerRole.Client,
+            TokenRole.Attach => CallerRole.Attach,
             _ => CallerRole.Reader,
         };
 

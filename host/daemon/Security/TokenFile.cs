@@ -13,8 +13,11 @@ public enum TokenRole : byte
     /// <summary>Use the whole API. A token restricted to some networks has the rights of a client.</summary>
     Admin,
 
-    /// <summary>Manage networks and endpoints.</summary>
+    /// <summary>Manage networks, endpoints and policy rules.</summary>
     Client,
+
+    /// <summary>Read, and manage the endpoints of existing networks.</summary>
+    Attach,
 }
 
 /// <param name="Name">The name of the token's holder.</param>
@@ -110,9 +113,9 @@ public sealed class TokenFile
                 return new(
                     version,
                     [],
-                    $"{path}, line {number} is invalid. Expected a name, a role (read, client or admin) and a SHA-256 "
-                        + "in hex, optionally followed by until=2027-01-31 or networks=team-a-*,lab. Generate the line "
-                        + "with 'ipvland token'."
+                    $"{path}, line {number} is invalid. Expected a name, a role (read, attach, client or admin) and a "
+                        + "SHA-256 in hex, optionally followed by until=2027-01-31 or networks=team-a-*,lab. Generate "
+                        + "the line with 'ipvland token'."
                 );
             }
 

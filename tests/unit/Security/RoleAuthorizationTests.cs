@@ -5,6 +5,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Akka.Actor;
 using IpvlanActors.Client;
+using IpvlanActors.Client.Remoting;
 using IpvlanActors.Client.Security;
 using IpvlanActors.Daemon.Security;
 using IpvlanActors.Domain.Deciding;
@@ -25,6 +26,7 @@ namespace IpvlanActors.Tests.Unit.Security;
 public sealed class RoleAuthorizationTests : IAsyncLifetime
 {
     private const CallerRole Reader = CallerRole.Reader;
+    private const CallerRole Attach = CallerRole.Attach;
     private const CallerRole Client = CallerRole.Client;
     private const CallerRole Admin = CallerRole.Admin;
 
@@ -64,10 +66,11 @@ public sealed class RoleAuthorizationTests : IAsyncLifetime
         new(Client, "PATCH /v1/networks/{name}", new UpdateNetworkCommand(Name, new()), Ask.UpdateNetwork),
         new(Client, "POST /v1/apply", new ApplyNetworksCommand(new([])), Ask.ApplyNetworks),
         new(Client, "DELETE /v1/networks/{name}", new RemoveNetworkCommand(Name), Ask.RemoveNetwork),
-        new(Client, "POST /v1/endpoints", TestNode.BuildJoin(Name, Name), Ask.JoinEndpoint),
-        new(Client, "POST /v1/endpoints/{name}/leave", new LeaveEndpointCommand(Name), Ask.LeaveEndpoint),
-        new(Client, "POST /v1/endpoints/{name}/repair", new RepairEndpointCommand(Name), Ask.RepairEndpoint),
-        new(Client, "DELETE /v1/endpoints/{name}", new RemoveEndpointCommand(Name), Ask.RemoveEndpoint),
+        new(Attach, "POST /v1/endpoints", TestNode.BuildJoin(Name, Name), Ask.JoinEndpoint),
+        new(Attach, "POST /v1/endpoints/{name}/leave", new LeaveEndpointCommand(Name), Ask.LeaveEndpoint),
+        new(Attach, "POST /v1/endpoints/{name}/repair", new RepairEndpointCommand(Name), Ask.RepairEndpoint),
+        new(Attach, "DELETE /v1/endpoints/{name}", new RemoveEndpointCommand(Name), Ask.RemoveEndpoint),
+        new(Client, null, TestNode.BuildJoin(Name, Name) with { Expected = new(new() { Name = Name }, false) }),
         new(Client, "POST /v1/policy/rules", new ChangePolicyCommand([], []), Ask.ChangePolicy),
         new(Client, "POST /v1/trace", new TraceCommand(Name, Name), Ask.Trace),
         new(Admin, "POST /v1/removed-networks/{name}/recover", new RecoverNetworkCommand(Name)),
@@ -94,6 +97,7 @@ public sealed class RoleAuthorizationTests : IAsyncLifetime
     private static readonly (CertificateRole Role, string[] Networks, CallerRole Granted)[] Certificates =
     [
         (CertificateRole.Reader, [], Reader),
+        (CertificateRole.Attach, [], Attach),
         (CertificateRole.Client, [], Client),
         (CertificateRole.Client, ["*"], Client),
         (CertificateRole.Admin, ["*"], Client),
@@ -105,6 +109,7 @@ public sealed class RoleAuthorizationTests : IAsyncLifetime
     private static readonly (Token Token, CallerRole Granted)[] Tokens =
     [
         (new("read", TokenRole.Read), Reader),
+        (new("attach", TokenRole.Attach), Attach),
         (new("client", TokenRole.Client), Client),
         (new("restricted", TokenRole.Admin) { Networks = ["*"] }, Client),
         (new("admin", TokenRole.Admin), Admin),
@@ -155,6 +160,15 @@ public sealed class RoleAuthorizationTests : IAsyncLifetime
         Assert.Null(new CheckEndpointCommand(Name, Name).Authorize(caller, models));
         Assert.Equal(RefusalCodes.Forbidden, new RemoveNetworkCommand(Name).Authorize(caller, models)?.Code);
         Assert.Equal(RefusalCodes.Forbidden, new ChangePolicyCommand([], []).Authorize(caller, models)?.Code);
+    }
+
+    /// <summary>A host forwards these rights with a request, and version 1.0 knows only may_change.</summary>
+    [Fact]
+    public void Attach_role_is_forwarded_as_read_only_for_older_hosts()
+    {
+        var rights = new ClientGuard(PeerCertificate.Of(Certificate(CertificateRole.Attach, []))).Principal;
+
+        Assert.Equal((false, true), (rights.MayChange, rights.MayAttach));
     }
 
     [Fact]

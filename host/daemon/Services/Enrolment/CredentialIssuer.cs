@@ -45,6 +45,10 @@ internal sealed class CredentialIssuer(EnrolmentService enrolment)
     /// <summary>Runs on the host that the administrator has called.</summary>
     public async Task<Result<IssuedCredentialReply>> Issue(IssueCredentialRequest request, CancellationToken cancel)
     {
+        request = request with
+        {
+            SigningRequest = SigningRequestText.Find(request.SigningRequest ?? "") ?? request.SigningRequest,
+        };
         var completed = CheckCluster() ?? Complete(request);
         if ((completed.Refusal ?? Validate(completed.Value).Refusal) is { } invalid)
             return invalid;
@@ -150,12 +154,12 @@ internal sealed class CredentialIssuer(EnrolmentService enrolment)
             );
         }
 
-        if (request.Role is not ("reader" or "client" or "admin"))
-            return Invalid($"invalid role '{Shorten(request.Role)}'. Use reader, client or admin.");
+        if (request.Role is not ("reader" or "attach" or "client" or "admin"))
+            return Invalid($"invalid role '{Shorten(request.Role)}'. Use reader, attach, client or admin.");
         if (request.Days is < 1 or > MaxDays)
             return Invalid($"invalid lifetime of {request.Days} days. Use 1 to {MaxDays}.");
-        if (request is { Networks: not null, Role: not "client" })
-            return Invalid($"the {request.Role} role cannot be restricted to networks. Use the client role.");
+        if (request is { Networks: not null, Role: not ("attach" or "client") })
+            return Invalid($"the {request.Role} role cannot be restricted to networks. Use attach or client.");
         var patterns = request.Networks is null
             ? ImmutableArray<string>.Empty
             : NetworkPatterns.Parse(request.Networks);
