@@ -1,3 +1,7 @@
+using IpvlanActors.Ctl.Node;
+using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Registry;
+
 namespace IpvlanActors.Ctl.Commands;
 
 /// <summary>The <c>access</c> commands, which issue, revoke and restore credentials across the cluster.</summary>
@@ -9,7 +13,7 @@ internal static class AccessCommands
         new Verb(
             "access",
             "Issue profiles, and revoke and restore certificates and tokens across the cluster",
-            "ipvlanctl access issue billing --role client",
+            "ipvlanctl access issue billing --role attach",
             "ipvlanctl access revoke ops"
         ).With(
             CredentialCommands.Issue(globals),
@@ -59,17 +63,46 @@ internal static class AccessCommands
 
     private static Verb Change(Verb verb, GlobalOptions globals, HttpMethod method)
     {
-        var holder = CreateHolderArgument();
-        return RolloutReport.Attach(verb.With(holder), globals, (s, rollout) =>
-            s.SendAndHandle(method, $"{Path}/{Session.Escape(s.Get(holder))}", null, body =>
-            {
-                // Before version 1.1, the response has no body.
-                rollout.Add(body.Length == 0 ? null : Session.Read(body, c => c.AccessResult).PendingHosts);
-                return s.Print(s.Json ? JsonText.Format(body) : $"{Table.Sanitize(s.Get(holder))}\n");
-            })
+        var holder = new Argument<string>("HOLDER")
+        {
+            Description =
+                "A name, a profile's file, or the SHA-256 of one certificate or token. For a profile or an existing "
+                + $"revocation, any letter case and the first {HolderSpellings.MinPrefixLength} or more digits suffice",
+        };
+        var exact = Flags.Switch("--exact", "Use HOLDER as it is, even if it resembles another name");
+        return RolloutReport.Attach(verb.With(holder, exact), globals, (s, rollout) =>
+            s.CatchInvalidResponse(() => Change(s, rollout, method, s.Get(holder), s.Get(exact)))
         );
     }
 
-    private static System.CommandLine.Argument<string> CreateHolderArgument() =>
-        new("HOLDER") { Description = "Certificate or token name, or the SHA-256 hash of one certificate or token" };
+    private static async Task<int> Change(
+        Session session,
+        RolloutReport rollout,
+        HttpMethod method,
+        string text,
+        bool isExact
+    )
+    {
+        var lookup = new HolderLookup(session, isRevoking: method == HttpMethod.Put);
+        await lookup.Load();
+        if (lookup.Failure is NodeCallUnreachable unreachable)
+            return session.ReportError(unreachable);
+        var holders = lookup.Resolve(text, isExact);
+        if (holders is not [var holder])
+        {
+            return session.ReportError(
+                $"'{text}' matches {string.Join(" and ", holders)}. Specify one of them, or add --exact",
+                RefusalCodes.ReferenceAmbiguous,
+                ExitCode.Refused
+            );
+        }
+
+        return await session.SendAndHandle(method, $"{Path}/{Session.Escape(holder)}", null, body =>
+        {
+            // Before version 1.1, the response has no body.
+            rollout.Add(body.Length == 0 ? null : Session.Read(body, c => c.AccessResult).PendingHosts);
+            session.WriteNote(lookup.Describe(text, holder));
+            return session.Print(session.Json ? JsonText.Format(body) : $"{Table.Sanitize(holder)}\n");
+        });
+    }
 }

@@ -25,6 +25,9 @@ internal static class CommandSuggestions
             )
         );
 
+    public static string ForName(string input, IEnumerable<string> known) =>
+        FormatSuggestions(FindClosest(input, known));
+
     private static string FormatSuggestions(IReadOnlyList<string> candidates) =>
         candidates.Count switch
         {

@@ -16,9 +16,6 @@ internal sealed class ReleasedApi(string release)
 {
     public const string Version = "0.0.1+released";
 
-    /// <summary>The value of every text in a reply. It is a prefix, because some commands parse subnets.</summary>
-    private const string Text = "10.1.0.0/24";
-
     private static readonly string Folder = Path.Combine(Repository.Root, "tests", "unit", "Ctl", "Released");
 
     private readonly JsonNode _document = ReadDocument(release);
@@ -108,20 +105,22 @@ internal sealed class ReleasedApi(string release)
             _ => [],
         };
 
-    private JsonNode CreateSample(JsonNode reference)
+    private JsonNode CreateSample(JsonNode reference, string field = "")
     {
         var schema = Resolve(reference);
         return (string?)(schema["type"] is JsonArray types ? types[0] : schema["type"]) switch
         {
             "object" => new JsonObject(
                 (schema["properties"]?.AsObject() ?? []).Select(p =>
-                    KeyValuePair.Create(p.Key, (JsonNode?)CreateSample(p.Value!))
+                    KeyValuePair.Create(p.Key, (JsonNode?)CreateSample(p.Value!, p.Key))
                 )
             ),
-            "array" => new JsonArray(CreateSample(schema["items"]!)),
+            "array" => new JsonArray(CreateSample(schema["items"]!, field)),
             "boolean" => true,
             "integer" or "number" => 1,
-            _ => (string?)schema["format"] == "date-time" ? "2026-01-01T00:00:00Z" : Text,
+            _ when (string?)schema["format"] == "date-time" => "2026-01-01T00:00:00Z",
+            _ when field is "subnets" or "ipRanges" => "10.1.0.0/24",
+            _ => field == "gateways" ? "10.1.0.1" : "x",
         };
     }
 }

@@ -83,10 +83,20 @@ public sealed class ReleasedDaemonTests : IDisposable
             var before = node.Requests.Count;
             var result = await Tool.Run(node, line);
 
-            Assert.True(api.Unsupported.IsEmpty, $"{line}: {string.Join("; ", api.Unsupported)}");
+            // 'access revoke' continues without the list of profiles.
+            var unsupported = api.Unsupported.Where(u =>
+                !u.StartsWith("GET /v1/access/credentials:", StringComparison.Ordinal)
+            );
+            Assert.True(!unsupported.Any(), $"{line}: {string.Join("; ", unsupported)}");
             Assert.True(node.Requests.Count > before, $"{line} sent no request: {result.Error}");
             Assert.False(result.Error.Contains("[reply]", StringComparison.Ordinal), $"{line}: {result.Error}");
-            Assert.True(result.Code is 0 or 1, $"{line} exited with {result.Code}: {result.Error}");
+
+            // The sample replies describe an unhealthy node and a broken path.
+            var mayFail = line.Split(' ')[0] is "status" or "doctor" or "trace";
+            Assert.True(
+                result.Code == 0 || (mayFail && result.Code == 1),
+                $"{line} exited with {result.Code}: {result.Error}"
+            );
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
 using IpvlanActors.Client;
 using IpvlanActors.Client.Security;
 using IpvlanActors.Daemon.Services.Enrolment;
@@ -139,6 +140,96 @@ public sealed class ProfileTests : IAsyncLifetime
         await File.WriteAllTextAsync(profile, await Succeed("access issue printed --role reader --out -"));
 
         await Succeed($"--profile {profile} network ls");
+    }
+
+    [Fact]
+    public async Task Request_is_accepted_as_Java_and_Windows_tools_save_it()
+    {
+        using var key = RSA.Create(2048);
+        var (pem, file) = (CreateRequest(key), GetPath("saved.csr"));
+        var windows = pem.Replace("CERTIFICATE", "NEW CERTIFICATE", StringComparison.Ordinal)
+            .ReplaceLineEndings("\r\n");
+        byte[][] forms =
+        [
+            Encoding.ASCII.GetBytes(windows),
+            Encoding.UTF8.GetBytes('\uFEFF' + pem),
+            Encoding.Unicode.GetBytes('\uFEFF' + windows),
+            Encoding.Unicode.GetBytes(windows),
+            Encoding.BigEndianUnicode.GetBytes('\uFEFF' + pem),
+            Encoding.ASCII.GetBytes($"{key.ExportPkcs8PrivateKeyPem()}\n{new string('#', 20_000)}\n{pem}"),
+            Convert.FromBase64String(pem[PemEncoding.Find(pem).Base64Data]),
+        ];
+
+        foreach (var form in forms)
+        {
+            await File.WriteAllBytesAsync(file, form);
+            using var issued = X509Certificate2.CreateFromPem(
+                await Succeed($"access issue a --request {file} --out -")
+            );
+            Assert.Equal(key.ExportSubjectPublicKeyInfo(), issued.PublicKey.ExportSubjectPublicKeyInfo());
+        }
+
+        await File.WriteAllBytesAsync(file, new byte[(1 << 20) + 1]);
+        await Fail($"access issue a --request {file} --out -", "larger than 1 MiB");
+    }
+
+    [Fact]
+    public async Task Attach_profile_cannot_change_networks_or_rules_and_keeps_its_role_when_renewed()
+    {
+        var profile = GetPath("billing.ipvland");
+        await Succeed("network create --subnet 10.1.0.0/24 bank");
+        await Succeed("network create --subnet 10.2.0.0/24 other");
+        await Succeed($"access issue billing --role attach --networks bank --out {profile}");
+        await Succeed($"access renew billing --out {profile}");
+        var netns = _second.Host.Kernel.AddSandbox("/run/netns/teller").Path;
+
+        await Succeed($"--profile {profile} endpoint join bank --netns {netns} --name teller");
+        await Succeed($"--profile {profile} endpoint rm teller");
+        await Fail($"--profile {profile} endpoint join other --netns {netns}", "[forbidden]");
+        await Fail($"--profile {profile} network update -o policy=open bank", "requires the client role");
+        await Fail($"--profile {profile} policy allow bank bank", "requires the client role");
+    }
+
+    [Fact]
+    public async Task Revoke_and_allow_accept_every_unambiguous_spelling_and_say_what_matched()
+    {
+        var profile = GetPath("production.ipvland");
+        await Succeed($"access issue billing --out {profile}");
+        var hash = PeerCertificate.Of(ClientProfile.Load(profile).Credentials.Certificate).Fingerprint;
+        string[] names = ["billing", "Billing", "billing.ipvland", "/gone/billing.ipvland", profile, "CN=billing"];
+        string[] hashes =
+        [
+            hash[..12],
+            $"sha256:{hash}",
+            string.Join(':', hash[..8].ToUpperInvariant().Chunk(2).Select(pair => new string(pair))),
+        ];
+        foreach (var text in names.Concat(hashes))
+        {
+            var holder = names.Contains(text) ? "billing" : hash;
+            await AssertChange($"revoke {text}", holder, "matches 1 certificate of profile billing");
+            Assert.True(_second.Host.ReadModels.IsRevoked("billing", hash), text);
+            await AssertChange($"allow {text}", holder, $"matches the revocation of {holder}");
+            Assert.Empty(_second.Host.ReadModels.Catalogue.Current.Revoked);
+        }
+
+        await AssertChange("allow billing", "billing", "no revocation matches 'billing'");
+        await AssertChange("revoke biling", "biling", "no profile or host matches 'biling'; did you mean billing?");
+        await AssertChange($"revoke {hash[..4]}", hash[..4], "no profile or host matches");
+        await AssertChange("revoke --exact Billing", "Billing", "no profile or host matches");
+        await Succeed($"access issue BILLING --out {GetPath("upper")}");
+        await Fail("access revoke bilLing", "matches BILLING and billing");
+        Assert.Equivalent(
+            (string[])["biling", hash[..4], "Billing"],
+            _second.Host.ReadModels.Catalogue.Current.Revoked.Keys,
+            strict: true
+        );
+
+        async Task AssertChange(string line, string holder, string note)
+        {
+            var result = await _second.Run($"access {line}");
+            Assert.Equal((0, $"{holder}\n"), (result.Code, result.Out));
+            Assert.Contains(note, result.Error, StringComparison.Ordinal);
+        }
     }
 
     private static string CreateRequest(RSA key) =>
