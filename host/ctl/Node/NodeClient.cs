@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Ctl.Node;
 
@@ -69,11 +70,14 @@ internal sealed class NodeClient : IDisposable
                     return new NodeCallSuccess(bytes);
                 // Retry-After means that the request was not executed, so it is safe to retry.
                 if (response.Headers.RetryAfter?.Delta is not { } delay || (remaining -= delay) < TimeSpan.Zero)
+                {
                     return await Explain(
                         ReadReasons(bytes, $"{method} /{path}", (int)response.StatusCode),
                         path,
                         cancel
                     );
+                }
+
                 IsWaitingToRetry = true;
                 await Task.Delay(delay, cancel);
                 IsWaitingToRetry = false;
@@ -139,7 +143,7 @@ internal sealed class NodeClient : IDisposable
         }
     }
 
-    /// <summary>Replaces the API's error for an unknown field or route, which means that the daemon is older.</summary>
+    /// <summary>Replaces the API's error for an unknown field, option or route of an older daemon.</summary>
     private async Task<NodeCallError> Explain(
         IReadOnlyList<ProblemReason> reasons,
         string path,
@@ -147,25 +151,37 @@ internal sealed class NodeClient : IDisposable
     )
     {
         const string VersionPath = "v1/version";
-        var (reason, field) = (reasons[0], reasons[0].FindUnknownField());
-        var isUnknownRoute =
-            reason.Code == RefusalCodes.RequestUnknown
-            && reason.Text.StartsWith("API route ", StringComparison.Ordinal);
-        if (
-            (field is null && !isUnknownRoute)
-            || path == VersionPath
-            || await Send(HttpMethod.Get, VersionPath, null, cancel) is not NodeCallSuccess(var body)
-            || Read(body, ContractJson.Default.VersionReply)?.Version is not { } version
-        )
-        {
-            return new(reasons);
-        }
-
-        var text = field is null
-            ? $"ipvland {version} does not support this command. Upgrade that host"
-            : $"ipvland {version} does not support the option for '{field}'. Upgrade that host, or omit the option";
-        return new([reason with { Text = text }]);
+        return
+            reasons.Any(r => DescribeUnsupported(r) is not null)
+            && path != VersionPath
+            && await Send(HttpMethod.Get, VersionPath, null, cancel) is NodeCallSuccess(var body)
+            && Read(body, ContractJson.Default.VersionReply)?.Version is { } version
+            ? new([
+                .. reasons.Select(r =>
+                    DescribeUnsupported(r) is { } text
+                        ? r with
+                        {
+                            Text = $"ipvland {version} does not support {text}",
+                        }
+                        : r
+                ),
+            ])
+            : new(reasons);
     }
+
+    /// <returns>The feature that the daemon lacks and the fix, or null if the error has another cause.</returns>
+    private static string? DescribeUnsupported(ProblemReason reason) =>
+        (reason.Code, reason.Text.Split('\'')) switch
+        {
+            _ when reason.FindUnknownField() is { } field =>
+                $"the option for '{field}'. Upgrade that host, or omit the option",
+            (RefusalCodes.OptionUnknown, ["unknown network option ", var name, ..])
+                when NetworkOptions.Find(name) is not null =>
+                $"the network option '{name}'. Upgrade that host, or omit the option",
+            (RefusalCodes.RequestUnknown, [var start, ..])
+                when start.StartsWith("API route ", StringComparison.Ordinal) => "this command. Upgrade that host",
+            _ => null,
+        };
 
     private NodeCallUnreachable DescribeFailure(Exception? cause) =>
         new(_remote?.DescribeFailure(cause) ?? ConnectionErrorFormatter.Format(_socket, cause));

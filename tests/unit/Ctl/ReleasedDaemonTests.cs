@@ -103,9 +103,12 @@ public sealed class ReleasedDaemonTests : IDisposable
     [Theory]
     [InlineData("endpoint join shop --netns /run/netns/a --label tier=db", "the option for 'labels'")]
     [InlineData("policy ls", "this command")]
+    [InlineData("network create -o policy=closed shop", "the network option 'policy'")]
     public async Task Newer_option_is_refused_with_the_daemon_s_version(string line, string subject)
     {
         await using var node = await new ReleasedApi("89b80de").Start();
+        var unknown = new ProblemReason("option-unknown", "unknown network option 'policy'. Valid options: parent.");
+        node.Refuse("POST /v1/networks", 400, unknown);
 
         var result = await Tool.Run(node, line);
 
