@@ -48,6 +48,9 @@ public sealed record ApplyResult(IReadOnlyList<AppliedNetwork> Networks)
 
     /// <summary>Whether <see cref="AppliedNetwork.Changes"/> are empty because they did not fit in the reply.</summary>
     public bool ChangesOmitted { get; init; }
+
+    /// <summary>The hosts on which the definitions may not be in force.</summary>
+    public IReadOnlyList<PendingHostInfo> PendingHosts { get; init; } = [];
 }
 
 /// <param name="Id">The network's ID, or empty if a dry run would create it.</param>

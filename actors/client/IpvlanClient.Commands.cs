@@ -15,7 +15,7 @@ public sealed partial class IpvlanClient
         Ask(new RemoveNetwork(network), cancel);
 
     /// <summary>
-    /// Changes a network on all hosts. Completes once the change is persisted and the target host has applied it.
+    /// Changes a network on all hosts. Completes once the reachable hosts have applied it, or after 10 s.
     /// </summary>
     public Task<NetworkUpdateResult> UpdateNetwork(UpdateNetwork update, CancellationToken cancel = default) =>
         Ask(update, cancel);

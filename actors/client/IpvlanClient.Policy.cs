@@ -4,7 +4,7 @@ namespace IpvlanActors.Client;
 public sealed partial class IpvlanClient
 {
     /// <summary>
-    /// Adds and removes policy rules. Completes once the change is persisted and the target host enforces it.
+    /// Adds and removes policy rules. Completes once the reachable hosts enforce them, or after 10 s.
     /// </summary>
     public Task<PolicyChange> ChangePolicy(ChangePolicy change, CancellationToken cancel = default) =>
         Ask(change, cancel);

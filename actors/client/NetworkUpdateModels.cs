@@ -58,7 +58,10 @@ public sealed record UpdateNetwork(string Network) : IRequest<NetworkUpdateResul
                 reply.Revision,
                 [.. reply.Changes.Select(FromWire.Change)],
                 [.. reply.Warnings]
-            );
+            )
+            {
+                PendingHosts = FromWire.PendingHosts(reply.PendingHosts),
+            };
         };
     }
 }
@@ -70,7 +73,11 @@ public sealed record NetworkUpdateResult(
     long Revision,
     IReadOnlyList<NetworkChangeInfo> Changes,
     IReadOnlyList<string> Warnings
-);
+)
+{
+    /// <summary>The hosts on which the definition may not be in force.</summary>
+    public IReadOnlyList<PendingHostInfo> PendingHosts { get; init; } = [];
+}
 
 /// <param name="Before">The previous value, or null if it was not set.</param>
 /// <param name="After">The new value, or null if it is removed.</param>

@@ -116,6 +116,13 @@ internal static partial class FromWire
 
     public static partial ApplyResult Applied(Wire.Applied applied);
 
+    /// <summary>Returns the shared empty list for no hosts, so that equal replies compare as equal.</summary>
+    [UserMapping]
+    public static IReadOnlyList<PendingHostInfo> PendingHosts(RepeatedField<Wire.PendingHost> hosts) =>
+        hosts.Count == 0
+            ? Array.Empty<PendingHostInfo>()
+            : [.. hosts.Select(h => new PendingHostInfo(h.Host, h.State, h.Reason))];
+
     [UserMapping]
     public static NetworkChangeInfo Change(Wire.NetworkChange? c) =>
         new(c!.Subject, c.HasBefore ? c.Before : null, c.HasAfter ? c.After : null, c.Effect);

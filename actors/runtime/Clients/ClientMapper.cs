@@ -37,6 +37,8 @@ internal static partial class ClientMapper
 
     public static partial Wire.NetworkHost ToProto(NetworkHostDetail host);
 
+    public static partial Wire.PendingHost ToProto(PendingHost host);
+
     public static partial Wire.NetworkChange ToProto(SpecChange change);
 
     [UserMapping]

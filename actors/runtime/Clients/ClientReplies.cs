@@ -15,6 +15,8 @@ internal static class ClientReplies
     /// </summary>
     private const int MaxProblemsLength = 32_000;
 
+    private const int MaxPendingHosts = 100;
+
     /// <summary>Maps Busy to NotReady, the only code on which older clients retry.</summary>
     private static string ToClientCode(Refusal reason) =>
         reason.Code == RefusalCodes.Busy ? RefusalCodes.NotReady : reason.Code;
@@ -52,8 +54,12 @@ internal static class ClientReplies
                 Revision = reply.Revision,
                 Changes = { reply.Changes.Select(ClientMapper.ToProto) },
                 Warnings = { reply.Warnings },
+                PendingHosts = { ToProto(reply.PendingHosts) },
             },
         };
+
+    public static IEnumerable<Wire.PendingHost> ToProto(IEnumerable<PendingHost> hosts) =>
+        hosts.Take(MaxPendingHosts).Select(ClientMapper.ToProto);
 
     public static Wire.Reply ToProto(NetworkHostsReply reply) =>
         new() { NetworkHosts = new() { Hosts = { reply.Hosts.Select(ClientMapper.ToProto) } } };
@@ -74,6 +80,7 @@ internal static class ClientReplies
                 Networks = { networks },
                 Kept = plan.Kept,
                 Warnings = { plan.Warnings },
+                PendingHosts = { ToProto(plan.PendingHosts) },
             },
         };
         if (reply.CalculateSize() <= ClientProtocol.MaxBytes)

@@ -69,6 +69,34 @@ public sealed class PolicyTests(TwoHostFixture fixture) : IClassFixture<TwoHostF
     }
 
     [NatFact]
+    public async Task Commands_and_status_name_a_stopped_host_until_its_containers_are_closed()
+    {
+        await using var lab = await PolicyLab.Create(fixture, "-o nat=on", "shop");
+        var (ctl, host2) = (fixture.H1.Ctl, new Party("h2", null, [IPAddress.Parse("10.0.0.2")]));
+        await lab.Run(1, "shop", "web", "8080:80");
+        await fixture.H2.Daemon.Stop();
+
+        var closed = await ctl.Run("network update --require-all -o policy=closed shop");
+
+        Assert.Matches(@"may not be in force on h2: it is unreachable.*\[change-incomplete\]", closed.Err);
+        Assert.Equal(Support.Ctl.Refused, closed.ExitCode);
+        Assert.Contains(await GetGaps(), gap =>
+            gap.Contains("network shop may not be in force on h2", StringComparison.Ordinal)
+        );
+        await lab.Matrix.AssertEventually([Tcp(lab.Machine, host2, 8080)], [], lab.Hosts);
+
+        await fixture.H2.Daemon.Start();
+        await fixture.WaitForCluster();
+        await ctl.RunChecked("network update --require-all -o policy=closed shop");
+
+        Assert.Empty(await GetGaps());
+        await lab.Matrix.AssertNow([Tcp(lab.Machine, host2, 8080)], _ => false, "the command has returned");
+
+        async Task<IEnumerable<string>> GetGaps() =>
+            (await ctl.Status()).Conditions.Where(c => c.Code == "change-pending").Select(c => c.Text);
+    }
+
+    [NatFact]
     public async Task NodePort_of_any_node_admits_only_the_clients_that_a_rule_allows()
     {
         await using var lab = await PolicyLab.Create(

@@ -1,4 +1,5 @@
 using IpvlanActors.Client;
+using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Services;
@@ -22,5 +23,14 @@ public sealed class ClientUpdateTests : ClientClusterTestBase
         Assert.Equal(new("h2", "ready", "", "eth0", 0, 1), (await Client.NetworkHosts("web"))[1]);
         var stale = await Assert.ThrowsAsync<IpvlanRefusedException>(() => Client.On("h2").UpdateNetwork(update));
         Assert.Equal("network-differs", stale.Code);
+        Assert.Empty(result.PendingHosts);
+
+        await HostNamed("h3").Stop();
+        var h3 = HostNamed("h3").View.Host.Id!.Value;
+        await Eventually.True(() => HostNamed("h1").ReadModels.IsHostStale(h3), "h3 has left");
+        var (h1, expected) = (Client.On("h1"), new PendingHostInfo("h3", "unreachable", "is unreachable"));
+        var labelled = new UpdateNetwork("web") { Labels = new Dictionary<string, string> { ["tier"] = "front" } };
+        Assert.Equal([expected], (await h1.UpdateNetwork(labelled)).PendingHosts);
+        Assert.Equal([expected], (await h1.ApplyNetworks(new([]) { External = ["web"] })).PendingHosts);
     }
 }
