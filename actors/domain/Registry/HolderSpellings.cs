@@ -36,7 +36,7 @@ public static class HolderSpellings
         ];
     }
 
-    /// <summary>Reads all or the start of a SHA-256, as OpenSSL, keytool, Docker or a shortened table prints it.</summary>
+    /// <summary>Reads all or the start of a SHA-256, as OpenSSL, keytool or a shortened table prints it.</summary>
     /// <returns>The digits in lower case, or null if the text is not hexadecimal.</returns>
     public static string? ReadDigits(string text)
     {
