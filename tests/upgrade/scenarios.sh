@@ -57,22 +57,25 @@ upgrade_in_order() {
       wait_for_voters
     elif [[ $OLD_VERSION = 0.* ]]; then
       refuse_unenforced_options "$host"
-    else
-      change_rules
     fi
     use_cluster
   done
 }
 
-# Each host adds and removes a rule, and all others follow.
-change_rules() {
+# Each host of a mixed cluster adds and removes a rule, and the others follow. A host that restarts after that looks for
+# its filters, so this scenario needs nftables.
+mixed_rules() {
   local host other
+  start_previous_release
+  replace h1 NEW
   for host in "${HOSTS[@]}"; do
     ctl "$host" policy allow shared shared 80
     for other in "${HOSTS[@]}"; do eventually query "$other" 'length == 1' policy ls; done
     ctl "$host" policy rm shared shared 80
     for other in "${HOSTS[@]}"; do eventually query "$other" 'length == 0' policy ls; done
   done
+  replace h2 NEW
+  check_containers
 }
 
 # A host before version 1.0 would ignore these options.
