@@ -5,7 +5,8 @@ namespace IpvlanActors.Client;
 
 /// <summary>Allows connections from one selector to another.</summary>
 /// <param name="From">
-/// <c>NETWORK</c>, <c>NETWORK/NAME</c>, <c>NETWORK/LABEL=VALUE</c>, an address, a CIDR prefix or <c>any</c>.
+/// <c>NETWORK</c>, <c>NETWORK/NAME</c>, <c>NETWORK/LABEL=VALUE</c>, an address, a CIDR prefix, <c>any@internet</c>,
+/// <c>any@outside</c> or <c>any</c>.
 /// </param>
 /// <param name="To">The same for the destination, or empty if <see cref="As"/> is set.</param>
 public sealed record PolicyRule(string From, string To)
@@ -121,7 +122,10 @@ public sealed record DenialList(IReadOnlyList<DenialInfo> Denials, IReadOnlyList
 
 /// <summary>Connections of one kind that no rule allowed.</summary>
 /// <param name="Verdict"><c>denied</c>, or <c>audited</c> if they passed.</param>
-/// <param name="From">The selector of the container that has the source address now, or else the address.</param>
+/// <param name="From">
+/// The selector of the container that had the source address at the time, or else the address. A summary of many
+/// addresses outside the cluster has a prefix, <c>any@internet</c> or <c>any@outside</c>.
+/// </param>
 /// <param name="To">Likewise for the destination.</param>
 /// <param name="Port">Such as <c>443/tcp</c> or <c>icmp</c>.</param>
 public sealed record DenialInfo(string Verdict, string From, string To, string Port)

@@ -39,8 +39,8 @@ public sealed class SqliteJournalView : IDisposable
             ? new(row.SequenceNr, row.Payload.SerializerId, row.Payload.Manifest, row.Payload.Bytes)
             : null;
 
-    /// <summary>Reads the events of all persistence IDs in write order.</summary>
-    public IEnumerable<JournalRow> ReadAll() => _connection.ReadAll(after: 0);
+    /// <summary>Reads the events of all persistence IDs in write order, starting after a position.</summary>
+    public IEnumerable<JournalRow> ReadAll(long after = 0) => _connection.ReadAll(after);
 
     /// <summary>Returns the matching rows, newest first.</summary>
     public IEnumerable<JournalRow> FindRows(PayloadSearch search, CancellationToken cancellationToken)

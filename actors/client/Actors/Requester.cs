@@ -104,13 +104,13 @@ internal sealed record Requester(IConnection Connection, TimeSpan Timeout)
     {
         request.Host = Host;
         request.Traceparent = Traceparent;
-        if (request.CalculateSize() is var size and > ClientProtocol.MaxBytes)
+        var (size, limit) = (request.CalculateSize(), ClientSerializer.GetMaxBytes(request));
+        if (size > limit)
         {
             throw new IpvlanRefusedException([
                 new(
                     ClientProtocol.RequestInvalid,
-                    $"the request is too large: {size} bytes exceeds the limit of {ClientProtocol.MaxBytes}. Send a "
-                        + "smaller request."
+                    $"the request is too large: {size} bytes exceeds the limit of {limit}. Send a smaller request."
                 ),
             ]);
         }

@@ -15,12 +15,18 @@ internal sealed class ClientSerializer(ExtendedActorSystem system) : SerializerW
     public const string RequestManifest = "Q1";
     public const string ReplyManifest = "A1";
 
+    /// <summary>The limit for a change of the policy, which must be able to replace all rules in one step.</summary>
+    private const int MaxPolicyBytes = 1000 * 1000;
+
     private static readonly MessageParser<Wire.Request> RequestParser = Wire.Request.Parser.WithDiscardUnknownFields(
         true
     );
     private static readonly MessageParser<Wire.Reply> ReplyParser = Wire.Reply.Parser.WithDiscardUnknownFields(true);
 
     public override int Identifier => Id;
+
+    public static int GetMaxBytes(IMessage message) =>
+        message is Wire.Request { ChangePolicy: not null } ? MaxPolicyBytes : ClientProtocol.MaxBytes;
 
     public override string Manifest(object o) =>
         o switch
@@ -37,11 +43,11 @@ internal sealed class ClientSerializer(ExtendedActorSystem system) : SerializerW
     {
         _ = Manifest(obj);
         var message = (IMessage)obj;
-        return message.CalculateSize() <= ClientProtocol.MaxBytes
+        return message.CalculateSize() <= GetMaxBytes(message)
             ? message.ToByteArray()
             : throw new SerializationException(
                 $"the message is too large to send: {message.CalculateSize()} bytes exceeds the limit of "
-                    + $"{ClientProtocol.MaxBytes}."
+                    + $"{GetMaxBytes(message)}."
             );
     }
 
@@ -51,10 +57,8 @@ internal sealed class ClientSerializer(ExtendedActorSystem system) : SerializerW
         {
             return manifest switch
             {
-                _ when bytes.Length > ClientProtocol.MaxBytes => new UnreadableMessage(
-                    $"the message is too large: {bytes.Length} bytes exceeds the limit of {ClientProtocol.MaxBytes}. "
-                        + "Send a smaller message."
-                ),
+                RequestManifest when bytes.Length > ClientProtocol.MaxBytes => ReadLargeRequest(bytes),
+                _ when bytes.Length > ClientProtocol.MaxBytes => TooLarge(bytes),
                 RequestManifest => RequestParser.ParseFrom(bytes),
                 ReplyManifest => ReplyParser.ParseFrom(bytes),
                 _ => new UnreadableMessage($"unknown message type '{manifest}'. The sender runs a newer version."),
@@ -67,4 +71,25 @@ internal sealed class ClientSerializer(ExtendedActorSystem system) : SerializerW
             );
         }
     }
+
+    private static object ReadLargeRequest(byte[] bytes)
+    {
+        try
+        {
+            return
+                bytes.Length <= MaxPolicyBytes && RequestParser.ParseFrom(bytes) is { ChangePolicy: not null } request
+                ? request
+                : TooLarge(bytes);
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            return TooLarge(bytes);
+        }
+    }
+
+    private static UnreadableMessage TooLarge(byte[] bytes) =>
+        new(
+            $"the message is too large: {bytes.Length} bytes exceeds the limit of {ClientProtocol.MaxBytes}. Send a "
+                + "smaller message."
+        );
 }

@@ -30,6 +30,9 @@ public sealed record AddressFilter(
     /// <summary>Whether a rule lets the endpoint use the prefix, which ipvland has not assigned to it.</summary>
     public bool IsDelegated { get; init; }
 
+    /// <summary>The addresses whose records are kept apart from those of other machines.</summary>
+    public FlowSet ClusterAddresses { get; init; } = FlowSet.Empty;
+
     public FilterVerdict Evaluate(DirectionFilter direction, Ip peer, PortRange ports) =>
         direction.Allowed.Contains(peer, ports) ? FilterVerdict.Allow
         : direction.Default == FilterVerdict.Deny || ClosedPeers.Contains(peer, ports) ? FilterVerdict.Deny
@@ -47,10 +50,14 @@ public sealed record EndpointFilter(EndpointId Endpoint, ImmutableArray<AddressF
     /// <summary>Whether the host's table checks only the connections that it masquerades to the endpoint.</summary>
     public bool ChecksOnlyMasqueraded { get; init; }
 
+    /// <summary>Whether packets from other source addresses pass. They are recorded either way.</summary>
+    public bool AuditsSources { get; init; }
+
     public bool Equals(EndpointFilter? other) =>
         other is not null
         && (Endpoint, IsClosed, KeepsPeers) == (other.Endpoint, other.IsClosed, other.KeepsPeers)
         && ChecksOnlyMasqueraded == other.ChecksOnlyMasqueraded
+        && AuditsSources == other.AuditsSources
         && Addresses.SequenceEqual(other.Addresses);
 
     public override int GetHashCode() => Endpoint.GetHashCode();
@@ -109,10 +116,6 @@ public sealed record FilterResult(KernelFault? Fault)
 
     public bool HasChanged { get; init; }
 }
-
-/// <summary>The packets of one kind that a filter has denied or audited.</summary>
-/// <param name="Idle">The time since the last packet.</param>
-public sealed record Denial(Ip Source, Ip Destination, PortRange Port, bool IsAudit, long Packets, TimeSpan Idle);
 
 /// <summary>Writes and reads the nftables tables that enforce network policy. Not thread-safe.</summary>
 public interface IFilterTables : IDisposable

@@ -12,7 +12,32 @@ public readonly record struct PortRange(byte Protocol, ushort First, ushort Last
     public const byte Icmp6 = 58;
     public const byte Sctp = 132;
 
+    /// <summary>The names of protocols. Rules are stored with them, so none may be added or changed.</summary>
+    private static readonly (byte Number, string Name)[] Names =
+    [
+        (0, "all"),
+        (Icmp, "icmp"),
+        (2, "igmp"),
+        (Tcp, "tcp"),
+        (Udp, "udp"),
+        (47, "gre"),
+        (50, "esp"),
+        (51, "ah"),
+        (89, "ospf"),
+        (112, "vrrp"),
+        (Sctp, "sctp"),
+    ];
+
     public static PortRange All { get; } = Whole(0);
+
+    /// <summary>Whether the range is a whole protocol, or all of them.</summary>
+    public bool IsWhole => First == 0;
+
+    /// <summary>Whether the range is all ports of a protocol that has ports, or all traffic.</summary>
+    public bool IsEveryPort => IsWhole && Protocol is (0 or Tcp or Udp or Sctp);
+
+    /// <summary>Whether the protocol is none of TCP, UDP, SCTP and ICMP.</summary>
+    public bool IsOtherProtocol => Protocol is not (0 or Icmp or Tcp or Udp or Sctp);
 
     public static PortRange Whole(byte protocol) => new(protocol, 0, ushort.MaxValue);
 
@@ -21,25 +46,27 @@ public readonly record struct PortRange(byte Protocol, ushort First, ushort Last
         protocol switch
         {
             Tcp or Udp or Sctp when port > 0 => new(protocol, port, port),
-            Tcp or Udp or Sctp => Whole(protocol),
-            Icmp or Icmp6 => Whole(Icmp),
-            _ => All,
+            Icmp6 => Whole(Icmp),
+            _ => Whole(protocol),
         };
 
     /// <summary>
-    /// Parses <c>PORT[-PORT][/PROTOCOL]</c>, a protocol or <c>all</c>. Returns null if it is invalid.
+    /// Parses <c>PORT[-PORT][/PROTOCOL]</c>, a protocol's name, <c>proto/NUMBER</c> or <c>all</c>. Returns null if it
+    /// is invalid.
     /// </summary>
     public static PortRange? Parse(string text) =>
         text.ToLowerInvariant().Split('/') switch
         {
-            ["all"] => All,
-            ["icmp"] => Whole(Icmp),
-            [var name] when ParseProtocol(name) is { } protocol => Whole(protocol),
+            [var name] when Array.Find(Names, n => n.Name == name) is (var protocol, not null) => Whole(protocol),
+            ["proto", var number]
+                when byte.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var protocol)
+                    && protocol > 0 => Of(protocol, 0),
             [var ports] => ParsePorts(ports, Tcp),
             [var ports, var name] when ParseProtocol(name) is { } protocol => ParsePorts(ports, protocol),
             _ => null,
         };
 
+    /// <summary>Returns the number of a protocol that has ports, or null.</summary>
     public static byte? ParseProtocol(string name) =>
         name switch
         {
@@ -65,14 +92,8 @@ public readonly record struct PortRange(byte Protocol, ushort First, ushort Last
 
     public override string ToString()
     {
-        var name = Protocol switch
-        {
-            0 => "all",
-            Tcp => "tcp",
-            Udp => "udp",
-            Sctp => "sctp",
-            _ => "icmp",
-        };
+        var protocol = Protocol;
+        var name = Array.Find(Names, n => n.Number == protocol).Name ?? $"proto/{protocol}";
         return First == 0 ? name
             : First == Last ? $"{First}/{name}"
             : $"{First}-{Last}/{name}";

@@ -12,9 +12,9 @@ public sealed partial class PolicyCompiler
     private HashSet<string> TargetsAdmittingHost =>
         field ??= [
             .. from address in input.HostAddresses
-            from selector in input.Rules.Match(Prefix.Single(address))
+            from selector in GetSelectors(new(address, null))
             from rule in input.Rules.ByFrom[selector]
-            where !IsEveryone(rule.From)
+            where !rule.From.IsEveryone
             select rule.To.Text,
         ];
 

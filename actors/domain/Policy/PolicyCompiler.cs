@@ -19,6 +19,9 @@ public sealed record PolicyInput(
 
     /// <summary>The addresses of the local host, which may connect to all of its containers.</summary>
     public ImmutableArray<Ip> HostAddresses { get; init; } = [];
+
+    /// <summary>The subnets on the local host's links, which are no part of the internet.</summary>
+    public ImmutableArray<Prefix> HostSubnets { get; init; } = [];
 }
 
 /// <summary>Where a filter runs. See actors/design/policy.md.</summary>
@@ -51,47 +54,16 @@ public sealed partial class PolicyCompiler(PolicyInput input)
 
     public PolicyInput Input => input;
 
+    public AddressScopes Scopes { get; } = new(input);
+
     private ILookup<NetworkId, DirectoryEntry> Endpoints =>
         field ??= input.Endpoints.Where(e => e.IsJoined).ToLookup(e => e.Network);
-
-    private HashSet<string> Identities =>
-        field ??= [.. Endpoints.SelectMany(g => g).SelectMany(e => RuleIndex.GetIdentities(e, _names[e.Network]))];
 
     private PodGrants Pods => field ??= new(input.Workloads, PodNetworks.SelectMany(n => Endpoints[n]));
 
     private IEnumerable<NetworkId> PodNetworks => input.Workloads.IsActive ? _networks[input.Workloads.Network] : [];
 
     public IEnumerable<string> GetNames(NetworkId network) => _names[network];
-
-    /// <summary>Explains why a rule has no effect at present or is probably a mistake, or returns null.</summary>
-    public string? FindProblem(AllowRule rule)
-    {
-        string?[] names = [rule.From.Network, rule.To.Network];
-        if (Array.Find(names, name => name is not null && !_networks.Contains(name)) is { } unknown)
-        {
-            var hint =
-                unknown.Contains('.', StringComparison.Ordinal) ? ". A rule cannot select a DNS name"
-                : unknown == rule.From.Text || unknown == rule.To.Text
-                    ? $". To select a container, use NETWORK/{unknown}"
-                : "";
-            return $"network {unknown} does not exist yet{hint}";
-        }
-
-        if (IsEveryone(rule.From) && IsEveryone(rule.To) && rule.Ports == PortRange.All)
-            return "this rule allows every connection of every closed network";
-        var isOpen = names.All(name =>
-            name is not null && !_networks[name].Any(n => input.Networks.Restricted.ContainsKey(n) || IsPodNetwork(n))
-        );
-        if (isOpen)
-        {
-            return $"network {names[0]} is open, so no rule is needed. Close it with "
-                + $"'ipvlanctl network update -o policy=closed {names[0]}'";
-        }
-
-        return Array.Find([rule.From, rule.To], s => s.Member is not null && !Identities.Contains(s.Text)) is { } unused
-            ? $"no container matches {unused} at present"
-            : null;
-    }
 
     /// <summary>Returns whether NetworkPolicies apply to a network's pods.</summary>
     public bool IsPodNetwork(NetworkId network) => PodNetworks.Contains(network);
@@ -126,6 +98,7 @@ public sealed partial class PolicyCompiler(PolicyInput input)
             )
             {
                 IsDelegated = isDelegated,
+                ClusterAddresses = Scopes.GetClusterAddresses(local.Family),
             };
         }
     }
@@ -161,12 +134,20 @@ public sealed partial class PolicyCompiler(PolicyInput input)
         return Selector.Parse($"{network}/{name}").Selector ?? Selector.For(Prefix.Single(end.Address));
     }
 
+    /// <summary>Returns the text of the selectors that match one end of a connection.</summary>
+    internal IEnumerable<string> GetSelectors(FlowEnd end)
+    {
+        var address = Prefix.Single(end.Address);
+        var named =
+            end.Endpoint is { } endpoint ? RuleIndex.GetIdentities(endpoint, _names[endpoint.Network])
+            : input.Rules.UsesScopes ? Scopes.Match(address).Select(scope => scope.Text)
+            : [];
+        return named.Concat(input.Rules.Match(address));
+    }
+
     /// <summary>Omits link-local addresses, which identify nothing beyond their link.</summary>
     internal static IEnumerable<Ip> GetAddresses(DirectoryEntry endpoint) =>
         endpoint.AllAddresses.Select(a => a.Address).Where(a => !(a.IsV6 && a.IsLinkLocal));
-
-    private static bool IsEveryone(Selector selector) =>
-        selector == Selector.Any || selector.Prefix is { IsDefault: true };
 
     private PolicyFinding Evaluate(FlowEnd own, FlowEnd peer, PortRange port, bool isInbound)
     {
@@ -190,11 +171,6 @@ public sealed partial class PolicyCompiler(PolicyInput input)
         bool Allows(PodPolicy policy) =>
             Pods.GetGrants(endpoint, policy, isInbound).Any(r => r.Contains(peer.Address) && r.Ports.Contains(port));
     }
-
-    private IEnumerable<string> GetSelectors(FlowEnd end) =>
-        (end.Endpoint is { } endpoint ? RuleIndex.GetIdentities(endpoint, _names[endpoint.Network]) : []).Concat(
-            input.Rules.Match(Prefix.Single(end.Address))
-        );
 
     private Isolation GetIsolation(DirectoryEntry endpoint, bool isInbound) =>
         IsPod(endpoint) && Pods.FindPolicies(endpoint, isInbound) is { } policies
@@ -269,6 +245,7 @@ public sealed partial class PolicyCompiler(PolicyInput input)
     private IEnumerable<FlowRange> Resolve(Selector selector) =>
         selector.Network is { } name ? _networks[name].SelectMany(network => Resolve(network, selector.Member))
         : selector.Prefix is { } prefix ? [FlowRange.Of(prefix)]
+        : selector.IsScope ? Scopes.Resolve(selector)
         : Everything.Select(FlowRange.Of);
 
     /// <summary>
@@ -277,7 +254,7 @@ public sealed partial class PolicyCompiler(PolicyInput input)
     /// </summary>
     private IEnumerable<FlowRange> Resolve(NetworkId network, string? member)
     {
-        if (member is null && input.Networks.All[network] is ({ IsRouted: true } or { IsIsolated: true }) and var spec)
+        if (member is null && input.Networks.All[network] is var spec && AddressScopes.HasOwnSubnets(spec))
             return spec.Subnets.Select(s => FlowRange.Of(s.Prefix));
         return (member is null ? Endpoints[network] : GetMembers(network)[member])
             .SelectMany(GetAddresses)

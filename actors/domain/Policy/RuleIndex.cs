@@ -15,7 +15,9 @@ public sealed class RuleIndex
         ByTo = all.Where(r => r.Ports is not null).ToLookup(r => r.To.Text);
         Sources = all.Where(r => r.Ports is null).ToLookup(r => r.From.Text, r => r.To);
         var selectors = all.Where(r => r.Ports is not null).SelectMany(r => new[] { r.From, r.To }).Distinct().ToList();
+        UsesScopes = selectors.Exists(s => s.IsScope);
         _prefixes = [.. selectors.Where(s => s.Prefix is not null)];
+        FirstExtended = all.Find(r => r.IsExtended);
         NetworksWithMembers = [.. selectors.Where(s => s.Member is not null).Select(s => s.Network!)];
     }
 
@@ -23,6 +25,11 @@ public sealed class RuleIndex
 
     /// <summary>The networks of which a rule selects some endpoints by name or label.</summary>
     public ImmutableHashSet<string> NetworksWithMembers { get; }
+
+    /// <summary>A rule that <see cref="AllowRule.IsExtended"/>, or null if there is none.</summary>
+    public AllowRule? FirstExtended { get; }
+
+    internal bool UsesScopes { get; }
 
     internal ILookup<string, AllowRule> ByFrom { get; }
 

@@ -7,8 +7,11 @@ public sealed record RuleSet(long Term, long Revision, ImmutableSortedSet<string
 {
     public const int MaxRules = 5_000;
 
-    /// <summary>The maximum combined length of the rules, which one event must be able to hold.</summary>
-    public const int MaxLength = 250_000;
+    /// <summary>
+    /// The maximum combined length of the rules. An HTTP request of 1 MiB must hold them all as JSON, and a cluster
+    /// message of 2 MiB must hold two such sets.
+    /// </summary>
+    public const int MaxLength = 750_000;
 
     public static RuleSet Empty { get; } = new(0, 0, ImmutableSortedSet.Create<string>(StringComparer.Ordinal));
 

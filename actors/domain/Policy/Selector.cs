@@ -2,12 +2,22 @@ using IpvlanActors.Domain.Endpoints;
 
 namespace IpvlanActors.Domain.Policy;
 
-/// <summary>One end of a rule: <c>any</c>, a prefix, a network, or some endpoints of a network.</summary>
+/// <summary>One end of a rule: a scope of addresses, a prefix, a network, or some endpoints of a network.</summary>
 public sealed record Selector
 {
+    /// <summary>The forms of a selector, for help texts and errors.</summary>
+    public const string Forms =
+        "NETWORK, NETWORK/NAME, NETWORK/LABEL=VALUE, an address, a CIDR prefix, any@internet, any@outside or any";
+
     private Selector(string text) => Text = text;
 
     public static Selector Any { get; } = new("any");
+
+    /// <summary>Every address that is not a container's. The '@' keeps it apart from the names of networks.</summary>
+    public static Selector Outside { get; } = new("any@outside");
+
+    /// <summary>The public addresses beyond the LAN.</summary>
+    public static Selector Internet { get; } = new("any@internet");
 
     /// <summary>The canonical form. Selectors are stored and compared in it.</summary>
     public string Text { get; }
@@ -20,16 +30,22 @@ public sealed record Selector
     /// <summary>A name in lower case or a label as <c>KEY=VALUE</c>, or null for the whole network.</summary>
     public string? Member { get; private init; }
 
+    /// <summary>Whether <see cref="AddressScopes"/> defines the addresses.</summary>
+    public bool IsScope => this == Outside || this == Internet;
+
+    /// <summary>Whether the selector matches every address of a family, including those of containers.</summary>
+    public bool IsEveryone => this == Any || Prefix is { IsDefault: true };
+
     /// <summary>Returns the selector, or null and the reason why the text is invalid.</summary>
     public static (Selector? Selector, string Error) Parse(string text)
     {
-        if (text == Any.Text)
-            return (Any, "");
+        if (Array.Find([Any, Outside, Internet], s => s.Text == text) is { } keyword)
+            return (keyword, "");
         var (network, member) = text.Split('/', 2) is [var first, var rest] ? (first, rest) : (text, null);
         if (network.Contains(':', StringComparison.Ordinal) || IsDottedNumber(network))
             return ParseAddresses(text);
         if (!NameSyntax.IsValid(network) || (member is not null && !IsMember(member)))
-            return (null, "Use NETWORK, NETWORK/NAME, NETWORK/LABEL=VALUE, an address, a CIDR prefix or any.");
+            return (null, $"Use {Forms}.");
         return (For(network, member), "");
     }
 

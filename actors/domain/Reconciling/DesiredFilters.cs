@@ -21,7 +21,7 @@ public sealed class DesiredFilters(PolicyCompiler compiler)
             endpoint is not { IsJoined: true, Sandbox: { IsHost: false } sandbox }
             || sandbox.BootId != view.Host.BootId
             || view.Networks.GetValueOrDefault(endpoint.Network) is not { Spec: { } spec } network
-            || !IsGuarded(network, view)
+            || !IsGuarded(network, view, FilterVerdict.Audit)
         )
         {
             return (null, null);
@@ -30,7 +30,13 @@ public sealed class DesiredFilters(PolicyCompiler compiler)
         var leased = endpoint.With(network.GetLease(endpoint.Endpoint));
         var entry = DirectoryEntry.From(view.Host.Id ?? default, leased, sandbox.BootId);
         var isBehindHost = PassesHost(spec);
-        var filter = compiler.Compile(entry, isBehindHost ? FilterPlace.ContainerBehindHost : FilterPlace.Container);
+        var filter = compiler.Compile(
+            entry,
+            isBehindHost ? FilterPlace.ContainerBehindHost : FilterPlace.Container
+        ) with
+        {
+            AuditsSources = !IsGuarded(network, view, FilterVerdict.Deny),
+        };
         return (
             new(endpoint.Network, endpoint.Endpoint, sandbox, filter)
             {
@@ -67,21 +73,24 @@ public sealed class DesiredFilters(PolicyCompiler compiler)
     /// An open network needs filters too if its containers could otherwise get around a rule: by forging an address on
     /// the same parent, by reusing the address of a container that a rule names, or by masquerading as the host.
     /// </summary>
-    private bool IsGuarded(HostNetworkState network, HostView view)
+    /// <param name="verdict">The least strict verdict of the networks to consider.</param>
+    private bool IsGuarded(HostNetworkState network, HostView view, FilterVerdict verdict)
     {
-        var (spec, restricted) = (network.Spec!, compiler.Input.Networks.Restricted);
+        var (spec, networks) = (network.Spec!, compiler.Input.Networks.Restricted);
+        var restricted = networks.Values.Where(n => PolicyNetworks.GetVerdict(n) >= verdict);
         return !spec.Parents.InContainer
             && (
                 IsRestricted(network)
                 || view.GetNetworksOnParent(network).Any(IsRestricted)
                 || (
-                    !restricted.IsEmpty
+                    restricted.Any()
                     && compiler.GetNames(network.Network).Any(compiler.Input.Rules.NetworksWithMembers.Contains)
                 )
-                || (spec.HasNat && restricted.Values.Any(n => n.HasHostAccess))
+                || (spec.HasNat && restricted.Any(n => n.HasHostAccess))
             );
 
         bool IsRestricted(HostNetworkState other) =>
-            restricted.ContainsKey(other.Network) || compiler.IsPodNetwork(other.Network);
+            PolicyNetworks.GetVerdict(networks.GetValueOrDefault(other.Network)) >= verdict
+            || compiler.IsPodNetwork(other.Network);
     }
 }

@@ -54,6 +54,9 @@ public enum Capability
     /// <summary>Honours <c>within_rack=tunnel</c>, and NAT in L3 mode.</summary>
     PodNetworks = 1 << 12,
 
+    /// <summary>Enforces rules with address scopes or other protocols, and reports who had an address.</summary>
+    ExtendedPolicy = 1 << 14,
+
     /// <summary>Publishes its <see cref="AppliedConfiguration"/>.</summary>
     Confirmation = 1 << 15,
 }
@@ -89,6 +92,10 @@ public static class UpgradeAdvice
     public static string Option(string option, IEnumerable<string> hosts) =>
         $"{option} requires version 1.0 on every host, because older hosts would not apply it. Upgrade "
         + $"{string.Join(", ", hosts)}.";
+
+    public static string Rule(string rule, IEnumerable<string> hosts) =>
+        $"the rule '{rule}' requires version 1.1 on every host, because older hosts would deny its connections. "
+        + $"Upgrade {string.Join(", ", hosts)}, or write the rule with addresses and ports.";
 
     public static string Queries(string host) =>
         $"host {host} runs ipvland 0.9 or older, which cannot be queried. Upgrade that host.";

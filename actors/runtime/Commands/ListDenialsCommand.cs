@@ -14,76 +14,102 @@ public sealed record ListDenialsCommand() : ReaderCommand<DenialReport>(CommandQ
     private const int ClientBytes = 48_000;
     private const int MaxVacated = 10;
 
-    /// <summary>The deadline for all hosts. Shorter than the 12 s after which the .NET client retries.</summary>
-    private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(10);
+    /// <summary>The deadline for all hosts. Both queries end within the 12 s after which a client retries.</summary>
+    private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(7);
+
+    private static readonly TimeSpan HistoryTimeout = TimeSpan.FromSeconds(4);
 
     public override Refusal? CheckLimits() => null;
 
     public override async Task<Result<DenialReport>> Handle(CommandContext context)
     {
         var (node, models) = (context.Node, context.Models);
-        var older = models.Cluster.Current.Members.Where(m => m.Lacks(Capability.Policy)).Select(m => m.Host!.Value);
-        var hosts = models.Catalogue.Current.Hosts.Keys.Prepend(node.Host).Except(older);
-        var replies = await node.Queries.AskAll(hosts, new DenialsQuery(), QueryTimeout);
-        var (compiler, now) = (new PolicyCompiler(models.Policy.GetInput()), node.Clock.GetUtcNow());
+        var hosts = models.Catalogue.Current.Hosts.Keys.Prepend(node.Host).Distinct().ToList();
+        var query = new DenialsQuery { IsDetailed = true };
+        var replies = await node.Queries.AskAll(hosts.Except(Lacking(Capability.Policy, models)), query, QueryTimeout);
+        var (answered, now) = (replies.Where(r => r.Result.Refused is null).ToList(), node.Clock.GetUtcNow());
+        var records = answered
+            .SelectMany(
+                r => r.Result.Value.Denials,
+                (r, d) => new HostDenial(r.Host, GetName(r.Host, node), d, d.Last ?? now - d.Idle)
+            )
+            .OrderByDescending(r => r.Last)
+            .ToList();
+        var evidence = await CollectEvidence(node, records, hosts, [.. answered.Select(r => r.Host)]);
+        var resolver = new DenialResolver(new(models.Policy.GetInput()), evidence);
+        var bySource = records.ToLookup(r => r.Denial.Kind == DenialKind.SourceAddress);
 
         // Both ends record an audited connection.
-        var denials = replies
-            .Where(r => r.Result.Refused is null)
-            .SelectMany(r => r.Result.Value.Denials, (r, denial) => (r.Host, Denial: denial))
-            .OrderBy(d => d.Denial.Idle)
-            .DistinctBy(d => d.Denial with { Packets = 0, Idle = default })
+        var denials = bySource[false]
+            .Select(resolver.DescribeConnection)
+            .DistinctBy(d => d with { Packets = 0, Last = default, Host = "" })
             .ToList();
         var gaps = replies.Select(r =>
             r.Result.Refusal?.Text
             ?? (
                 r.Result.Value.HasMore
-                    ? $"host {GetName(r.Host)} has more than {DenialsReply.MaxDenials} records."
+                    ? $"host {GetName(r.Host, node)} has more records than it can keep or send."
                     : null
             )
         );
-        var vacated = denials
-            .SelectMany(d => new[] { d.Denial.Source, d.Denial.Destination })
-            .Distinct()
-            .Where(IsVacated)
-            .Take(MaxVacated)
-            .Select(a => $"no known container has {a}. A rule for that address would apply to its next holder.");
-        return new DenialReport(
-            [.. denials.Select(d => Describe(d.Denial, d.Host))],
-            [.. gaps.OfType<string>(), .. vacated]
+        var vacated = resolver
+            .Vacated.Take(MaxVacated)
+            .Select(a => $"no known container had {a} when it was recorded. A rule for it would apply to another.");
+        var summaries = records.Exists(r => r.Denial is { SummaryCount: > 0, Kind: not DenialKind.SourceAddress })
+            ? $"records of more than {DenialSummary.MaxAddresses} outside addresses are shown as one wider selector."
+            : null;
+        return new DenialReport(denials, [.. gaps.Concat(vacated).Append(summaries).OfType<string>()])
+        {
+            Sources = [.. bySource[true].Select(resolver.DescribeSource).OfType<SourceDenialDetail>()],
+        };
+    }
+
+    private static IEnumerable<HostId> Lacking(Capability capability, ReadModels models) =>
+        models.Cluster.Current.Members.Where(m => m.Lacks(capability)).Select(m => m.Host!.Value);
+
+    private static string GetName(HostId host, NodeContext node) =>
+        host == node.Host ? node.HostName : KnownMembers.GetName(host, node.ReadModels);
+
+    /// <summary>Asks the hosts which of their endpoints had the recorded addresses.</summary>
+    private static async Task<AddressEvidence> CollectEvidence(
+        NodeContext node,
+        List<HostDenial> records,
+        List<HostId> hosts,
+        List<HostId> reachable
+    )
+    {
+        // Read the directory first, so that the journals know of every endpoint in it.
+        var (models, directory) = (node.ReadModels, node.ReadModels.Directory.Current);
+        var uses = records.SelectMany(DenialResolver.GetUses).Distinct().ToList();
+        var query = new HoldersQuery([.. uses.Take(HoldersQuery.MaxUses)]);
+        var asked = uses.Count == 0 ? [] : reachable.Except(Lacking(Capability.ExtendedPolicy, models));
+        var replies = (await node.Queries.AskAll(asked, query, HistoryTimeout)).RemoveAll(r =>
+            r.Result.Refused is not null
         );
+        var catalogue = models.Catalogue.Current;
+        var holders =
+            from reply in replies
+            from holder in reply.Result.Value.Holders
+            select holder with
+            {
+                Endpoint = holder.Endpoint with
+                {
+                    Host = reply.Host,
+                    Network = catalogue.GetKey(holder.Endpoint.Network),
+                },
+            };
+        var confirmed = uses.Count > query.Uses.Length ? [] : replies.Select(r => r.Host);
 
         // In L2, an address without a container may belong to a device on the LAN.
-        bool IsVacated(Ip address) =>
-            Find(address).Endpoint is null
-            && models.Catalogue.Current.Networks.Values.Any(n =>
-                n.Spec.IsRouted && n.Blocks.FindLongestMatch(Prefix.Single(address)) is not null
-            );
-
-        string GetName(HostId host) => host == node.Host ? node.HostName : KnownMembers.GetName(host, models);
-
-        FlowEnd Find(Ip address) =>
-            new(address, models.Directory.Current.FindByAddress(address).FirstOrDefault(e => e.IsJoined));
-
-        DenialDetail Describe(Denial denial, HostId host)
+        var routed = catalogue.Networks.Values.Where(n => n.Spec.IsRouted).ToList();
+        return new(
+            address => directory.FindByAddress(address).FirstOrDefault(e => e.IsJoined),
+            holders.ToLookup(h => h.Address),
+            address => routed.Exists(n => n.Blocks.FindLongestMatch(Prefix.Single(address)) is not null)
+        )
         {
-            var (source, target) = (Find(denial.Source), Find(denial.Destination));
-            var finding = compiler.Explain(source, target, denial.Port);
-            return new(
-                denial.IsAudit ? "audited" : "denied",
-                compiler.Suggest(source).Text,
-                compiler.Suggest(target).Text,
-                denial.Port.ToString(),
-                denial.Source.ToString(),
-                denial.Destination.ToString(),
-                denial.Packets,
-                now - denial.Idle,
-                GetName(host)
-            )
-            {
-                Allowed = finding.Verdict == FilterVerdict.Allow && (finding.IsRestricted || finding.Rule is not null),
-            };
-        }
+            Unconfirmed = hosts.Except(confirmed).ToDictionary(h => h, h => GetName(h, node)),
+        };
     }
 
     [ModuleInitializer]
@@ -98,6 +124,8 @@ public sealed record ListDenialsCommand() : ReaderCommand<DenialReport>(CommandQ
         );
         if (list.Denials.Count < report.Denials.Count)
             list.Gaps.Add($"only the newest {list.Denials.Count} records fit. Run 'ipvlanctl policy denied' for all.");
+        if (report.Sources.Count > 0)
+            list.Gaps.Add("containers have sent from addresses that are not theirs. Run 'ipvlanctl policy denied'.");
         return new() { Denials = list };
     }
 }

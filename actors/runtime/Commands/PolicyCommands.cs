@@ -30,7 +30,7 @@ public sealed record ChangePolicyCommand(ImmutableArray<RuleRequest> Allow, Immu
         );
 
     public override Refusal? CheckLimits() =>
-        Allow.Concat(Remove).Sum(r => Math.Max(1, r.Ports.Length)) is var count and > RuleSet.MaxRules
+        Allow.Concat(Remove).Sum(r => r.Count) is var count and > RuleSet.MaxRules
             ? new(
                 RefusalCodes.RuleInvalid,
                 $"the request has {count} rules, but the limit is {RuleSet.MaxRules}. Combine rules with labels, "
@@ -43,7 +43,7 @@ public sealed record ChangePolicyCommand(ImmutableArray<RuleRequest> Allow, Immu
         var (models, refusals) = (context.Models, new List<Refusal>());
         var add = Allow.SelectMany(r => r.Read(refusals)).Select(r => r.Text).Distinct().ToImmutableArray();
         foreach (var request in Remove)
-            request.Read(refusals);
+            request.Read(refusals, isRemoval: true);
         if (refusals.Count == 0 && await context.CatchUp() is { } outdated)
             return outdated;
         var current = models.Catalogue.Current.Policy;
@@ -53,11 +53,18 @@ public sealed record ChangePolicyCommand(ImmutableArray<RuleRequest> Allow, Immu
             return new Refused([.. refusals.Distinct().Take(MaxRefusals)]);
         if (models.Policy.FindOlderHosts() is { IsEmpty: false } older)
             return new Refusal(RefusalCodes.ConfigurationInvalid, PolicyAdvice.Upgrade(older));
+        if (
+            KnownMembers.GetNamesLacking(Capability.ExtendedPolicy, models) is [_, ..] skipping
+            && add.Except(current.Rules).Select(AllowRule.Parse).FirstOrDefault(r => r!.IsExtended) is { } extended
+        )
+        {
+            return new Refusal(RefusalCodes.ConfigurationInvalid, UpgradeAdvice.Rule(extended.Arguments, skipping));
+        }
         if (!IsDryRun && await Apply(new(context.Now(), add, remove, Prunes), context) is { } refused)
             return refused;
-        var compiler = new PolicyCompiler(models.Policy.GetInput());
+        var notes = new RuleNotes(new(models.Policy.GetInput()));
         return new RuleChanges(
-            [.. ListRulesCommand.Describe(add.Where(r => !current.Rules.Contains(r)), compiler)],
+            [.. ListRulesCommand.Describe(add.Where(r => !current.Rules.Contains(r)), notes)],
             [.. ListRulesCommand.Describe((Prunes ? current.Rules : remove.AsEnumerable()).Except(add), null)]
         )
         {
@@ -116,7 +123,7 @@ public sealed record ChangePolicyCommand(ImmutableArray<RuleRequest> Allow, Immu
     private static List<string> FindRules(RuleRequest request, List<AllowRule> existing, List<Refusal> refusals)
     {
         var found = new List<string>();
-        foreach (var rule in request.Read(refusals))
+        foreach (var rule in request.Read(refusals, isRemoval: true))
         {
             var similar = existing.FindAll(r =>
                 (r.From, r.To, r.Ports is null) == (rule.From, rule.To, rule.Ports is null)
@@ -155,14 +162,15 @@ public sealed record ListRulesCommand(int Offset = 0) : ReaderCommand<RuleListin
     public static RuleListing List(ReadModels models, int offset = 0)
     {
         var input = models.Policy.GetInput();
-        return new(input.Rules.Rules.Revision, [.. Describe(input.Rules.Rules.Rules, new(input)).Skip(offset)]);
+        return new(input.Rules.Rules.Revision, [.. Describe(input.Rules.Rules.Rules, new(new(input))).Skip(offset)]);
     }
 
-    /// <param name="compiler">Finds the rules that have no effect, or null to omit the notes.</param>
-    internal static IEnumerable<RuleDetail> Describe(IEnumerable<string> rules, PolicyCompiler? compiler) =>
+    /// <param name="notes">Finds the notes, or null to omit them.</param>
+    internal static IEnumerable<RuleDetail> Describe(IEnumerable<string> rules, RuleNotes? notes) =>
         from text in rules
         let rule = AllowRule.Parse(text)
         where rule is not null
+        let found = notes?.Find(rule) ?? []
         select new RuleDetail(
             rule.From.Text,
             rule.Ports is null ? "" : rule.To.Text,
@@ -171,7 +179,8 @@ public sealed record ListRulesCommand(int Offset = 0) : ReaderCommand<RuleListin
         )
         {
             Rule = rule.Arguments,
-            Note = compiler?.FindProblem(rule) ?? "",
+            Note = string.Join("; ", found),
+            Notes = found,
         };
 
     [ModuleInitializer]

@@ -3,11 +3,12 @@ using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Runtime.Directory;
 
-/// <summary>Serves other hosts' <c>whois</c> queries.</summary>
+/// <summary>Serves the queries about who had an address or a name.</summary>
 internal static class WhoisSearch
 {
-    /// <summary>Registers the handler that searches this host's journal.</summary>
-    public static void Serve(NodeContext node, Func<IHistory> openHistory) =>
+    /// <summary>Registers the handlers that search this host's journal.</summary>
+    public static void Serve(NodeContext node, Func<IHistory> openHistory)
+    {
         node.Queries.Register<WhoisQuery, WhoisReply>(
             async (query, cancellationToken) =>
             {
@@ -19,6 +20,14 @@ internal static class WhoisSearch
                 return new WhoisReply(found with { Records = [.. named] });
             }
         );
+        node.Queries.Register<HoldersQuery, HoldersReply>(
+            async (query, cancellationToken) =>
+            {
+                using var history = openHistory();
+                return new HoldersReply(await history.FindHolders(query.Uses, cancellationToken));
+            }
+        );
+    }
 
     private static string GetNetworkName(NetworkId network, NodeContext node)
     {

@@ -56,8 +56,8 @@ internal sealed class FilterActor(NodeContext node, Func<IFilterTables> openTabl
             case ReleaseFilters release:
                 Sender.Tell(new FiltersApplied(_filters.Release(release.Endpoint)));
                 break;
-            case DenialsQuery:
-                Sender.Tell(_filters.ReadDenials());
+            case DenialsQuery query:
+                Sender.Tell(_filters.ReadDenials(query));
                 return;
             case SyncFilters or Signal.Changed or Signal.Tick:
                 Watch();

@@ -134,16 +134,15 @@ internal sealed class FilterReconciler : IDisposable
 
     public void VerifyHost() => UpdateHost(FilterMode.Verify);
 
-    public Result<DenialsReply> ReadDenials()
+    public Result<DenialsReply> ReadDenials(DenialsQuery query)
     {
         try
         {
             var places = _installed.Values.Select(ContainerFilter? (i) => i.Container);
             var all = (_host.Filter == HostFilter.Empty ? places : places.Append(null))
-                .SelectMany(place => _tables.Value.ReadDenials(place))
-                .OrderBy(d => d.Idle)
+                .SelectMany(ReadDenials)
                 .ToList();
-            return new DenialsReply([.. all.Take(DenialsReply.MaxDenials)], all.Count > DenialsReply.MaxDenials);
+            return DenialsReply.Create(all, query, new(_models.Policy.GetInput()));
         }
         catch (IOException e)
         {
@@ -307,6 +306,12 @@ internal sealed class FilterReconciler : IDisposable
         }
 
         _models.Policy.HasFilters = _installed.Count > 0 || _host != (HostFilter.Empty, null);
+    }
+
+    private IEnumerable<Denial> ReadDenials(ContainerFilter? place)
+    {
+        var now = _node.Clock.GetUtcNow();
+        return _tables.Value.ReadDenials(place).Select(d => d with { Recorder = place?.Endpoint, Last = now - d.Idle });
     }
 
     private void Forget(EndpointId endpoint)

@@ -28,6 +28,15 @@ public interface IHistory : IDisposable
     /// <summary>Searches the whole journal for current and former endpoints.</summary>
     Task<EndpointMatches> FindEndpoints(EndpointSearch search, CancellationToken cancellationToken);
 
+    /// <summary>
+    /// Returns who had the addresses at those times, and who has them now. Only endpoints that have changed since the
+    /// earliest time are searched.
+    /// </summary>
+    Task<ImmutableArray<AddressPeriod>> FindHolders(
+        ImmutableArray<AddressUse> uses,
+        CancellationToken cancellationToken
+    );
+
     /// <summary>Converts a stored event to the form sent to watchers.</summary>
     JournalChange ToChange(RecordedEvent recorded);
 }

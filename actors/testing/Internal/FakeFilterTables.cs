@@ -14,7 +14,7 @@ public sealed class FakeFilterTables(FakeKernel kernel) : IFilterTables
     /// <summary>The error of every write, or null.</summary>
     public KernelFault? Fault { get; set; }
 
-    /// <summary>The denials that each container reports.</summary>
+    /// <summary>The denials that each container reports. The time of one, if set, determines its idle time.</summary>
     public ImmutableArray<Denial> Denials { get; set; } = [];
 
     public FilterResult Apply(ContainerFilter container, FilterMode mode)
@@ -49,7 +49,10 @@ public sealed class FakeFilterTables(FakeKernel kernel) : IFilterTables
         return new(Fault);
     }
 
-    public ImmutableArray<Denial> ReadDenials(ContainerFilter? container) => container is null ? [] : Denials;
+    public ImmutableArray<Denial> ReadDenials(ContainerFilter? container) =>
+        container is null
+            ? []
+            : [.. Denials.Select(d => d with { Idle = TimeProvider.System.GetUtcNow() - d.Last ?? d.Idle })];
 
     public IDisposable? Watch(Action onDeleted) => null;
 

@@ -2,6 +2,7 @@ using System.Text.Json;
 using IpvlanActors.Ctl.Node;
 using IpvlanActors.Ctl.Yaml;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Ctl.Commands;
 
@@ -67,18 +68,28 @@ internal sealed class ApplyCommand
             return Report(session, path, [.. invalid.Select(r => Locate(r, file).Error)]);
         var rules = new PolicyRequest(file.Rules, DryRun: session.Get(_dryRun));
         return
-            await PolicyCommands.Send(
-                session,
-                rollout,
-                rules,
-                session.Json || session.Template is not null,
-                hasNotes: false
+            await PolicyCommands.Send(session, rollout, rules, session.Json || session.Template is not null, note =>
+                IsResolvedBy(file, note)
             )
                 is var code
                     and not ExitCode.Success
             ? code
             : await ApplyNetworks(session, rollout, path, file, session.Get(_dryRun));
     }
+
+    /// <summary>Returns whether a note on a rule is about a network that the file creates or closes.</summary>
+    private static bool IsResolvedBy(NetworkFile file, string note) =>
+        file.Networks.Any(n =>
+            !n.IsExternal
+            && (
+                note.StartsWith($"network {n.Name} does not exist", StringComparison.Ordinal)
+                || (
+                    note.StartsWith($"network {n.Name} is open", StringComparison.Ordinal)
+                    && n.Definition.Options?.GetValueOrDefault(PolicyOption.Option.Key)
+                        is not (null or PolicyOption.Open)
+                )
+            )
+        );
 
     private async Task<int> ApplyNetworks(
         Session session,

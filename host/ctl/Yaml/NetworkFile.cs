@@ -8,21 +8,6 @@ internal sealed record NetworkFile(
     IReadOnlyList<FileError> Errors
 )
 {
-    /// <summary>Compose's top-level keys, and the one for rules. Only the first three can affect networks.</summary>
-    private static readonly string[] Keys =
-    [
-        "networks",
-        "name",
-        "include",
-        "version",
-        "services",
-        "volumes",
-        "configs",
-        "secrets",
-        "models",
-        RuleReader.Key,
-    ];
-
     /// <summary>Whether the file has services, so that it may also have networks that are not ipvland's.</summary>
     public bool IsCompose { get; init; }
 
@@ -32,15 +17,19 @@ internal sealed record NetworkFile(
     public static NetworkFile Read(byte[] bytes, bool skipsDriverless = false)
     {
         var errors = new List<FileError>();
-        if (YamlText.Decode(bytes, errors) is not { } text || YamlLoader.Load(text, errors) is not { } root)
+        if (ComposeDocument.Read(bytes, errors) is not { } document)
             return new(null, [], errors);
-        var values = new ComposeValues(errors);
-        var fields = values.ReadFields(new(root.Line, "the file", root), Keys);
+        var (values, fields) = (new ComposeValues(errors), document.Fields);
         if (fields.TryGetValue("include", out var include))
             values.AddError(include.Line, "include is not supported. Apply each included file separately.");
         var isCompose = fields.GetValueOrDefault("services")?.Value is YamlMapping { Entries.Count: > 0 };
         if (!fields.TryGetValue("networks", out var section) && !isCompose)
-            values.AddError(root.Line, "the file has no 'networks:' section. 'ipvlanctl network export' prints one.");
+        {
+            const string Text =
+                "the file has no 'networks:' section. 'ipvlanctl network export' prints one. For rules alone, use "
+                + "'ipvlanctl policy apply'.";
+            values.AddError(document.Line, Text);
+        }
 
         var networks = new OrderedDictionary<string, FileNetwork>(StringComparer.Ordinal);
         foreach (var entry in values.ReadMapping(section))
@@ -60,7 +49,7 @@ internal sealed record NetworkFile(
         return new(values.ReadRequiredText(fields.GetValueOrDefault("name")), [.. networks.Values], errors)
         {
             IsCompose = isCompose,
-            Rules = RuleReader.Read(root, errors) ?? [],
+            Rules = document.Rules ?? [],
         };
     }
 }

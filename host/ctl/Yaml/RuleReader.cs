@@ -4,39 +4,89 @@ using IpvlanActors.Domain.Policy;
 namespace IpvlanActors.Ctl.Yaml;
 
 /// <summary>Reads and validates the policy rules of a file.</summary>
-internal static class RuleReader
+internal sealed class RuleReader(List<FileError> errors)
 {
     public const string Key = "allow";
 
     /// <summary>The key in a file that Compose reads too, because Compose rejects other top-level keys.</summary>
     private const string ExtensionKey = "x-allow";
 
-    /// <returns>The rules, or null if the file has no section for them.</returns>
-    public static List<RequestedRule>? Read(YamlNode root, List<FileError> errors)
+    private readonly ComposeValues _values = new(errors);
+
+    /// <summary>The number of rules so far, with lists expanded.</summary>
+    private long _count;
+
+    /// <param name="topLevel">The file's top-level entries.</param>
+    /// <returns>One rule per pair of selectors, or null if the file has no section for rules.</returns>
+    public List<RequestedRule>? Read(IEnumerable<YamlEntry> topLevel)
     {
-        var sections = ((root as YamlMapping)?.Entries ?? []).Where(e => e.Key is Key or ExtensionKey).ToList();
-        var values = new ComposeValues(errors);
+        var sections = topLevel.Where(e => e.Key is Key or ExtensionKey).ToList();
         return sections.Count == 0
             ? null
-            : [.. sections.SelectMany(values.ReadList).Select(entry => Read(entry, values, errors))];
+            : [.. sections.SelectMany(_values.ReadList).TakeWhile(_ => _count <= RuleSet.MaxRules).SelectMany(Read)];
     }
 
-    private static RequestedRule Read(YamlEntry entry, ComposeValues values, List<FileError> errors)
+    private List<RequestedRule> Read(YamlEntry entry)
     {
-        var known = errors.Count;
-        var fields = values.ReadFields(entry, "from", "to", "ports", "as");
-        var list = fields.GetValueOrDefault("ports");
-        var ports = values.ReadList(list).Select(values.ReadRequiredText).OfType<string>().ToList();
-        if (list is not null && ports.Count == 0 && errors.Count == known)
-            values.AddError(list.Line, "ports is empty. Name the ports, or remove the key to allow all traffic.");
-        var rule = new RequestedRule(Get("from"), Get("to"), list is null ? null : ports, Get("as"));
-        if (errors.Count > known)
-            return rule;
-        var refusals = new List<Refusal>();
-        new RuleRequest(rule.From ?? "", rule.To ?? "", [.. ports]) { As = rule.As ?? "" }.Read(refusals);
-        errors.AddRange(refusals.Select(r => new FileError(entry.Line, r.Text, r.Code)));
-        return rule;
+        // Inside braces, the comma in "ports: 80,443" starts another key.
+        if ((entry.Value as YamlMapping)?.Entries.FirstOrDefault(IsStrayPort) is { } stray)
+        {
+            _values.AddError(
+                stray.Line,
+                $"'{stray.Key}' is not part of the ports. Put them in brackets, as in 'ports: [80, 443]'."
+            );
+            return [];
+        }
 
-        string? Get(string key) => values.ReadRequiredText(fields.GetValueOrDefault(key));
+        var known = errors.Count;
+        var fields = _values.ReadFields(entry, "from", "to", "ports", "as", "description");
+        var (origins, targets, sources) = (ReadValues("from"), ReadValues("to"), ReadValues("as"));
+        var ports = ReadValues("ports", "Name the ports, or remove the key to allow all traffic.");
+        if (errors.Count > known)
+            return [];
+        var template = new RuleRequest("", "", [.. ports.OfType<string>()]);
+        _count += (long)origins.Count * targets.Count * sources.Count * template.Count;
+        if (_count > RuleSet.MaxRules)
+        {
+            errors.Add(
+                new(
+                    entry.Line,
+                    $"the file exceeds the limit of {RuleSet.MaxRules} rules here, counting each source, destination "
+                        + "and port. Combine rules with labels, prefixes or port ranges.",
+                    RefusalCodes.RuleInvalid
+                )
+            );
+            return [];
+        }
+
+        var (refusals, rules) = (new List<Refusal>(), new List<RequestedRule>());
+        foreach (var (source, target, @as) in from f in origins from t in targets from s in sources select (f, t, s))
+        {
+            (template with { From = source ?? "", To = target ?? "", As = @as ?? "" }).Read(refusals);
+            rules.Add(new(source, target, template.Ports.IsEmpty ? null : [.. template.SplitPorts()], @as));
+        }
+
+        errors.AddRange(refusals.Distinct().Select(r => new FileError(entry.Line, r.Text, r.Code)));
+        return rules;
+
+        // Reads a value or a list of values. An absent key yields one null.
+        List<string?> ReadValues(string key, string fix = "Name at least one selector, or remove the rule.")
+        {
+            if (!fields.TryGetValue(key, out var field))
+                return [null];
+            if (field.Value is YamlSequence { Items.Count: 0 } or YamlScalar { IsNull: true })
+            {
+                _values.AddError(field.Line, $"{key} is empty. {fix}");
+                return [];
+            }
+
+            return
+            [
+                .. (field.Value is YamlSequence ? _values.ReadList(field) : [field]).Select(_values.ReadRequiredText),
+            ];
+        }
     }
+
+    private static bool IsStrayPort(YamlEntry entry) =>
+        entry.Value is YamlScalar { IsNull: true } && Domain.Kernel.PortRange.Parse(entry.Key) is not null;
 }

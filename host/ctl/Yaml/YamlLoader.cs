@@ -10,7 +10,7 @@ namespace IpvlanActors.Ctl.Yaml;
 internal sealed class YamlLoader
 {
     public const int MaxDepth = 32;
-    public const int MaxExpandedSize = 4 * YamlText.MaxBytes;
+    public const int MaxExpandedSize = YamlText.MaxBytes;
 
     private readonly Dictionary<string, YamlNode> _anchors = new(StringComparer.Ordinal);
     private readonly IParser _parser;
@@ -75,7 +75,7 @@ internal sealed class YamlLoader
             if (document is YamlScalar { IsNull: true })
                 continue;
             if (root is not null)
-                throw Stop(document.Line, "the file has a second YAML document. Put all networks in one document.");
+                throw Stop(document.Line, "the file has a second YAML document. Put everything in one document.");
             root = document;
         }
 

@@ -5,7 +5,7 @@ namespace IpvlanActors.Ctl.Yaml;
 /// <summary>Decodes a file in any of the encodings that YAML 1.2 allows (section 5.2).</summary>
 internal static class YamlText
 {
-    public const int MaxBytes = 1 << 20;
+    public const int MaxBytes = 4 << 20;
 
     /// <returns>The text without a byte order mark, or null after adding an error.</returns>
     public static string? Decode(byte[] bytes, List<FileError> errors)

@@ -61,6 +61,11 @@ internal sealed class HostHistory(string path) : IHistory
     public Task<EndpointMatches> FindEndpoints(EndpointSearch search, CancellationToken cancellationToken) =>
         RunScan(() => EndpointFinder.Find(path, search, cancellationToken));
 
+    public Task<ImmutableArray<AddressPeriod>> FindHolders(
+        ImmutableArray<AddressUse> uses,
+        CancellationToken cancellationToken
+    ) => RunScan(() => EndpointFinder.FindHolders(path, uses, cancellationToken));
+
     public JournalChange ToChange(RecordedEvent recorded) => CreateChange(recorded);
 
     /// <summary>

@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Collections.Immutable;
 using IpvlanActors.Netlink.Namespaces;
 using static IpvlanActors.Netlink.Uapi.NfFilters;
@@ -59,20 +58,20 @@ public sealed class FilterTables : IFilterTables
 
     public ImmutableArray<Denial> ReadDenials(ContainerFilter? container)
     {
+        var started = TimeProvider.System.GetTimestamp();
         using var netns = container is null ? null : Open(container.Sandbox, FilterMode.Update);
         if (container is not null && netns is null)
             return [];
+        var name = container is null ? HostFilter.Table : GetTableName(container);
+        byte[] families = container is null ? [NFPROTO_INET] : [NFPROTO_INET, NFPROTO_NETDEV];
         return UseNetfilter(netns, socket =>
-        {
-            var reader = new NftReader(
-                socket,
-                NFPROTO_INET,
-                container is null ? HostFilter.Table : GetTableName(container)
-            );
-            return reader.GetFlags() is null
-                ? []
-                : reader.ReadRecords().Where(r => r.Key.Length is 16 or 40).Select(ToDenial).ToImmutableArray();
-        });
+            families
+                .Select(family => new NftReader(socket, family, name))
+                .Where(reader => reader.GetFlags() is not null)
+                .SelectMany(reader => reader.ReadRecords(started))
+                .SelectMany(set => DenialRecords.Decode(set.Name, set.Elements, isOnHost: container is null))
+                .ToImmutableArray()
+        );
     }
 
     public IDisposable? Watch(Action onDeleted) => new TableMonitor(_connection.RunInHost(OpenNetfilter), onDeleted);
@@ -102,19 +101,6 @@ public sealed class FilterTables : IFilterTables
                     : e.Fault
             );
         }
-    }
-
-    private static Denial ToDenial((string Set, byte[] Key, long Packets, TimeSpan Idle) record)
-    {
-        var (key, length) = (record.Key, (record.Key.Length - 8) / 2);
-        return new(
-            Ip.FromNetworkBytes(key.AsSpan(0, length)),
-            Ip.FromNetworkBytes(key.AsSpan(length, length)),
-            PortRange.Of(key[^8], BinaryPrimitives.ReadUInt16BigEndian(key.AsSpan(^4))),
-            record.Set.StartsWith(PolicyTables.AuditChain, StringComparison.Ordinal),
-            record.Packets,
-            record.Idle
-        );
     }
 
     /// <summary>Opens a container's namespace, or returns null if it does not exist.</summary>

@@ -38,21 +38,26 @@ internal sealed class NftReader(NetlinkSocket socket, byte family, string table)
     }
 
     /// <summary>Returns the elements of all sets that the kernel fills.</summary>
-    public IEnumerable<(string Set, byte[] Key, long Packets, TimeSpan Idle)> ReadRecords() =>
-        ReadSets()
-            .Where(set => set.IsDynamic)
-            .SelectMany(set =>
-                ReadElements(set.Name, a =>
-                    (
-                        set.Name,
-                        Find(Find(a, NFTA_SET_ELEM_KEY).Nested, NFTA_DATA_VALUE).Value.ToArray(),
-                        ToLong(
-                            Find(Find(Find(a, NFTA_SET_ELEM_EXPR).Nested, NFTA_EXPR_DATA).Nested, NFTA_COUNTER_PACKETS)
-                        ),
-                        TimeSpan.FromMilliseconds(Math.Max(0, set.Timeout - ToLong(Find(a, NFTA_SET_ELEM_EXPIRATION))))
-                    )
-                )
+    /// <param name="started">The timestamp to which the idle times refer, because reading takes a while.</param>
+    public IEnumerable<(string Name, List<(byte[] Key, long Packets, TimeSpan Idle)> Elements)> ReadRecords(
+        long started
+    )
+    {
+        foreach (var (name, _, timeout) in ReadSets().Where(set => set.IsDynamic))
+        {
+            var lifetime = timeout - (long)TimeProvider.System.GetElapsedTime(started).TotalMilliseconds;
+            yield return (name, [.. ReadElements(name, a => ToRecord(a, lifetime))]);
+        }
+
+        static (byte[], long, TimeSpan) ToRecord(AttributeReader element, long lifetime) =>
+            (
+                Find(Find(element, NFTA_SET_ELEM_KEY).Nested, NFTA_DATA_VALUE).Value.ToArray(),
+                ToLong(
+                    Find(Find(Find(element, NFTA_SET_ELEM_EXPR).Nested, NFTA_EXPR_DATA).Nested, NFTA_COUNTER_PACKETS)
+                ),
+                TimeSpan.FromMilliseconds(Math.Max(0, lifetime - ToLong(Find(element, NFTA_SET_ELEM_EXPIRATION))))
             );
+    }
 
     private List<(string Name, bool IsDynamic, long Timeout)> ReadSets() =>
         Dump(NFT_MSG_GETSET, a =>

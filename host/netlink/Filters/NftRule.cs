@@ -89,26 +89,32 @@ internal sealed class RuleBuilder
         Family(family).LoadService(LoadAddress(NFT_REG32_00, family, isSource), port).Lookup(set, isNegated);
 
     /// <summary>Like <see cref="Flow"/>, with the address of <see cref="Client"/>.</summary>
-    public RuleBuilder ClientFlow(IpFamily family, uint port, string set) =>
-        Family(family).LoadService(LoadClient(NFT_REG32_00, family), port).Lookup(set, isNegated: false);
+    public RuleBuilder ClientFlow(IpFamily family, uint port, string set, bool isNegated = false) =>
+        Family(family).LoadService(LoadClient(NFT_REG32_00, family), port).Lookup(set, isNegated);
 
-    /// <summary>Counts the packet under <c>SOURCE . DESTINATION . PROTOCOL . PORT</c> in a set.</summary>
+    /// <summary>Counts the packet under some of its fields in a set. The rule ends here if the set is full.</summary>
     /// <param name="usesClient">Whether the source is that of <see cref="Client"/> instead of the packet's.</param>
-    public NftRule Record(IpFamily family, uint port, string set, bool usesClient)
+    public RuleBuilder Record(IpFamily family, RecordFields fields, uint port, string set, bool usesClient)
     {
-        var next = usesClient ? LoadClient(NFT_REG32_00, family) : LoadAddress(NFT_REG32_00, family, isSource: true);
-        return LoadService(LoadAddress(next, family, isSource: false), port)
-            .Expression("dynset", (ref w) =>
-            {
-                w.Text(NFTA_DYNSET_SET_NAME, set);
-                w.Number(NFTA_DYNSET_OP, NFT_DYNSET_OP_UPDATE);
-                w.Number(NFTA_DYNSET_SREG_KEY, NFT_REG32_00);
-                var counter = w.Open(NFTA_DYNSET_EXPR);
-                w.Text(NFTA_EXPR_NAME, "counter");
-                w.Close(w.Open(NFTA_EXPR_DATA));
-                w.Close(counter);
-            })
-            .Finish();
+        var next = NFT_REG32_00;
+        if (fields.HasFlag(RecordFields.Source))
+            next = usesClient ? LoadClient(next, family) : LoadAddress(next, family, isSource: true);
+        if (fields.HasFlag(RecordFields.Destination))
+            next = LoadAddress(next, family, isSource: false);
+        if (fields.HasFlag(RecordFields.Port))
+            LoadService(next, port);
+        else if (fields.HasFlag(RecordFields.Protocol))
+            Add((ref w) => w.LoadMeta(NFT_META_L4PROTO, next));
+        return Expression("dynset", (ref w) =>
+        {
+            w.Text(NFTA_DYNSET_SET_NAME, set);
+            w.Number(NFTA_DYNSET_OP, NFT_DYNSET_OP_UPDATE);
+            w.Number(NFTA_DYNSET_SREG_KEY, NFT_REG32_00);
+            var counter = w.Open(NFTA_DYNSET_EXPR);
+            w.Text(NFTA_EXPR_NAME, "counter");
+            w.Close(w.Open(NFTA_EXPR_DATA));
+            w.Close(counter);
+        });
     }
 
     /// <summary>Takes the verdict that a map has for the packet's address.</summary>

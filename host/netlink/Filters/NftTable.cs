@@ -64,6 +64,9 @@ internal enum NftSetKind
 
 internal sealed record NftSet(NftSetKind Kind, IpFamily Family, HashSet<NftElement> Elements)
 {
+    /// <summary>The key of a set of records.</summary>
+    public RecordFields Fields { get; init; }
+
     public TimeSpan Timeout { get; init; }
 
     public uint MaxSize { get; init; }

@@ -18,7 +18,9 @@ internal sealed class NftTransaction(byte family, string table)
     // The types that the kernel stores only for the nft program, which gives each field of a key six bits.
     private const uint Ipv4Type = 7;
     private const uint Ipv6Type = 8;
-    private const uint ServiceTypes = (12 << 6) | 13;
+    private const uint ProtocolType = 12;
+    private const uint PortType = 13;
+    private const uint ServiceTypes = (ProtocolType << 6) | PortType;
 
     /// <summary>The default of one second would keep a worker busy on a host with many containers.</summary>
     private const uint CollectionMilliseconds = 60_000;
@@ -177,7 +179,11 @@ internal sealed class NftTransaction(byte family, string table)
         {
             NftSetKind.Flows => (NFT_SET_INTERVAL | NFT_SET_CONCAT, (address << 12) | ServiceTypes, length + 8),
             NftSetKind.Dispatch => (NFT_SET_MAP, address, length),
-            _ => (NFT_SET_TIMEOUT | NFT_SET_EVAL, (address << 18) | (address << 12) | ServiceTypes, (2 * length) + 8),
+            _ => (
+                NFT_SET_TIMEOUT | NFT_SET_EVAL,
+                GetRecordType(set.Fields, address),
+                DenialRecords.GetKeyLength(set.Fields, set.Family)
+            ),
         };
         writer.Text(NFTA_SET_NAME, name);
         writer.Number(NFTA_SET_ID, id);
@@ -202,6 +208,19 @@ internal sealed class NftTransaction(byte family, string table)
         else
             WriteFields(ref writer, [length, sizeof(byte), sizeof(ushort)]);
         writer.Close(description);
+    }
+
+    /// <summary>Concatenates the fields' types as nft does, with six bits for each.</summary>
+    private static uint GetRecordType(RecordFields fields, uint address)
+    {
+        (RecordFields Field, uint Type)[] types =
+        [
+            (RecordFields.Source, address),
+            (RecordFields.Destination, address),
+            (RecordFields.Protocol, ProtocolType),
+            (RecordFields.Port, PortType),
+        ];
+        return types.Where(t => fields.HasFlag(t.Field)).Aggregate(0u, (all, next) => (all << 6) | next.Type);
     }
 
     private static void WriteFields(ref NetlinkWriter writer, scoped ReadOnlySpan<uint> lengths)

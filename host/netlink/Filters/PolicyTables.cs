@@ -1,7 +1,5 @@
 using System.Runtime.CompilerServices;
 using IpvlanActors.Domain.Feeds;
-using IpvlanActors.Netlink.Icmp;
-using IpvlanActors.Netlink.Tracing;
 using static IpvlanActors.Netlink.Filters.RuleBuilder;
 using static IpvlanActors.Netlink.Uapi.NfFilters;
 using static IpvlanActors.Netlink.Uapi.NfTables;
@@ -11,18 +9,14 @@ namespace IpvlanActors.Netlink.Filters;
 /// <summary>Lays out filters as chains and sets. See actors/design/policy.md.</summary>
 internal sealed partial class PolicyTables
 {
-    public const string AuditChain = "audit";
-
-    private const string DenyChain = "deny";
+    private const string AuditChain = DenialRecords.AuditChain;
+    private const string DenyChain = DenialRecords.DenyChain;
 
     /// <summary>After conntrack and before the container's own NAT, so that rules see ports as they arrive.</summary>
     private const int ReceivePriority = -150;
 
     /// <summary>After the container's own NAT.</summary>
     private const int SendPriority = 200;
-
-    private const uint ContainerRecords = 1024;
-    private const uint HostRecords = 16384;
 
     /// <summary>NF_CT_STATE_BIT(IP_CT_RELATED), for ICMP errors.</summary>
     private const uint Related = 1 << 2;
@@ -32,8 +26,6 @@ internal sealed partial class PolicyTables
     private const uint EtherTypeOffset = 12;
     private const uint ArpSenderOffset = 14;
 
-    private static readonly TimeSpan DenialLifetime = TimeSpan.FromHours(1);
-    private static readonly TimeSpan AuditLifetime = TimeSpan.FromHours(24);
     private static readonly IpFamily[] Families = [IpFamily.V4, IpFamily.V6];
     private static readonly Prefix Multicast = Prefix.Parse("224.0.0.0/4");
     private static readonly Prefix[] LinkSources = [Prefix.Parse("fe80::/10"), Prefix.Parse("::/128")];
@@ -86,16 +78,28 @@ internal sealed partial class PolicyTables
                 rules.Add(IsAnnouncement(From(source)).Accept());
         }
 
+        var table = new NftTable();
+        foreach (var family in filter.Addresses.Select(a => a.Local.Family).Distinct())
+        {
+            // A packet that gets here from an own address came from a packet socket, and needs no rule.
+            var own = filter.Addresses.Select(a => a.Local).Concat(LinkSources).Where(p => p.Family == family);
+            if (filter.IsClosed)
+                rules.AddRange(own.Select(source => From(source).Drop()));
+            var record = DenialRecords.RecordSource(IpFrame(family), table, family, filter.AuditsSources);
+            rules.Add(filter.AuditsSources ? record.Accept() : record.Drop());
+        }
+
         // A chain is bound to its device, so another device needs another chain.
         var name =
             $"sources_{link.Index}_{Convert.ToHexStringLower(System.Text.Encoding.UTF8.GetBytes(link.Name.Value))}";
-        return new() { Chains = { [name] = new([.. rules, _rule.Drop()], new(NF_NETDEV_EGRESS, 0, link.Name)) } };
+        rules.Add(filter.AuditsSources ? _rule.Accept() : _rule.Drop());
+        table.Chains[name] = new(rules, new(NF_NETDEV_EGRESS, 0, link.Name));
+        return table;
+
+        RuleBuilder IpFrame(IpFamily family) => family == IpFamily.V4 ? Frame(0x08, 0x00) : Frame(0x86, 0xdd);
 
         RuleBuilder From(Prefix source) =>
-            (source.Family == IpFamily.V4 ? Frame(0x08, 0x00) : Frame(0x86, 0xdd)).Address(
-                GetOffset(source.Family, isSource: true),
-                source
-            );
+            IpFrame(source.Family).Address(GetOffset(source.Family, isSource: true), source);
 
         // The sender chooses both the protocol that the kernel assumes and the one in the frame.
         RuleBuilder Frame(params byte[] type) =>
@@ -247,11 +251,7 @@ internal sealed partial class PolicyTables
 
         string AddSet(string set, FlowSet flows)
         {
-            table.Sets[set] = new(
-                NftSetKind.Flows,
-                family,
-                _elements.GetValue(flows, f => [.. f.Ranges.Select(Encode)])
-            );
+            table.Sets[set] = CreateSet(family, flows);
             if (keepsPeers)
                 table.KeptSets.Add(set);
             return set;
@@ -287,8 +287,15 @@ internal sealed partial class PolicyTables
 
     private void AddVerdicts(NftTable table, IReadOnlyList<AddressFilter> filters, bool isOnHost)
     {
-        var size = isOnHost ? HostRecords : ContainerRecords;
-        table.Chains[DenyChain] = new([.. Record(DenyChain, DenialLifetime), _rule.Drop()]);
+        var clusterSets = new SortedDictionary<IpFamily, string>();
+        foreach (var filter in filters.DistinctBy(f => f.Local.Family))
+        {
+            var name = clusterSets[filter.Local.Family] = $"cluster_v{GetVersion(filter.Local.Family)}";
+            table.Sets[name] = CreateSet(filter.Local.Family, filter.ClusterAddresses);
+        }
+
+        var records = new DenialRecords(_rule);
+        records.AddChain(table, DenyChain, clusterSets, isOnHost);
         if (
             filters.Any(f =>
                 !f.AuditedPeers.Ranges.IsEmpty
@@ -297,35 +304,12 @@ internal sealed partial class PolicyTables
             )
         )
         {
-            table.Chains[AuditChain] = new([.. Record(AuditChain, AuditLifetime)]);
-        }
-
-        IEnumerable<NftRule> Record(string chain, TimeSpan lifetime)
-        {
-            foreach (var family in Families.Where(family => filters.Any(f => f.Local.Family == family)))
-            {
-                var set = $"{chain}_log_v{GetVersion(family)}";
-                var icmp = family == IpFamily.V4 ? PortRange.Icmp : PortRange.Icmp6;
-                table.Sets[set] = new(NftSetKind.Records, family, []) { Timeout = lifetime, MaxSize = size };
-
-                // The probes of doctor and trace are no application's traffic, so they must not become suggestions.
-                yield return Skip(
-                    Original()
-                        .Meta(NFT_META_L4PROTO, icmp)
-                        .Payload(NFT_PAYLOAD_TRANSPORT_HEADER, IcmpEcho.HeaderLength, IcmpEcho.Signature.ToArray())
-                );
-                yield return Skip(Original().Meta(NFT_META_L4PROTO, PortRange.Tcp).Dscp(family, TcpProbe.Dscp));
-
-                // In place of a destination port, ICMP has a checksum, which would fill the set.
-                yield return Original().Meta(NFT_META_L4PROTO, icmp).Record(family, SourcePort, set, isOnHost);
-                yield return Original().MetaNot(NFT_META_L4PROTO, icmp).Record(family, DestinationPort, set, isOnHost);
-
-                RuleBuilder Original() => _rule.Direction(IP_CT_DIR_ORIGINAL).Family(family);
-            }
-
-            NftRule Skip(RuleBuilder probe) => chain == DenyChain ? probe.Drop() : probe.Return();
+            records.AddChain(table, AuditChain, clusterSets, isOnHost);
         }
     }
+
+    private NftSet CreateSet(IpFamily family, FlowSet flows) =>
+        new(NftSetKind.Flows, family, _elements.GetValue(flows, f => [.. f.Ranges.Select(Encode)]));
 
     private static NftElement Encode(FlowRange range)
     {

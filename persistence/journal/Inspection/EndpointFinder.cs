@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text;
 using IpvlanActors.Journal.Mapping;
 using IpvlanActors.Sqlite;
@@ -41,6 +42,37 @@ public static class EndpointFinder
             CompactedUntil = journal.ReadCut() is { } cut ? JournalReader.Read(cut).At : null,
             HasUnreadable = hasUnreadable,
         };
+    }
+
+    /// <summary>Returns the periods that include a use or still last, of endpoints changed since the first.</summary>
+    public static ImmutableArray<AddressPeriod> FindHolders(
+        string path,
+        ImmutableArray<AddressUse> uses,
+        CancellationToken cancellationToken
+    )
+    {
+        if (uses.IsEmpty)
+            return [];
+        using var journal = SqliteJournalView.Open(path);
+        var since = uses.Min(u => u.At).UtcTicks - AddressPeriod.ClockTolerance.Ticks;
+        var (times, holders) = (uses.ToLookup(u => u.Address, u => u.At), new List<AddressPeriod>());
+        var changed = journal
+            .ReadAll(after: journal.FindPosition(0, since, long.MaxValue) - 1)
+            .Select(row => row.PersistenceId)
+            .Where(id => id.StartsWith(StreamPrefix, StringComparison.Ordinal));
+        foreach (var id in changed.Distinct().ToList())
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            holders.AddRange(
+                AddressPeriod
+                    .Read(GetEvents(journal.ReadEvents(id).Select(JournalReader.Read)))
+                    .Where(h =>
+                        times[h.Address].Any(at => h.Until is null || h.Includes(at, AddressPeriod.ClockTolerance))
+                    )
+            );
+        }
+
+        return [.. holders];
     }
 
     /// <summary>Returns the endpoints that have ever had a name containing the text, ignoring case.</summary>

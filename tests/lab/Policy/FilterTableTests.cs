@@ -12,7 +12,7 @@ using static IpvlanActors.Tests.Lab.Policy.Matrix;
 namespace IpvlanActors.Tests.Lab.Policy;
 
 /// <summary>Tests the nftables writer without a daemon. A veth pair stands in for the ipvlan link.</summary>
-public sealed class FilterTableTests : IAsyncLifetime, IDisposable
+public sealed partial class FilterTableTests : IAsyncLifetime, IDisposable
 {
     private static readonly EndpointId Endpoint = EndpointId.Parse(new string('e', 32));
     private static readonly string Table = $"ipvland_policy_{Endpoint}";

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
@@ -317,7 +318,34 @@ internal static partial class ClusterSamples
             [new(Ip.Parse("10.1.0.2"), Ip.Parse("10.1.0.3"), new(6, 22, 22), true, 3, TimeSpan.FromSeconds(2))],
             HasMore: true
         ),
+        new DenialsQuery { IsDetailed = true },
+        new DenialsReply(
+            [
+                new(Ip.Parse("192.0.2.1"), Ip.Parse("10.1.0.3"), new(112, 0, 65535), false, 30, TimeSpan.Zero)
+                {
+                    Kind = Domain.Kernel.DenialKind.Clients,
+                    Summary = "any@internet",
+                    SummaryCount = 20,
+                    Recorder = Holder.Endpoint,
+                    Last = Time,
+                },
+            ],
+            HasMore: false
+        ),
+        new HoldersQuery([new(Ip.Parse("10.1.0.2"), Time)]),
+        new HoldersReply([new(Holder, Time, Time.AddSeconds(5)), new(Holder, Time, null)]),
     ];
+
+    private static DirectoryEntry Holder =>
+        new(
+            default,
+            EndpointId.Parse(new string('e', 32)),
+            NetworkId.Parse(new string('a', 32)),
+            "job",
+            new() { Service = "backup" },
+            [InterfaceAddress.Parse("10.1.0.2/24")],
+            IsJoined: true
+        );
 
     private static CredentialIssued Credential => new(At, "ci", "client", "lab", "ab", "cd", Time);
 

@@ -138,6 +138,9 @@ public sealed class CompilerTests
     [InlineData("shop/Web", "2001:DB8::0/32", "53/UDP", "shop/web 2001:db8::/32 53/udp")]
     [InlineData("any", "shop/app.kubernetes.io/name=DB", "80-81", "any shop/app.kubernetes.io/name=DB 80-81/tcp")]
     [InlineData("pods/default/web", "192.0.2.53/32", "icmp", "pods/default/web 192.0.2.53 icmp")]
+    [InlineData("any@outside", "any@internet", "proto/112", "any@outside any@internet vrrp")]
+    [InlineData("internet", "any/outside", "PROTO/4", "internet any/outside proto/4")]
+    [InlineData("shop", "shop", "proto/58", "shop shop icmp")]
     public void Rule_is_stored_in_a_canonical_form(string from, string to, string port, string stored)
     {
         var rule = Assert.Single(new RuleRequest(from, to, [port]).Read([]));
@@ -160,6 +163,17 @@ public sealed class CompilerTests
     [InlineData("shop", "shop", "", "any", "no destination or ports")]
     [InlineData("any", "", "", "10.9.0.0/16", "applies to containers")]
     [InlineData("shop", "", "", "shop", "Use an address")]
+    [InlineData("shop", "", "", "any@outside", "Use an address")]
+    [InlineData("shop", "any@lan", "80", "", "any@internet, any@outside")]
+    [InlineData("shop", "shop", "proto/0", "", "port 'proto/0'")]
+    [InlineData("shop", "shop", "proto/256", "", "port 'proto/256'")]
+    [InlineData("shop", "shop", "80/vrrp", "", "port '80/vrrp'")]
+    [InlineData("shop", "shop", ",", "", "port ','")]
+    [InlineData("shop", "shop", "tcp 5432", "", "every TCP port. Write '5432/tcp'")]
+    [InlineData("shop", "shop", "53,udp", "", "every UDP port. Write '53/udp'")]
+    [InlineData("shop", "shop", "53 tcp udp", "", "Write '53/tcp,53/udp'")]
+    [InlineData("shop", "shop", "53/udp udp", "", "Write '53/udp'")]
+    [InlineData("shop", "shop", "all 443", "", "all traffic. Write '443/tcp,443/udp'")]
     public void Invalid_rule_is_refused_with_the_value_and_a_fix(
         string from,
         string to,
@@ -174,10 +188,54 @@ public sealed class CompilerTests
         Refused(RefusalCodes.RuleInvalid, Assert.Single(refusals), text);
     }
 
+    [Theory]
+    [InlineData("tcp udp", "tcp udp")]
+    [InlineData("icmp 443", "icmp 443/tcp")]
+    [InlineData("80,443", "80/tcp 443/tcp")]
+    [InlineData("80, 443/tcp", "80/tcp 443/tcp")]
+    [InlineData("80/tcp udp", "80/tcp udp")]
+    public void Unambiguous_list_of_ports_is_accepted(string typed, string expected) =>
+        Assert.Equal(
+            expected,
+            string.Join(' ', new RuleRequest("a", "b", [.. typed.Split(' ')]).Read([]).Select(r => r.Ports))
+        );
+
+    [Theory]
+    [InlineData("203.0.113.9", "any@internet any@outside")]
+    [InlineData("2001:db8:1::9", "any@internet any@outside")]
+    [InlineData("2001:db8:0:1::9", "any@outside")] // the host's LAN
+    [InlineData("198.51.100.9", "any@outside")] // a machine in the subnet of an L2 network
+    [InlineData("198.51.100.2", "")] // a container there
+    [InlineData("192.168.1.1", "any@outside")]
+    [InlineData("100.64.0.1", "any@outside")]
+    [InlineData("169.254.1.1", "any@outside")]
+    [InlineData("fd00::1", "any@outside")]
+    [InlineData("fe80::1", "")]
+    public void Internet_excludes_private_ranges_and_a_LAN_with_public_addresses(string address, string expected)
+    {
+        var networks = PolicyNetworks.Empty.With(Network('1'), Spec("198.51.100.0/24", "parent=eth0"));
+        var entry = new DirectoryEntry(
+            HostA,
+            Endpoint(1),
+            Network('1'),
+            "e",
+            new(),
+            [new(I("198.51.100.2"), 24)],
+            true
+        );
+        var input = new PolicyInput(new(RuleSet.Empty), networks, [], [entry])
+        {
+            HostSubnets = [Prefix.Parse("2001:db8:0:1::/64")],
+        };
+
+        Assert.Equal(expected, string.Join(' ', new AddressScopes(input).Match(Prefix.Single(I(address)))));
+    }
+
     private static List<Party> GenerateParties(Random random, string[] networks, string mode)
     {
         // In L2 mode, another machine can be in a network's subnet.
         List<Party> parties = [new("machine", null, GetAddresses(mode == "l2" ? 1 : 0, 100))];
+        parties.Add(new("server", null, [IPAddress.Parse("203.0.113.9"), IPAddress.Parse("2001:db8::9")]));
         for (var number = 2; number < 8; number++)
         {
             var network = random.Next(networks.Length);

@@ -1,5 +1,6 @@
 using IpvlanActors.Client;
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Policy;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
@@ -52,13 +53,26 @@ public sealed class PolicyClusterTests : IAsyncLifetime
         await client.ChangePolicy(new() { Allow = [new("any", "any")] });
         var backup = _hosts[0].Backup();
 
-        // These rules need several pages.
+        // The largest policy passes the client's protocol, the registry's journal and the catalogue's feed.
+        var largest = await client.ChangePolicy(
+            new()
+            {
+                Allow = [.. LargePolicy.Rules.Select(r => new Client.PolicyRule(r.From, r.To) { Ports = [r.Port] })],
+                Prune = true,
+            }
+        );
+        Assert.Equal(new(RuleSet.MaxRules, 1), largest);
+        Assert.Equal(
+            LargePolicy.Rules.Select(r => $"{r}").Order(),
+            (await client.Rules()).Select(r => $"{r.From} {r.To} {r.Ports.Single()}").Order()
+        );
+
         string[] ports = [.. Enumerable.Range(1, 2000).Select(n => $"{2 * n}")];
         var change = await client.ChangePolicy(
             new() { Allow = [new("shop/tier=front", "shop/db") { Ports = ports }], Prune = true }
         );
 
-        Assert.Equal(new(2000, 1), change);
+        Assert.Equal(new(2000, RuleSet.MaxRules), change);
         Assert.Equal(
             ports.Select(p => $"{p}/tcp").Order(),
             (await client.Rules()).Select(r => r.Ports.Single()).Order()
@@ -76,10 +90,16 @@ public sealed class PolicyClusterTests : IAsyncLifetime
         Assert.Empty((await client.Denials()).Gaps);
         _hosts[0].Filters.Denials = [new(I("10.1.0.9"), address, PortRange.Of(6, 80), true, 1, TimeSpan.Zero)];
         Assert.StartsWith(
-            "no known container has 10.1.0.9",
+            "no known container had 10.1.0.9",
             (await client.Denials()).Gaps.Single(),
             StringComparison.Ordinal
         );
+
+        // The journal of h2 knows who had the address that h1 recorded.
+        await client.RemoveEndpoint(web.Id);
+        _hosts[0].Filters.Denials = [new(address, I("192.0.2.1"), PortRange.Whole(112), true, 1, TimeSpan.Zero)];
+        denial = Assert.Single((await client.Denials()).Denials);
+        Assert.Equal(("shop/web", "vrrp"), (denial.From, denial.Port));
 
         var rules = _hosts[1].ReadModels.Catalogue.Current.Policy;
         await _hosts[0].Stop();

@@ -12,7 +12,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 namespace IpvlanActors.Tests.Unit.Policy;
 
 /// <summary>Tests the policy commands and the order of filters and links, on a node with a fake kernel.</summary>
-public sealed class PolicyNodeTests : IAsyncLifetime
+public sealed partial class PolicyNodeTests : IAsyncLifetime
 {
     private readonly string _file = Path.GetTempFileName();
     private HttpNode _api = null!;
@@ -72,6 +72,12 @@ public sealed class PolicyNodeTests : IAsyncLifetime
     [InlineData("allow shop/web icmp", "'icmp' looks like a port")]
     [InlineData("allow 0.0.0.0/0 0.0.0.0/0", "allows every connection")]
     [InlineData("allow any any", "allows every connection")]
+    [InlineData("allow shop/web vrrp", "To select the protocol, add a destination")]
+    [InlineData("allow shop/web 80,443", "'80,443' looks like a port")]
+    [InlineData("allow shop/web shop/db tcp 5432", "Write '5432/tcp'")]
+    [InlineData("allow shop any 80", "'any' includes the containers of every closed network")]
+    [InlineData("allow shop internet 80", "use any@internet")]
+    [InlineData("allow any@outside any@internet", "neither end")]
     [InlineData("rm shop shop/db", "there is no rule from shop to shop/db")]
     public async Task Probable_mistakes_are_explained(string command, string note)
     {

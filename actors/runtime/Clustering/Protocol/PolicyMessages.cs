@@ -1,3 +1,5 @@
+using IpvlanActors.Domain.Policy;
+
 namespace IpvlanActors.Runtime.Clustering.Protocol;
 
 /// <summary>Changes the policy rules. The reply has the version of the catalogue that includes the change.</summary>
@@ -7,15 +9,49 @@ public sealed record ChangePolicyRequest(ChangePolicy Change) : IRegistryRequest
 }
 
 /// <summary>Reads the denials that a host's filters have recorded.</summary>
-public sealed record DenialsQuery : IHostQuery<DenialsReply>;
+public sealed record DenialsQuery : IHostQuery<DenialsReply>
+{
+    /// <summary>Whether the caller can read summaries, source addresses and other protocols.</summary>
+    public bool IsDetailed { get; init; }
+}
 
-/// <param name="Denials">The most recent denials.</param>
+/// <param name="HasMore">Whether the kernel or this reply had no room for some records.</param>
 public sealed record DenialsReply(ImmutableArray<Denial> Denials, bool HasMore) : IClusterMessage
 {
     public const int MaxDenials = 1000;
+
+    /// <param name="records">The kernel's records.</param>
+    public static DenialsReply Create(IReadOnlyList<Denial> records, DenialsQuery query, AddressScopes scopes)
+    {
+        var all = query.IsDetailed ? DenialSummary.Summarize(records, scopes) : [.. records.OrderBy(d => d.Idle)];
+        var sent = all.Where(d => query.IsDetailed || d is { Kind: DenialKind.Connection, Port.IsOtherProtocol: false })
+            .Take(MaxDenials)
+            .ToImmutableArray();
+        return new(sent, sent.Length < all.Count || records.Any(d => d.IsSetFull));
+    }
 
     public bool Equals(DenialsReply? other) =>
         other is not null && HasMore == other.HasMore && Denials.SequenceEqual(other.Denials);
 
     public override int GetHashCode() => Denials.Length;
+}
+
+/// <summary>Searches a host's journal for the endpoints that had addresses at certain times.</summary>
+public sealed record HoldersQuery(ImmutableArray<AddressUse> Uses) : IHostQuery<HoldersReply>
+{
+    public const int MaxUses = 20_000;
+
+    public bool Equals(HoldersQuery? other) => other is not null && Uses.SequenceEqual(other.Uses);
+
+    public override int GetHashCode() => Uses.Length;
+}
+
+/// <param name="Holders">
+/// The holders at those times, and the present ones. Endpoints that have not changed since before then are omitted.
+/// </param>
+public sealed record HoldersReply(ImmutableArray<AddressPeriod> Holders) : IClusterMessage
+{
+    public bool Equals(HoldersReply? other) => other is not null && Holders.SequenceEqual(other.Holders);
+
+    public override int GetHashCode() => Holders.Length;
 }

@@ -17,7 +17,8 @@ public sealed record PolicyRequest(
 
 /// <summary>A policy rule.</summary>
 /// <param name="From">
-/// <c>NETWORK</c>, <c>NETWORK/NAME</c>, <c>NETWORK/LABEL=VALUE</c>, an address, a CIDR prefix or <c>any</c>.
+/// <c>NETWORK</c>, <c>NETWORK/NAME</c>, <c>NETWORK/LABEL=VALUE</c>, an address, a CIDR prefix, <c>any@internet</c>,
+/// <c>any@outside</c> or <c>any</c>.
 /// </param>
 /// <param name="To">The same for the destination.</param>
 /// <param name="Ports">Such as <c>443</c>, <c>53/udp</c>, <c>8000-8080</c> or <c>icmp</c>. Defaults to all.</param>

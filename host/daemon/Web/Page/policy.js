@@ -13,6 +13,7 @@
  * @property {string} last
  * @property {boolean} allowed
  */
+/** @typedef {{verdict: string, from: string, as: string, packets: number, last: string}} SourceDenial */
 /** @typedef {{rows: {key: string}[], notes: string[]}} Listing */
 
 const INTERVAL_MS = 5000;
@@ -52,9 +53,12 @@ export const POLICY_LISTS = {
       column('Packets', '0.5fr', (d) => String(d.packets)),
       column('Last', '0.6fr', (d) => new Date(d.last).toLocaleTimeString('en-GB')),
     ],
-    /** @type {(report: {denials: Denial[], gaps: string[]}) => Listing} */
+    /** @type {(report: {denials: Denial[], sources: SourceDenial[], gaps: string[]}) => Listing} */
     parse: (report) => ({
-      rows: report.denials.map((d) => ({ ...d, key: `${d.verdict} ${d.source} ${d.destination} ${d.port}` })),
+      rows: [
+        ...report.denials,
+        ...report.sources.map((s) => ({ ...s, to: `sends as ${s.as}`, port: '', source: s.as, destination: '' })),
+      ].map((d) => ({ ...d, key: `${d.verdict} ${d.from} ${d.to} ${d.source} ${d.destination} ${d.port}` })),
       notes: report.gaps,
     }),
   },

@@ -52,6 +52,23 @@ public sealed record TypedRule(string From, string To, string Port)
 /// <param name="Modes">The value of the option <c>policy</c> for each network.</param>
 public sealed record Oracle(Dictionary<string, string> Modes, List<TypedRule> Rules)
 {
+    private static readonly string[] PrivateRanges = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"];
+    private static readonly string[] Services =
+    [
+        "80",
+        "81/tcp",
+        "80/udp",
+        "80-81",
+        "81-90/udp",
+        "82-89",
+        "udp",
+        "all",
+        "icmp",
+        "80/sctp",
+        "vrrp",
+        "proto/17",
+    ];
+
     /// <summary>Generates rules that use every kind of selector and port.</summary>
     public static Oracle Generate(Random random, IReadOnlyList<Party> parties)
     {
@@ -60,18 +77,16 @@ public sealed record Oracle(Dictionary<string, string> Modes, List<TypedRule> Ru
         modes[random.Pick([.. networks])] = "closed";
         var rules = Enumerable
             .Range(0, random.Next(2, 12))
-            .Select(_ => new TypedRule(
-                GenerateSelector(),
-                GenerateSelector(),
-                random.Pick("80", "81/tcp", "80/udp", "80-81", "81-90/udp", "82-89", "udp", "all", "icmp", "80/sctp")
-            ))
+            .Select(_ => new TypedRule(GenerateSelector(), GenerateSelector(), random.Pick(Services)))
             .Where(r => !(IsAddress(r.From) && IsAddress(r.To) && r.From.Contains(':') != r.To.Contains(':')));
         return new(modes, [.. rules]);
 
         string GenerateSelector() =>
-            (random.Pick([.. parties]), random.Next(8)) switch
+            (random.Pick([.. parties]), random.Next(10)) switch
             {
                 (_, 0) => "any",
+                (_, 8) => "any@outside",
+                (_, 9) => "any@internet",
                 ({ Network: { } network }, 1 or 2) => network,
                 ({ Network: { } network } party, 3) => $"{network}/{party.Name.ToUpperInvariant()}",
                 ({ Network: { } network, Aliases: [var alias, ..] }, 4) => $"{network}/{alias}",
@@ -98,6 +113,10 @@ public sealed record Oracle(Dictionary<string, string> Modes, List<TypedRule> Ru
     {
         if (selector == "any")
             return true;
+        if (selector == "any@outside")
+            return party.Network is null;
+        if (selector == "any@internet")
+            return party.Network is null && !PrivateRanges.Any(range => IPNetwork.Parse(range).Contains(address));
         if (IsAddress(selector))
             return IPNetwork.Parse(selector).Contains(address);
         var parts = selector.Split('/', 2);
@@ -112,7 +131,7 @@ public sealed record Oracle(Dictionary<string, string> Modes, List<TypedRule> Ru
     private static bool Matches(string port, Flow flow)
     {
         if (!char.IsAsciiDigit(port[0]))
-            return port == "all" || port == flow.Protocol;
+            return port == "all" || port == flow.Protocol || (port, flow.Protocol) is ("proto/17", "udp");
         var parts = port.Split('/');
         var ends = parts[0].Split('-').Select(int.Parse).ToList();
         return (parts.Length == 1 ? "tcp" : parts[1]) == flow.Protocol && ends[0] <= flow.Port && flow.Port <= ends[^1];

@@ -50,6 +50,8 @@ internal sealed record ClusterMessageCodec(
         Create("PC1", Wire.ChangePolicyRequest.Parser, PolicyMapping.ToProto, PolicyMapping.ToDomain),
         Create("PQ1", Wire.DenialsQuery.Parser, PolicyMapping.ToProto, PolicyMapping.ToDomain),
         Create("PD1", Wire.DenialsReply.Parser, PolicyMapping.ToProto, PolicyMapping.ToDomain),
+        Create("PH1", Wire.HoldersQuery.Parser, PolicyMapping.ToProto, PolicyMapping.ToDomain),
+        Create("PI1", Wire.HoldersReply.Parser, PolicyMapping.ToProto, PolicyMapping.ToDomain),
         Create("AR1", Wire.ChangeAccessRequest.Parser, OwnershipMapping.ToProto, OwnershipMapping.ToDomain),
         Create("AC1", Wire.AccessChanged.Parser, OwnershipMapping.ToProto, OwnershipMapping.ToDomain),
         Create("HG1", Wire.HostGone.Parser, OwnershipMapping.ToProto, OwnershipMapping.ToDomain),

@@ -34,17 +34,57 @@ internal static class PolicyMapping
     public static ChangePolicyRequest ToDomain(Wire.ChangePolicyRequest p) =>
         new(new ChangePolicy(p.Stamp.ToDomain(), [.. p.Add], [.. p.Remove], p.Prune));
 
-    public static Wire.DenialsQuery ToProto(DenialsQuery _) => new();
+    public static Wire.DenialsQuery ToProto(DenialsQuery m) => new() { Detailed = m.IsDetailed };
 
-    public static DenialsQuery ToDomain(Wire.DenialsQuery _) => new();
+    public static DenialsQuery ToDomain(Wire.DenialsQuery p) => new() { IsDetailed = p.Detailed };
 
     public static Wire.DenialsReply ToProto(DenialsReply m) =>
         new() { Denials = { m.Denials.Select(ToProto) }, HasMore = m.HasMore };
 
     public static DenialsReply ToDomain(Wire.DenialsReply p) => new([.. p.Denials.Select(ToDomain)], p.HasMore);
 
-    private static Wire.Denial ToProto(Denial d) =>
+    public static Wire.HoldersQuery ToProto(HoldersQuery m) =>
         new()
+        {
+            Uses =
+            {
+                m.Uses.Select(u => new Wire.AddressUse
+                {
+                    Address = u.Address.ToBytes(),
+                    AtMs = u.At.ToUnixTimeMilliseconds(),
+                }),
+            },
+        };
+
+    public static HoldersQuery ToDomain(Wire.HoldersQuery p) =>
+        new([.. p.Uses.Select(u => new AddressUse(u.Address.ToIp(), u.AtMs.ToTime()))]);
+
+    public static Wire.HoldersReply ToProto(HoldersReply m) => new() { Holders = { m.Holders.Select(ToProto) } };
+
+    public static HoldersReply ToDomain(Wire.HoldersReply p) => new([.. p.Holders.Select(ToDomain)]);
+
+    private static Wire.AddressPeriod ToProto(AddressPeriod holder)
+    {
+        var item = DirectoryItems.Put(holder.Endpoint);
+        var proto = new Wire.AddressPeriod
+        {
+            Key = item.Key.ToBytes(),
+            Value = item.Value!.Value.ToBytes(),
+            FromMs = holder.From.ToUnixTimeMilliseconds(),
+        };
+        if (holder.Until is { } until)
+            proto.UntilMs = until.ToUnixTimeMilliseconds();
+        return proto;
+    }
+
+    private static AddressPeriod ToDomain(Wire.AddressPeriod p) =>
+        DirectoryItems.ReadEntry(default, new(p.Key.ToOctets(), p.Value.ToOctets())) is { Addresses.Length: 1 } entry
+            ? new(entry, p.FromMs.ToTime(), p.HasUntilMs ? p.UntilMs.ToTime() : null)
+            : throw new SerializationException("invalid endpoint in the holder of an address");
+
+    private static Wire.Denial ToProto(Denial d)
+    {
+        var proto = new Wire.Denial
         {
             Source = d.Source.ToBytes(),
             Destination = d.Destination.ToBytes(),
@@ -52,7 +92,15 @@ internal static class PolicyMapping
             Audit = d.IsAudit,
             Packets = d.Packets,
             IdleMs = (uint)d.Idle.TotalMilliseconds,
+            Kind = (uint)d.Kind,
+            Summary = d.Summary,
+            SummaryCount = (uint)d.SummaryCount,
+            Recorder = d.Recorder?.Value ?? "",
         };
+        if (d.Last is { } last)
+            proto.LastMs = last.ToUnixTimeMilliseconds();
+        return proto;
+    }
 
     private static Denial ToDomain(Wire.Denial p) =>
         new(
@@ -62,5 +110,15 @@ internal static class PolicyMapping
             p.Audit,
             CheckCounter(p.Packets, "packets"),
             TimeSpan.FromMilliseconds(p.IdleMs)
-        );
+        )
+        {
+            Kind =
+                p.Kind <= (uint)DenialKind.SourceAddress
+                    ? (DenialKind)p.Kind
+                    : throw new SerializationException("invalid kind of denial"),
+            Summary = p.Summary,
+            SummaryCount = (int)Math.Min(p.SummaryCount, int.MaxValue),
+            Recorder = p.Recorder.Length > 0 ? EndpointId.Parse(p.Recorder) : null,
+            Last = p.HasLastMs ? p.LastMs.ToTime() : null,
+        };
 }

@@ -1,0 +1,89 @@
+using IpvlanActors.Domain.Kernel;
+
+namespace IpvlanActors.Domain.Policy;
+
+/// <summary>Explains why a rule has no effect at present, or allows more than is probably intended.</summary>
+/// <remarks><c>ipvlanctl apply</c> recognises "network NAME does not exist" and "network NAME is open".</remarks>
+public sealed class RuleNotes(PolicyCompiler compiler)
+{
+    private const int MaxNamed = 3;
+
+    private readonly ILookup<string, NetworkId> _networks = compiler.Input.Names.ToLookup(n => n.Name, n => n.Network);
+
+    /// <summary>The networks whose containers need rules.</summary>
+    private List<NetworkId> Restricted =>
+        field ??= [
+            .. compiler
+                .Input.Networks.All.Keys.Where(IsRestricted)
+                .OrderBy(n => compiler.Input.Networks.All[n].Name, StringComparer.Ordinal),
+        ];
+
+    private HashSet<string> Identities =>
+        field ??= [
+            .. compiler
+                .Input.Endpoints.Where(e => e.IsJoined)
+                .SelectMany(e => RuleIndex.GetIdentities(e, compiler.GetNames(e.Network))),
+        ];
+
+    public IReadOnlyList<string> Find(AllowRule rule) =>
+        [.. FindIneffective(rule).Append(FindExcess(rule)).OfType<string>().Distinct()];
+
+    private static string DescribeUnknown(Selector selector)
+    {
+        var name = selector.Network!;
+        var hint =
+            name.Contains('.', StringComparison.Ordinal) ? ". A rule cannot select a DNS name"
+            : PortRange.Parse(selector.Text) is { IsOtherProtocol: true }
+                ? ". To select the protocol, add a destination"
+            : selector.Member is not null ? ""
+            : Selector.Parse($"any@{name}").Selector is { } scope ? $". To select addresses, use {scope}"
+            : $". To select a container, use NETWORK/{name}";
+        return $"network {name} does not exist yet{hint}";
+    }
+
+    private bool IsRestricted(NetworkId network) =>
+        compiler.Input.Networks.Restricted.ContainsKey(network) || compiler.IsPodNetwork(network);
+
+    private IEnumerable<string> FindIneffective(AllowRule rule)
+    {
+        Selector[] ends = [rule.From, rule.To];
+        var named = Array.FindAll(ends, s => s.Network is not null);
+        if (Array.FindAll(named, s => !_networks.Contains(s.Network!)) is [_, ..] unknown)
+            return unknown.Select(DescribeUnknown);
+        if (ends.All(s => s.IsScope))
+            return ["neither end of this rule is a container, so it has no effect"];
+        if (ends.All(s => s.IsScope || (s.Network is { } name && !_networks[name].Any(IsRestricted))))
+        {
+            return
+            [
+                $"network {named[0].Network} is open, so no rule is needed. Close it with "
+                    + $"'ipvlanctl network update -o policy=closed {named[0].Network}'",
+            ];
+        }
+
+        return named
+            .Where(s => s.Member is not null && !Identities.Contains(s.Text))
+            .Select(s => $"no container matches {s} at present");
+    }
+
+    /// <summary>Names the closed networks that a selector for everyone opens in addition to the rule's own.</summary>
+    private string? FindExcess(AllowRule rule)
+    {
+        if (rule.Ports is null || !(rule.From.IsEveryone || rule.To.IsEveryone))
+            return null;
+        if (rule.From.IsEveryone && rule.To.IsEveryone && rule.Ports == PortRange.All)
+            return "this rule allows every connection of every closed network";
+        var (everyone, other) = rule.To.IsEveryone ? (rule.To, rule.From) : (rule.From, rule.To);
+        var own = other.Network is { } name ? _networks[name] : [];
+        var opened = Restricted.Where(n => !own.Contains(n)).Take(MaxNamed + 1).ToList();
+        if (opened.Count == 0 && !rule.To.IsEveryone)
+            return null;
+        var names = string.Join(", ", opened.Take(MaxNamed).Select(n => compiler.GetNames(n).First()));
+        var which =
+            opened.Count == 0 ? "every closed network"
+            : opened.Count > MaxNamed ? $"{names} and other closed networks"
+            : $"the closed network{(opened.Count > 1 ? "s" : "")} {names}";
+        return $"'{everyone}' includes the containers of {which}. To exclude containers, use {Selector.Outside}, or "
+            + $"{Selector.Internet} to exclude the LAN too";
+    }
+}

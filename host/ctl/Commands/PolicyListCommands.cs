@@ -1,0 +1,81 @@
+using System.Text.Json;
+using IpvlanActors.Ctl.Yaml;
+using IpvlanActors.Domain.Policy;
+
+namespace IpvlanActors.Ctl.Commands;
+
+/// <summary>The commands <c>policy ls</c> and <c>policy export</c>.</summary>
+internal static class PolicyListCommands
+{
+    public static Verb List(GlobalOptions globals) =>
+        WithRules(
+            new Verb(
+                "ls",
+                "List the rules",
+                "ipvlanctl policy ls",
+                "ipvlanctl policy ls --filter to=shop/db --filter port=5432"
+            ).WithAlias("list"),
+            globals,
+            (session, rows) => session.Json ? session.Print(JsonText.FormatArray(rows)) : WriteTable(session, rows)
+        );
+
+    public static Verb Export(GlobalOptions globals) =>
+        WithRules(
+            new(
+                "export",
+                "Print the rules as a file for 'policy apply'",
+                "ipvlanctl policy export",
+                "ipvlanctl policy export --filter network=shop"
+            ),
+            globals,
+            (session, rows) =>
+            {
+                var rules = RuleWriter.Combine(rows.Select(Read));
+                return session.Print(session.Json ? RuleWriter.WriteJson(rules) : RuleWriter.Write(rules));
+            }
+        );
+
+    /// <summary>Filters here, so that it works with every version of the daemon.</summary>
+    private static Verb WithRules(Verb verb, GlobalOptions globals, Func<Session, List<JsonElement>, int> write)
+    {
+        var filter = new Option<string[]>("--filter")
+        {
+            HelpName = "key=value",
+            Description =
+                $"Filter by {string.Join(", ", RuleFilter.Keys)}. All keys must match; repeat a key to match any of "
+                + "several values",
+        };
+        filter.Validators.Add(result =>
+        {
+            foreach (var error in result.Tokens.Select(t => RuleFilter.Validate(t.Value)).OfType<string>())
+                result.AddError($"--filter: {error}");
+        });
+        return verb.With(filter)
+            .WithAction(globals, s => s.SendAndHandle(HttpMethod.Get, PolicyCommands.RulesPath, null, body =>
+                {
+                    using var document = JsonDocument.Parse(body);
+                    if (document.RootElement.ValueKind != JsonValueKind.Array)
+                        throw new JsonException();
+                    var rows = document.RootElement.EnumerateArray().ToList();
+                    if (s.Get(filter) is [_, ..] criteria && RuleFilter.Create(criteria) is var matches)
+                        rows.RemoveAll(row => Parse(Read(row)) is not { } rule || !matches(rule));
+                    return write(s, rows);
+                }));
+    }
+
+    private static RuleDetail Read(JsonElement row) => Session.Read(row, c => c.RuleDetail);
+
+    private static AllowRule? Parse(RuleDetail rule) =>
+        new RuleRequest(rule.From, rule.To, rule.As.Length > 0 ? [] : [rule.Port]) { As = rule.As }
+            .Read([])
+            .SingleOrDefault();
+
+    private static int WriteTable(Session session, List<JsonElement> rows)
+    {
+        var table = new Table("FROM", "TO", "PORT", "NOTE");
+        foreach (var rule in rows.Select(Read))
+            table.Add(rule.From, rule.As.Length > 0 ? $"--as {rule.As}" : rule.To, rule.Port, rule.Note);
+        table.Write(session.Page);
+        return ExitCode.Success;
+    }
+}

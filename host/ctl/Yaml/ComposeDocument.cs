@@ -1,0 +1,48 @@
+namespace IpvlanActors.Ctl.Yaml;
+
+/// <summary>The top level and the rules of a file, as both <c>apply</c> and <c>policy apply</c> read them.</summary>
+/// <param name="Fields">The top-level entries, without Compose's extensions.</param>
+/// <param name="Rules">The policy rules, or null if the file has no section for them.</param>
+internal sealed record ComposeDocument(int Line, Dictionary<string, YamlEntry> Fields, List<RequestedRule>? Rules)
+{
+    /// <summary>Compose's top-level keys, and the one for rules. Only the first three can affect networks.</summary>
+    private static readonly string[] Keys =
+    [
+        "networks",
+        "name",
+        "include",
+        "version",
+        "services",
+        "volumes",
+        "configs",
+        "secrets",
+        "models",
+        RuleReader.Key,
+    ];
+
+    /// <returns>The document, which is incomplete if errors were added, or null if the file is not YAML.</returns>
+    public static ComposeDocument? Read(byte[] bytes, List<FileError> errors)
+    {
+        if (YamlText.Decode(bytes, errors) is not { } text || YamlLoader.Load(text, errors) is not { } root)
+            return null;
+        var values = new ComposeValues(errors);
+        var entries = values.ReadMapping(new(root.Line, "the file", root));
+        foreach (var entry in entries.Where(IsDenySection))
+        {
+            values.AddError(
+                entry.Line,
+                $"'{entry.Key}' is not supported, because rules only allow. Remove the section, and narrow the rules "
+                    + "that would allow these connections."
+            );
+        }
+
+        var others = new YamlMapping(root.Line, [.. entries.Where(e => !IsDenySection(e))]);
+        return new(
+            root.Line,
+            values.ReadFields(new(root.Line, "the file", others), Keys),
+            new RuleReader(errors).Read(entries)
+        );
+    }
+
+    private static bool IsDenySection(YamlEntry entry) => entry.Key is "deny" or "x-deny";
+}
