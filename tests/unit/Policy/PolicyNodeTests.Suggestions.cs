@@ -1,7 +1,9 @@
+using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Directory;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
@@ -16,8 +18,7 @@ public sealed partial class PolicyNodeTests
     [Fact]
     public async Task Suggestion_names_the_container_that_had_the_address_at_the_time()
     {
-        await Create("shop", "audit");
-        await Join("db", $"{Db}");
+        await StartAuditedDatabase();
         await Join("backup", "10.1.0.9");
         var recorded = DateTimeOffset.UtcNow;
         await Run("policy allow shop/stranger shop/db");
@@ -46,8 +47,7 @@ public sealed partial class PolicyNodeTests
     [Fact]
     public async Task Suggestions_summarize_outside_addresses_and_explain_every_wider_rule()
     {
-        await Create("shop", "audit");
-        await Join("db", $"{Db}");
+        await StartAuditedDatabase();
         var many = Enumerable.Range(1, DenialSummary.MaxAddresses + 1).ToList();
         Filters.Denials =
         [
@@ -116,6 +116,14 @@ public sealed partial class PolicyNodeTests
 
     private static IEnumerable<string> GetRules(string yaml) =>
         yaml.Split('\n').Where(line => line.StartsWith("  - ", StringComparison.Ordinal)).Select(line => line[4..]);
+
+    private async Task StartAuditedDatabase()
+    {
+        Node.StartDirectory();
+        WhoisSearch.Serve(Node.Context, () => new HostHistory(_api.Host.Journal));
+        await Create("shop", "audit");
+        await Join("db", $"{Db}");
+    }
 
     private async Task Join(string name, string address)
     {
