@@ -44,7 +44,7 @@ public sealed record ChangePolicy : IRequest<PolicyChange>
         return async r =>
         {
             var reply = r.Require((await r.SendWithoutRetry(new() { ChangePolicy = request })).PolicyChanged);
-            return new(reply.Added, reply.Removed);
+            return new(reply.Added, reply.Removed) { PendingHosts = FromWire.PendingHosts(reply.PendingHosts) };
         };
     }
 
@@ -59,7 +59,11 @@ public sealed record ChangePolicy : IRequest<PolicyChange>
 }
 
 /// <summary>The number of rules that a change added and removed. Each port range counts as one rule.</summary>
-public sealed record PolicyChange(int Added, int Removed);
+public sealed record PolicyChange(int Added, int Removed)
+{
+    /// <summary>The hosts on which the rules may not be in force.</summary>
+    public IReadOnlyList<PendingHostInfo> PendingHosts { get; init; } = [];
+}
 
 /// <summary>Lists the policy rules. The reply is a list of <see cref="PolicyRule"/>, one per port range.</summary>
 public sealed record ListRules : IRequest<IReadOnlyList<PolicyRule>>

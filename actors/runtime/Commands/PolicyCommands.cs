@@ -86,7 +86,12 @@ public sealed record ChangePolicyCommand(ImmutableArray<RuleRequest> Allow, Immu
             changes =>
                 new()
                 {
-                    PolicyChanged = new() { Added = changes.Added.Count, Removed = changes.Removed.Count },
+                    PolicyChanged = new()
+                    {
+                        Added = changes.Added.Count,
+                        Removed = changes.Removed.Count,
+                        PendingHosts = { ClientReplies.ToProto(changes.PendingHosts ?? []) },
+                    },
                 }
         );
 

@@ -32,5 +32,6 @@ public sealed class ClientUpdateTests : ClientClusterTestBase
         var labelled = new UpdateNetwork("web") { Labels = new Dictionary<string, string> { ["tier"] = "front" } };
         Assert.Equal([expected], (await h1.UpdateNetwork(labelled)).PendingHosts);
         Assert.Equal([expected], (await h1.ApplyNetworks(new([]) { External = ["web"] })).PendingHosts);
+        Assert.Equal([expected], (await h1.ChangePolicy(new() { Allow = [new("any", "web")] })).PendingHosts);
     }
 }
