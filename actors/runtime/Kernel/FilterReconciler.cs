@@ -121,6 +121,7 @@ internal sealed class FilterReconciler : IDisposable
         if (!_installed.TryGetValue(endpoint, out var installed))
             return null;
         var fault = _tables.Value.Apply(installed.Container with { Filter = null }, FilterMode.Update).Fault;
+        fault = GetRemovalFault(fault);
         if (fault is null)
             Forget(endpoint);
         return fault;
@@ -300,7 +301,7 @@ internal sealed class FilterReconciler : IDisposable
             var result = _tables.Value.Apply(host, mode ?? FilterMode.Update);
             if ((result.WasMissing && _host.Filter is not { Endpoints.IsEmpty: true }) || (isSame && result.HasChanged))
                 _gaps[$"host {_node.HostName}"] = Now;
-            _host = (host, result.Fault);
+            _host = (host, host.Endpoints.IsEmpty ? GetRemovalFault(result.Fault) : result.Fault);
             if (!host.Endpoints.IsEmpty && result.Fault is null)
                 _ = _hostWatch.Value;
         }
@@ -313,6 +314,10 @@ internal sealed class FilterReconciler : IDisposable
         var now = _node.Clock.GetUtcNow();
         return _tables.Value.ReadDenials(place).Select(d => d with { Recorder = place?.Endpoint, Last = now - d.Idle });
     }
+
+    /// <summary>A kernel without nftables has no table to remove.</summary>
+    private static KernelFault? GetRemovalFault(KernelFault? fault) =>
+        fault is { Class: FaultClass.Unsupported } ? null : fault;
 
     private void Forget(EndpointId endpoint)
     {

@@ -207,6 +207,19 @@ public sealed partial class PolicyNodeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Host_without_nftables_is_healthy_while_no_network_needs_filters()
+    {
+        await Run("policy allow any shop 80");
+        Filters.Fault = new(FaultClass.Unsupported, 0, "no nftables");
+
+        await _api.Restart();
+        await Node.WaitUntilConsistent();
+
+        Assert.Equal(0, (await Run("policy allow --require-all any shop 81")).Code);
+        Assert.Empty(Node.Context.ReadModels.Reported.Get("policy"));
+    }
+
+    [Fact]
     public async Task Caller_that_is_restricted_to_some_networks_cannot_change_rules()
     {
         var command = new ChangePolicyCommand([new("mine", "any", [])], []);
