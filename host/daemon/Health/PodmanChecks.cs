@@ -91,7 +91,7 @@ internal static class PodmanChecks
         from condition in ProtectionConditions.Check("Podman", name, options, network.Spec!)
         select condition;
 
-    /// <summary>Returns the options in a network's file. They are empty for another driver or an invalid file.</summary>
+    /// <summary>Returns the options in a network's file. Another driver or an invalid file has none.</summary>
     private static Dictionary<string, string> ReadOptions(MachineFiles machine, string file)
     {
         try

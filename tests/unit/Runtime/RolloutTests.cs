@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Listings;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Runtime.Health;
 using Xunit;
 
