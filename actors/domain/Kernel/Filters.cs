@@ -73,6 +73,12 @@ public sealed record ContainerFilter(NetworkId Network, EndpointId Endpoint, San
 
     /// <summary>False if the host filters outbound packets, after it has translated their destination.</summary>
     public bool FiltersOutbound { get; init; } = true;
+
+    /// <summary>The filter for the DNS relay, or null if the endpoint's queries need no rule.</summary>
+    public DnsFilter? Dns { get; init; }
+
+    /// <summary>Null unless the endpoint is a closed one of Docker.</summary>
+    public ResolverBlock? Resolver { get; init; }
 }
 
 /// <summary>The desired contents of the host's table.</summary>

@@ -42,6 +42,7 @@ public sealed class DesiredFilters(PolicyCompiler compiler)
             {
                 Link = endpoint.IsHandedOver ? null : endpoint.Interface,
                 FiltersOutbound = !isBehindHost,
+                Dns = compiler.CompileDns(entry, isBehindHost),
             },
             isBehindHost ? compiler.Compile(entry, FilterPlace.Host)
             : spec is { IsIsolated: true, HasHostAccess: false } ? null

@@ -78,7 +78,7 @@ public sealed record HandOverEndpointCommand(EndpointId Endpoint, string Sandbox
         if (result.Refused is { } refused)
             return refused;
         var handedOver = result.Value;
-        if (context.Models.GetSpec(endpoint.Network) is { HasDns: true })
+        if (DnsProgress.NeedsListener(context.Models.GetSpec(endpoint.Network), isDocker: true))
             await context.Models.Dns.WaitFor(handedOver);
         return context.Models.View.Current.Networks.GetValueOrDefault(endpoint.Network)?.Spec is { } spec
             ? new HandOverReply(

@@ -35,6 +35,7 @@ internal sealed class FilterActor(NodeContext node, Func<IFilterTables> openTabl
         node.Queries.Register<DenialsQuery, DenialsReply>(
             (query, cancel) => self.Ask<Result<DenialsReply>>(query, QueryTimeout, cancel)
         );
+        _models.Dns.Policy.OnBlockChanged = id => _ = _models.Policy.Bind(id); // The next tick covers a failure.
         self.Tell(Signal.Changed);
     }
 

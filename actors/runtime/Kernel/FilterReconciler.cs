@@ -242,6 +242,9 @@ internal sealed class FilterReconciler : IDisposable
             onHost = onHost is null ? null : onHost with { KeepsPeers = true };
         }
 
+        var resolver = _models.Dns.Policy.Exchange(endpoint!, container.Dns, container.Filter!.KeepsPeers);
+        container = container with { Resolver = resolver };
+
         // Keep equal objects, whose encoding is cached.
         var next = new Installed(container, onHost == last?.OnHost ? last?.OnHost : onHost, last?.Since ?? Now);
         var isSame = container == last?.Container;
@@ -312,7 +315,11 @@ internal sealed class FilterReconciler : IDisposable
     private IEnumerable<Denial> ReadDenials(ContainerFilter? place)
     {
         var now = _node.Clock.GetUtcNow();
-        return _tables.Value.ReadDenials(place).Select(d => d with { Recorder = place?.Endpoint, Last = now - d.Idle });
+        var lookups = place is null ? [] : _models.Dns.Policy.ReadDenials(place.Endpoint, now);
+        return _tables
+            .Value.ReadDenials(place)
+            .Concat(lookups)
+            .Select(d => d with { Recorder = place?.Endpoint, Last = now - d.Idle });
     }
 
     /// <summary>A kernel without nftables has no table to remove.</summary>
@@ -321,6 +328,7 @@ internal sealed class FilterReconciler : IDisposable
 
     private void Forget(EndpointId endpoint)
     {
+        _models.Dns.Policy.Remove(endpoint);
         _installed.Remove(endpoint);
         _inherited.Remove(endpoint);
         _awaited.Remove(endpoint);

@@ -10,6 +10,18 @@ public sealed class DnsProgress
     private readonly ChangeSignal _changed = new();
     private volatile HostView? _applied;
 
+    public DnsPolicyState Policy { get; } = new();
+
+    /// <summary>
+    /// Returns whether a network's containers get a listener. The kernel records the audited queries of other runtimes.
+    /// </summary>
+    public static bool NeedsListener(NetworkSpec? spec, bool isDocker) =>
+        spec is not null
+        && (
+            spec.HasDns
+            || (PolicyOption.GetValue(spec), isDocker) is (PolicyOption.Closed, _) or (PolicyOption.Audit, true)
+        );
+
     /// <summary>Records that the service has handled every endpoint in a view, successfully or not.</summary>
     public void Report(HostView applied) => Set(applied);
 

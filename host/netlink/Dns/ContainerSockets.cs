@@ -1,9 +1,13 @@
+using System.Collections.Immutable;
 using System.Net.Sockets;
 using IpvlanActors.Netlink.Icmp;
 using IpvlanActors.Netlink.Namespaces;
 using static Tmds.Linux.LibC;
 
 namespace IpvlanActors.Netlink.Dns;
+
+/// <param name="Endpoint">The link's endpoint, or null if it is not ipvland's.</param>
+public sealed record ContainerLink(LinkName Name, EndpointId? Endpoint, bool HasDefaultRoute);
 
 /// <summary>
 /// Creates sockets in a container's network namespace, which it keeps alive until it is disposed. Thread-safe. Its
@@ -82,6 +86,22 @@ public sealed class ContainerSockets : IDisposable
         );
         raw.Bind((listener with { Port = 0 }).ToEndPoint());
         raw.SendTo(PortUnreachable.Create(client, listener), (client with { Port = 0 }).ToEndPoint());
+    }
+
+    /// <summary>Lists the links that are up, except for lo.</summary>
+    public ImmutableArray<ContainerLink> ReadLinks()
+    {
+        using var routing = OpenNetlink(Nl.NETLINK_ROUTE);
+        var defaults = KernelTables.Routes(routing).Where(r => r.Route.IsDefault).Select(r => r.LinkIndex).ToList();
+        return
+        [
+            .. from link in KernelTables.Links(routing).Select(l => l.Link)
+            where link is { Up: true, IsLoopback: false }
+            select new ContainerLink(link.Name, GetEndpoint(link), defaults.Contains(link.Index)),
+        ];
+
+        static EndpointId? GetEndpoint(ObservedLink link) =>
+            Ownership.IsSlaveAlias(link.Alias, out _, out var endpoint) ? endpoint : null;
     }
 
     public void Dispose() => _container.Dispose();

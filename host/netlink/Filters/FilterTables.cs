@@ -190,6 +190,8 @@ public sealed class FilterTables : IFilterTables
         if (link is null && mode != FilterMode.Prepare)
             return new(null);
         var table = _layout.ForContainer(filter, link?.Name ?? container.Link, container.FiltersOutbound);
+        if (container.Resolver is { } block)
+            _layout.AddResolverBlock(table, block);
         var (existed, hasChanged) = _writer.Write(socket, NFPROTO_INET, name, table, mode);
         if (link is not null)
             hasChanged |= _writer.Write(socket, NFPROTO_NETDEV, name, _layout.ForLink(filter, link), mode).HasChanged;

@@ -45,6 +45,28 @@ public sealed class DnsCaptureTests(SingleHostFixture fixture) : SingleHostTestB
         await AssertDig(web, "+search db", DbAddress);
     }
 
+    [DnsCaptureFact]
+    public async Task Closed_network_answers_a_denied_lookup_and_lets_the_client_try_an_allowed_server()
+    {
+        using var upstream = await Router.StartDnsmasq(Server);
+        await Host.CreateNetwork("--subnet 192.168.20.0/24 -o parent=eth0.20 -o policy=closed shop");
+        var web = (await Host.RunContainer("shop --ip 192.168.20.11")).Namespace;
+        await Eventually.Holds(() => AssertStatus("NXDOMAIN", $"{ExternalName} +tcp"), 10, Host);
+        await AssertStatus("NXDOMAIN", ExternalName);
+        Assert.Matches($"{Server} +53/udp +denied", await Host.Ctl.RunChecked("policy denied"));
+
+        await Host.Ctl.RunChecked($"policy allow shop {Server} 53/udp");
+        await Eventually.Holds(() => AssertDig(web, ExternalName, ExternalAddress), 10, Host);
+        await Eventually.Holds(() => AssertStatus("REFUSED", $"@{ClosedServer} {ExternalName}"), 10, Host);
+        await Host.Ctl.RunChecked($"policy rm shop {Server} 53/udp");
+
+        async Task AssertStatus(string status, string arguments) =>
+            Assert.Matches(
+                $"status: {status}",
+                await web.RunWithResolver(Settings, [DigProgram, "+tries=1", .. arguments.Split(' ')])
+            );
+    }
+
     /// <summary>The relay reuses its sockets, which must neither repeat a port nor keep a namespace alive.</summary>
     [DnsCaptureFact]
     public async Task Each_relayed_query_has_a_new_source_port_and_gets_only_its_own_response()

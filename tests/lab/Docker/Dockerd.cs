@@ -38,6 +38,37 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
     /// <summary>Whether dockerd creates its bridge and iptables rules. That requires a kernel with NAT.</summary>
     public bool HasFirewall { get; init; }
 
+    /// <summary>The file that dockerd sees as /etc/resolv.conf, or null for this machine's.</summary>
+    public string? ResolvConf { get; init; }
+
+    /// <summary>
+    /// The nsenter arguments that run a program on the host with <see cref="ResolvConf"/>. It shares dockerd's mounts.
+    /// </summary>
+    public string[] NsenterArguments
+    {
+        get
+        {
+            const string Script = """
+                mount --make-slave "$(findmnt -fno TARGET -T /etc/resolv.conf)"
+                mount --bind "$0" /etc/resolv.conf
+                exec "$@"
+                """;
+            return ResolvConf is null
+                ? [$"--net={host.Path}"]
+                :
+                [
+                    $"--net={host.Path}",
+                    "unshare",
+                    "--mount",
+                    "--propagation=unchanged",
+                    "sh",
+                    "-ec",
+                    Script,
+                    ResolvConf,
+                ];
+        }
+    }
+
     public async Task Start(string options = "", string program = Program)
     {
         if (_containerd is null)
@@ -220,6 +251,8 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
 
         // runc makes the mount of a container's root private, which would hide new namespaces from a managed plugin.
         (await Shell.Run("mount", ["--mkdir", "-t", "tmpfs", "lab-docker", $"{_folder}/data"])).EnsureSuccess();
+        if (ResolvConf is not null)
+            (await Shell.Run("mount", ["--make-rshared", _folder])).EnsureSuccess();
         (await Shell.Run("sh", ["-ec", Image, _folder, Iptables])).EnsureSuccess();
         _containerd = Launch(
             Containerd,
@@ -266,7 +299,7 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
 
     private Process Launch(string program, string[] arguments)
     {
-        var start = new ProcessStartInfo("nsenter", [$"--net={host.Path}", program, .. arguments])
+        var start = new ProcessStartInfo("nsenter", [.. NsenterArguments, program, .. arguments])
         {
             RedirectStandardError = true,
             RedirectStandardOutput = true,

@@ -2,13 +2,14 @@ using System.Diagnostics;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Networks;
 using IpvlanActors.Netlink.Serving;
 
 namespace IpvlanActors.Daemon.Services.Dns;
 
 /// <summary>
 /// Keeps one <see cref="ContainerResolver"/> in each network namespace that has an endpoint in a network with
-/// <c>dns=on</c>. Its methods block, and must be called from one thread.
+/// <c>dns=on</c> or a policy. Its methods block, and must be called from one thread.
 /// </summary>
 internal sealed class ContainerListeners(DnsServer server) : IDisposable
 {
@@ -43,12 +44,15 @@ internal sealed class ContainerListeners(DnsServer server) : IDisposable
     /// <summary>Describes each endpoint that has no listener.</summary>
     public IEnumerable<string> Failures =>
         _pending
-            .Where(c => c.Error is not null)
+            .Where(c => c is { Error: not null, HasDns: true })
             .Select(c => $"{c.Endpoint.Name} ({c.Error})")
             .Concat(Describe(resolver => resolver.ListenError));
 
     /// <summary>Describes each endpoint whose queries are not captured.</summary>
     public IEnumerable<string> CaptureFailures => Describe(resolver => resolver.CaptureError);
+
+    /// <summary>Describes each closed endpoint that resolves external names without a rule.</summary>
+    public List<string> Unenforced { get; } = [];
 
     /// <summary>Opens and closes listeners to match the view.</summary>
     /// <returns>The time after which to call this again if the view has not changed.</returns>
@@ -56,7 +60,9 @@ internal sealed class ContainerListeners(DnsServer server) : IDisposable
     {
         var previous = _view;
         _view = view;
-        var toggled = view.Networks.ChangedSince(previous.Networks).Where(n => HasDns(view, n) != HasDns(previous, n));
+        var toggled = view
+            .Networks.ChangedSince(previous.Networks)
+            .Where(n => GetOptions(view, n) != GetOptions(previous, n));
         var affected = toggled.SelectMany(view.GetEndpoints).Select(e => e.Endpoint);
         foreach (var endpoint in view.Endpoints.ChangedSince(previous.Endpoints).Concat(affected))
             Update(endpoint);
@@ -72,6 +78,7 @@ internal sealed class ContainerListeners(DnsServer server) : IDisposable
 
         foreach (var client in _pending.Where(c => isCheckDue || c.IsStarting).ToList())
             Open(client);
+        UpdateBlocks();
         var untilRenewal = RenewIfDue();
         return _pending.Any(c => c.IsStarting) ? CreationPollInterval
             : _clients.Count > 0 ? untilRenewal
@@ -85,14 +92,33 @@ internal sealed class ContainerListeners(DnsServer server) : IDisposable
         _namespaces.Dispose();
     }
 
-    private static bool HasDns(HostView view, NetworkId network) =>
-        view.Networks.GetValueOrDefault(network)?.Spec is { HasDns: true };
+    private static (bool HasDns, string Policy) GetOptions(HostView view, NetworkId network) =>
+        view.Networks.GetValueOrDefault(network)?.Spec is { } spec
+            ? (spec.HasDns, PolicyOption.GetValue(spec))
+            : default;
+
+    private void UpdateBlocks()
+    {
+        Unenforced.Clear();
+        foreach (var container in _containersByInode.Values.Where(c => c.Resolver.IsDocker))
+        {
+            if (container.Resolver.Gate.UpdateBlock(container.Resolver.CaptureError) is { } reason)
+            {
+                var id = container.Clients[0].Endpoint.Endpoint;
+                var endpoint = _view.Endpoints[id];
+                Unenforced.Add($"{endpoint.Names.GetDisplayName(endpoint.Name)} ({reason})");
+            }
+
+            RenewIfDue();
+        }
+    }
 
     private IEnumerable<string> Describe(Func<ContainerResolver, string?> getError) =>
         from container in _degraded
         let error = getError(container.Resolver)
         where error is not null
         from client in container.Clients
+        where client.HasDns
         select $"{client.Endpoint.Name} ({error})";
 
     /// <summary>
@@ -126,12 +152,17 @@ internal sealed class ContainerListeners(DnsServer server) : IDisposable
         var isWanted =
             endpoint is { IsJoined: true, Sandbox.IsHost: false }
             && endpoint.Sandbox.BootId == _view.Host.BootId
-            && HasDns(_view, endpoint.Network);
+            && DnsProgress.NeedsListener(
+                _view.Networks.GetValueOrDefault(endpoint.Network)?.Spec,
+                endpoint.IsHandedOver
+            );
+        var hasDns = isWanted && GetOptions(_view, endpoint!.Network).HasDns;
         if (_clients.TryGetValue(id, out var existing))
         {
             if (
                 isWanted
-                && (existing.Endpoint.Sandbox, existing.Endpoint.Joined) == (endpoint!.Sandbox, endpoint.Joined)
+                && (existing.Endpoint.Sandbox, existing.Endpoint.Joined, existing.HasDns)
+                    == (endpoint!.Sandbox, endpoint.Joined, hasDns)
             )
             {
                 return;
@@ -140,7 +171,7 @@ internal sealed class ContainerListeners(DnsServer server) : IDisposable
         }
 
         if (isWanted)
-            _pending.Add(_clients[id] = new(endpoint!));
+            _pending.Add(_clients[id] = new(endpoint!, hasDns));
     }
 
     private void Open(Client client)
@@ -167,7 +198,7 @@ internal sealed class ContainerListeners(DnsServer server) : IDisposable
             _pending.Remove(client);
             client.Container = container;
             container.SetClients(container.Clients.Add(client));
-            container.Resolver.MayLackRoute |= MayLackRoute(client.Endpoint);
+            container.Resolver.MayLackRoute |= client.HasDns && MayLackRoute(client.Endpoint);
             Open(container);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -242,11 +273,14 @@ internal sealed class ContainerListeners(DnsServer server) : IDisposable
     }
 
     /// <summary>An endpoint that needs a listener.</summary>
-    private sealed class Client(EndpointState endpoint)
+    /// <param name="hasDns">False if the listener only enforces the network's policy.</param>
+    private sealed class Client(EndpointState endpoint, bool hasDns)
     {
         private readonly long _created = Stopwatch.GetTimestamp();
 
         public EndpointState Endpoint => endpoint;
+
+        public bool HasDns => hasDns;
 
         /// <summary>The container that serves this endpoint, or null until its listener is open.</summary>
         public Container? Container { get; set; }
@@ -267,8 +301,9 @@ internal sealed class ContainerListeners(DnsServer server) : IDisposable
         public void SetClients(ImmutableArray<Client> clients)
         {
             Clients = clients;
-            var networks = clients.OrderBy(c => c.Endpoint.Joined).Select(c => c.Endpoint.Network);
+            var networks = clients.Where(c => c.HasDns).OrderBy(c => c.Endpoint.Joined).Select(c => c.Endpoint.Network);
             resolver.Scope = DnsScope.ForContainer(networks.Distinct());
+            resolver.Gate.Endpoints = [.. clients.Select(c => c.Endpoint.Endpoint)];
         }
     }
 }

@@ -18,7 +18,6 @@ internal sealed class ContainerResolver(DnsServer server, ContainerSockets socke
     /// <summary>Avoids Docker's 127.0.0.11, and systemd-resolved's 127.0.0.53 and 127.0.0.54.</summary>
     public static readonly Ip Address = Ip.Parse("127.0.0.153");
 
-    private static readonly Ip DockerAddress = Ip.Parse("127.0.0.11");
     private static readonly Ip V6Address = Ip.Parse("::1");
 
     /// <summary>The delay grows, because each attempt makes the kernel search for its missing modules.</summary>
@@ -26,6 +25,7 @@ internal sealed class ContainerResolver(DnsServer server, ContainerSockets socke
     private static readonly TimeSpan MaxCaptureRetryDelay = TimeSpan.FromMinutes(5);
 
     private readonly Lock _captureLock = new();
+    private readonly ResolvConfReader _resolvConf = new(inode);
     private readonly List<DnsListener> _capturing = [];
     private DnsCapture? _capture;
     private DnsListener? _fallback;
@@ -34,7 +34,12 @@ internal sealed class ContainerResolver(DnsServer server, ContainerSockets socke
 
     public ContainerSockets Sockets => sockets;
 
-    public ResolvConfReader ResolvConf { get; } = new(inode);
+    public bool IsDocker => isDocker;
+
+    public DnsGate Gate { get; } = new(server.Models, sockets);
+
+    /// <summary>The container's resolv.conf, or null if a query must wait for <see cref="ReadSettings"/>.</summary>
+    public ResolvConf? Settings => Gate.IsCurrent ? _resolvConf.Current : null;
 
     /// <summary>The names that the container can resolve. Changes when it joins or leaves a network.</summary>
     public DnsScope Scope { get; set; } = DnsScope.ForContainer([]);
@@ -47,6 +52,13 @@ internal sealed class ContainerResolver(DnsServer server, ContainerSockets socke
 
     /// <summary>The reason why the fallback listener is not open either, or null.</summary>
     public string? ListenError { get; private set; }
+
+    /// <summary>Reads the container's resolv.conf, and the other facts that decide its queries. Thread-safe.</summary>
+    public async Task<ResolvConf> ReadSettings()
+    {
+        await Gate.Refresh();
+        return Gate.Settings = await _resolvConf.Read();
+    }
 
     /// <summary>Opens whatever is missing, and records the errors.</summary>
     public void Open()
@@ -65,7 +77,8 @@ internal sealed class ContainerResolver(DnsServer server, ContainerSockets socke
         if (_capture is null)
         {
             StopCapture();
-            ListenError = Attempt(() => _fallback ??= Listen(Address, DnsCapture.Port));
+            if (!Scope.Networks.IsEmpty)
+                ListenError = Attempt(() => _fallback ??= Listen(Address, DnsCapture.Port));
             return;
         }
 
@@ -127,7 +140,7 @@ internal sealed class ContainerResolver(DnsServer server, ContainerSockets socke
     private void StartCapture()
     {
         var rules = new List<CaptureRule>();
-        Capture(Listen(Address, 0), Address, isDocker ? DockerAddress : null);
+        Capture(Listen(Address, 0), Address, isDocker ? ResolverBlock.DockerAddress : null);
         if (!isDocker)
             _ = Attempt(() => Capture(Listen(V6Address, 0), [null])); // IPv6 may be disabled.
 

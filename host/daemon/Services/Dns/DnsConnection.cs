@@ -86,7 +86,7 @@ internal sealed class DnsConnection(
         var response = ArrayPool<byte>.Shared.Rent(ushort.MaxValue);
         try
         {
-            var route = Route(container?.ResolvConf.Current) ?? Route(await container!.ResolvConf.Read())!.Value;
+            var route = Route(container?.Settings) ?? Route(await container!.ReadSettings())!.Value;
             if (route.Server is { } server)
             {
                 await Relay(query, server, route.KeepsSource);

@@ -57,7 +57,7 @@ internal sealed class DnsListener : IDisposable
             UdpEnd = SocketEnd.From((IPEndPoint)_udp.LocalEndPoint!);
             _relay = container is null ? null : new(server.Datagrams, container.Sockets, _udp, UdpEnd);
             _registration = server.Datagrams.Add(_udp, (client, query, response) =>
-                Admits(client) ? ServeDatagram(client, query, response, container?.ResolvConf.Current) : 0
+                Admits(client) ? ServeDatagram(client, query, response, container?.Settings) : 0
             );
         }
         catch
@@ -89,19 +89,23 @@ internal sealed class DnsListener : IDisposable
     )
     {
         var scope = _container?.Scope ?? _hostScope;
-        var (length, outcome) = _server.Respond(query, response, scope, isTcp, settings?.SearchDomains);
+        var (length, outcome) = scope is { IsContainer: true, Networks.IsEmpty: true } // It has no network with dns=on.
+            ? (DnsResponseWriter.WriteError(query, response, ResponseCode.Refused), DnsOutcome.Foreign)
+            : _server.Respond(query, response, scope, isTcp, settings?.SearchDomains);
         if (_container is null || outcome == DnsOutcome.Answered)
             return new(length);
         if (outcome == DnsOutcome.NeedsSearchDomains)
             return null;
-        var server = _container.FindServer(
-            isTcp ? PortProtocol.Tcp : PortProtocol.Udp,
-            isTcp ? TcpEnd : UdpEnd,
-            client
-        );
-        return server != ContainerResolver.Address ? new(length, server, KeepsSource: !client.Address.IsLoopback)
-            : settings is null ? null
-            : new QueryRoute(length, settings.Upstream);
+        var protocol = isTcp ? PortProtocol.Tcp : PortProtocol.Udp;
+        var server = _container.FindServer(protocol, isTcp ? TcpEnd : UdpEnd, client);
+        var isRestricted = _container.Gate.IsRestricted;
+        if (settings is null && (isRestricted || server == ContainerResolver.Address))
+            return null;
+        var route =
+            server == ContainerResolver.Address
+                ? new QueryRoute(length, settings!.Upstream)
+                : new(length, server, KeepsSource: !client.Address.IsLoopback);
+        return isRestricted ? ApplyPolicy(route, query, response, protocol, settings!) : route;
     }
 
     /// <inheritdoc cref="UdpRelay.Expire"/>
@@ -116,6 +120,49 @@ internal sealed class DnsListener : IDisposable
         _udp.Dispose();
         _tcp.Dispose();
         _stop.Dispose();
+    }
+
+    private QueryRoute ApplyPolicy(
+        QueryRoute route,
+        ReadOnlySpan<byte> query,
+        Span<byte> response,
+        PortProtocol protocol,
+        ResolvConf settings
+    )
+    {
+        var gate = _container!.Gate;
+        if (route.Server is not { } server || gate.GetPolicy() is not { } policy)
+            return route;
+        var isForDocker = _container.IsDocker && server == ResolverBlock.DockerAddress;
+        var decision = isForDocker
+            ? policy.DecideForDocker(protocol, settings)
+            : policy.DecideDirect(server, protocol, settings);
+        if (decision.Server == server && decision.WithoutRule.IsEmpty)
+            return route;
+
+        // Docker would not forward a query for a local container, so it needs no rule.
+        if (isForDocker)
+        {
+            var (scope, domains) = gate.GetDockerNames();
+            var isTcp = protocol == PortProtocol.Tcp;
+            var (length, outcome) = _server.Respond(
+                query,
+                response,
+                scope,
+                isTcp,
+                [.. settings.SearchDomains, .. domains]
+            );
+            if (outcome == DnsOutcome.Answered && DnsResponseWriter.IsSuccess(response[..length]))
+                return decision.Server == server ? route : new(length);
+        }
+
+        gate.Record(decision.WithoutRule, protocol);
+        if (decision.Server is { } allowed)
+            return new(0, allowed);
+
+        // musl waits for its timeout after any other code, but NXDOMAIN also keeps clients from their next server.
+        var code = decision.HasAlternative ? ResponseCode.Refused : ResponseCode.NameError;
+        return new(DnsResponseWriter.WriteError(query, response, code));
     }
 
     private int ServeDatagram(SocketEnd client, ReadOnlySpan<byte> query, Span<byte> response, ResolvConf? settings)
@@ -137,7 +184,7 @@ internal sealed class DnsListener : IDisposable
     private async Task ServeWithResolvConf(SocketEnd client, byte[] query)
     {
         _deferred++;
-        var settings = await _container!.ResolvConf.Read();
+        var settings = await _container!.ReadSettings();
         _server.Datagrams.Post(() =>
         {
             _deferred--;

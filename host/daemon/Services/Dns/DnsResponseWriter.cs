@@ -49,6 +49,18 @@ internal ref struct DnsResponseWriter
 
     public int AnswerCount { get; private set; }
 
+    /// <summary>Writes a container's response without records. Its length is 0 if the message is not a query.</summary>
+    public static int WriteError(ReadOnlySpan<byte> message, Span<byte> response, ResponseCode code)
+    {
+        if (!DnsQuery.IsQuery(message))
+            return 0;
+        var query = DnsQuery.Parse(message, stackalloc char[DnsQuery.MaxNameLength]);
+        return new DnsResponseWriter(query, response, isTcp: false).Finish(code, offersRecursion: true);
+    }
+
+    public static bool IsSuccess(ReadOnlySpan<byte> response) =>
+        response.Length >= DnsQuery.HeaderSize && (ResponseCode)(response[3] & 0xF) == ResponseCode.NoError;
+
     /// <summary>Adds an A or AAAA record, if the query asks for that type.</summary>
     public void AddAddress(Ip address)
     {

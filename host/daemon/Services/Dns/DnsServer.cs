@@ -9,6 +9,8 @@ internal sealed class DnsServer(ReadModels models, int rateLimit, Action<Excepti
     private readonly Lock _lock = new();
     private readonly DnsZone _zone = new(models);
 
+    public ReadModels Models => models;
+
     public DatagramServer Datagrams { get; } = new("dns", DnsResponseWriter.MaxUdpSize, onError);
 
     /// <summary>The number of queries per second from each client, or 0 for no limit.</summary>

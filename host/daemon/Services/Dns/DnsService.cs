@@ -6,7 +6,7 @@ namespace IpvlanActors.Daemon.Services.Dns;
 
 /// <summary>
 /// Runs the DNS listeners of the host and its containers. It starts no thread and ignores joins until a network has
-/// <c>dns=on</c> or ipvland.dns.bind is set.
+/// <c>dns=on</c> or a policy, or ipvland.dns.bind is set.
 /// </summary>
 public sealed class DnsService(ReadModels models, DnsSettings settings, ILoggingAdapter log)
 {
@@ -27,12 +27,20 @@ public sealed class DnsService(ReadModels models, DnsSettings settings, ILogging
     public async Task Run(CancellationToken stop)
     {
         using var wakeUp = new AutoResetEvent(false);
+        var (wakeLock, isRunning) = (new Lock(), true);
+        models.Dns.Policy.OnFilterChanged = () =>
+        {
+            lock (wakeLock)
+                _ = isRunning && wakeUp.Set();
+        };
         try
         {
             await NetworkWorker.Run(models, () => UpdateListeners(wakeUp, stop), () => wakeUp.Set(), stop);
         }
         finally
         {
+            lock (wakeLock)
+                isRunning = false;
             models.Dns.Stop();
         }
     }
@@ -40,7 +48,7 @@ public sealed class DnsService(ReadModels models, DnsSettings settings, ILogging
     private Task WaitForNetwork(CancellationToken stop)
     {
         models.Dns.Report(HostView.Empty); // The first join can arrive before the service starts.
-        return NetworkWorker.WaitForNetwork(models, n => n.HasDns, stop);
+        return NetworkWorker.WaitForNetwork(models, n => DnsProgress.NeedsListener(n, isDocker: true), stop);
     }
 
     private void UpdateListeners(AutoResetEvent wakeUp, CancellationToken stop)
@@ -78,6 +86,16 @@ public sealed class DnsService(ReadModels models, DnsSettings settings, ILogging
                     + $"through the server {ContainerResolver.Address}",
                 "Use Linux 5.12 or later with the modules nf_tables, nft_chain_nat, nft_nat, nft_ct and "
                     + $"nf_conntrack_netlink, or make {ContainerResolver.Address} the containers' first DNS server."
+            );
+        }
+
+        if (containers.Unenforced.Count > 0)
+        {
+            yield return HealthCondition.Error(
+                HealthCodes.PolicyUnenforced,
+                $"Docker resolves external names without a rule for {Summarize(containers.Unenforced)}",
+                "Fix the cause, or allow the lookups with 'ipvlanctl policy allow NETWORK SERVER 53/udp 53/tcp' for "
+                    + "each server in the host's /etc/resolv.conf."
             );
         }
 

@@ -266,9 +266,10 @@ internal sealed class DnsZone(ReadModels models)
         }
 
         var isLocal = entry.Host == models.View.Current.Host.Id;
-        var isVisible = network.Spec.IsIsolated
-            ? isMember && isLocal
-            : seesOtherNetworks && (isLocal || !models.IsHostDown(entry.Host));
+        var isVisible =
+            network.Spec.IsIsolated || scope.IsLocalOnly
+                ? isMember && isLocal
+                : seesOtherNetworks && (isLocal || !models.IsHostDown(entry.Host));
         return isVisible ? network : null;
     }
 
@@ -298,6 +299,9 @@ internal sealed class DnsZone(ReadModels models)
 /// </param>
 internal sealed record DnsScope(Ip Address, ImmutableArray<NetworkId> Networks, bool IsContainer)
 {
+    /// <summary>Whether only this host's containers in the same networks are visible, as in Docker's server.</summary>
+    public bool IsLocalOnly { get; init; }
+
     public static DnsScope ForHost(Ip address) => new(address, [], IsContainer: false);
 
     public static DnsScope ForContainer(IEnumerable<NetworkId> networks) =>

@@ -1,7 +1,11 @@
 using System.Diagnostics;
+using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Netlink.Namespaces;
 
 namespace IpvlanActors.Daemon.Services.Dns;
+
+/// <param name="IsOnHost">Whether dockerd queries the server from the host's namespace.</param>
+internal sealed record NameServer(Ip Address, bool IsOnHost = false);
 
 /// <summary>The settings of a container's resolv.conf that affect how its queries are answered.</summary>
 /// <param name="SearchDomains">The domains that clients append to a short name before they try the name itself.</param>
@@ -13,6 +17,15 @@ internal sealed record ResolvConf(ImmutableArray<string> SearchDomains, Ip? Upst
 
     public static ResolvConf Unknown { get; } = new([], null);
 
+    /// <summary>The servers for external names. ipvland's and Docker's own are omitted.</summary>
+    public ImmutableArray<NameServer> Servers { get; init; } = [];
+
+    /// <summary>Reads the host's servers. It omits IPv6 zones. Without any, resolvers use 127.0.0.1.</summary>
+    public static ImmutableArray<Ip> ReadHostServers() =>
+        ParseNameServers(ContainerFiles.Read("/", "/etc/resolv.conf")?.Replace('%', ' ') ?? "") is [_, ..] servers
+            ? [.. servers.Select(s => s.Address)]
+            : [Ip.Parse("127.0.0.1")];
+
     /// <param name="readHostFiles">Returns the host's files. Called only if 127.0.0.153 is the only server.</param>
     public static ResolvConf Parse(string text, Func<IEnumerable<string>> readHostFiles)
     {
@@ -23,8 +36,8 @@ internal sealed record ResolvConf(ImmutableArray<string> SearchDomains, Ip? Upst
             .SelectMany(l => l)
             .LastOrDefault(o => o.StartsWith("ndots:", StringComparison.Ordinal));
         var servers = ParseServers(text);
-        if (servers.Count > 0 && servers.TrueForAll(s => s == ContainerResolver.Address))
-            servers = [.. readHostFiles().SelectMany(ParseServers)];
+        if (servers.Count > 0 && servers.TrueForAll(s => s.Address == ContainerResolver.Address))
+            servers = [.. readHostFiles().SelectMany(ParseServers).Where(s => !s.Address.IsLoopback)];
 
         // The kubelet lists svc.DOMAIN. Names in its search domains belong to Services, which a pod must not hide.
         var isKubelets = domains.Any(d => d.StartsWith("svc.", StringComparison.Ordinal));
@@ -32,21 +45,42 @@ internal sealed record ResolvConf(ImmutableArray<string> SearchDomains, Ip? Upst
         // A server on the container's loopback interface may itself forward to 127.0.0.153, which would be a loop.
         return new(
             ndots == "ndots:0" || isKubelets ? [] : [.. domains.Skip(1).Select(d => d.TrimEnd('.').ToLowerInvariant())],
-            servers.Where(s => s is { IsLoopback: false, IsUnspecified: false }).Cast<Ip?>().FirstOrDefault()
-        );
+            servers.Find(s => s.Address is { IsLoopback: false, IsUnspecified: false })?.Address
+        )
+        {
+            Servers =
+            [
+                .. servers.Where(s =>
+                    s.IsOnHost || (s.Address != ContainerResolver.Address && s.Address != ResolverBlock.DockerAddress)
+                ),
+            ],
+        };
     }
 
     private static List<string[]> Split(string text) =>
         [.. text.Split('\n').Select(l => l.Split([' ', '\t', '\r'], StringSplitOptions.RemoveEmptyEntries))];
 
     /// <summary>Docker lists its servers as <c>[192.0.2.1 host(192.0.2.2)]</c>.</summary>
-    private static List<Ip> ParseServers(string text)
+    private static List<NameServer> ParseServers(string text)
     {
         var docker = Array.Find(text.Split('\n'), l => l.StartsWith(DockerServersPrefix, StringComparison.Ordinal));
-        var words = docker?[DockerServersPrefix.Length..].Split([' ', '[', ']', '(', ')'])
-            ?? Split(text).Where(l => l is ["nameserver", _, ..]).Select(l => l[1]);
-        return [.. words.SelectMany<string, Ip>(word => Ip.TryParse(word, out var server) ? [server] : [])];
+        return docker is null
+            ? ParseNameServers(text)
+            : [.. docker[DockerServersPrefix.Length..].Split([' ', '[', ']']).Select(ParseServer).OfType<NameServer>()];
     }
+
+    private static List<NameServer> ParseNameServers(string text) =>
+        [.. Split(text).Where(l => l is ["nameserver", _, ..]).Select(l => ParseServer(l[1])).OfType<NameServer>()];
+
+    private static NameServer? ParseServer(string text) =>
+        text.Split('(', ')') switch
+        {
+            ["host", var onHost, ""] when Ip.TryParse(onHost.Split('%')[0], out var address) => new(
+                address,
+                IsOnHost: true
+            ),
+            _ => Ip.TryParse(text, out var address) ? new(address) : null,
+        };
 }
 
 /// <summary>

@@ -75,6 +75,7 @@ internal sealed class DockerIntegration(DockerSettings settings, string data) : 
         if (settings.Api.Length > 0)
         {
             var api = services.Own(new DockerApi(settings.Api));
+            models.Dns.Policy.IsDockerBefore28 = () => version.IsBefore28;
             var name = Path.GetFileNameWithoutExtension(settings.Socket);
             var networks = settings.AutoCreate ? new DockerNetworkMirror(models, api, name, log) : null;
             reconciler = new(commands, models, api, name, version, networks, log);

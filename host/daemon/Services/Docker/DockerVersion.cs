@@ -19,6 +19,9 @@ internal sealed class DockerVersion(string? file)
     /// </summary>
     public bool PicksDefaultRoute => Volatile.Read(ref _api) >= Docker28;
 
+    /// <summary>Whether the version is known, and older than Docker 28.</summary>
+    public bool IsBefore28 => Volatile.Read(ref _api) is { Major: > 0 } api && api < Docker28;
+
     /// <summary>
     /// Records that dockerd supports at least this API version, as inferred from a request that it sent.
     /// </summary>
