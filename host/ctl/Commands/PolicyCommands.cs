@@ -145,9 +145,12 @@ internal static class PolicyCommands
                 errors.Add(new(0, "the file has no 'allow:' section. Write 'allow: []' for no rules."));
             if (errors.Count == 0 && document!.Fields.ContainsKey("include"))
                 s.WriteNote("the files under 'include' are not read. Apply their rules separately.");
-            return errors.Count > 0
-                ? ApplyCommand.Report(s, path, errors)
-                : await Send(s, rollout, new(rules, Prune: s.Get(prune), DryRun: s.Get(dryRun)));
+            if (errors.Count > 0)
+                return ApplyCommand.Report(s, path, errors);
+            var code = await Send(s, rollout, new(rules, Prune: s.Get(prune), DryRun: s.Get(dryRun)));
+            if (code == ExitCode.Success && !s.Json && document!.Fields.ContainsKey("networks"))
+                await FileProtectionCheck.Run(s, bytes);
+            return code;
         });
     }
 

@@ -54,22 +54,22 @@ internal sealed record FileNetwork(
     }
 
     /// <summary>Validates the values by the daemon's rules, but without comparing them with any cluster.</summary>
-    public IEnumerable<FileError> Validate()
-    {
-        var request = new NetworkRequest
+    public IEnumerable<FileError> Validate() =>
+        NetworkSpecReader.Read(ToRequest(Definition)).Refusals.Select(r => Locate(r.Code, r.Text));
+
+    public static NetworkRequest ToRequest(CreateNetworkRequest definition) =>
+        new()
         {
-            Name = Name,
-            Subnets = [.. Definition.Subnets ?? []],
-            Gateways = [.. Definition.Gateways ?? []],
-            Ranges = [.. Definition.IpRanges ?? []],
-            AuxAddresses = [.. Definition.AuxAddresses ?? ImmutableDictionary<string, string>.Empty],
-            Internal = Definition.Internal,
-            Options = (Definition.Options ?? ImmutableDictionary<string, string>.Empty).ToImmutableSortedDictionary(
+            Name = definition.Name,
+            Subnets = [.. definition.Subnets ?? []],
+            Gateways = [.. definition.Gateways ?? []],
+            Ranges = [.. definition.IpRanges ?? []],
+            AuxAddresses = [.. definition.AuxAddresses ?? ImmutableDictionary<string, string>.Empty],
+            Internal = definition.Internal,
+            Options = (definition.Options ?? ImmutableDictionary<string, string>.Empty).ToImmutableSortedDictionary(
                 StringComparer.Ordinal
             ),
         };
-        return NetworkSpecReader.Read(request).Refusals.Select(r => Locate(r.Code, r.Text));
-    }
 
     /// <summary>Finds a value in a message, except as part of a longer name or address.</summary>
     private static int FindWord(string text, string word)

@@ -46,6 +46,27 @@ public sealed partial class PolicyNodeTests
         Assert.Empty((await Node.Catalogue()).Policy.Rules);
     }
 
+    [Theory]
+    [InlineData("shop")]
+    [InlineData("store_shop")]
+    public async Task Policy_apply_notes_a_network_that_is_open_although_its_file_closes_it(string name)
+    {
+        const string Compose = """
+            name: store
+            services: {web: {image: nginx, networks: [shop]}}
+            networks: {shop: {driver: ipvland, driver_opts: {parent: eth0, policy: closed}}}
+            x-allow: []
+            """;
+        await Create(name, "open");
+
+        var result = await Apply("policy apply", Compose);
+
+        Assert.Equal(0, result.Code);
+        Assert.Contains($"'ipvlanctl network update -o policy=closed {name}'", result.Error, StringComparison.Ordinal);
+        await Run($"network update -o policy=closed {name}");
+        Assert.Equal("", (await Apply("policy apply", Compose)).Error);
+    }
+
     [Fact]
     public async Task Both_commands_accept_ordinary_forms_in_a_Compose_file_and_print_the_same_notes()
     {
