@@ -27,7 +27,7 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands, Regis
             case Wire.Request request:
                 OnRequest(request);
                 break;
-            case ClientReleaseProbe.Probed probed:
+            case ReleaseProbeActor.Probed probed:
                 RouteInScope(probed.Request, probed.Scope);
                 break;
             case Located located:
@@ -58,7 +58,7 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands, Regis
         else
         {
             Context.ActorOf(
-                Props.Create<ClientReleaseProbe>(GetClientAddress(), request, Sender),
+                Props.Create<ReleaseProbeActor>(GetClientAddress(), request, Sender),
                 $"{ClientProtocol.ProbePrefix}{Guid.NewGuid():N}"
             );
         }

@@ -21,7 +21,7 @@ internal enum EndpointScope
 /// <see cref="Identify"/> with a copy of the message's ID, which passes through the client's serializer. That discards
 /// unknown fields in every release, so <c>list_rules</c>, which version 1.0 added, comes back only from 1.0 or later.
 /// </remarks>
-internal sealed class ClientReleaseProbe(Address client, Wire.Request request, IActorRef replyTo) : UntypedActor
+internal sealed class ReleaseProbeActor(Address client, Wire.Request request, IActorRef replyTo) : UntypedActor
 {
     /// <summary>A client repeats a query after 3 s, but not a command.</summary>
     private TimeSpan Timeout => TimeSpan.FromSeconds(request.Endpoint is null ? 10 : 2);
