@@ -259,6 +259,14 @@ public sealed record NetworkChange
     public IEnumerable<string> Removals =>
         [.. RemoveSubnets, .. RemoveRanges, .. RemoveAuxAddresses, .. RemoveOptions, .. RemoveLabels];
 
+    /// <summary>Whether the change only records a runtime's use of the network, which no host has to enforce.</summary>
+    public bool RecordsOnlyUse =>
+        Definition is null
+        && !Removals.Any()
+        && Add
+            is { Subnets: [], Gateways: [], Ranges: [], AuxAddresses: [], Options.IsEmpty: true, Labels.IsEmpty: false }
+        && Add.Labels.Keys.All(NetworkUsers.IsUsageLabel);
+
     /// <summary>
     /// Makes a network match a definition. If that enables an address family without naming a subnet of it, the network
     /// keeps its subnets of that family.

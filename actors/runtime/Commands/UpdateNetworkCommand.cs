@@ -32,6 +32,8 @@ public sealed record UpdateNetworkCommand(string Network, NetworkChange Change)
     public override async Task<Result<NetworkUpdatedReply>> Handle(CommandContext context)
     {
         var result = await context.NetworkUpdates.Handle(this);
+        if (Change.RecordsOnlyUse)
+            return result; // Podman's plugin sends this, and must work without the registry and the other hosts.
         if (result is { Refused: null, Value: { Changes.IsEmpty: true } unchanged })
         {
             // Only the registry knows whether the network still matches.

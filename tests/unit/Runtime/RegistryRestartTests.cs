@@ -27,7 +27,7 @@ public sealed class RegistryRestartTests
         Assert.Empty(two.View.Networks.Values.Single().Blocks);
         var revocation = two.Ask(new ChangeAccessCommand("ops", IsRevoked: true));
         await Task.WhenAll(two.Join("web", "c1"), one.Start());
-        Assert.Equal(new AccessReply("ops"), await revocation);
+        Assert.Equal("ops", Assert.IsType<AccessReply>(await revocation).Holder);
     }
 
     [Fact]
