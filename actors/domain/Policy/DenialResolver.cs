@@ -73,6 +73,11 @@ public sealed class DenialResolver(PolicyCompiler compiler, AddressEvidence evid
         var portNote = denial.Port.IsEveryPort
             ? $"the packets have no port or protocol that a rule can name, and '{denial.Port}' would allow far more"
             : "";
+        var hostNote =
+            source.Flow is { Endpoint: null } client && compiler.Input.IsHost(client.Address)
+                ? $"{client.Address} is a host, and may stand for clients that it masquerades. They need rules too, "
+                    + "and are recorded once this one exists, so apply it and run 'policy suggest' again"
+                : "";
         return new(
             GetVerdict(denial),
             source.Selector.Text,
@@ -86,7 +91,7 @@ public sealed class DenialResolver(PolicyCompiler compiler, AddressEvidence evid
         )
         {
             Allowed = IsAllowed(source, target, denial.Port),
-            Note = Join(source.Note, target.Note, portNote),
+            Note = Join(source.Note, target.Note, portNote, hostNote),
             Unsafe = source.IsUnsafe || target.IsUnsafe || denial.Port.IsEveryPort,
         };
     }
@@ -215,7 +220,7 @@ public sealed class DenialResolver(PolicyCompiler compiler, AddressEvidence evid
         var selector = compiler.Suggest(new(address, endpoint));
         var others = Members[selector.Text]
             .Where(e => e.Names.Project != endpoint.Names.Project || compiler.Suggest(new(address, e)) != selector)
-            .Select(e => e.DisplayName)
+            .Select(e => e.DisplayName == endpoint.DisplayName ? $"another {e.DisplayName}" : e.DisplayName)
             .Order(StringComparer.Ordinal)
             .Take(MaxNamed)
             .ToList();

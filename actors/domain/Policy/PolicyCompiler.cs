@@ -20,6 +20,11 @@ public sealed record PolicyInput(
     /// <summary>The addresses of the local host, which may connect to all of its containers.</summary>
     public ImmutableArray<Ip> HostAddresses { get; init; } = [];
 
+    /// <summary>The known addresses of the other hosts. They affect only notes, and no filter.</summary>
+    public ImmutableDictionary<Ip, HostId> OtherHosts { get; init; } = [];
+
+    public bool IsHost(Ip address) => OtherHosts.ContainsKey(address) || HostAddresses.Contains(address);
+
     /// <summary>The subnets on the local host's links, which are no part of the internet.</summary>
     public ImmutableArray<Prefix> HostSubnets { get; init; } = [];
 }

@@ -26,7 +26,7 @@ public sealed class RuleNotes(PolicyCompiler compiler)
         ];
 
     public IReadOnlyList<string> Find(AllowRule rule) =>
-        [.. FindIneffective(rule).Append(FindExcess(rule)).OfType<string>().Distinct()];
+        [.. FindIneffective(rule).Append(FindExcess(rule)).Append(FindHiddenClients(rule)).OfType<string>().Distinct()];
 
     private static string DescribeUnknown(Selector selector)
     {
@@ -65,6 +65,14 @@ public sealed class RuleNotes(PolicyCompiler compiler)
             .Where(s => s.Member is not null && !Identities.Contains(s.Text))
             .Select(s => $"no container matches {s} at present");
     }
+
+    /// <summary>A host cannot check its clients against the container behind another host's port.</summary>
+    private string? FindHiddenClients(AllowRule rule) =>
+        rule is { From.Prefix: { IsSingle: true } source, To.Network: not null, Ports: not null }
+        && compiler.Input.IsHost(source.First)
+            ? $"{rule.From} is a host of the cluster. At a published port on another host, this rule also admits the "
+                + "clients that it masquerades, such as the containers of Docker's bridge"
+            : null;
 
     /// <summary>Names the closed networks that a selector for everyone opens in addition to the rule's own.</summary>
     private string? FindExcess(AllowRule rule)

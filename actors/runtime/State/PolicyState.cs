@@ -56,6 +56,7 @@ public sealed class PolicyState(ReadModels models)
                 Workloads = Workloads.Current,
                 Host = _seen.View.Host.Id ?? default,
                 HostSubnets = [.. models.Kernel.Current.Observed.Addresses.Select(a => a.Address.Prefix)],
+                OtherHosts = models.OtherHosts.Current,
                 HostAddresses = [.. models.OwnAddresses.Where(a => !a.IsLoopback && !(a.IsV6 && a.IsLinkLocal))],
             };
         }

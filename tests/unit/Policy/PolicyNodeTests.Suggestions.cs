@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Kernel;
@@ -14,6 +15,20 @@ namespace IpvlanActors.Tests.Unit.Policy;
 public sealed partial class PolicyNodeTests
 {
     private static readonly Ip Db = I("10.1.0.5");
+
+    [Fact]
+    public async Task Suggestion_for_a_host_asks_for_another_audit_of_its_masqueraded_clients()
+    {
+        await StartAuditedDatabase();
+        var other = ImmutableDictionary<Ip, HostId>.Empty.Add(I("10.0.0.2"), Host('b'));
+        Node.Context.ReadModels.OtherHosts.Current = other;
+        Filters.Denials = [Audited("10.0.0.2", Db, "5432")];
+
+        var result = await Run("policy suggest");
+
+        Assert.Equal(["{from: \"10.0.0.2\", to: \"shop/db\", ports: [5432/tcp]}"], GetRules(result.Out));
+        Assert.Contains("run 'policy suggest' again", result.Error, StringComparison.Ordinal);
+    }
 
     [Fact]
     public async Task Suggestion_names_the_container_that_had_the_address_at_the_time()

@@ -76,6 +76,7 @@ public sealed partial class PolicyNodeTests : IAsyncLifetime
     [InlineData("allow shop/web 80,443", "'80,443' looks like a port")]
     [InlineData("allow shop/web shop/db tcp 5432", "Write '5432/tcp'")]
     [InlineData("allow shop any 80", "'any' includes the containers of every closed network")]
+    [InlineData("allow 10.0.0.1 shop 80", "also admits the clients that it masquerades")]
     [InlineData("allow shop internet 80", "use any@internet")]
     [InlineData("allow any@outside any@internet", "neither end")]
     [InlineData("rm shop shop/db", "there is no rule from shop to shop/db")]
