@@ -21,7 +21,9 @@ internal static class HealthChecks
         var models = daemon.Node.Context.ReadModels;
         return
         [
-            .. Record(models, "machine", () => CheckMachine(daemon.Settings, models.View.Current)),
+            .. Record(models, "machine", () =>
+                CheckMachine(daemon.Settings, models.View.Current, models.Catalogue.Current.Policy)
+            ),
             .. Record(models, "links", () => CheckWorkingParents(models)),
             .. Record(models, "members", () =>
                 [
@@ -85,7 +87,11 @@ internal static class HealthChecks
     public static IEnumerable<HealthCondition> CheckDisk(DaemonSettings settings) =>
         MachineChecks.CheckDisk(settings.Data, new DriveInfo(settings.Data).AvailableFreeSpace);
 
-    public static IEnumerable<HealthCondition> CheckMachine(DaemonSettings settings, HostView view) =>
+    public static IEnumerable<HealthCondition> CheckMachine(
+        DaemonSettings settings,
+        HostView view,
+        Domain.Policy.RuleSet? rules = null
+    ) =>
         [
             .. MachineChecks.CheckKernelLimits(Files),
             .. MachineChecks.CheckFileSystem(Files, settings.Data),
@@ -94,7 +100,7 @@ internal static class HealthChecks
             .. MachineChecks.CheckCloud(Files, view),
             .. MachineChecks.CheckReversePathFilter(Files, view),
             .. NatChecks.CheckForwarding(Files, view),
-            .. PodmanChecks.Check(Files, view, Environment.MachineName),
+            .. PodmanChecks.Check(Files, view, Environment.MachineName, rules),
             .. DockerChecks.CheckPublishedPorts(view),
             .. KubernetesChecks.Check(Files, view, watchesPolicies: settings.Kubernetes?.EnforcesPolicies == true),
             .. settings.Kubernetes is null ? [] : KubernetesChecks.CheckPlugin(Files, view),

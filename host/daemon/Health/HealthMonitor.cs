@@ -60,7 +60,13 @@ internal sealed class HealthMonitor(DaemonContext daemon, Func<KernelFeatures> p
     private async Task Check(SqliteDatabase journal, CancellationToken stop)
     {
         var (isFirst, isFull) = (_tick == 0, _tick++ % IntervalsPerFullCheck == 0);
-        object[] inputs = [daemon.Settings, Models.Kernel.Current, Models.View.Current.Networks];
+        object[] inputs =
+        [
+            daemon.Settings,
+            Models.Catalogue.Current.Policy.Rules,
+            Models.Kernel.Current,
+            Models.View.Current.Networks,
+        ];
         HealthChecks.RefreshDisk(daemon);
         HealthChecks.RefreshEncryption(Models, _encryption);
         if (isFull || !inputs.SequenceEqual(_previousInputs, ReferenceEqualityComparer.Instance))

@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Policy;
 using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Health;
@@ -22,7 +23,12 @@ internal static class PodmanChecks
     private static readonly string[] PluginDirectories = ["/usr/lib/netavark", "/usr/local/lib/netavark"];
 
     /// <param name="host">This machine's host name.</param>
-    public static IEnumerable<HealthCondition> Check(MachineFiles machine, HostView view, string host)
+    public static IEnumerable<HealthCondition> Check(
+        MachineFiles machine,
+        HostView view,
+        string host,
+        RuleSet? rules = null
+    )
     {
         var names = view
             .Networks.Values.Where(n => n.Spec?.Labels.GetValueOrDefault(CreatorLabel) == host)
@@ -53,7 +59,7 @@ internal static class PodmanChecks
             );
         }
 
-        foreach (var condition in CheckProtection(machine, view))
+        foreach (var condition in CheckProtection(machine, view, rules ?? RuleSet.Empty))
             yield return condition;
 
         foreach (var file in GetConfigFiles(machine).Where(f => OmitsPluginDirectory(machine.ReadLines(f))))
@@ -82,30 +88,66 @@ internal static class PodmanChecks
                 + "--internal."
         );
 
-    private static IEnumerable<HealthCondition> CheckProtection(MachineFiles machine, HostView view) =>
+    private static IEnumerable<HealthCondition> CheckProtection(MachineFiles machine, HostView view, RuleSet rules) =>
         from file in machine.ListFiles(NetworksDirectory, "*.json").Order(StringComparer.Ordinal)
         let name = Path.GetFileNameWithoutExtension(file)
-        let options = ReadOptions(machine, file)
+        let definition = ReadDefinition(machine, file)
         from network in view.Networks.Values
-        where network.Spec?.Name == options.GetValueOrDefault("network", name)
-        from condition in ProtectionConditions.Check("Podman", name, options, network.Spec!)
+        where network.Spec?.Name == definition.Options.GetValueOrDefault("network", name)
+        from condition in definition.IsFromCompose && definition.Options.Keys.All(key => key == "network")
+            ? CheckDroppedOptions(name, network.Spec!, rules)
+            : ProtectionConditions.Check("Podman", name, definition.Options, network.Spec!)
         select condition;
 
-    /// <summary>Returns the options in a network's file. Another driver or an invalid file has none.</summary>
-    private static Dictionary<string, string> ReadOptions(MachineFiles machine, string file)
+    /// <summary>
+    /// Podman's Docker API drops a Compose file's options. The only remaining sign that the network should be closed
+    /// is a rule that has no effect while it is open.
+    /// </summary>
+    private static IEnumerable<HealthCondition> CheckDroppedOptions(string name, NetworkSpec network, RuleSet rules)
+    {
+        if (
+            PolicyOption.GetValue(network) == PolicyOption.Open
+            && rules
+                .Parse()
+                .Any(r =>
+                    (r.To.Network == name || r.To.Network == network.Name)
+                    && (r.From.Network ?? r.To.Network) == r.To.Network
+                )
+        )
+        {
+            yield return HealthCondition.Warning(
+                HealthCodes.NetworkUnprotected,
+                $"network {name} is open although it has rules. Its Compose file may ask for policy=closed or "
+                    + "encrypted=on, but Podman drops driver_opts",
+                $"Run 'ipvlanctl network update -o policy=closed {network.Name}', or remove its rules."
+            );
+        }
+    }
+
+    /// <summary>Reads a network's file. Another driver or an invalid file has no options.</summary>
+    private static (Dictionary<string, string> Options, bool IsFromCompose) ReadDefinition(
+        MachineFiles machine,
+        string file
+    )
     {
         try
         {
-            return
-                JsonNode.Parse(string.Join('\n', machine.ReadLines(file))) is JsonObject network
-                && network["driver"]?.ToString() == "ipvland"
-                && network["options"] is JsonObject options
-                ? options.ToDictionary(o => o.Key, o => o.Value?.ToString() ?? "")
-                : [];
+            if (
+                JsonNode.Parse(string.Join('\n', machine.ReadLines(file))) is not JsonObject network
+                || network["driver"]?.ToString() != "ipvland"
+            )
+            {
+                return ([], false);
+            }
+
+            return (
+                (network["options"] as JsonObject ?? []).ToDictionary(o => o.Key, o => o.Value?.ToString() ?? ""),
+                network["labels"] is JsonObject labels && labels.ContainsKey("com.docker.compose.network")
+            );
         }
         catch (Exception e) when (e is JsonException or ArgumentException)
         {
-            return []; // Podman ignores such a file too.
+            return ([], false); // Podman ignores such a file too.
         }
     }
 

@@ -42,6 +42,29 @@ public sealed partial class PodmanTests
         (await Run(Container(created), "setup", "/run/netns/c1")).Result();
     }
 
+    [Fact]
+    public async Task Compose_network_without_its_options_is_reported_while_it_is_open_and_has_rules()
+    {
+        await CreateWithDocker();
+        var definition = Network("", "{}");
+        definition["labels"] = new System.Text.Json.Nodes.JsonObject { ["com.docker.compose.network"] = "db_net" };
+        var created = (await Run(definition, "create")).Result();
+        var folder = Directory.CreateDirectory(Path.Combine(_cni.PluginDirectory, "etc/containers/networks"));
+        await File.WriteAllTextAsync(Path.Combine(folder.FullName, "db_net.json"), created.ToJsonString());
+        await Allow("office");
+        Assert.DoesNotContain(Findings(), f => f.Code == HealthCodes.NetworkUnprotected);
+
+        await Allow("any@outside");
+
+        var warning = Assert.Single(Findings(), f => f.Code == HealthCodes.NetworkUnprotected);
+        Assert.Contains("Podman drops driver_opts", warning.Text, StringComparison.Ordinal);
+
+        Task Allow(string source) =>
+            _cni.Node.AssertSuccess<Domain.Listings.RuleChanges>(
+                new ChangePolicyCommand([new(source, "db_net/web", ["80"])], [])
+            );
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

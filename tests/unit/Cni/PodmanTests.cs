@@ -261,7 +261,12 @@ public sealed partial class PodmanTests : IAsyncLifetime
     }
 
     private IEnumerable<HealthCondition> Findings() =>
-        PodmanChecks.Check(new MachineFiles(_cni.PluginDirectory), _cni.Node.View, Environment.MachineName);
+        PodmanChecks.Check(
+            new MachineFiles(_cni.PluginDirectory),
+            _cni.Node.View,
+            Environment.MachineName,
+            _cni.Node.Context.ReadModels.Catalogue.Current.Policy
+        );
 
     private static string Error(CniRunResult result)
     {
