@@ -83,18 +83,9 @@ public sealed record BindDefaultSubnetCommand(NetworkRequest Request, NetworkId 
             var differences = await FindDifferences(id, existing, spec, context);
             if (differences.Count == 0)
                 return await Join(id, existing, spec, context);
-            var isKept =
-                DockerOrigin.IsUpdated(existing) && DockerOrigin.IsFrom(existing, Name!, context.Node.HostName);
-            if (
-                (isKept || DockerOrigin.HadDefinition(existing, spec))
-                && ProtectionGap.Find(spec.Options, existing) is { } gap
-                && gap.Explains(differences)
-            )
-            {
+            if (ProtectionGap.Find(spec.Options, existing) is { } gap && gap.Explains(differences))
                 return gap.ToRefusal(RefusalCodes.NetworkDiffers);
-            }
-
-            if (isKept)
+            if (DockerOrigin.IsUpdated(existing) && DockerOrigin.IsFrom(existing, Name!, context.Node.HostName))
                 return RefuseToDiscardUpdate(id, differences);
             context.Log.Warning(
                 "Docker network {Name} gets a separate network, because the cluster's network of that name {Cause}",

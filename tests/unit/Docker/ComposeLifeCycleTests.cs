@@ -176,6 +176,20 @@ public sealed class ComposeLifeCycleTests : MergeScenario
     }
 
     [Fact]
+    public async Task Closed_definition_is_refused_instead_of_splitting_an_open_network_of_its_name()
+    {
+        await StartCluster(H1, H2);
+        await using var first = await ComposeHost.Start(H1);
+        await using var second = await ComposeHost.Start(H2);
+        var id = await first.Up(new("store"));
+        await Eventually.True(() => H2.View.Networks.ContainsKey(id), "the network is attached");
+
+        await AssertRefused(second.Up(new("store", Options: "policy=closed")), "update -o policy=closed store'");
+
+        Assert.Equal([id], H2.View.Networks.Keys);
+    }
+
+    [Fact]
     public async Task Opened_network_is_reported_while_Docker_has_it_and_refused_with_the_fix_after_down()
     {
         const string Options = "policy=closed encrypted=on";
