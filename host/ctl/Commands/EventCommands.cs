@@ -89,6 +89,7 @@ internal static class EventCommands
     )
     {
         var (lastEventId, connected, hasEnded) = (start, false, false);
+        var lastFailure = "";
         while (true)
         {
             NodeCallError? problem = null;
@@ -115,6 +116,12 @@ internal static class EventCommands
             }
             if (!follow || hasEnded)
                 return ExitCode.Success;
+
+            // A host that rejects a revoked profile looks like one that is restarting, so say why no events arrive.
+            var failure = session.IsRemote && response is NodeCallUnreachable(var text) ? text : "";
+            if (failure.Length > 0 && failure != lastFailure)
+                session.WriteNote($"reconnecting: {failure}");
+            lastFailure = failure;
             await session.WaitBeforeReconnect();
         }
     }

@@ -151,6 +151,8 @@ internal sealed class NodeClient : IDisposable
     )
     {
         const string VersionPath = "v1/version";
+        if (reasons is [var only] && only.Text.StartsWith("invalid role 'attach'", StringComparison.Ordinal))
+            return new([only with { Text = "the role 'attach' requires ipvland 1.1 or later. Upgrade all hosts" }]);
         return
             reasons.Any(r => DescribeUnsupported(r) is not null)
             && path != VersionPath
@@ -178,10 +180,19 @@ internal sealed class NodeClient : IDisposable
             (RefusalCodes.OptionUnknown, ["unknown network option ", var name, ..])
                 when NetworkOptions.Find(name) is not null =>
                 $"the network option '{name}'. Upgrade that host, or omit the option",
+            (RefusalCodes.RuleInvalid, [_, var value, var advice]) when IsNewerRuleValue(value, advice) =>
+                $"'{value}' in rules. Upgrade all hosts",
             (RefusalCodes.RequestUnknown, [var start, ..])
                 when start.StartsWith("API route ", StringComparison.Ordinal) => "this command. Upgrade that host",
             _ => null,
         };
+
+    /// <summary>Recognises version 1.0 by the forms that its advice lists.</summary>
+    private static bool IsNewerRuleValue(string value, string advice) =>
+        advice.EndsWith("sctp, icmp, all.", StringComparison.Ordinal)
+            ? Domain.Kernel.PortRange.Parse(value) is not null
+            : advice.EndsWith("LABEL=VALUE, an address, a CIDR prefix or any.", StringComparison.Ordinal)
+                && Domain.Policy.Selector.Parse(value).Selector is not null;
 
     private NodeCallUnreachable DescribeFailure(Exception? cause) =>
         new(_remote?.DescribeFailure(cause) ?? ConnectionErrorFormatter.Format(_socket, cause));

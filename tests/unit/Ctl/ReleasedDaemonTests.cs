@@ -121,6 +121,27 @@ public sealed class ReleasedDaemonTests : IDisposable
     }
 
     [Theory]
+    [InlineData(
+        "any@internet 80",
+        "to 'any@internet'. Use NETWORK/LABEL=VALUE, an address, a CIDR prefix or any.",
+        true
+    )]
+    [InlineData("any gre", "port 'gre'. Use 1 to 65535, or one of tcp, udp, sctp, icmp, all.", true)]
+    [InlineData("any grr", "port 'grr'. Use 1 to 65535, or one of tcp, udp, sctp, icmp, all.", false)]
+    public async Task Newer_rule_is_refused_with_the_daemon_s_version(string rule, string refusal, bool isNewer)
+    {
+        await using var node = await new ReleasedApi("83c0ccb").Start();
+        node.Refuse("POST /v1/policy/rules", 400, new ProblemReason("rule-invalid", $"invalid rule: {refusal}"));
+
+        var result = await Tool.Run(node, $"policy allow shop {rule}");
+
+        Assert.Equal(
+            isNewer,
+            result.Error.Contains($"{ReleasedApi.Version} does not support", StringComparison.Ordinal)
+        );
+    }
+
+    [Theory]
     [MemberData(nameof(Releases))]
     public async Task Plugin_omits_only_the_names_that_the_daemon_lacks(string release)
     {
