@@ -54,10 +54,11 @@ public sealed class SupervisedRefTests() : TestKit("akka { loglevel = OFF, stdou
         var actor = Start();
         actor.Tell(new Replayed(1));
         ExpectMsg(new Replayed(1), WaitTimeout);
-        var first = Watch(LastSender);
+        var watcher = CreateTestProbe(); // The next instance can report before the notice of termination arrives.
+        var first = watcher.Watch(LastSender);
 
         actor.Tell(new InvalidOperationException("injected fault"));
-        ExpectTerminated(first, WaitTimeout);
+        watcher.ExpectTerminated(first, WaitTimeout);
         actor.Tell(2);
 
         ExpectMsg(new Replayed(1), WaitTimeout);
