@@ -144,7 +144,7 @@ internal static class Doctor
 
     internal static KernelFeatures ProbeKernel()
     {
-        using var kernel = new LinuxKernel();
+        using var kernel = new LinuxKernel(asMacvlan: MacvlanOverride.IsEnabled);
         return kernel.Probe();
     }
 

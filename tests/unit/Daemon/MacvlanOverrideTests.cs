@@ -1,4 +1,5 @@
 using Akka.TestKit.Xunit2;
+using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Machine;
 using Xunit;
 
@@ -11,7 +12,7 @@ public class MacvlanOverrideTests()
     )
 {
     [Fact]
-    public void Macvlan_override_logs_a_warning_that_names_the_variable()
+    public void Macvlan_override_logs_a_warning_and_counts_as_support_for_links()
     {
         Environment.SetEnvironmentVariable("IPVLAND_BREAK", "macvlan");
         try
@@ -19,6 +20,7 @@ public class MacvlanOverrideTests()
             EventFilter
                 .Warning(contains: "IPVLAND_BREAK=macvlan is set")
                 .ExpectOne(() => MacvlanOverride.Warn(Sys.Log));
+            Assert.Null(Doctor.ProbeKernel().LinkProblem); // Otherwise no network would be ready.
         }
         finally
         {
