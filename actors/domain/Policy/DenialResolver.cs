@@ -73,11 +73,6 @@ public sealed class DenialResolver(PolicyCompiler compiler, AddressEvidence evid
         var portNote = denial.Port.IsEveryPort
             ? $"the packets have no port or protocol that a rule can name, and '{denial.Port}' would allow far more"
             : "";
-        var hostNote =
-            source.Flow is { Endpoint: null } client && compiler.Input.IsHost(client.Address)
-                ? $"{client.Address} is a host, and may stand for clients that it masquerades. They need rules too, "
-                    + "and are recorded once this one exists, so apply it and run 'policy suggest' again"
-                : "";
         return new(
             GetVerdict(denial),
             source.Selector.Text,
@@ -91,7 +86,7 @@ public sealed class DenialResolver(PolicyCompiler compiler, AddressEvidence evid
         )
         {
             Allowed = IsAllowed(source, target, denial.Port),
-            Note = Join(source.Note, target.Note, portNote, hostNote),
+            Note = Join(source.Note, target.Note, portNote, DescribeMasquerading(source, target, record)),
             Unsafe = source.IsUnsafe || target.IsUnsafe || denial.Port.IsEveryPort,
         };
     }
@@ -125,6 +120,17 @@ public sealed class DenialResolver(PolicyCompiler compiler, AddressEvidence evid
             Unsafe = isUnsafe || sender.Selector.Network is null,
         };
     }
+
+    /// <summary>Only a host that masquerades a client records it for a container on another host.</summary>
+    private string DescribeMasquerading(End source, End target, HostDenial record) =>
+        source.Flow is not { Endpoint: null, Address: var client } ? ""
+        : compiler.Input.IsHost(client)
+            ? $"{client} is a host, and may stand for clients that it masquerades. They need rules too, and are "
+                + "recorded once this one exists, so apply it and run 'policy suggest' again"
+        : record.Denial.Recorder is null && target.Flow?.Endpoint is { } server && server.Host != record.Host
+            ? $"{client} is a client behind host {record.HostName}. A rule for it also admits that address on other "
+                + "hosts, as with Docker's bridge"
+        : "";
 
     private static string GetVerdict(Denial denial) => denial.IsAudit ? "audited" : "denied";
 

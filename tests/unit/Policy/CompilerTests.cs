@@ -279,6 +279,26 @@ public sealed class CompilerTests
         Assert.Equal(expected, compiler.Suggest(new(I("10.1.0.2"), entry)).Text);
     }
 
+    [Theory]
+    [InlineData('a', false)]
+    [InlineData('b', true)]
+    public void Client_that_another_host_masquerades_is_noted_as_local_to_that_host(char recorder, bool isNoted)
+    {
+        var (compiler, _) = CreateCompiler([], new() { ["red"] = "audit" }, "l3", [], Workloads.None);
+        var address = I("10.1.0.2");
+        var server = new DirectoryEntry(Host('a'), Endpoint(1), Network('1'), "db", new(), [new(address, 16)], true);
+        var evidence = new AddressEvidence(
+            ip => ip == address ? server : null,
+            Array.Empty<AddressPeriod>().ToLookup(period => period.Address),
+            _ => false
+        );
+        var denial = new Denial(I("172.17.0.2"), address, PortRange.Of(6, 80), true, 1, TimeSpan.Zero);
+
+        var row = new DenialResolver(compiler, evidence).DescribeConnection(new(Host(recorder), "h", denial, default));
+
+        Assert.Equal(isNoted, row.Note.Contains("also admits that address on other hosts", StringComparison.Ordinal));
+    }
+
     private static (PolicyCompiler, Dictionary<Party, DirectoryEntry>) CreateCompiler(
         List<Party> parties,
         Dictionary<string, string> modes,
