@@ -26,7 +26,7 @@ public sealed class RuleIndex
     /// <summary>The networks of which a rule selects some endpoints by name or label.</summary>
     public ImmutableHashSet<string> NetworksWithMembers { get; }
 
-    /// <summary>A rule that <see cref="AllowRule.IsExtended"/>, or null if there is none.</summary>
+    /// <summary>Any rule that version 1.0 cannot parse, or null if there is none.</summary>
     public AllowRule? FirstExtended { get; }
 
     internal bool UsesScopes { get; }

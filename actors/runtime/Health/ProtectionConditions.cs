@@ -20,7 +20,7 @@ public static class ProtectionConditions
         {
             yield return HealthCondition.Warning(
                 HealthCodes.NetworkUnprotected,
-                $"{runtime} network {name} is less protected than its definition says: {gap.Description}",
+                $"{runtime} network {name} lacks the protection that it requests: {gap.Description}",
                 gap.Advice
             );
         }

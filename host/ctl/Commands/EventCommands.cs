@@ -117,7 +117,7 @@ internal static class EventCommands
             if (!follow || hasEnded)
                 return ExitCode.Success;
 
-            // A host that rejects a revoked profile looks like one that is restarting, so say why no events arrive.
+            // A host that rejects a revoked profile looks like one that is restarting, so report the cause.
             var failure = session.IsRemote && response is NodeCallUnreachable(var text) ? text : "";
             if (failure.Length > 0 && failure != lastFailure)
                 session.WriteNote($"reconnecting: {failure}");

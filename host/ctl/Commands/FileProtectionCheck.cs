@@ -10,7 +10,7 @@ namespace IpvlanActors.Ctl.Commands;
 /// </summary>
 internal static class FileProtectionCheck
 {
-    /// <summary>Notes each network that is less protected than the file says.</summary>
+    /// <summary>Notes each network that is less protected than the file specifies.</summary>
     public static async Task Run(Session session, byte[] bytes)
     {
         var file = NetworkFile.Read(bytes);

@@ -191,7 +191,7 @@ public sealed class ProfileTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Revoke_and_allow_accept_every_unambiguous_spelling_and_say_what_matched()
+    public async Task Revoke_and_allow_accept_every_unambiguous_spelling_and_report_the_match()
     {
         var profile = GetPath("production.ipvland");
         await Succeed($"access issue billing --out {profile}");

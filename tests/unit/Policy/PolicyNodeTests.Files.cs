@@ -12,7 +12,7 @@ public sealed partial class PolicyNodeTests
     private const string ExternalShop = "networks: {shop: {external: true}}\n";
 
     [Fact]
-    public async Task Both_commands_refuse_a_file_that_would_open_more_than_it_says()
+    public async Task Both_commands_refuse_a_file_that_would_open_more_than_it_specifies()
     {
         const string Rule = "allow:\n- from: shop/web\n  to: shop/db\n";
         await Create("shop", "closed");

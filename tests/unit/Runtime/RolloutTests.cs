@@ -6,7 +6,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-/// <summary>Tests what commands and status say about the hosts on which a change is in force.</summary>
+/// <summary>Tests how commands and status report the hosts that have not applied a change.</summary>
 public sealed class RolloutTests : IAsyncLifetime
 {
     private readonly ClusterHost[] _hosts;
@@ -103,7 +103,7 @@ public sealed class RolloutTests : IAsyncLifetime
         Assert.Equal(gaps, GetGaps(H1));
         Assert.Equal(gaps, GetGaps(H2));
 
-        // A host that restarts meanwhile has no record of h3, which confirms nothing either.
+        // After a restart, h2 has no feed from h3, so it must still report h3 as pending.
         await H2.Stop();
         await H2.Start();
         await Eventually.True(
