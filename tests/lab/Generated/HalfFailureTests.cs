@@ -1,0 +1,19 @@
+using IpvlanActors.Tests.Lab.Generated.Plan;
+using Xunit;
+
+namespace IpvlanActors.Tests.Lab.Generated;
+
+/// <summary>Fixed schedules in which hosts half fail. No known failure is tolerated.</summary>
+[Trait("run", "by name")]
+public partial class HalfFailureTests
+{
+    private static async Task Run(string name, string text)
+    {
+        var schedule = Schedule.Parse(text);
+
+        var run = await GeneratedTests.Run(schedule, name, new() { ToleratesKnown = false });
+
+        Assert.True(run.Violations.Count == 0, GeneratedTests.Describe(schedule, run));
+        Assert.True(run.Counts.ContainsKey("claims"), $"{name} checked nothing.");
+    }
+}
