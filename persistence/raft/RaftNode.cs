@@ -41,6 +41,15 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
     public bool MayStand =>
         _appliedVoters == Log.Voters && Environment.TickCount64 >= Volatile.Read(ref _abstainsUntil);
 
+    /// <summary>The followers that lack committed entries, and have stored nothing for a request timeout.</summary>
+    public ImmutableArray<HostId> Stalled =>
+        [
+            .. Members
+                .Where(m => m.IsRemote && m.Matched < Log.Committed)
+                .Where(m => Environment.TickCount64 - m.ConfirmedAt > RequestTimeout.TotalMilliseconds)
+                .Select(m => m.Seat.Host),
+        ];
+
     public override async Task StartAsync(CancellationToken token = default)
     {
         await ApplyVoters();

@@ -21,6 +21,9 @@ internal sealed class RaftPeer(RaftNode node, Seat seat, bool isRemote) : IRaftC
     /// <summary>The index up to which this voter has confirmed that it has the leader's log.</summary>
     public long Matched { get; private set; }
 
+    /// <summary>When this voter last confirmed that it has stored what it was sent.</summary>
+    public long ConfirmedAt { get; private set; } = Environment.TickCount64;
+
     public ClusterMemberId Id { get; } = GetId(seat.Id);
 
     public EndPoint EndPoint { get; } = new DnsEndPoint(seat.Host.ToString(), 0);
@@ -81,7 +84,7 @@ internal sealed class RaftPeer(RaftNode node, Seat seat, bool isRemote) : IRaftC
         };
         var reply = await Require(node.Send(seat, new() { Term = term, Append = append }), token);
         if (reply.Outcome != Wire.Outcome.Rejected)
-            Matched = prevLogIndex + entries.Count;
+            (Matched, ConfirmedAt) = (prevLogIndex + entries.Count, Environment.TickCount64);
         else if (reply.Term <= term) // The library would send the earlier entries only with the next heartbeat.
             _ = node.ForceReplicationAsync(CancellationToken.None).AsTask();
         return new()

@@ -11,6 +11,8 @@ namespace IpvlanActors.Raft;
 /// </summary>
 public sealed class Replica(SqliteDatabase database, ReplicaHost host, Action<string> report) : IReplica
 {
+    private const string DiskHung = "its disk does not complete writes";
+
     private readonly Lock _lock = new();
     private readonly SemaphoreSlim _changing = new(1);
     private readonly LogStore _store = new(database);
@@ -29,16 +31,18 @@ public sealed class Replica(SqliteDatabase database, ReplicaHost host, Action<st
     private bool _isDisposed;
 
     public ReplicaState State =>
-        _node?.Log is { } log
+        _node is { Log: var log } node
             ? new()
             {
                 Group = log.Group.ToGroup(),
                 Seat = log.Self.Id,
                 Voters = log.Voters,
                 End = log.End,
-                Failure = _failure?.Message ?? "",
+                Stalled = _tenure is null ? [] : node.Stalled,
+                Failure = _failure?.Message ?? (database.Disk.IsHung ? DiskHung : ""),
             }
-            : _closedState;
+        : database.Disk.IsHung ? _closedState with { Failure = DiskHung }
+        : _closedState;
 
     public Tenure? Tenure => _tenure;
 

@@ -23,6 +23,8 @@ public sealed class SqliteDatabase : IDisposable
 
     public SqliteCounters Counters => _file.Counters;
 
+    public DiskMonitor Disk => _file.Disk;
+
     /// <summary>The last storage error, such as a full disk, or null if a test write has succeeded since.</summary>
     public string? WriteFailure => _file.WriteFailure;
 

@@ -64,14 +64,18 @@ public sealed record VoterPolicy(VoterStatus Own, ImmutableArray<VoterStatus> Ot
         Func<ImmutableArray<KnownMember>> getListed
     ) => journaled.Any(m => wasRemoved(m.Host)) ? getListed() : journaled;
 
+    /// <summary>Returns whether a member can write its log, and stores the entries that the leader sends it.</summary>
+    public static bool IsStoring(VoterStatus leader, VoterStatus member) =>
+        member.Replica.Failure.Length == 0 && !leader.Replica.Stalled.Contains(member.Host);
+
     /// <summary>Decides for a host that runs an unreplicated registry, once every host supports voting.</summary>
     public VoterStep? DecideAlone() =>
         Size == GroupSize && Own.IsEligible && Candidates.Length >= GroupSize - 1 ? new VoterStep.Found() : null;
 
     public VoterStep? DecideAsLeader()
     {
-        // A new leader may not have received its own list of hosts yet.
-        if (Others.Any(s => s.CatalogueVersion > Own.CatalogueVersion))
+        // A new leader may not have received its own list of hosts yet. One that cannot write is stepping down.
+        if (Own.Replica.Failure.Length > 0 || Others.Any(s => s.CatalogueVersion > Own.CatalogueVersion))
             return null;
         return RemoveUnusable() ?? MoveLeadership() ?? Resize() ?? (VoterStep?)Dismiss() ?? Dissolve();
     }
@@ -100,7 +104,8 @@ public sealed record VoterPolicy(VoterStatus Own, ImmutableArray<VoterStatus> Ot
 
     private VoterStatus? Find(Seat seat) => Others.FirstOrDefault(s => s.Host == seat.Host);
 
-    private bool IsHealthy(Seat seat) => Find(seat)?.Replica is { Failure: "" } replica && replica.Seat == seat.Id;
+    private bool IsHealthy(Seat seat) =>
+        Find(seat) is { } status && IsStoring(Own, status) && status.Replica.Seat == seat.Id;
 
     private VoterStep.Remove? RemoveUnusable() =>
         Followers

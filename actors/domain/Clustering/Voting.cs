@@ -30,12 +30,18 @@ public sealed record ReplicaState
     /// <summary>Why the log cannot be read or written, or empty.</summary>
     public string Failure { get; init; } = "";
 
+    /// <summary>
+    /// On the leader, the followers that have stopped storing the entries that it sends. Not sent to other hosts.
+    /// </summary>
+    public ImmutableArray<HostId> Stalled { get; init; } = [];
+
     public bool HasSeat => Seat != default;
 
     public bool Equals(ReplicaState? other) =>
         other is not null
         && (Group, Seat, End, Failure) == (other.Group, other.Seat, other.End, other.Failure)
-        && Voters.SequenceEqual(other.Voters);
+        && Voters.SequenceEqual(other.Voters)
+        && Stalled.SequenceEqual(other.Stalled);
 
     public override int GetHashCode() => HashCode.Combine(Seat, End);
 }

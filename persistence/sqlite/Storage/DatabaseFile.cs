@@ -40,6 +40,8 @@ internal sealed class DatabaseFile
 
     public SqliteCounters Counters => _writer.Counters;
 
+    public DiskMonitor Disk => _writer.Disk;
+
     public string? WriteFailure => _writer.WriteFailure;
 
     public Task ProbeAfterFailure() => _writer.ProbeAfterFailure();

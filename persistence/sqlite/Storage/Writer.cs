@@ -34,6 +34,8 @@ internal sealed class Writer(string path, SqliteSettings settings)
     /// <inheritdoc cref="SqliteDatabase.WriteFailure"/>
     public string? WriteFailure => _writeFailure;
 
+    public DiskMonitor Disk { get; } = new(TimeProvider.System);
+
     public SqliteCounters Counters =>
         new(Interlocked.Read(ref _commits), Interlocked.Read(ref _rows), Interlocked.Read(ref _failures));
 
@@ -134,6 +136,8 @@ internal sealed class Writer(string path, SqliteSettings settings)
 
     private void CommitGroup()
     {
+        var commits = _commits;
+        Disk.Begin();
         try
         {
             RunTransaction(_group);
@@ -147,6 +151,7 @@ internal sealed class Writer(string path, SqliteSettings settings)
                 CommitIndividually();
         }
 
+        Disk.End(hasCommitted: _commits > commits);
         CompleteGroup();
     }
 

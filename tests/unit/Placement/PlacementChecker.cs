@@ -6,9 +6,6 @@ namespace IpvlanActors.Tests.Unit.Placement;
 /// <summary>A violation that the product still has. It does not end a history. Delete it with its cause.</summary>
 public enum KnownDefect
 {
-    /// <summary>A voter with a hung disk still answers. It stays, and a good one may be removed.</summary>
-    HungVoterCountsAsHealthy,
-
     /// <summary>One broken path makes a host unreachable for all members, even for those that reach it.</summary>
     OneObserverDecidesReachability,
 
@@ -167,12 +164,7 @@ internal sealed class PlacementChecker(PlacementWorld world)
         {
             var voters = host.Machine.Disk.Log!.Voters;
             var working = voters.Where(v => _healthyAt.GetValueOrDefault(v.Host) >= askedAt - 1).ToList();
-            var failed = voters.Remove(remove.Seat).Except(working).Select(v => world.Find(v.Host)).ToList();
-            if (2 * working.Count <= voters.Length || failed.Count == 0)
-                return;
-            if (failed.TrueForAll(m => m is { DiskSpeed: DiskSpeed.Hung }))
-                Known.Add(KnownDefect.HungVoterCountsAsHealthy);
-            else
+            if (2 * working.Count > voters.Length && voters.Remove(remove.Seat).Except(working).Any())
                 Fail($"host {host.Machine} removes a voter that the majority needs");
         }
         else if (step is VoterStep.Promote && !world.Machines.Any(m => m.KeepsOneVoter))
@@ -213,8 +205,6 @@ internal sealed class PlacementChecker(PlacementWorld world)
             return;
         if (world.HasBrokenPath && HasDisputedHost())
             Known.Add(KnownDefect.OneObserverDecidesReachability);
-        else if (_group?.Voters.Any(v => world.Find(v.Host) is { DiskSpeed: DiskSpeed.Hung, Daemon: not null }) == true)
-            Known.Add(KnownDefect.HungVoterCountsAsHealthy);
         else if (_group is null && Registry?.Data.Members.Any(m => !Registry.Machine.Daemon!.Sees(m.Host)) == true)
             Known.Add(KnownDefect.AbsentHostDelaysVoters);
         else

@@ -90,10 +90,13 @@ public sealed class PlacementSimulationTests
             AssertOutcome($"Files 3: Join *; UseDatabase 0 {delay}", "promote 0: Recovered; 3 voters");
     }
 
+    [Theory]
+    [InlineData("Enrolled 3: Join *; Settle; HangDisk F; Wait 8; Leave G; Await")]
+    [InlineData("Enrolled 4: Join *; Settle; HangDisk F; Endure")]
+    public void Voter_with_a_hung_disk_does_not_count_as_healthy(string history) => AssertOutcome(history, "voters");
+
     /// <summary>Once a defect is fixed, delete it from <see cref="KnownDefect"/> and keep its history above.</summary>
     [Theory]
-    [InlineData(KnownDefect.HungVoterCountsAsHealthy, "Enrolled 3: Join *; Settle; HangDisk F; Wait 8; Leave G; Await")]
-    [InlineData(KnownDefect.HungVoterCountsAsHealthy, "Enrolled 4: Join *; Settle; HangDisk F; Endure")]
     [InlineData(KnownDefect.OneObserverDecidesReachability, "Enrolled 4: Join *; Settle; Cut L N; Endure")]
     [InlineData(
         KnownDefect.AbsentHostDelaysVoters,

@@ -14,7 +14,7 @@ internal sealed record SeatLog(VoterGroup Group, Seat Self, string File, long El
 
 /// <summary>
 /// Models an ideal Raft. An election or a commit is one atomic step of a majority, and followers copy the leader's
-/// whole state. A voter with a hung disk answers queries, but neither votes nor stores anything.
+/// whole state. A voter with a hung disk reports that in its answers, and neither votes nor stores anything.
 /// </summary>
 internal sealed class SimReplica(SimConnection self)
 {
@@ -30,7 +30,15 @@ internal sealed class SimReplica(SimConnection self)
 
     public ReplicaState State =>
         !_isLoaded ? ReplicaState.None with { Failure = "the log is not loaded yet" }
-        : Log is { } log
+        : !IsWorking ? Loaded with { Failure = "its disk does not complete writes" }
+        : Loaded;
+
+    /// <summary>Whether a write would succeed, apart from lost messages and slow disks.</summary>
+    public bool CanCommit =>
+        Tenure is not null && IsWorking && (Log is null || IsMajority(FindVoters(isIdeal: true, Follows).Count));
+
+    private ReplicaState Loaded =>
+        Log is { } log
             ? new()
             {
                 Group = log.Group,
@@ -38,11 +46,7 @@ internal sealed class SimReplica(SimConnection self)
                 Voters = log.Voters,
                 End = log.End,
             }
-        : ReplicaState.None;
-
-    /// <summary>Whether a write would succeed, apart from lost messages and slow disks.</summary>
-    public bool CanCommit =>
-        Tenure is not null && IsWorking && (Log is null || IsMajority(FindVoters(isIdeal: true, Follows).Count));
+            : ReplicaState.None;
 
     private SimMachine Machine => self.Machine;
 

@@ -144,7 +144,7 @@ internal sealed class SimVoter(SimConnection self)
             _silentSince.Remove(host);
         foreach (var (host, _) in own.Replica.Voters)
         {
-            _ = others.Any(s => s.Host == host && s.Replica.Failure.Length == 0)
+            _ = others.Any(s => s.Host == host && VoterPolicy.IsStoring(own, s))
                 ? _silentSince.Remove(host)
                 : _silentSince.TryAdd(host, self.Now);
         }

@@ -62,6 +62,17 @@ public sealed class VoterPolicyTests
         Assert.Equal(step, Describe((Create("1234", "123", answers) with { Overdue = [Host('3')] }).DecideAsLeader()));
 
     [Theory]
+    [InlineData("1v 2v 3vQ", "")]
+    [InlineData("1v 2vQ 3v", "Remove 2")]
+    [InlineData("1vQ 2v 3v", "HandOver 3")]
+    public void Follower_that_answers_but_stores_nothing_is_not_relied_on(string answers, string step)
+    {
+        var policy = Create("123", "123", answers);
+        var own = policy.Own with { Replica = policy.Own.Replica with { Stalled = [Host('2')] } };
+        Assert.Equal(step, Describe((policy with { Own = own }).DecideAsLeader()));
+    }
+
+    [Theory]
     [InlineData("1v 2v 3", true, "")]
     [InlineData("1v 2 3", true, "Promote")]
     [InlineData("1v 2 3", false, "")]

@@ -89,7 +89,7 @@ internal sealed class VoterSurvey(NodeContext node, ActorSystem system, TimeSpan
         var (now, others) = (Now, answers.OfType<VoterStatus>().ToList());
         var silent = own
             .Replica.Voters.Select(v => v.Host)
-            .Except(others.Where(s => s.Replica.Failure.Length == 0).Select(s => s.Host))
+            .Except(others.Where(s => VoterPolicy.IsStoring(own, s)).Select(s => s.Host))
             .ToHashSet();
         foreach (var host in _silentSince.Keys.Except(silent).ToList())
             _silentSince.Remove(host);
