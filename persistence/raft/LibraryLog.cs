@@ -41,6 +41,7 @@ internal sealed class LogEntry(Wire.Entry entry) : IRaftLogEntry
 internal sealed class LibraryLog() : WriteAheadLog(null!, null!), IPersistentState
 {
     private RaftLog _log = null!;
+    private ElectionTimer _timer = null!;
 
     long IPersistentState.Term => _log.Term;
 
@@ -51,11 +52,11 @@ internal sealed class LibraryLog() : WriteAheadLog(null!, null!), IPersistentSta
     long IAuditTrail.LastEntryIndex => _log.LastIndex;
 
     [SuppressMessage("Usage", "CA1816", Justification = "The finalizer would release what was never created.")]
-    public static IPersistentState For(RaftLog log)
+    public static IPersistentState For(RaftLog log, ElectionTimer timer)
     {
         var adapter = (LibraryLog)RuntimeHelpers.GetUninitializedObject(typeof(LibraryLog));
         GC.SuppressFinalize(adapter);
-        adapter._log = log;
+        (adapter._log, adapter._timer) = (log, timer);
         return adapter;
     }
 
@@ -105,10 +106,12 @@ internal sealed class LibraryLog() : WriteAheadLog(null!, null!), IPersistentSta
         await _log.Append(startIndex, received);
     }
 
+    /// <summary>Does not wait for the disk, because the leader would send no heartbeats in the meantime.</summary>
     async ValueTask<long> IAuditTrail.CommitAsync(long endIndex, CancellationToken token)
     {
         var before = _log.Committed;
-        await _log.Commit(endIndex);
+        if (_log.Commit(endIndex) is { IsCompleted: true } commit)
+            await commit; // A failed write ends the heartbeats.
         return _log.Committed - before;
     }
 
@@ -121,6 +124,7 @@ internal sealed class LibraryLog() : WriteAheadLog(null!, null!), IPersistentSta
     private async ValueTask<long> Stand(long term, ClusterMemberId self)
     {
         await _log.SaveVote(term, self.ToString());
+        _timer.Extend();
         return term;
     }
 }

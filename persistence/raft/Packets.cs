@@ -1,7 +1,12 @@
+using IpvlanActors.Sqlite;
+
 namespace IpvlanActors.Raft;
 
-/// <summary>Splits requests into packets that fit a cluster message, and joins them again.</summary>
-internal sealed class Packets(ReplicaHost host)
+/// <summary>
+/// Splits requests into packets that fit a cluster message, and joins them again. A request waits for as long as its
+/// recipient is storing it. A host whose disk hangs neither sends nor replies, so the others treat it as down.
+/// </summary>
+internal sealed class Packets(ReplicaHost host, DiskMonitor disk)
 {
     /// <summary>The version of raft.proto. Voters ignore other versions, so add fields instead of raising it.</summary>
     public const uint Version = 1;
@@ -14,22 +19,31 @@ internal sealed class Packets(ReplicaHost host)
     /// <summary>
     /// The timeout for a host that may be slow. Replacing it as the leader would only add to the load.
     /// </summary>
-    private static readonly TimeSpan SlowTimeout = TimeSpan.FromSeconds(15);
+    public static readonly TimeSpan SlowTimeout = TimeSpan.FromSeconds(15);
+
+    /// <summary>The longest extension of a timeout. A vote takes two commits.</summary>
+    public static readonly TimeSpan MaxWait = 2 * DiskMonitor.MaxHangTime;
 
     /// <summary>
     /// Exceeds TCP's minimum retransmission timeout, after which a dead host no longer counts as slow.
     /// </summary>
     public static readonly TimeSpan SlowCheckInterval = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>An empty request, which asks whether the recipient is busy. Version 1.0 never says so.</summary>
+    private static readonly byte[] BusyQuery = new Wire.Packet { Version = Version }.ToByteArray();
+
     private readonly Lock _lock = new();
+    private int _handling;
     private (ByteString Transfer, MemoryStream Data)? _incoming;
 
-    public bool MayBeSlow(HostId peer) => host.MayBeSlow(peer);
+    public DiskMonitor Disk => disk;
 
-    /// <param name="timeout">Extended while the recipient may be slow.</param>
+    /// <param name="timeout">Extended while the recipient is storing a request, or may be overloaded.</param>
     /// <returns>The reply, or null if there is none.</returns>
     public async Task<Wire.Reply?> Send(HostId to, Wire.Request request, TimeSpan timeout)
     {
+        if (disk.IsHung)
+            return null;
         var data = request.ToByteArray();
         var transfer = data.Length > MaxDataBytes ? Guid.NewGuid().ToBytes() : ByteString.Empty;
         try
@@ -57,8 +71,32 @@ internal sealed class Packets(ReplicaHost host)
         }
     }
 
+    /// <summary>Handles the request that the packet completes, and returns the reply.</summary>
+    public async Task<byte[]> Receive(byte[] packet, Func<Wire.Request, Task<byte[]>> handle)
+    {
+        if (disk.IsHung || Join(packet) is not { } request)
+            return [];
+        if (request is not { Group: not null, Sender: not null })
+            return new Wire.Reply { IsBusy = Volatile.Read(ref _handling) > 0 }.ToByteArray();
+        Interlocked.Increment(ref _handling);
+        try
+        {
+            return await handle(request);
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _handling);
+        }
+    }
+
+    private static async Task<bool> EndsWithin(Task task, TimeSpan time)
+    {
+        await task.WaitAsync(time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return task.IsCompleted;
+    }
+
     /// <returns>The request that the packet completes, or null.</returns>
-    public Wire.Request? Receive(ReadOnlySpan<byte> bytes)
+    private Wire.Request? Join(ReadOnlySpan<byte> bytes)
     {
         var packet = Wire.Packet.Parser.ParseFrom(bytes);
         if (packet.Version != Version)
@@ -81,19 +119,22 @@ internal sealed class Packets(ReplicaHost host)
 
     private async Task<byte[]> SendPacket(HostId to, byte[] packet, TimeSpan timeout)
     {
-        if (!MayBeSlow(to))
-            return await host.Send(to, packet, timeout);
-        var reply = host.Send(to, packet, timeout + SlowTimeout);
-        for (var wait = timeout; ; wait = SlowCheckInterval)
+        var reply = host.Send(to, packet, timeout + MaxWait);
+        while (!await EndsWithin(reply, timeout / 2))
         {
-            try
+            var query = host.Send(to, BusyQuery, timeout);
+            if (await EndsWithin(reply, timeout / 2))
+                break;
+            if (query.IsCompletedSuccessfully && Wire.Reply.Parser.ParseFrom(await query).IsBusy)
+                continue;
+            for (var waited = TimeSpan.Zero; !reply.IsCompleted; waited += SlowCheckInterval)
             {
-                return await reply.WaitAsync(wait);
-            }
-            catch (TimeoutException) when (!reply.IsFaulted && MayBeSlow(to))
-            {
-                // The host's kernel has acknowledged the packet.
+                if (waited >= SlowTimeout || !host.MayBeSlow(to))
+                    throw new TimeoutException();
+                await EndsWithin(reply, SlowCheckInterval);
             }
         }
+
+        return await reply;
     }
 }

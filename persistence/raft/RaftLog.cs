@@ -20,6 +20,7 @@ internal sealed class RaftLog : IDisposable
     private Wire.Mark _mark;
     private long _committed;
     private Task _lastWrite = Task.CompletedTask;
+    private Task _voteWrite = Task.CompletedTask;
     private TaskCompletionSource _nextCommit = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private bool _isClosed;
     private volatile bool _hasFailed;
@@ -53,6 +54,8 @@ internal sealed class RaftLog : IDisposable
 
     public string Vote => Locked(() => _state.Vote);
 
+    public bool IsSavingVote => Locked(() => !_voteWrite.IsCompleted);
+
     public long Committed => Volatile.Read(ref _committed);
 
     public long LastIndex => Locked(() => _state.Base.Index + _entries.Count);
@@ -84,7 +87,7 @@ internal sealed class RaftLog : IDisposable
         lock (_lock)
         {
             (_state.Term, _state.Vote) = (term, vote);
-            return Save(new(_state));
+            return _voteWrite = Save(new(_state));
         }
     }
 
@@ -97,6 +100,24 @@ internal sealed class RaftLog : IDisposable
             return first <= _state.Base.Index ? null
                 : count > 0 ? _entries.GetRange(GetOffset(first), (int)count)
                 : [];
+        }
+    }
+
+    /// <summary>Creates a leader's request with the entries after one index, up to another or to the end.</summary>
+    /// <returns>Null if the entries have been trimmed, or if the term has ended.</returns>
+    public Wire.Append? CreateAppend(long term, long previous, long last)
+    {
+        lock (_lock)
+        {
+            return term == _state.Term && Read(previous + 1, last) is { } entries
+                ? new()
+                {
+                    PreviousIndex = previous,
+                    PreviousTerm = GetTerm(previous),
+                    Committed = _committed,
+                    Entries = { entries.Select(e => e.Entry) },
+                }
+                : null;
         }
     }
 
@@ -146,12 +167,15 @@ internal sealed class RaftLog : IDisposable
         }
     }
 
+    /// <summary>Commits the entries up to an index once they are on this voter's disk.</summary>
     public async Task Commit(long index)
     {
-        await Locked(() => GetStored(index));
+        var stored = Locked(() => GetStored(index));
+        await stored;
         lock (_lock)
         {
-            if (index <= _committed || _isClosed)
+            // Another leader may have replaced the entry during the write.
+            if (index <= _committed || _isClosed || index > LastIndex || GetStored(index) != stored)
                 return;
             if (_committed == _state.Applied)
                 _applyTimer.Change(ApplyDelay, Timeout.InfiniteTimeSpan);

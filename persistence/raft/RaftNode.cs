@@ -20,35 +20,45 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
     /// <summary>Gives the successor time for two attempts to be elected.</summary>
     private static readonly TimeSpan HandOverTime = TimeSpan.FromSeconds(6);
 
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(5);
+
     private readonly LogStore _store;
     private readonly Packets _packets;
     private readonly Action<Exception> _onFailure;
     private ImmutableArray<Seat> _appliedVoters = [];
-    private ByteString _successor = ByteString.Empty;
-    private long _abstainsUntil;
-    private Guid _lastLeader;
+    private volatile Abstention? _abstention;
+    private volatile Heartbeat? _heartbeat;
+    private Task<bool> _leaderCheck = Task.FromResult(false);
+    private long _resignedTerm;
+    private volatile bool _isRetired;
 
     [System.Diagnostics.CodeAnalysis.SetsRequiredMembers]
     public RaftNode(RaftLog log, LogStore store, Packets packets, Action<Exception> onFailure)
-        : base(new Timing()) =>
-        (Log, AuditTrail, _store, _packets, _onFailure) = (log, LibraryLog.For(log), store, packets, onFailure);
+        : base(new Timing())
+    {
+        (Log, Timer, _store, _packets, _onFailure) = (log, new(this), store, packets, onFailure);
+        AuditTrail = LibraryLog.For(log, Timer);
+    }
 
     public RaftLog Log { get; }
 
+    public ElectionTimer Timer { get; }
+
     public Ballots Ballots { get; } = new();
+
+    /// <summary>Estimates the time to store a vote: a write in progress, the new term and the vote.</summary>
+    public TimeSpan VoteTime => 3 * _packets.Disk.Latency;
 
     /// <summary>Whether this voter may ask for votes. The library must count them by the log's latest voters.</summary>
     public bool MayStand =>
-        _appliedVoters == Log.Voters && Environment.TickCount64 >= Volatile.Read(ref _abstainsUntil);
+        _appliedVoters == Log.Voters
+        && !_isRetired
+        && !_packets.Disk.IsHung
+        && !(_abstention is { } until && until.Term == Log.Term && Since(until.Start) < HandOverTime);
 
-    /// <summary>The followers that lack committed entries, and have stored nothing for a request timeout.</summary>
+    /// <summary>The followers that lack committed entries, and did not store the last ones they were sent.</summary>
     public ImmutableArray<HostId> Stalled =>
-        [
-            .. Members
-                .Where(m => m.IsRemote && m.Matched < Log.Committed)
-                .Where(m => Environment.TickCount64 - m.ConfirmedAt > RequestTimeout.TotalMilliseconds)
-                .Select(m => m.Seat.Host),
-        ];
+        [.. Members.Where(m => m.IsFailing && m.Matched < Log.Committed).Select(m => m.Seat.Host)];
 
     public override async Task StartAsync(CancellationToken token = default)
     {
@@ -98,6 +108,9 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
             // Commit an entry with the current voters, so that a majority of them knows the previous change.
             await ForceReplicationAsync(leader.Token);
             await Replicate(leader, new());
+            var remaining = voters.Length < Log.Voters.Length ? GetFollowers(voters) : [];
+            if ((await WaitUntilStored(leader, remaining, remaining.Count)).Count < remaining.Count)
+                throw new IOException("a remaining voter does not store entries");
             await Replicate(leader, new() { Voters = { voters.Select(Mapping.ToProto) } });
         }
         finally
@@ -106,26 +119,54 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
         }
     }
 
-    public async Task HandOver(LeaderTerm leader, Seat successor)
+    /// <summary>Resigns in favour of the first candidate that stores a new entry. Keeps leading if none does.</summary>
+    /// <param name="stopWriting">Ends the tenure, so that the successor can catch up.</param>
+    /// <returns>Whether the successor stands immediately. Version 1.0 waits for its election timeout.</returns>
+    public async Task<bool> HandOver(LeaderTerm leader, ImmutableArray<Seat> candidates, Action stopWriting)
     {
-        _successor = successor.Id.ToBytes();
-        Abstain();
+        await Replicate(leader, new());
+        if (await WaitUntilStored(leader, GetFollowers(candidates), 1) is not [var successor, ..])
+            throw new IOException("the successor does not store entries");
+        stopWriting();
         try
         {
-            var deadline = Environment.TickCount64 + (long)RequestTimeout.TotalMilliseconds;
-            await Replicate(leader, new());
-            while (
-                Members.Any(m => m.Seat == successor && m.Matched < Log.LastIndex) && Environment.TickCount64 < deadline
-            )
-            {
-                await ForceReplicationAsync(leader.Token);
-            }
+            await WaitUntilStored(leader, [successor], 1);
+            Abstain(leader.Term);
         }
         finally
         {
             await ResignAsync(CancellationToken.None);
-            _successor = ByteString.Empty;
+            Timer.ForgetLeader();
         }
+
+        foreach (var other in GetFollowers(Log.Voters).Where(m => m != successor))
+            _ = Notify(other);
+        return await Notify(successor) is { Outcome: Wire.Outcome.Accepted };
+
+        Task<Wire.Reply?> Notify(RaftPeer peer) =>
+            Send(
+                peer.Seat,
+                new()
+                {
+                    Term = leader.Term,
+                    Successor = successor.Seat.Id.ToBytes(),
+                    HasResigned = true,
+                }
+            );
+    }
+
+    /// <summary>Stops standing for election. A leader hands over, and stays to vote for its successor.</summary>
+    /// <param name="leader">This voter's leadership, or null.</param>
+    public async Task Retire(LeaderTerm? leader, Action stopWriting)
+    {
+        _isRetired = true;
+        if (leader is null || GetFollowers(Log.Voters).TrueForAll(m => m.IsFailing))
+            return;
+        using var timeout = new CancellationTokenSource(Timing.MinTimeout + 2 * VoteTime);
+        if (!await HandOver(leader, Log.Voters, stopWriting).WaitAsync(timeout.Token))
+            return;
+        while (!(_heartbeat?.Term > leader.Term))
+            await Task.Delay(PollInterval, timeout.Token);
     }
 
     public async Task<Wire.Copy> CreateCopy()
@@ -135,18 +176,13 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
         return new() { Position = Log.Describe(index), Events = { events } };
     }
 
-    /// <summary>Asks a silent leader that may be slow whether it still leads.</summary>
-    public async Task<bool> HasSlowLeader() =>
-        Log.Voters.FirstOrDefault(v => v.Id == _lastLeader) is var leader
-        && leader != default
-        && _packets.MayBeSlow(leader.Host)
-        && await Send(leader, new() { Term = Log.Term }, Packets.SlowCheckInterval)
-            is { Outcome: Wire.Outcome.Accepted };
+    /// <summary>Decides whether a follower that has timed out asks for pre-votes. A round shares one result.</summary>
+    public Task<bool> NeedsElection() => _leaderCheck = _leaderCheck.IsCompleted ? CheckLeader() : _leaderCheck;
 
     /// <returns>The reply, or null if the voter is unreachable, lacks its seat or has lost writes.</returns>
     public async Task<Wire.Reply?> Send(Seat to, Wire.Request request, TimeSpan? timeout = null)
     {
-        (request.Group, request.Seat, request.Successor) = (Log.Group, to.Id.ToBytes(), _successor);
+        (request.Group, request.Seat) = (Log.Group, to.Id.ToBytes());
         request.Sender = Log.Mark;
         request.Marks.Add(Log.Marks);
         var reply = await _packets.Send(to.Host, request, timeout ?? RequestTimeout);
@@ -167,7 +203,7 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
         if (marks.Any(m => Witness.ContradictsOwn(m, Log.Mark)))
         {
             var reverted = new InvalidDataException("another voter has seen later writes than its disk has");
-            Volatile.Write(ref _abstainsUntil, long.MaxValue);
+            _isRetired = true;
             Log.Dispose();
             _onFailure(reverted);
             return false;
@@ -183,17 +219,22 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
     {
         var (sender, term, none) = (RaftPeer.GetId(request.Sender.Seat.ToGuid()), request.Term, CancellationToken.None);
         if (!request.Successor.IsEmpty && request.Successor != request.Seat)
-            Abstain();
+            Abstain(term);
         switch (request)
         {
+            case { HasResigned: true }:
+                return new() { Outcome = ToOutcome(await OnResigned(term, request.Successor == request.Seat)) };
             case { PreVote: { } end }:
-                var poll = await PreVoteAsync(sender, term + 1, end.Index, end.Term, 0, none);
-                return new() { Term = poll.Term, Outcome = ToOutcome(poll.Value == PreVoteResult.Accepted) };
+                var isGranted = await GrantPreVote(sender, term, end);
+                return new() { Term = Log.Term, Outcome = ToOutcome(isGranted) };
             case { Vote: { } end }:
                 var vote = await VoteAsync(sender, term, end.Index, end.Term, 0, none);
                 return new() { Term = vote.Term, Outcome = ToOutcome(vote.Value) };
+            case { Append: not null } when term == Volatile.Read(ref _resignedTerm):
+                return new() { Term = Log.Term }; // A late heartbeat would cancel the successor's election.
             case { Append: { } append }:
-                _lastLeader = term >= Log.Term ? request.Sender.Seat.ToGuid() : _lastLeader;
+                if (term >= Log.Term)
+                    _heartbeat = new(request.Sender.Seat.ToGuid(), term, Environment.TickCount64);
                 return await Append(sender, term, append);
             case { Copy.Position: { } position } when position.Index <= Log.Committed:
                 return new() { Term = Log.Term, Outcome = ToOutcome(term >= Log.Term) };
@@ -207,8 +248,41 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
                     Outcome = ToOutcome(installed.Value != HeartbeatResult.Rejected),
                 };
             default:
-                return new() { Term = Log.Term, Outcome = ToOutcome(Leader is { IsRemote: false }) };
+                return new() { Term = Log.Term, Outcome = ToOutcome(!LeadershipToken.IsCancellationRequested) };
         }
+    }
+
+    /// <returns>Whether this voter stands for election.</returns>
+    private async Task<bool> OnResigned(long term, bool isSuccessor)
+    {
+        if (term != Log.Term)
+            return false;
+        Volatile.Write(ref _resignedTerm, term);
+        _heartbeat = null;
+        Timer.ForgetLeader();
+        if (!isSuccessor)
+            return false;
+        _abstention = null;
+        await Timer.Expire();
+        return !_isRetired;
+    }
+
+    private async Task<bool> GrantPreVote(ClusterMemberId sender, long term, Wire.Position end)
+    {
+        // An election is in progress on a slow disk. A second candidate would split the votes.
+        if (Log.IsSavingVote)
+            return false;
+
+        // The first follower to time out starts the election. If its log is shorter, this one takes its place.
+        if (_heartbeat is { } last && last.Term == Log.Term && Since(last.At) >= Timing.MinTimeout)
+        {
+            Timer.ForgetLeader();
+            if (Log.End.CompareTo((end.Term, end.Index)) > 0)
+                _ = Timer.Expire();
+        }
+
+        var poll = await PreVoteAsync(sender, term + 1, end.Index, end.Term, 0, CancellationToken.None);
+        return poll.Value == PreVoteResult.Accepted;
     }
 
     private async Task<Wire.Reply> Append(ClusterMemberId sender, long term, Wire.Append append)
@@ -227,6 +301,8 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
             0,
             CancellationToken.None
         );
+        if (result.Term <= term)
+            await Timer.OnHeartbeat();
         if (result.Value.Result != HeartbeatResult.Rejected)
             await ApplyVoters();
 
@@ -245,8 +321,45 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
 
     private static Wire.Outcome ToOutcome(bool isAccepted) => isAccepted ? Wire.Outcome.Accepted : default;
 
-    private void Abstain() =>
-        Volatile.Write(ref _abstainsUntil, Environment.TickCount64 + (long)HandOverTime.TotalMilliseconds);
+    private static TimeSpan Since(long ticks) => TimeSpan.FromMilliseconds(Environment.TickCount64 - ticks);
+
+    private void Abstain(long term) => _abstention = new(term, Environment.TickCount64);
+
+    private List<RaftPeer> GetFollowers(ImmutableArray<Seat> seats) =>
+        [.. Members.Where(m => m.IsRemote && seats.Contains(m.Seat))];
+
+    /// <summary>
+    /// Returns false if the last leader says that it still leads, because load on either host can delay heartbeats.
+    /// A leader that stays silent for longer than load explains is replaced regardless.
+    /// </summary>
+    private async Task<bool> CheckLeader()
+    {
+        if (_heartbeat is { } last && last.Term == Log.Term && Since(last.At) < Packets.SlowTimeout)
+        {
+            foreach (var leader in Log.Voters.Where(v => v.Id == last.Seat))
+            {
+                var reply = await Send(leader, new() { Term = last.Term }, Packets.SlowCheckInterval);
+                if (reply is { Outcome: Wire.Outcome.Accepted })
+                    return false;
+            }
+        }
+
+        return !Log.IsSavingVote;
+    }
+
+    /// <summary>Returns the followers that have the whole log, once there are enough or the rest have failed.</summary>
+    private async Task<List<RaftPeer>> WaitUntilStored(LeaderTerm leader, List<RaftPeer> followers, int needed)
+    {
+        var (index, start) = (Log.LastIndex, Environment.TickCount64);
+        while (true)
+        {
+            var stored = followers.FindAll(m => m.Matched >= index);
+            var timeout = followers.Except(stored).All(m => m.IsFailing) ? RequestTimeout : Packets.MaxWait;
+            if (stored.Count >= needed || Since(start) >= timeout)
+                return stored;
+            await Task.Delay(PollInterval, leader.Token);
+        }
+    }
 
     /// <summary>Gives the library the latest voters in the log.</summary>
     private async Task ApplyVoters()
@@ -267,10 +380,20 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
         }
     }
 
+    /// <summary>The last request from a leader.</summary>
+    private sealed record Heartbeat(Guid Seat, long Term, long At);
+
+    /// <summary>Leaves the election that ends a term to the leader's successor.</summary>
+    private sealed record Abstention(long Term, long Start);
+
     private sealed class Timing : IClusterMemberConfiguration
     {
-        /// <summary>An election starts after this many milliseconds without a leader.</summary>
-        public ElectionTimeout ElectionTimeout => new() { LowerValue = 1_500, UpperValue = 2_200 };
+        public static TimeSpan MinTimeout => TimeSpan.FromMilliseconds(ElectionTimer.Range.LowerValue);
+
+        public ElectionTimeout ElectionTimeout => ElectionTimer.Range;
+
+        /// <summary>A leader refuses pre-votes, even while its last round is waiting for a slow follower.</summary>
+        public bool AggressiveLeaderStickiness => true;
 
         /// <summary>The heartbeat interval, as a share of the shortest election timeout.</summary>
         public double HeartbeatThreshold => 0.25;

@@ -8,7 +8,15 @@ namespace IpvlanActors.Raft;
 /// <summary>A voter as the library sees it. Converts the library's calls to our own messages.</summary>
 internal sealed class RaftPeer(RaftNode node, Seat seat, bool isRemote) : IRaftClusterMember, IDisposable
 {
+    /// <summary>
+    /// The library queues 16 rounds for each voter. After a failure they must fail immediately, because a round that
+    /// needs this voter's result would wait for all their timeouts.
+    /// </summary>
+    private const long RetryDelayMilliseconds = 50;
+
     private IRaftClusterMember.ReplicationState _state;
+    private long _term;
+    private long _retryAt;
 
     event Action<ClusterMemberStatusChangedEventArgs> IClusterMember.MemberStatusChanged
     {
@@ -21,8 +29,8 @@ internal sealed class RaftPeer(RaftNode node, Seat seat, bool isRemote) : IRaftC
     /// <summary>The index up to which this voter has confirmed that it has the leader's log.</summary>
     public long Matched { get; private set; }
 
-    /// <summary>When this voter last confirmed that it has stored what it was sent.</summary>
-    public long ConfirmedAt { get; private set; } = Environment.TickCount64;
+    /// <summary>Whether this voter did not respond to the leader's last request.</summary>
+    public bool IsFailing { get; private set; }
 
     public ClusterMemberId Id { get; } = GetId(seat.Id);
 
@@ -51,8 +59,8 @@ internal sealed class RaftPeer(RaftNode node, Seat seat, bool isRemote) : IRaftC
         CancellationToken token
     )
     {
-        if (!isRemote && await node.HasSlowLeader().WaitAsync(token))
-            return new() { Term = term, Value = PreVoteResult.RejectedByLeader };
+        if (!await node.NeedsElection().WaitAsync(token))
+            return new() { Term = term, Value = PreVoteResult.RejectedByFollower };
         var end = new Wire.Position { Index = lastLogIndex, Term = lastLogTerm };
         var vote = await RequestVote(new() { Term = term, PreVote = end }, token);
         return new() { Term = vote.Term, Value = vote.Value ? PreVoteResult.Accepted : default };
@@ -60,10 +68,15 @@ internal sealed class RaftPeer(RaftNode node, Seat seat, bool isRemote) : IRaftC
 
     public Task<Result<bool>> VoteAsync(long term, long lastLogIndex, long lastLogTerm, CancellationToken token)
     {
+        node.Timer.Restore(); // The candidate's timer has started.
         var end = new Wire.Position { Index = lastLogIndex, Term = lastLogTerm };
         return RequestVote(new() { Term = term, Vote = end }, token);
     }
 
+    /// <summary>
+    /// Brings the voter up to date within one call. The library would retry a rejection only in its next round, and
+    /// would first wait for the other follower, which may be down.
+    /// </summary>
     public async Task<Result<ReplicationStatus>> AppendEntriesAsync<TEntry, TList>(
         long term,
         TList entries,
@@ -75,23 +88,29 @@ internal sealed class RaftPeer(RaftNode node, Seat seat, bool isRemote) : IRaftC
         where TEntry : IRaftLogEntry
         where TList : IReadOnlyList<TEntry>
     {
-        var append = new Wire.Append
+        if (term != _term)
+            (_term, Matched, _retryAt) = (term, 0, 0);
+
+        // A slow voter gets all entries in one write, so that the rounds queued for it need no further ones.
+        var previous = Math.Max(prevLogIndex, Matched);
+        var last = prevLogIndex + entries.Count > Matched ? long.MaxValue : previous;
+        while (node.Log.CreateAppend(term, previous, last) is { } append)
         {
-            PreviousIndex = prevLogIndex,
-            PreviousTerm = prevLogTerm,
-            Committed = commitIndex,
-            Entries = { entries.Select(e => (e as LogEntry)!.Entry) },
-        };
-        var reply = await Require(node.Send(seat, new() { Term = term, Append = append }), token);
-        if (reply.Outcome != Wire.Outcome.Rejected)
-            (Matched, ConfirmedAt) = (prevLogIndex + entries.Count, Environment.TickCount64);
-        else if (reply.Term <= term) // The library would send the earlier entries only with the next heartbeat.
-            _ = node.ForceReplicationAsync(CancellationToken.None).AsTask();
-        return new()
-        {
-            Term = reply.Term,
-            Value = new() { Result = ToResult(reply.Outcome), LastIndex = reply.LastIndex },
-        };
+            var reply = await Replicate(new() { Term = term, Append = append }, token);
+            if (reply.Outcome != Wire.Outcome.Rejected || reply.Term > term)
+            {
+                Matched = reply.Outcome == Wire.Outcome.Rejected ? 0 : previous + append.Entries.Count;
+                return ToStatus(reply.Term, reply.Outcome, reply.LastIndex);
+            }
+
+            (Matched, previous) = (0, Math.Min(previous - 1, reply.LastIndex));
+        }
+
+        // A rejection would count as a confirmation of the leadership, so it needs a reply in this term.
+        if (previous >= prevLogIndex || node.Log.Term != term)
+            throw new MemberUnavailableException(this);
+        _ = node.ForceReplicationAsync(CancellationToken.None).AsTask(); // The next round sends a copy.
+        return ToStatus(term, Wire.Outcome.Rejected, Math.Max(previous, 0));
     }
 
     /// <summary>Sends the current journal, which includes at least the trimmed entries.</summary>
@@ -105,8 +124,8 @@ internal sealed class RaftPeer(RaftNode node, Seat seat, bool isRemote) : IRaftC
     )
     {
         // Reading the whole journal for a voter that is down would be wasted.
-        await Require(node.Send(seat, new() { Term = term }), token);
-        var reply = await Require(node.Send(seat, new() { Term = term, Copy = await node.CreateCopy() }), token);
+        await Replicate(new() { Term = term }, token);
+        var reply = await Replicate(new() { Term = term, Copy = await node.CreateCopy() }, token);
         return new() { Term = reply.Term, Value = ToResult(reply.Outcome) };
     }
 
@@ -124,6 +143,13 @@ internal sealed class RaftPeer(RaftNode node, Seat seat, bool isRemote) : IRaftC
         CancellationToken token
     ) => throw new NotSupportedException();
 
+    private static Result<ReplicationStatus> ToStatus(long term, Wire.Outcome outcome, long lastIndex) =>
+        new()
+        {
+            Term = term,
+            Value = new() { Result = ToResult(outcome), LastIndex = lastIndex },
+        };
+
     private static HeartbeatResult ToResult(Wire.Outcome outcome) =>
         outcome switch
         {
@@ -136,8 +162,19 @@ internal sealed class RaftPeer(RaftNode node, Seat seat, bool isRemote) : IRaftC
     {
         if (!node.MayStand || !isRemote)
             return new() { Term = request.Term, Value = node.MayStand };
-        var reply = await Require(node.Ballots.Collect(seat, node.Send(seat, request)), token);
+        var diskTime = request.Vote is null ? TimeSpan.Zero : node.VoteTime;
+        var reply = await Require(node.Ballots.Collect(seat, node.Send(seat, request), diskTime), token);
         return new() { Term = reply.Term, Value = reply.Outcome != Wire.Outcome.Rejected };
+    }
+
+    /// <summary>Sends a leader's request, and records whether the voter responds.</summary>
+    private async Task<Wire.Reply> Replicate(Wire.Request request, CancellationToken token)
+    {
+        if (Environment.TickCount64 < _retryAt)
+            throw new MemberUnavailableException(this);
+        var reply = await node.Send(seat, request).WaitAsync(token);
+        (IsFailing, _retryAt) = reply is null ? (true, Environment.TickCount64 + RetryDelayMilliseconds) : (false, 0);
+        return reply ?? throw new MemberUnavailableException(this);
     }
 
     private async Task<Wire.Reply> Require(Task<Wire.Reply?> reply, CancellationToken token) =>
@@ -157,13 +194,14 @@ internal sealed class Ballots
     private readonly HashSet<Seat> _asked = [];
     private TaskCompletionSource<Wire.Reply?> _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+    /// <param name="diskTime">The time that a voter needs to store its vote, which extends the grace period.</param>
     /// <returns>The voter's reply, or null if there is none when the round ends.</returns>
-    public async Task<Wire.Reply?> Collect(Seat voter, Task<Wire.Reply?> pending)
+    public async Task<Wire.Reply?> Collect(Seat voter, Task<Wire.Reply?> pending, TimeSpan diskTime)
     {
         var closed = Enter(voter);
         var reply = await await Task.WhenAny(pending, closed.Task);
         if (reply is not null)
-            _ = Close(closed, reply.Outcome == Wire.Outcome.Rejected ? GracePeriod : TimeSpan.Zero);
+            _ = Close(closed, reply.Outcome == Wire.Outcome.Rejected ? GracePeriod + diskTime : TimeSpan.Zero);
         return reply;
     }
 

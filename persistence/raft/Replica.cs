@@ -16,7 +16,7 @@ public sealed class Replica(SqliteDatabase database, ReplicaHost host, Action<st
     private readonly Lock _lock = new();
     private readonly SemaphoreSlim _changing = new(1);
     private readonly LogStore _store = new(database);
-    private readonly Packets _packets = new(host);
+    private readonly Packets _packets = new(host, database.Disk);
     private volatile RaftNode? _node;
     private volatile Tenure? _tenure;
     private volatile Exception? _failure;
@@ -74,15 +74,7 @@ public sealed class Replica(SqliteDatabase database, ReplicaHost host, Action<st
     {
         try
         {
-            if (_packets.Receive(packet) is not { Group: not null, Sender: not null } request)
-                return [];
-            if (request.Copy is { IsOffer: true })
-                await Change(() => TakeSeat(request));
-            var isForThisSeat =
-                _node?.Log is { } log && log.Group.Equals(request.Group) && log.Self.Id == request.Seat.ToGuid();
-            return isForThisSeat && _failure is null && host.IsCurrent(request.Group.ToGroup())
-                ? (await _node!.Receive(request)).ToByteArray()
-                : [];
+            return await _packets.Receive(packet, Handle);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -111,8 +103,14 @@ public sealed class Replica(SqliteDatabase database, ReplicaHost host, Action<st
     public async Task HandOver(Seat successor)
     {
         var (node, leader) = GetLeadership();
-        EndTenure(leader);
-        await node.HandOver(leader, successor);
+        await node.HandOver(leader, [successor], () => EndTenure(leader));
+    }
+
+    public async Task Retire()
+    {
+        var (node, leader) = (_node, Volatile.Read(ref _leader));
+        if (node is not null)
+            await node.Retire(leader, () => EndTenure(leader!)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     public async Task Confirm()
@@ -184,6 +182,17 @@ public sealed class Replica(SqliteDatabase database, ReplicaHost host, Action<st
     /// </summary>
     private static bool IsDamage(Exception? e) =>
         e is InvalidDataException or SqliteException { SqliteErrorCode: raw.SQLITE_CONSTRAINT };
+
+    private async Task<byte[]> Handle(Wire.Request request)
+    {
+        if (request.Copy is { IsOffer: true })
+            await Change(() => TakeSeat(request));
+        var isForThisSeat =
+            _node?.Log is { } log && log.Group.Equals(request.Group) && log.Self.Id == request.Seat.ToGuid();
+        return isForThisSeat && _failure is null && host.IsCurrent(request.Group.ToGroup())
+            ? (await _node!.Receive(request)).ToByteArray()
+            : [];
+    }
 
     /// <summary>
     /// Runs one change of the seat at a time. After a failure, <see cref="Refresh"/> loads the log again.

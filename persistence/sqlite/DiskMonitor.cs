@@ -6,6 +6,8 @@ public sealed class DiskMonitor(TimeProvider clock)
     /// <summary>A transaction that takes this long counts as hung, unless the disk is always slow.</summary>
     public static readonly TimeSpan MinHangTime = TimeSpan.FromSeconds(5);
 
+    public static readonly TimeSpan MaxHangTime = TimeSpan.FromSeconds(30);
+
     /// <summary>A commit with a checkpoint needs up to four fsyncs.</summary>
     private const int HangMultiplier = 5;
 
@@ -27,7 +29,7 @@ public sealed class DiskMonitor(TimeProvider clock)
     public TimeSpan Idle => Locked(() => _startedAt is null ? clock.GetElapsedTime(_endedAt) : TimeSpan.Zero);
 
     /// <summary>The duration after which a transaction counts as hung.</summary>
-    public TimeSpan HangTime => new(Math.Max(MinHangTime.Ticks, HangMultiplier * Latency.Ticks));
+    public TimeSpan HangTime => new(Math.Clamp(HangMultiplier * Latency.Ticks, MinHangTime.Ticks, MaxHangTime.Ticks));
 
     public bool IsHung => Pending >= HangTime;
 

@@ -75,10 +75,10 @@ public sealed class RaftGuardTests
         await using var rig = await RaftRig.Start(3);
         var (leader, resumed) = (await RaftRig.Write("first", rig.All), new TaskCompletionSource());
         await RaftRig.WaitForEvents("before first", rig.All); // Both followers now know their seats.
-        var (tenure, questions) = (leader.Replica.Tenure, 0);
-        rig.Delivers = (_, _, request) => request?.PreVote is null || Interlocked.Increment(ref questions) > 0;
+        var tenure = leader.Replica.Tenure;
         rig.Slow = (leader, resumed.Task);
-        await Eventually.True(() => Volatile.Read(ref questions) >= 2, "both followers have timed out");
+        await Eventually.True(() => rig.Waiting.Count == 2, "both followers have timed out");
+        await Task.Delay(2 * Packets.SlowCheckInterval); // Exceeds the time that a dead leader gets to respond.
         resumed.SetResult();
 
         await RaftRig.Write("second", rig.All);

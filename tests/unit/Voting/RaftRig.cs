@@ -31,6 +31,9 @@ internal sealed class RaftRig : IAsyncDisposable
     /// <summary>A running host whose messages are delayed until the task completes, or null.</summary>
     public (Voter Host, Task Until)? Slow { get; set; }
 
+    /// <summary>The hosts that have sent a message to <see cref="Slow"/>.</summary>
+    public ConcurrentDictionary<Voter, bool> Waiting { get; } = [];
+
     /// <summary>Starts all hosts, and founds a group on the first that grows to the given size.</summary>
     public static async Task<RaftRig> Start(int voters)
     {
@@ -135,6 +138,9 @@ internal sealed class RaftRig : IAsyncDisposable
             await Replica.Write([row], () => database.File.Write(new(stream, 1, 0, c => c.Insert([row]), default)));
         }
 
+        /// <summary>Blocks the journal's writer, as a hung disk does, until the result is disposed.</summary>
+        public IDisposable Stall() => new DiskStall(path);
+
         /// <summary>Returns whether a stored entry has the event. Reads the file, as a restart would.</summary>
         public bool HasLogged(string text)
         {
@@ -153,6 +159,8 @@ internal sealed class RaftRig : IAsyncDisposable
             await Task.Yield();
             var (to, packet) = (rig.All.Single(v => v.Id == id), Wire.Packet.Parser.ParseFrom(bytes));
             var request = packet.Transfer.IsEmpty ? Wire.Request.Parser.ParseFrom(packet.Data) : null;
+            if (rig.Slow?.Host == to)
+                rig.Waiting[this] = true;
             if (rig.Slow is var (slow, until) && (slow == this || slow == to))
                 await until.WaitAsync(timeout);
             if (rig.Delivers(this, to, request) && to._replica is { } replica)
