@@ -79,8 +79,12 @@ run_on_this_kernel() {
     env IPVLAND_LAB_RESULTS="$PWD/out/$1" PATH="$SYSTEM_PATH" dotnet $LAB_PROGRAM "${@:2}"
 }
 
-# run_control MINUTES: an empty duration selects the short run, which has a fixed seed.
-run_control() { IPVLAND_MINUTES=$1 run_on_this_kernel control GeneratedTests.Control_plane MutationTests.Power_loss; }
+# run_control MINUTES: an empty duration selects the short run, which has fixed schedules and a fixed seed.
+run_control() {
+  local fixed=(MutationTests.Power_loss HalfFailureTests)
+  [ -z "$1${IPVLAND_SCHEDULE:-}${IPVLAND_SEED:-}" ] || fixed=()
+  IPVLAND_MINUTES=$1 run_on_this_kernel control "${fixed[@]}" GeneratedTests.Control_plane
+}
 
 # run_traffic MINUTES: the time limit includes an extra hour, for the last schedule and for shrinking.
 run_traffic() {

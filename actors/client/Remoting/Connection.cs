@@ -44,6 +44,9 @@ internal sealed class Connection(
     /// </summary>
     public Func<bool>? IsUnread { get; init; }
 
+    /// <summary>Whether the peer wants this connection extended to the host that its handshake names.</summary>
+    public bool IsForwardRequest { get; private set; }
+
     public bool IsOpen => !Volatile.Read(ref _isClosed);
 
     /// <summary>Reads the peer's first frame, and restricts the connection if the peer is an API client.</summary>
@@ -76,7 +79,7 @@ internal sealed class Connection(
     /// <summary>Passes the handshake and all further frames to Akka, and then notifies it of the disconnect.</summary>
     public async Task Receive()
     {
-        using var shutdown = context.Stopping.Register(() => _ = FlushAndClose());
+        using var shutdown = context.Stopping.Register(Close);
         IHandleEventListener? listener = null;
         try
         {
@@ -127,8 +130,11 @@ internal sealed class Connection(
     }
 
 #pragma warning disable CS0672 // The overload that takes a reason calls this one.
-    public override void Disassociate() => _ = FlushAndClose();
+    public override void Disassociate() => Close();
 #pragma warning restore CS0672
+
+    /// <summary>Closes the connection once the queued frames have been written.</summary>
+    public void Close() => _ = FlushAndClose();
 
     /// <summary>Closes the connection and discards queued frames.</summary>
     public void Abort()
@@ -141,8 +147,15 @@ internal sealed class Connection(
 
     private Address Identify(Instruction? instruction, bool isInbound)
     {
-        if (instruction is not { Command: Command.Associate, Handshake.Origin: { Port: <= ushort.MaxValue } origin })
+        IsForwardRequest = isInbound && instruction?.Command == Command.Forward;
+        if (
+            instruction is not { Handshake.Origin: { Port: <= ushort.MaxValue } origin }
+            || !(IsForwardRequest || instruction.Command == Command.Associate)
+        )
+        {
             throw new InvalidDataException(InvalidFrame);
+        }
+
         PeerUid = instruction.Handshake.Uid;
         if (isInbound && certificate is not null && origin.System != ClientProtocol.System)
         {

@@ -88,7 +88,10 @@ internal sealed class ConnectionAcceptor(Address local, IAssociationEventListene
             timeout.CancelAfter(Timeout.InfiniteTimeSpan);
             slot.Dispose();
             context.ReportSuccess(source);
-            await Receive(connection, origin).ConfigureAwait(false);
+            if (connection.IsForwardRequest)
+                await new ConnectionForwarder(context).Serve(stream, origin).ConfigureAwait(false);
+            else
+                await Receive(connection, origin).ConfigureAwait(false);
         }
         catch (Exception e)
         {

@@ -22,8 +22,11 @@ internal sealed class ConnectionDialer(Address local, TransportContext context)
         Stream? stream = null;
         try
         {
-            var tcp = await Connect(remote, peer.Backoff, timeout.Token).ConfigureAwait(false);
-            (stream, peer.OutboundSocket) = (tcp, new(tcp.Socket, TimeProvider.System.GetTimestamp()));
+            var (tcp, via) = await Connect(remote, peer, timeout.Token).ConfigureAwait(false);
+            peer.OnConnected(tcp.Socket, via);
+            stream = via is null
+                ? tcp
+                : await new ConnectionForwarder(context).Extend(tcp, via, remote, timeout.Token).ConfigureAwait(false);
             PeerCertificate? certificate = null;
             if (context.Tls is { } tls)
             {
@@ -56,32 +59,39 @@ internal sealed class ConnectionDialer(Address local, TransportContext context)
     }
 
     /// <summary>
-    /// Connects after the backoff delay. An inbound connection from the peer ends the delay, and restarts a TCP
-    /// handshake that is waiting to retransmit, because Akka reads nothing from the peer until this attempt has ended.
+    /// Connects after the backoff delay. A new route or an inbound connection from the peer ends the delay, and
+    /// restarts a TCP handshake that is waiting to retransmit, because Akka reads nothing from the peer meanwhile.
     /// </summary>
-    private static async Task<NetworkStream> Connect(Address remote, ReconnectBackoff backoff, CancellationToken cancel)
+    /// <returns>A connection to the peer, or to the host that is to forward it.</returns>
+    private static async Task<(NetworkStream Stream, Address? Via)> Connect(
+        Address remote,
+        RemotePeer peer,
+        CancellationToken cancel
+    )
     {
-        var (delay, reset) = backoff.GetNextAttempt();
+        peer.OnConnecting(remote);
+        var (delay, reset) = peer.Backoff.GetNextAttempt();
         await reset
             .WaitAsync(delay, cancel)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
-        if (!reset.IsCompleted)
+        while (true)
         {
+            peer.OnConnecting(remote);
+            (_, reset) = peer.Backoff.GetNextAttempt();
+            var via = peer.Via;
             using var attempt = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-            var connecting = Tcp.Connect(remote, attempt.Token);
+            var connecting = Tcp.Connect(via ?? remote, attempt.Token);
             await Task.WhenAny(connecting, reset).ConfigureAwait(false);
             await attempt.CancelAsync().ConfigureAwait(false);
             try
             {
-                return await connecting.ConfigureAwait(false);
+                return (await connecting.ConfigureAwait(false), via);
             }
-            catch (Exception e) when (reset.IsCompleted && Tcp.IsDisconnect(e))
+            catch (Exception e) when (reset.IsCompleted && !cancel.IsCancellationRequested && Tcp.IsDisconnect(e))
             {
-                // The peer has come back since this attempt started.
+                // The peer has come back, or the route has changed, since this attempt started.
             }
         }
-
-        return await Tcp.Connect(remote, cancel).ConfigureAwait(false);
     }
 
     private async Task Receive(Connection connection, RemotePeer peer)

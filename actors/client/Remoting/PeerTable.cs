@@ -20,6 +20,10 @@ internal sealed class PeerTable(TlsSetup? tls) : IExtension
     /// <summary>The current certificate of this actor system, or null without TLS.</summary>
     public PeerCertificate? Local => tls is null ? null : PeerCertificate.Of(tls.Credentials.Certificate);
 
+    /// <summary>The peers that this actor system has tried to connect to.</summary>
+    public IEnumerable<(Address Address, RemotePeer Peer)> Dialed =>
+        _peers.Where(p => p.Value.DialedAddress is not null).Select(p => (p.Value.DialedAddress!, p.Value));
+
     public static PeerTable Of(ActorSystem system) => system.WithExtension<PeerTable, Provider>();
 
     /// <returns>The host's certificate, or null without TLS or if the host has never been connected.</returns>
@@ -33,9 +37,9 @@ internal sealed class PeerTable(TlsSetup? tls) : IExtension
     /// <inheritdoc cref="Tcp.IsAcknowledging"/>
     /// <param name="openedBefore">Excludes later connections, which may lead to a new instance of the peer.</param>
     public bool IsAcknowledging(Address address, long openedBefore = long.MaxValue) =>
-        Find(address)?.OutboundSocket is var (socket, openedAt)
-        && openedAt < openedBefore
-        && Tcp.IsAcknowledging(socket);
+        Find(address)?.OutboundSocket is { Via: null } opened
+        && opened.OpenedAt < openedBefore
+        && Tcp.IsAcknowledging(opened.Socket);
 
     public void CountRejection() => Interlocked.Increment(ref _rejectionCount);
 

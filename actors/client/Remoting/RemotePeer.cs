@@ -1,15 +1,21 @@
 using System.Net.Sockets;
+using Akka.Actor;
 using IpvlanActors.Client.Security;
 
 namespace IpvlanActors.Client.Remoting;
 
 /// <param name="OpenedAt">The system timestamp of the TCP handshake.</param>
-internal sealed record OpenedSocket(Socket Socket, long OpenedAt);
+/// <param name="Via">The host that forwards the connection, or null if the socket leads to the peer itself.</param>
+internal sealed record OpenedSocket(Socket Socket, long OpenedAt, Address? Via);
 
 /// <summary>The connections to and from one remote actor system address.</summary>
 internal sealed class RemotePeer
 {
+    /// <summary>How long a failed attempt counts, unless another follows it. Akka dials only to send a message.</summary>
+    private static readonly TimeSpan FailureLifetime = TimeSpan.FromSeconds(10);
+
     private readonly Lock _lock = new();
+    private long _connectingAt;
     private volatile Connection? _inbound;
     private volatile Connection? _outbound;
 
@@ -22,7 +28,22 @@ internal sealed class RemotePeer
     public Connection? Inbound => _inbound;
 
     /// <summary>The socket that this host opened last. It may be closed, or still in its TLS handshake.</summary>
-    public OpenedSocket? OutboundSocket { get; set; }
+    public OpenedSocket? OutboundSocket { get; private set; }
+
+    /// <summary>The peer's address as actors see it, once this host has tried to connect to it.</summary>
+    public Address? DialedAddress { get; private set; }
+
+    /// <summary>The host that forwards new outbound connections, or null if they are direct.</summary>
+    public Address? Via { get; private set; }
+
+    /// <summary>Whether the outbound connection is open, and passes through no other host.</summary>
+    public bool IsDirect => _outbound is { IsOpen: true } && OutboundSocket is { Via: null };
+
+    /// <summary>Whether an outbound connection fails to open, or is retransmitting.</summary>
+    public bool IsStalled =>
+        Volatile.Read(ref _connectingAt) is not 0 and var since
+            ? TimeProvider.System.GetElapsedTime(since) < FailureLifetime
+            : OutboundSocket?.Socket is { Connected: true } socket && !Tcp.IsAcknowledging(socket);
 
     public bool IsConnected => _inbound is { IsOpen: true } || _outbound is { IsOpen: true };
 
@@ -31,6 +52,36 @@ internal sealed class RemotePeer
     /// because the peer's last messages may still be in a mailbox.
     /// </summary>
     public PeerCertificate? Certificate => (_inbound ?? _outbound)?.Certificate;
+
+    /// <summary>Returns whether the peer's kernel has recently acknowledged data on a direct connection.</summary>
+    public bool HasAcknowledged(TimeSpan within) => IsDirect && Tcp.IsAcknowledging(OutboundSocket!.Socket, within);
+
+    /// <summary>Returns whether the given instance of the peer has a connection to this host.</summary>
+    public bool IsConnectedFrom(int uid) => _inbound is { IsOpen: true } inbound && (int)inbound.PeerUid == uid;
+
+    public void OnConnecting(Address address)
+    {
+        DialedAddress ??= address.WithProtocol($"akka.{address.Protocol}");
+        Volatile.Write(ref _connectingAt, TimeProvider.System.GetTimestamp());
+    }
+
+    public void OnConnected(Socket socket, Address? via)
+    {
+        OutboundSocket = new(socket, TimeProvider.System.GetTimestamp(), via);
+        Volatile.Write(ref _connectingAt, 0);
+    }
+
+    /// <summary>Replaces the outbound connection. Messages in flight may be lost, as on any disconnect.</summary>
+    /// <param name="via">The host that forwards the next connection, or null for a direct one.</param>
+    public void Reroute(Address? via)
+    {
+        Via = via;
+        if (_outbound is { IsOpen: true } working && !IsStalled)
+            working.Close();
+        else
+            OutboundSocket?.Socket.Dispose();
+        Backoff.Reset();
+    }
 
     /// <summary>Returns a check for whether an inbound connection has been open at any time since this call.</summary>
     public Func<bool> WatchInbound()

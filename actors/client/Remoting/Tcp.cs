@@ -10,6 +10,7 @@ internal static class Tcp
     private const int Backlog = 4096;
     private const int KeepAliveSeconds = 10;
     private const int InfoOption = 11; // TCP_INFO
+    private const int LastAckOffset = 56; // tcpi_last_ack_recv
     private const byte EstablishedState = 1;
     private const int UserTimeoutOption = 18; // TCP_USER_TIMEOUT
     private const int UserTimeoutMilliseconds = 20_000;
@@ -76,14 +77,16 @@ internal static class Tcp
     /// Returns whether the connection is established, and neither data nor a keepalive probe is being retransmitted.
     /// The peer's process then exists, although it may not be running. Always false on systems other than Linux.
     /// </summary>
-    public static bool IsAcknowledging(Socket socket)
+    /// <param name="within">Also requires an acknowledgement within this time.</param>
+    public static bool IsAcknowledging(Socket socket, TimeSpan? within = null)
     {
-        Span<byte> info = stackalloc byte[4]; // tcpi_state, tcpi_ca_state, tcpi_retransmits, tcpi_probes
+        Span<byte> info = stackalloc byte[LastAckOffset + sizeof(uint)];
         try
         {
             return OperatingSystem.IsLinux()
                 && socket.GetRawSocketOption((int)ProtocolType.Tcp, InfoOption, info) == info.Length
-                && info is [EstablishedState, _, 0, 0];
+                && info is [EstablishedState, _, 0, 0, ..] // tcpi_state, tcpi_ca_state, tcpi_retransmits, tcpi_probes
+                && !(TimeSpan.FromMilliseconds(BitConverter.ToUInt32(info[LastAckOffset..])) > within);
         }
         catch (Exception e) when (IsDisconnect(e))
         {

@@ -21,6 +21,9 @@ public sealed record SearchInput(MembershipReport Own, ImmutableArray<string> Pe
     /// <summary>Addresses that refused the last TCP probe: the machine is reachable and runs no daemon.</summary>
     public ImmutableHashSet<string> RefusingPeers { get; init; } = [];
 
+    /// <summary>The peers that are voters of the registry.</summary>
+    public ImmutableArray<string> VoterAddresses { get; init; } = [];
+
     /// <summary>This machine has just booted, so its switch port may not be forwarding yet.</summary>
     public bool IsBooting { get; init; }
 
@@ -197,8 +200,16 @@ public sealed record ClusterSearch(TimeSpan StartedAt)
         var (votes, hosts) = (input.Own.KnownHosts.Count(voters.Contains), input.Own.KnownHosts.Length);
         var mayBeCutOff = input.IsBooting && fresh.Count == 0 && !silent.Exists(input.RefusingPeers.Contains);
         var winsTie = areDown && !mayBeCutOff && 2 * votes == hosts && voters.Contains(input.TieBreaker);
-        return (allReplied || areDown) && (2 * votes > hosts || winsTie) ? SearchStep.Form : SearchStep.KeepSearching;
+        var hasQuorum = 2 * votes > hosts || winsTie || (areDown && CanElectLeader(input.Own.Voters, voters));
+        return (allReplied || areDown) && hasQuorum ? SearchStep.Form : SearchStep.KeepSearching;
     }
+
+    /// <summary>
+    /// Returns whether the hosts include a majority of the registry's voters. Raft protects the registry even if the
+    /// other hosts form a second cluster, which later yields to this one. A single voter has no such protection.
+    /// </summary>
+    private static bool CanElectLeader(ImmutableArray<HostId> voters, HashSet<HostId> hosts) =>
+        voters.Length > 1 && 2 * voters.Count(hosts.Contains) > voters.Length;
 
     /// <summary>
     /// Picks the best peer through which to join the cluster. Skips members of other clusters, which have no record of

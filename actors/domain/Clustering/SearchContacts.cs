@@ -47,6 +47,10 @@ public static class SearchContacts
         if (contacts.Count > 0 && now - search.StartedAt < SeedsOnlyTime)
             return contacts;
 
+        // After a blackout, the voters may be the only hosts that return.
+        if (!contacts.Exists(seed => search.HasReplied(seed, now)) || input.Own.Voters.Contains(input.Own.Host))
+            contacts.AddRange(input.VoterAddresses);
+
         var live = 0;
         foreach (var peer in input.Peers.TakeWhile(_ => live < MeetingPoints))
         {

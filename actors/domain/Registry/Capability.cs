@@ -59,6 +59,9 @@ public enum Capability
 
     /// <summary>Publishes its <see cref="AppliedConfiguration"/>.</summary>
     Confirmation = 1 << 15,
+
+    /// <summary>Forwards connections between hosts that cannot reach each other, and uses such detours.</summary>
+    Detours = 1 << 20,
 }
 
 /// <summary>The messages for operations that a host's version does not support.</summary>

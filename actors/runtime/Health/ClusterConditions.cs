@@ -122,6 +122,19 @@ internal static class ClusterConditions
             );
         }
 
+        foreach (var member in cluster.Members.Where(m => m is { Via: not null, Reachable: true }))
+        {
+            var via = cluster.Members.FirstOrDefault(m => m.Address == member.Via);
+            var viaName = via is null ? member.Via : NodeProblems.GetMemberName(via, models);
+            yield return Warning(
+                HealthCodes.PathBroken,
+                $"this host cannot connect to host {NodeProblems.GetMemberName(member, models)} at {member.Address}, "
+                    + $"so their cluster traffic goes through {viaName}",
+                "Check the links, firewalls and MTU between the two hosts. Traffic between their containers takes no "
+                    + "detour, so test it with 'ipvlanctl trace'."
+            );
+        }
+
         foreach (var member in cluster.Members.Where(m => !m.Reachable))
         {
             var name = NodeProblems.GetMemberName(member, models);

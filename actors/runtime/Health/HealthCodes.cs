@@ -33,6 +33,7 @@ public static class HealthCodes
     public const string DatabaseLostCommits = "database-lost-commits";
     public const string HostDuplicated = "host-duplicated";
     public const string HostUnreachable = "host-unreachable";
+    public const string PathBroken = "path-broken";
     public const string ChangePending = "change-pending";
     public const string AddressMissing = "cluster-address-missing";
     public const string CertificateRenewal = "certificate-renewal";

@@ -16,18 +16,11 @@ internal sealed record KnownFailure(string Name, string Violation, string Cause 
 internal static class KnownFailures
 {
     private const string DiskFault = @"\b(Stall|Slow) ";
-    private const string BrokenPath = @"\b(Split|SplitDaemons|OneWay|Mute|Deafen|Lossy) ";
 
     private static readonly KnownFailure[] All =
     [
         new("a hung disk is not reported", "untruthful: ", DiskFault),
         new("a slow or hung disk prevents elections", "liveness: ", DiskFault),
-        new("one host's broken path affects the others", "liveness: ", BrokenPath),
-        new(
-            "a majority of voters cannot re-form a larger cluster",
-            "liveness: ",
-            @"PowerOff \*|^[4-9].*(Restart|Reboot)|Add"
-        ),
         new("certificates from the future lock hosts out", "recovery: |false alarm: .*certificate", "StepClock "),
         new(
             "a copy with the same machine IDs displaces its original",

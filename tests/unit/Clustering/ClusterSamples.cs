@@ -245,6 +245,8 @@ internal static partial class ClusterSamples
         new RelayReply(new(301, 300, [FeedPart.Announcement(FeedId.Roster, FullDigest)]) { IsFirst = true }),
         new RelayGone(-5),
         new FailureNotice(Host),
+        new DetourQuestion([new("akka.tcp", "ipvland", "10.0.0.1", 4053)], TimeSpan.FromSeconds(1)),
+        new DetourAnswer([new("akka.tcp", "ipvland", "10.0.0.1", 4053)]),
         new MembershipAnswer(
             new(Host, default, 1, 2)
             {

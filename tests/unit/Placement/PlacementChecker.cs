@@ -6,9 +6,6 @@ namespace IpvlanActors.Tests.Unit.Placement;
 /// <summary>A violation that the product still has. It does not end a history. Delete it with its cause.</summary>
 public enum KnownDefect
 {
-    /// <summary>One broken path makes a host unreachable for all members, even for those that reach it.</summary>
-    OneObserverDecidesReachability,
-
     /// <summary>No group is founded until every registered host has been seen, although three are up.</summary>
     AbsentHostDelaysVoters,
 
@@ -148,6 +145,12 @@ internal sealed class PlacementChecker(PlacementWorld world)
 
         // A vote is valid for a short time after its host has stopped searching.
         var since = world.Now - 3 * Ticks.Second;
+        var voters = founder.Daemon.Host.Voters;
+        if (
+            voters.Length > 1
+            && 2 * voters.Count(v => _searchedAt.GetValueOrDefault(v, int.MinValue) >= since) > voters.Length
+        )
+            return;
         if (2 * known.Count(m => _searchedAt.GetValueOrDefault(m.Host, int.MinValue) >= since) < known.Length)
             Fail($"host {founder.Machine} forms a cluster, although most hosts are not searching for one");
         var majority = world
@@ -203,9 +206,7 @@ internal sealed class PlacementChecker(PlacementWorld world)
         world.Run(LivenessBound - DetectionTime, () => world.Now % Ticks.Second == 0 && FindOutage() is null);
         if (FindOutage() is not { } outage)
             return;
-        if (world.HasBrokenPath && HasDisputedHost())
-            Known.Add(KnownDefect.OneObserverDecidesReachability);
-        else if (_group is null && Registry?.Data.Members.Any(m => !Registry.Machine.Daemon!.Sees(m.Host)) == true)
+        if (_group is null && Registry?.Data.Members.Any(m => !Registry.Machine.Daemon!.Sees(m.Host)) == true)
             Known.Add(KnownDefect.AbsentHostDelaysVoters);
         else
             Fail(outage);
@@ -264,14 +265,6 @@ internal sealed class PlacementChecker(PlacementWorld world)
 
     private bool IsHealthy(Seat seat) => FindHolder(seat) is { IsHealthy: true };
 
-    /// <summary>Returns whether a member considers a host unreachable although their path works.</summary>
-    private bool HasDisputedHost() =>
-        world.Machines.Any(m =>
-            m.Connection?.Roster.Members.Any(p =>
-                !p.IsReachable && world.Find(p) is { } other && world.AreConnected(m, other.Machine)
-            ) == true
-        );
-
     private string? FindUnserved(List<SimMachine> hosts) =>
         Registry is null ? "no registry can commit"
         : hosts.Find(m =>
@@ -297,7 +290,9 @@ internal sealed class PlacementChecker(PlacementWorld world)
             2 * core.Count > (_group?.Voters.Length ?? 1)
             && core.TrueForAll(hosts.Contains)
             && hosts.TrueForAll(m =>
-                2 * m.Daemon!.KnownMembers.Count(k => hosts.Exists(h => h.Id == k.Host)) > m.Daemon.KnownMembers.Length
+                m.Daemon!.Host.Voters.Length > 1
+                || 2 * m.Daemon.KnownMembers.Count(k => hosts.Exists(h => h.Id == k.Host))
+                    > m.Daemon.KnownMembers.Length
             );
         if (!hasMajority)
             return null;

@@ -74,6 +74,14 @@ public sealed class PlacementSimulationTests
     [InlineData("Enrolled 3: Join *; Await; HangDisk 1; Wait 14; Stop 0; Promote 1; Await", "3 voters")]
     public void Promotion_leaves_one_registry(string history, string outcome) => AssertOutcome(history, outcome);
 
+    /// <summary>The simulation has no detours, so these also cover hosts of version 1.0.</summary>
+    [Theory]
+    [InlineData("Enrolled 4: Join *; Settle; Cut L N; Endure")]
+    [InlineData("Enrolled 3: Join *; Settle; Cut L F; Wait 20; PowerOff L; Endure")]
+    [InlineData("Enrolled 5: Join 12; Settle; Join 34; Settle; PowerOff *; Start 12; Endure")]
+    public void Majority_of_the_voters_serves_the_hosts_that_reach_it(string history) =>
+        AssertOutcome(history, "3 voters");
+
     [Theory]
     [InlineData("Wait 0")]
     [InlineData("SlowDisk 1")]
@@ -97,7 +105,6 @@ public sealed class PlacementSimulationTests
 
     /// <summary>Once a defect is fixed, delete it from <see cref="KnownDefect"/> and keep its history above.</summary>
     [Theory]
-    [InlineData(KnownDefect.OneObserverDecidesReachability, "Enrolled 4: Join *; Settle; Cut L N; Endure")]
     [InlineData(
         KnownDefect.AbsentHostDelaysVoters,
         "Enrolled 4: Join 1; Settle; PowerOff 1; Crash 0; Start 0; Wait 60; Join 23; Await; Endure"

@@ -5,7 +5,8 @@ namespace IpvlanActors.Tests.Unit.Placement;
 
 /// <summary>
 /// Models one member's view of Akka.Cluster as a growing set of facts that members copy from each other. As in Akka,
-/// one observer makes a member unreachable for all, and the leader changes little while any member is unreachable.
+/// the leader changes little while any observer reports a member as unreachable. As in <see cref="ClusterRoster"/>,
+/// such a report does not count on a host that has heartbeats from that member.
 /// </summary>
 internal sealed class SimGossip(SimConnection self)
 {
@@ -34,7 +35,7 @@ internal sealed class SimGossip(SimConnection self)
                 {
                     Status = m.Status,
                     Order = m.Order,
-                    IsReachable = m.Connection == self || m.IsReachable,
+                    IsReachable = m.Connection == self || m.IsReachable || m.IsHeard,
                 }
             ),
         ];
@@ -98,7 +99,8 @@ internal sealed class SimGossip(SimConnection self)
                 continue;
             if (other.IsOpen && World.Exchange(self.Machine, other.Machine))
             {
-                entry.HeardAt = World.Now;
+                (entry.HeardAt, _peers) = (World.Now, entry.IsHeard ? _peers : null);
+                entry.IsHeard = true;
                 if (other.Gossip.Find(self) is not null && World.Random.Next(2) == 0)
                     Pull(entry);
             }
@@ -169,6 +171,8 @@ internal sealed class SimGossip(SimConnection self)
 
     private void Observe(Entry member, bool isReachable)
     {
+        if (!isReachable && member.IsHeard)
+            (member.IsHeard, _peers) = (false, null);
         if (isReachable != (member.Observations.GetValueOrDefault(self)?.IsReachable ?? true))
             Learn(new(World.NextNumber(), member.Connection, default, self, isReachable));
     }
@@ -232,6 +236,8 @@ internal sealed class SimGossip(SimConnection self)
         public long Order { get; set; }
 
         public int HeardAt { get; set; }
+
+        public bool IsHeard { get; set; }
 
         /// <summary>The number of this member's facts that have been copied.</summary>
         public int Copied { get; set; }

@@ -14,7 +14,6 @@ namespace IpvlanActors.Tests.Unit.Placement;
 /// </summary>
 internal sealed class SimMembership(SimConnection self, ImmutableArray<string> seeds)
 {
-    private static readonly TimeSpan RemovalTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan SettleTime = PartitionResolver.SettleTime;
 
     /// <summary>String hashes differ between runs, and their order would break ties between reports.</summary>
@@ -137,8 +136,7 @@ internal sealed class SimMembership(SimConnection self, ImmutableArray<string> s
         }
 
         _downSince = roster.Members.Any(m => m.Status == MemberStatus.Down) ? _downSince ?? self.Now : null;
-        if (self.Now - _downSince >= RemovalTimeout)
-            self.Gossip.Down(m => !m.IsReachable && m.Status != MemberStatus.Exiting);
+        self.Gossip.Down(MemberSeats.FindBlocking(roster, self.Now - _downSince).Contains);
     }
 
     private void Query(SimMachine peer, MembershipReport? own)

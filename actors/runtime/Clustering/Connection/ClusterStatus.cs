@@ -65,7 +65,7 @@ internal sealed class ClusterStatus(NodeContext node, ILoggingAdapter log)
     /// <returns>Whether this host is a full member.</returns>
     public bool PublishMembers(Cluster cluster, Roster roster)
     {
-        var certificates = PeerTable.Of(cluster.System);
+        var (certificates, detours) = (PeerTable.Of(cluster.System), ClusterRoster.Get(cluster.System).Detours);
         var members = roster
             .Peers.Select(m => new ClusterMember(
                 m.Host,
@@ -78,6 +78,7 @@ internal sealed class ClusterStatus(NodeContext node, ILoggingAdapter log)
             )
             {
                 IsAgent = m.IsAgent,
+                Via = detours.GetValueOrDefault(m.Address)?.HostPort(),
                 Capabilities = m.Capabilities,
                 HasNoRole =
                     (m.Id == cluster.SelfUniqueAddress ? certificates.Local : certificates.FindHost(m.Address))?.Role

@@ -1,3 +1,4 @@
+using Akka.Cluster;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering.Membership;
@@ -14,6 +15,9 @@ internal sealed class MemberSeats(int limit, TimeSpan vacancyDelay)
     private const int MinMembers = 2;
 
     private static readonly TimeSpan ApplicantLifetime = TimeSpan.FromSeconds(10);
+
+    /// <summary>How long a downed member may await removal, which blocks its host from rejoining.</summary>
+    private static readonly TimeSpan RemovalTimeout = TimeSpan.FromSeconds(3);
 
     private readonly Dictionary<Address, TimeSpan> _applicants = [];
     private TimeSpan? _vacantSince;
@@ -50,6 +54,18 @@ internal sealed class MemberSeats(int limit, TimeSpan vacancyDelay)
             .Peers.Where(p => p.IsAgent && IsActive(p) && roster.FindOlderDuplicate(p) is null)
             .Take(vacancies)
             .Contains(roster.Self);
+    }
+
+    /// <summary>
+    /// Returns the unreachable members to mark as down, so that Akka can remove a downed one. A host that misses most
+    /// members may be the faulty one, so it lets the others act first.
+    /// </summary>
+    /// <param name="waited">How long a downed member has awaited removal, or null if there is none.</param>
+    public static List<Peer> FindBlocking(Roster roster, TimeSpan? waited)
+    {
+        var members = roster.Members.RemoveAll(m => m.Status is MemberStatus.Down or MemberStatus.Exiting);
+        var lost = members.Where(m => !m.IsReachable).ToList();
+        return waited >= RemovalTimeout * (2 * lost.Count > members.Length ? 3 : 1) ? lost : [];
     }
 
     private static bool IsActive(Peer peer) => peer is { Host: not null, IsReachable: true, IsStaying: true };

@@ -34,9 +34,6 @@ internal sealed class MembershipActor(
     /// <summary>Akka retries a join only for a limited time.</summary>
     private static readonly TimeSpan JoinRetryInterval = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long a downed member may await removal, which blocks its host from rejoining.</summary>
-    private static readonly TimeSpan RemovalTimeout = TimeSpan.FromSeconds(3);
-
     private readonly Cluster _cluster = Cluster.Get(Context.System);
     private readonly ClusterRoster _roster = ClusterRoster.Get(Context.System);
     private readonly ILoggingAdapter _log = Context.GetLogger();
@@ -45,6 +42,7 @@ internal sealed class MembershipActor(
     private readonly PortProbe _ports = new(Context.Self, PeerTable.Of(Context.System));
     private readonly MemberSeats _seats = new(settings.MaxMembers, settings.VacancyDelay);
     private readonly LegacyMemberProbe _probe = new(Context, PartitionResolver.SettleTime);
+    private readonly DetourPlanner _detours = new(Context, Context.GetLogger());
     private MembershipReportBuilder _reports = null!;
     private PartitionResolver _partitions = null!;
     private ClusterFinder _finder = null!;
@@ -84,6 +82,12 @@ internal sealed class MembershipActor(
 
     protected override void OnReceive(object message)
     {
+        if (message is Tick)
+        {
+            _roster.Refresh();
+            _detours.OnTick(Now);
+        }
+
         switch (message)
         {
             case Tick when node.Ended.Task.IsCompleted:
@@ -120,6 +124,16 @@ internal sealed class MembershipActor(
                 break;
             case PortProbed probed:
                 _ports.OnResult(probed, Now);
+                break;
+            case DetourQuestion question:
+                if (_detours.Answer(question) is { } answer)
+                    Sender.Tell(answer);
+                break;
+            case DetourAnswer confirmation:
+                _detours.OnAnswer(confirmation, Sender.Path.Address, Now);
+                break;
+            case PathProbed path:
+                _detours.OnProbed(path, Now);
                 break;
             case ActorIdentity { MessageId: string address, Subject: { Path.Name: Name } other }:
                 _probe.Reset(address);
@@ -320,19 +334,10 @@ internal sealed class MembershipActor(
     /// </summary>
     private void DownBlockingMembers()
     {
-        var state = _cluster.State;
-        if (settings.HasResolver || state.Members.All(m => m.Status != MemberStatus.Down))
-        {
-            _downSince = null;
-            return;
-        }
-
-        _downSince ??= Now;
-        if (Now - _downSince < RemovalTimeout)
-            return;
-        foreach (
-            var member in state.Unreachable.Where(m => m.Status is not (MemberStatus.Down or MemberStatus.Exiting))
-        )
+        var roster = _roster.Current;
+        var isBlocked = !settings.HasResolver && roster.Members.Any(m => m.Status == MemberStatus.Down);
+        _downSince = isBlocked ? _downSince ?? Now : null;
+        foreach (var member in MemberSeats.FindBlocking(roster, Now - _downSince))
         {
             _log.Warning(
                 "marking unreachable member {Member} as down because it prevents another host from rejoining. It will "

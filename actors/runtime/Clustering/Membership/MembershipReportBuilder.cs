@@ -60,6 +60,13 @@ internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster,
         return new(own, IsStandalone ? [] : GetPeerAddresses(), MayForm: own.KnownHosts.Length > 0)
         {
             IsNew = IsNew,
+            VoterAddresses =
+            [
+                .. KnownMembers
+                    .GetAll(node.ReadModels)
+                    .Where(m => m.Host != node.Host && m.Address.Length > 0 && own.Voters.Contains(m.Host))
+                    .Select(m => MembershipSettings.ToAkkaAddress(m.Address, cluster.SelfAddress)),
+            ],
             IsBooting =
                 !isRegistryShared
                 && node.RebootedAt is { } boot

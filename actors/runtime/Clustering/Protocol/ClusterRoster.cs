@@ -1,4 +1,5 @@
 using Akka.Cluster;
+using IpvlanActors.Client.Remoting;
 using IpvlanActors.Domain.Clustering;
 
 namespace IpvlanActors.Runtime.Clustering.Protocol;
@@ -8,7 +9,8 @@ internal sealed record RosterChanged;
 
 /// <summary>
 /// Provides the current <see cref="Roster"/>, so that other code need not distinguish members from agents. A member
-/// combines Akka's cluster state with the list of agents. An agent uses the roster that a member relays.
+/// combines Akka's cluster state with its own observations and the list of agents. An agent uses the roster that a
+/// member relays.
 /// </summary>
 internal sealed class ClusterRoster(ActorSystem system) : IExtension
 {
@@ -20,8 +22,17 @@ internal sealed class ClusterRoster(ActorSystem system) : IExtension
     private Roster? _roster;
     private Leadership? _leadership;
 
+    /// <summary>The members that this host reaches although another member has reported them as unreachable.</summary>
+    private ImmutableArray<UniqueAddress> _disputed = [];
+
     /// <summary>The members that this host is attached to while it is an agent.</summary>
     public ImmutableArray<Address> Uplinks { get; set; } = [];
+
+    /// <summary>The member that forwards this host's connection, for each peer that it cannot reach directly.</summary>
+    public ImmutableDictionary<Address, Address> Detours { get; private set; } = [];
+
+    /// <summary>Whether the last roster had agents. The failure detector reads this while the next is built.</summary>
+    public bool HasAgents { get; private set; }
 
     /// <summary>The current roster. The instance changes only when its content does.</summary>
     public Roster Current
@@ -32,8 +43,9 @@ internal sealed class ClusterRoster(ActorSystem system) : IExtension
             {
                 if (_cluster.State is var state && ReferenceEquals(state, _state))
                     return _roster!;
-                _state = state;
+                (_state, _disputed) = (state, FindDisputed(state));
                 var next = new Roster(GetPeers(state), _cluster.SelfUniqueAddress, _leadership);
+                HasAgents = next.HasAgents;
                 return _roster = _roster?.Peers.SequenceEqual(next.Peers) == true ? _roster : next;
             }
         }
@@ -53,6 +65,31 @@ internal sealed class ClusterRoster(ActorSystem system) : IExtension
         system.EventStream.Publish(new RosterChanged());
     }
 
+    /// <param name="via">The forwarding member, or null if the connection is direct again.</param>
+    public void SetDetour(Address peer, Address? via)
+    {
+        lock (_lock)
+        {
+            Detours = via is null ? Detours.Remove(peer) : Detours.SetItem(peer, via);
+            (_state, _roster) = (null, null);
+        }
+
+        system.EventStream.Publish(new RosterChanged());
+    }
+
+    /// <summary>Picks up changes of this host's own observations, which Akka's events do not reveal.</summary>
+    public void Refresh()
+    {
+        lock (_lock)
+        {
+            if (FindDisputed(_cluster.State).SequenceEqual(_disputed))
+                return;
+            _state = null;
+        }
+
+        system.EventStream.Publish(new RosterChanged());
+    }
+
     public void SetAgents(ImmutableArray<Peer> agents) => Set(agents, []);
 
     /// <summary>
@@ -67,6 +104,24 @@ internal sealed class ClusterRoster(ActorSystem system) : IExtension
         system.EventStream.Publish(new RosterChanged());
     }
 
+    /// <summary>
+    /// Akka lists a member as unreachable if any observer has reported it, even one that has since died. Such a report
+    /// counts only while this host has no heartbeats from that member, as just after joining.
+    /// </summary>
+    private ImmutableArray<UniqueAddress> FindDisputed(ClusterEvent.CurrentClusterState state) =>
+        [
+            .. state
+                .Unreachable.Select(m => m.UniqueAddress)
+                .Where(m =>
+                    m == _cluster.SelfUniqueAddress
+                    || (
+                        _cluster.FailureDetector.IsAvailable(m.Address)
+                        && PeerTable.Of(system).Find(m.Address)?.IsConnectedFrom(m.Uid) == true
+                    )
+                )
+                .Order(),
+        ];
+
     private IEnumerable<Peer> GetPeers(ClusterEvent.CurrentClusterState state)
     {
         if (state.Members.IsEmpty)
@@ -76,7 +131,7 @@ internal sealed class ClusterRoster(ActorSystem system) : IExtension
             .Members.Select(m =>
                 Peer.From(m, state.Members.Count(o => o.IsOlderThan(m))) with
                 {
-                    IsReachable = !state.Unreachable.Contains(m),
+                    IsReachable = !state.Unreachable.Contains(m) || _disputed.Contains(m.UniqueAddress),
                 }
             )
             .Concat(_agents.Where(a => !addresses.Contains(a.Address)));

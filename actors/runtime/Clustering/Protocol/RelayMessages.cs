@@ -22,3 +22,20 @@ public sealed record RelayGone(int InstanceId) : IClusterMessage;
 
 /// <summary>Asks all hosts to probe a host that no longer responds to the hosts that monitor it.</summary>
 public sealed record FailureNotice(HostId Host) : IClusterMessage;
+
+/// <summary>Asks a member which of the peers it reaches. It replies only if there are any.</summary>
+/// <param name="Silence">How recently a peer must have acknowledged the member's data.</param>
+public sealed record DetourQuestion(ImmutableArray<Address> Peers, TimeSpan Silence) : IClusterMessage
+{
+    public bool Equals(DetourQuestion? other) => Silence == other?.Silence && Peers.SequenceEqual(other.Peers);
+
+    public override int GetHashCode() => Silence.GetHashCode();
+}
+
+/// <summary>Lists the peers to which the sender would forward a connection.</summary>
+public sealed record DetourAnswer(ImmutableArray<Address> Peers) : IClusterMessage
+{
+    public bool Equals(DetourAnswer? other) => other is not null && Peers.SequenceEqual(other.Peers);
+
+    public override int GetHashCode() => Peers.Length;
+}

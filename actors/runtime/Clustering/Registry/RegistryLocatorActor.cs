@@ -1,4 +1,5 @@
 using Akka.Cluster;
+using Akka.Remote;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering.Registry;
@@ -40,6 +41,7 @@ internal sealed class RegistryLocatorActor(TimeProvider clock, IActorRef subscri
     protected override void PreStart()
     {
         Context.System.EventStream.Subscribe(Self, typeof(RosterChanged));
+        Context.System.EventStream.Subscribe(Self, typeof(DisassociatedEvent));
         _cluster.Subscribe(Self, ClusterEvent.InitialStateAsEvents, typeof(ClusterEvent.IMemberEvent));
         StartDiscovery();
     }
@@ -80,7 +82,12 @@ internal sealed class RegistryLocatorActor(TimeProvider clock, IActorRef subscri
                 _unwatched = null;
                 Context.Watch(_registry);
                 break;
-            case Terminated or ClusterEvent.IClusterDomainEvent:
+            case DisassociatedEvent closed when closed.RemoteAddress == _registry?.Path.Address:
+                // A request or its reply may have been lost. It is resent once the registry responds again.
+                Context.Unwatch(_registry);
+                StartDiscovery();
+                break;
+            case Terminated or DisassociatedEvent or ClusterEvent.IClusterDomainEvent:
                 break;
             default:
                 Unhandled(message);

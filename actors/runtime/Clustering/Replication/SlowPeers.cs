@@ -30,7 +30,7 @@ internal sealed class SlowPeers
             PauseMultiplier * cluster.Settings.FailureDetectorConfig.GetTimeSpan("acceptable-heartbeat-pause");
     }
 
-    public bool HasAgents => ClusterRoster.Get(_system).Current.HasAgents;
+    public bool HasAgents => ClusterRoster.Get(_system).HasAgents;
 
     public static SlowPeers Get(Cluster cluster) => Instances.GetValue(cluster.System.EventStream, _ => new(cluster));
 

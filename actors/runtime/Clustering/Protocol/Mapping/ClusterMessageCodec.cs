@@ -67,6 +67,8 @@ internal sealed record ClusterMessageCodec(
         Create("YR1", Wire.RelayReply.Parser, RelayMapping.ToProto, RelayMapping.ToDomain),
         Create("YG1", Wire.RelayGone.Parser, RelayMapping.ToProto, RelayMapping.ToDomain),
         Create("FN1", Wire.FailureNotice.Parser, RelayMapping.ToProto, RelayMapping.ToDomain),
+        Create("DQ1", Wire.DetourQuestion.Parser, RelayMapping.ToProto, RelayMapping.ToDomain),
+        Create("DA1", Wire.DetourAnswer.Parser, RelayMapping.ToProto, RelayMapping.ToDomain),
         Create("QX1", Wire.HostQueryRefused.Parser, QueryMapping.ToProto, QueryMapping.ToDomain),
         Create("WO1", Wire.WhoisQuery.Parser, WhoisMapping.ToProto, WhoisMapping.ToDomain),
         Create("WA1", Wire.WhoisReply.Parser, WhoisMapping.ToProto, WhoisMapping.ToDomain),

@@ -53,6 +53,16 @@ internal static class RelayMapping
 
     public static FailureNotice ToDomain(Wire.FailureNotice p) => new(p.Host.ToHostId());
 
+    public static Wire.DetourQuestion ToProto(DetourQuestion m) =>
+        new() { Peers = { m.Peers.Select(a => a.ToString()) }, SilenceMs = (uint)m.Silence.TotalMilliseconds };
+
+    public static DetourQuestion ToDomain(Wire.DetourQuestion p) =>
+        new([.. p.Peers.Select(ToAddress)], TimeSpan.FromMilliseconds(p.SilenceMs));
+
+    public static Wire.DetourAnswer ToProto(DetourAnswer m) => new() { Peers = { m.Peers.Select(a => a.ToString()) } };
+
+    public static DetourAnswer ToDomain(Wire.DetourAnswer p) => new([.. p.Peers.Select(ToAddress)]);
+
     public static Wire.Peer ToProto(Peer m) =>
         new()
         {
