@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using IpvlanActors.Journal.Retention;
 using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Journal;
@@ -18,8 +19,7 @@ public static class JournaledNetworks
             return [];
         using var journal = SqliteJournalView.Open(path);
         return FromLastEvents(
-            journal
-                .ListIds(PersistenceIds.Networks)
+            ListCandidates(journal)
                 .Where(id => IsUnknownNetwork(id, isKnown))
                 .Select(id =>
                     (
@@ -41,6 +41,15 @@ public static class JournaledNetworks
                 .Where(l => l.Last != RemovedManifest && IsUnknownNetwork(l.Id, isKnown))
                 .Select(l => NetworkId.Parse(l.Id[PersistenceIds.Networks.Length..])),
         ];
+
+    /// <summary>Omits the networks that were removed before the latest snapshot, of which there can be many.</summary>
+    private static IEnumerable<string> ListCandidates(SqliteJournalView journal)
+    {
+        var streams = journal.GetStreams(RegistryStreams.All);
+        return streams.ReadMarks().Snapshots is > 0 and var position
+            ? streams.ListSnapshots().Union(streams.Scan(position).Select(row => row.PersistenceId))
+            : journal.ListIds(PersistenceIds.Networks);
+    }
 
     private static bool IsUnknownNetwork(string id, Func<NetworkId, bool> isKnown) =>
         PersistenceIds.IsNetwork(id, out var network) && !isKnown(network);

@@ -79,13 +79,6 @@ public sealed class SqliteDatabase : IDisposable
     /// </summary>
     public Task<List<JournalRow>> ReadAfter(long ordering, int max) => _file.Read(c => c.ReadAfter(ordering, max));
 
-    /// <summary>Reads up to max events of some streams after a position in the file's write order.</summary>
-    public Task<List<JournalRow>> ReadAfter(StreamSet streams, long ordering, int max) =>
-        _file.Read(c => c.ReadAfter(streams, ordering, max));
-
-    /// <summary>Returns the newest event of some streams, or null if they have none.</summary>
-    public Task<JournalRow?> ReadLast(StreamSet streams) => _file.Read(c => c.ReadLast(streams));
-
     /// <summary>Returns the highest journal position ever assigned, including deleted events, or 0 if none.</summary>
     public Task<long> MaxOrdering() => _file.Read(c => c.MaxOrdering());
 

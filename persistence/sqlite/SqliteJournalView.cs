@@ -30,6 +30,8 @@ public sealed class SqliteJournalView : IDisposable
     public IEnumerable<JournalRow> ReadEvents(string persistenceId, long fromSequenceNr = 0) =>
         _connection.ReadStream(persistenceId, fromSequenceNr);
 
+    public StreamView GetStreams(StreamSet streams) => new(_connection, streams);
+
     /// <summary>Returns the highest sequence number, or 0 if the ID has no events.</summary>
     public long LastSequenceNr(string persistenceId) => _connection.HighestSequenceNr(persistenceId);
 

@@ -62,6 +62,9 @@ public enum Capability
 
     /// <summary>Forwards connections between hosts that cannot reach each other, and uses such detours.</summary>
     Detours = 1 << 20,
+
+    /// <summary>Can read a compacted registry journal, and receives a journal in parts.</summary>
+    RegistryCompaction = 1 << 23,
 }
 
 /// <summary>The messages for operations that a host's version does not support.</summary>

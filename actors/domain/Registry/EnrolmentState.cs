@@ -17,7 +17,7 @@ public sealed record EnrolmentState(
     /// <summary>
     /// The hashes of the keys whose hosts were forgotten or replaced, and that have not enrolled since.
     /// </summary>
-    public ImmutableHashSet<string> RetiredKeys { get; private init; } = [];
+    public ImmutableHashSet<string> RetiredKeys { get; init; } = [];
 
     public static string GetTokenId(string hash) => hash[..Math.Min(hash.Length, TokenIdLength)];
 

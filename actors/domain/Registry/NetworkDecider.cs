@@ -31,7 +31,7 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
                 ? Accept([.. c.Events])
                 : Refuse(RefusalCodes.NotReady, "the network changed during recovery."),
 
-            (CreateNetwork, { Spec: not null }) => Accept(),
+            (CreateNetwork, { Spec: not null } or { Removed: true }) => Accept(),
             (CreateNetwork c, _) => Accept(new NetworkCreated(c.Stamp, c.Network, c.Spec)),
 
             (RemoveNetwork or ReleaseBlocks or TakeBlocks or ReturnAddress or CloseOffers, { Exists: false }) =>
@@ -89,6 +89,7 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
             BlockContested e => state with { Contested = state.Contested.SetItem(e.Block, e.Contest) },
             ContestResolved e => state with { Contested = state.Contested.Remove(e.Block) },
             NetworkRemoved e => state.WithRemoved() with { LastRequestId = e.Stamp.RequestId },
+            OwnershipBaseline e => e.State,
             _ => state,
         };
 

@@ -69,3 +69,6 @@ public sealed record ClaimsMerged(Stamp Stamp, HostId Host, long Epoch) : Networ
 public sealed record BlockContested(Stamp Stamp, Prefix Block, Contest Contest) : NetworkEvent(Stamp);
 
 public sealed record ContestResolved(Stamp Stamp, Prefix Block) : NetworkEvent(Stamp);
+
+/// <inheritdoc cref="RegistryBaseline"/>
+public sealed record OwnershipBaseline(Stamp Stamp, NetworkState State) : NetworkEvent(Stamp);

@@ -57,29 +57,32 @@ public sealed record NetworkState(
     /// <summary>
     /// The latest block granted to each host in each subnet. Check <see cref="Blocks"/> for its current owner.
     /// </summary>
-    private ImmutableDictionary<(HostId Host, Prefix Subnet), Prefix> LatestGrants { get; init; } = [];
+    [JsonIgnore]
+    public ImmutableDictionary<(HostId Host, Prefix Subnet), Prefix> LatestGrants { get; init; } = [];
 
     /// <summary>
     /// Each block's previous owner, whose containers may still be running regardless of what its daemon reported.
     /// </summary>
-    private ImmutableDictionary<Prefix, HostId> PreviousOwners { get; init; } = [];
+    [JsonIgnore]
+    public ImmutableDictionary<Prefix, HostId> PreviousOwners { get; init; } = [];
 
     /// <summary>
     /// The addresses that were taken from a forgotten borrower. An entry outlasts its cooldown, because the next holder
     /// may return the address without having probed it.
     /// </summary>
-    private PrefixMap<BlockCooldown> RevokedLoans { get; init; } = PrefixMap<BlockCooldown>.Empty;
+    [JsonIgnore]
+    public PrefixMap<BlockCooldown> RevokedLoans { get; init; } = PrefixMap<BlockCooldown>.Empty;
 
     /// <summary>The cooldowns of free blocks and of revoked loans, as published to hosts.</summary>
     [JsonIgnore]
-    public PrefixMap<BlockCooldown> Cooldowns { get; private init; } = CoolingDown.ToPrefixMap();
+    public PrefixMap<BlockCooldown> Cooldowns { get; init; } = CoolingDown.ToPrefixMap();
 
     /// <summary>
     /// The highest block assignment number (epoch) ever granted to each host: a version vector. If a host reports an
     /// unknown assignment, a higher number means that this journal lost events. Otherwise the assignment has ended.
     /// </summary>
     [JsonIgnore]
-    public SortedMap<HostId, long> Granted { get; private init; } = SortedMap<HostId, long>.Empty;
+    public SortedMap<HostId, long> Granted { get; init; } = SortedMap<HostId, long>.Empty;
 
     [JsonIgnore]
     public PrefixMap<Contest> Contested { get; init; } = PrefixMap<Contest>.Empty;
@@ -105,7 +108,7 @@ public sealed record NetworkState(
     /// included, or the lending host would consider them returned. Maintained incrementally, because it is read for
     /// every network on every change.
     /// </summary>
-    public PrefixMap<BlockOwner> Owners { get; private init; } =
+    public PrefixMap<BlockOwner> Owners { get; init; } =
         Blocks.SetItems(Loans.Values.Select(l => KeyValuePair.Create(l.Prefix, ToBlockOwner(l))));
 
     /// <summary>

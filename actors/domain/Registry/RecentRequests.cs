@@ -17,6 +17,12 @@ public sealed class RecentRequests
 
     public static RecentRequests Empty { get; } = new([], []);
 
+    /// <summary>The last event of each request, oldest request first.</summary>
+    public IEnumerable<RegistryEvent> Events => _order.Select(id => _events[id]);
+
+    public static RecentRequests Create(IEnumerable<RegistryEvent> events) =>
+        events.Aggregate(Empty, (requests, @event) => requests.With(@event));
+
     /// <summary>Returns the last event of the request with this stamp, or null if none is recorded.</summary>
     public RegistryEvent? Find(Stamp request) => _events.GetValueOrDefault(request.RequestId);
 

@@ -126,6 +126,7 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
             TombstoneRecorded e => state.With(e.Tombstone),
             VersionsSkipped e => state with { RetiredEvents = state.RetiredEvents + e.Count },
             ConflictsChanged e => state with { Conflicts = e.Conflicts },
+            RegistryBaseline e => e.State,
             _ => state,
         };
 

@@ -144,3 +144,7 @@ public sealed record PolicyChanged(
 
     public override int GetHashCode() => Stamp.GetHashCode();
 }
+
+/// <summary>Replaces the stream's events up to its own sequence number, in a snapshot or after compaction.</summary>
+/// <param name="State">The state after the replaced events.</param>
+public sealed record RegistryBaseline(Stamp Stamp, RegistryState State) : RegistryEvent(Stamp);

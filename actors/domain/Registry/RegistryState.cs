@@ -35,9 +35,11 @@ public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long Reti
     public RuleSet Policy { get; init; } = RuleSet.Empty;
 
     /// <summary>An index of <see cref="Networks"/> by their unique names.</summary>
-    private ImmutableDictionary<string, NetworkId> Names { get; init; } = [];
+    [JsonIgnore]
+    public ImmutableDictionary<string, NetworkId> Names { get; init; } = [];
 
-    private PrefixMap<NetworkId> Subnets { get; init; } = PrefixMap<NetworkId>.Empty;
+    [JsonIgnore]
+    public PrefixMap<NetworkId> Subnets { get; init; } = PrefixMap<NetworkId>.Empty;
 
     private ParentUsageIndex Parents { get; init; } = ParentUsageIndex.None;
 
@@ -61,11 +63,11 @@ public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long Reti
     public long Term { get; init; }
 
     [JsonIgnore]
-    public Tombstones Tombstones { get; private init; } = Tombstones.Empty;
+    public Tombstones Tombstones { get; init; } = Tombstones.Empty;
 
     /// <summary>Every network ever removed, including removals too old to still be published to hosts.</summary>
     [JsonIgnore]
-    public ImmutableHashSet<NetworkId> RemovedNetworks { get; private init; } = [];
+    public NetworkIdSet RemovedNetworks { get; init; } = NetworkIdSet.Empty;
 
     /// <summary>Cleared when the registry moves or recovers, because its journal may then lack revocations.</summary>
     [JsonIgnore]
@@ -76,7 +78,9 @@ public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long Reti
     [JsonIgnore]
     public RecentRequests Requests { get; init; } = RecentRequests.Empty;
 
-    private ImmutableQueue<RemovedNetwork> RemovalOrder { get; init; } = [];
+    /// <summary>The published removals, oldest first.</summary>
+    [JsonIgnore]
+    public ImmutableQueue<RemovedNetwork> RemovalOrder { get; init; } = [];
 
     public Catalogue ToCatalogue(long version, SortedMap<NetworkId, CatalogueEntry> networks) =>
         new(version, Hosts, networks)
@@ -136,6 +140,10 @@ public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long Reti
     /// </summary>
     public NetworkSpec? FindParentConflict(NetworkId network, NetworkSpec spec) =>
         IsOnHostLink(spec) ? Parents.FindConflict(spec.Parents.Name, network, spec) : null;
+
+    /// <summary>Creates a state with stored networks. The caller must also restore their names and subnets.</summary>
+    public static RegistryState Restore(IEnumerable<KeyValuePair<NetworkId, NetworkSpec>> networks) =>
+        networks.Aggregate(RegistryDecider.Initial, (state, network) => state.With(network.Key, network.Value));
 
     internal RegistryState With(Tombstone tombstone)
     {

@@ -158,7 +158,11 @@ internal sealed class JournalCommand(TextWriter output, TextWriter error, Progre
         try
         {
             using var database = SqliteDatabase.Open(path);
-            var compactor = new JournalCompactor(database) { Progress = progress };
+
+            // A stopped node does not know its peers' versions, so it must have none, or have checked them before.
+            var includesRegistry =
+                await RegistryStreams.IsCompacted(database) || !HostJournal.LoadView(path).Host.HasHadPeers;
+            var compactor = new JournalCompactor(database) { Progress = progress, IncludesRegistry = includesRegistry };
             return await compactor.Run(
                 period,
                 DateTimeOffset.UtcNow,

@@ -34,8 +34,8 @@ internal static class HostKeys
             RetentionPeriod.Type,
             defaultText: "forever",
             """
-            How long the journal keeps the history of endpoints and their addresses. Older history is deleted at startup
-            and every hour. Current state is never deleted. Compaction can prevent a rollback.
+            How long the journal keeps the history of endpoints, their addresses and a SQLite registry. Older history is
+            deleted at startup and every hour. Current state is never deleted. Compaction can prevent a rollback.
             """
         );
 

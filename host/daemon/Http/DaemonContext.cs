@@ -43,7 +43,8 @@ internal sealed class DaemonContext(Node node, DaemonSettings settings, long sta
     /// <summary>When the check of the registry's database began to fail, or null if it passes.</summary>
     public DateTimeOffset? DatabaseUnreachableSince { get; set; }
 
-    public JournalRetention Retention { get; } = new(node, settings.JournalPath);
+    public JournalRetention Retention { get; } =
+        new(node, settings.JournalPath) { IsRegistryShared = settings.Journal.IsShared };
 
     public DateTimeOffset ReadyAt => readyAt;
 

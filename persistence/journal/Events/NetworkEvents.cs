@@ -178,10 +178,17 @@ internal sealed class NetworkEvents : StreamEvents<NetworkEvents, NetworkEvent, 
                 Text = e => $"ownership conflict for {e.Block} resolved",
                 Check = (e, s, _) => s.Contested.ContainsKey(e.Block) ? [] : [$"{e.Block} was not contested"],
             },
+            new Declaration<OwnershipBaseline, Schema.OwnershipBaseline>("OwnershipBaseline")
+            {
+                Write = e => e.State.ToProto(),
+                Read = p => new(p.Stamp.ToDomain(), p.ToDomain()),
+                Text = e => $"earlier events were compacted to {e.State.Blocks.Count} assigned block(s)",
+                Check = AlwaysValid,
+            },
         ];
 
     protected override string? CheckExists(NetworkEvent @event, NetworkState state) =>
-        @event is NetworkCreated || state.Exists ? null : "the network did not exist at that time";
+        @event is NetworkCreated or OwnershipBaseline || state.Exists ? null : "the network did not exist at that time";
 
     /// <summary>Adds everything else that an update can change.</summary>
     private static string FormatInFull(NetworkSpec spec) =>

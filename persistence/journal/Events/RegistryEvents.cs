@@ -198,6 +198,15 @@ internal sealed class RegistryEvents : StreamEvents<RegistryEvents, RegistryEven
                         : string.Join(" ", e.Conflicts.Select(c => c.Text)),
                 Check = AlwaysValid,
             },
+            new Declaration<RegistryBaseline, Schema.RegistryBaseline>("RegistryBaseline")
+            {
+                Write = e => e.State.ToProto(),
+                Read = p => new(p.Stamp.ToDomain(), p.ToDomain()),
+                Text = e =>
+                    $"earlier events were compacted to {e.State.Hosts.Count} host(s) and "
+                    + $"{e.State.Networks.Count} network(s)",
+                Check = AlwaysValid,
+            },
         ];
 
     private static string DescribePolicyChange(PolicyChanged e)

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using IpvlanActors.Journal.Retention;
 using IpvlanActors.Sqlite;
 using Microsoft.Data.Sqlite;
 
@@ -74,8 +75,9 @@ public sealed class JournalCheck
     {
         var row = entry.Row;
         _eventCount++;
-        if (entry.Event is NetworkBaseline)
-            _lastSequenceNrs.TryAdd(row.PersistenceId, row.SequenceNr - 1);
+        var isCompacted = IsCompacted(row);
+        if (isCompacted)
+            _lastSequenceNrs[row.PersistenceId] = row.SequenceNr - 1;
         CheckSequence(row);
         if (entry.DecodeError is { } reason)
         {
@@ -88,9 +90,20 @@ public sealed class JournalCheck
         }
         else
         {
-            ValidateAndApply(row, entry.Event);
+            ValidateAndApply(row, entry.Event, isCompacted);
         }
     }
+
+    /// <summary>
+    /// Returns whether compaction has deleted the events before this one. A voter can have older events of the registry
+    /// before the gap, if it caught up from a compacted journal.
+    /// </summary>
+    private bool IsCompacted(JournalRow row) =>
+        RegistryStreams.MayFollowGap(row.Manifest)
+        && (
+            !_lastSequenceNrs.TryGetValue(row.PersistenceId, out var last)
+            || (row.SequenceNr > last + 1 && RegistryStreams.Contains(row.PersistenceId))
+        );
 
     private void CheckSequence(JournalRow row)
     {
@@ -112,7 +125,7 @@ public sealed class JournalCheck
     /// Validates and applies an event. Validation is skipped after a missing or unreadable event, as the replayed state
     /// is unreliable.
     /// </summary>
-    private void ValidateAndApply(JournalRow row, object @event)
+    private void ValidateAndApply(JournalRow row, object @event, bool isCompacted)
     {
         if (!_entities.TryGetValue(row.PersistenceId, out var entity))
         {
@@ -125,7 +138,7 @@ public sealed class JournalCheck
             _entities[row.PersistenceId] = entity = found;
         }
 
-        if (!_incompleteIds.Contains(row.PersistenceId))
+        if (!_incompleteIds.Contains(row.PersistenceId) && !(isCompacted && @event is NetworkRemoved))
         {
             _violations.AddRange(
                 JournalEvents

@@ -54,6 +54,8 @@ namespace IpvlanActors.Journal.Inspection;
 [JsonSerializable(typeof(NetworkUnbound))]
 [JsonSerializable(typeof(NetworkDetached))]
 [JsonSerializable(typeof(NetworkBaseline))]
+[JsonSerializable(typeof(RegistryBaseline))]
+[JsonSerializable(typeof(OwnershipBaseline))]
 [JsonSerializable(typeof(JournalCompacted))]
 [JsonSerializable(typeof(NetworkCreated))]
 [JsonSerializable(typeof(NetworkUpdated))]

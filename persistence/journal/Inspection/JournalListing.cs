@@ -37,6 +37,7 @@ public sealed record JournalListing(
             EndpointCreated e => e.Name,
             NetworkAttached e => e.Spec.Name,
             NetworkBaseline e => e.State.Spec?.Name,
+            OwnershipBaseline e => e.State.Spec?.Name,
             NetworkCreated e => e.Spec.Name,
             HostBorn e => e.Id.ToString(),
             _ => null,

@@ -1,3 +1,5 @@
+using IpvlanActors.Journal.Retention;
+
 namespace IpvlanActors.Journal.Inspection;
 
 /// <summary>An actor's past state, obtained by replaying its events up to a sequence number.</summary>
@@ -19,8 +21,12 @@ public sealed record JournalReplay(string PersistenceId, long SequenceNr, long L
         var (first, applied, last) = (0L, 0L, 0L);
         foreach (var entry in JournalReader.Read(path, persistenceId))
         {
+            var previous = last;
             last = entry.Row.SequenceNr;
-            if (entry.Event is NetworkBaseline)
+            if (
+                entry.Event is NetworkBaseline
+                || (last > previous + 1 && RegistryStreams.MayFollowGap(entry.Row.Manifest))
+            )
                 first = last <= to ? last : throw new HistoryCompactedException(persistenceId, to, last);
             if (last <= to && entity.Evolve(JournalReader.Decode(entry.Row)))
                 applied = last;

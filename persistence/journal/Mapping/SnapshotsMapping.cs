@@ -46,26 +46,8 @@ internal static class SnapshotsMapping
                     LastEpoch = n.Value.LastEpoch,
                     Granted = n.Value.Granted?.ToProto(),
                     Contested = { n.Value.Contested.Select(c => c.Value.ToProto(c.Key)) },
-                    Cooldowns =
-                    {
-                        n.Value.Cooldowns.Select(c => new Schema.Cooldown
-                        {
-                            Block = c.Key.ToProto(),
-                            Last = c.Value.Last.ToBytes(),
-                            SinceUnixMs = c.Value.Since.ToUnixTimeMilliseconds(),
-                            ByForce = c.Value.ByForce,
-                        }),
-                    },
-                    Blocks =
-                    {
-                        n.Value.Blocks.Select(b => new Schema.OwnedBlock
-                        {
-                            Block = b.Key.ToProto(),
-                            Owner = b.Value.Host.ToBytes(),
-                            Epoch = b.Value.Epoch,
-                            Offered = b.Value.IsOffered,
-                        }),
-                    },
+                    Cooldowns = { n.Value.Cooldowns.ToProto() },
+                    Blocks = { n.Value.Blocks.ToProto() },
                 }),
             },
         };
@@ -82,23 +64,13 @@ internal static class SnapshotsMapping
                 n => new CatalogueEntry(
                     n.Spec.ToDomain(),
                     DateTimeOffset.FromUnixTimeMilliseconds(n.CreatedUnixMs),
-                    n.Blocks.ToPrefixMap(
-                        b => b.Block.ToDomain("block"),
-                        b => new BlockOwner(b.Owner.ToHostId(), b.Epoch, b.Offered)
-                    ),
+                    n.Blocks.ToDomain(),
                     n.LastEpoch
                 )
                 {
                     Granted = n.Granted?.ToDomain(),
                     Contested = n.Contested.Select(c => c.ToDomain()).ToPrefixMap(),
-                    Cooldowns = n.Cooldowns.ToPrefixMap(
-                        c => c.Block.ToDomain("block"),
-                        c => new BlockCooldown(
-                            c.Last.ToHostId(),
-                            DateTimeOffset.FromUnixTimeMilliseconds(c.SinceUnixMs),
-                            c.ByForce
-                        )
-                    ),
+                    Cooldowns = n.Cooldowns.ToDomain(),
                 }
             )
         )
@@ -112,4 +84,33 @@ internal static class SnapshotsMapping
             Credentials = proto.Credentials.ToImmutableDictionary(c => c.Fingerprint, c => c.ToDomain()),
             Revoked = proto.Revoked.ToImmutableDictionary(r => r.Holder, r => r.Stamp.ToDomain()),
         };
+
+    public static IEnumerable<Schema.OwnedBlock> ToProto(this PrefixMap<BlockOwner> blocks) =>
+        blocks.Select(b => new Schema.OwnedBlock
+        {
+            Block = b.Key.ToProto(),
+            Owner = b.Value.Host.ToBytes(),
+            Epoch = b.Value.Epoch,
+            Offered = b.Value.IsOffered,
+        });
+
+    public static PrefixMap<BlockOwner> ToDomain(this IEnumerable<Schema.OwnedBlock> blocks) =>
+        blocks.ToPrefixMap(b => b.Block.ToDomain("block"), b => new BlockOwner(b.Owner.ToHostId(), b.Epoch, b.Offered));
+
+    public static IEnumerable<Schema.Cooldown> ToProto(
+        this IEnumerable<KeyValuePair<Prefix, BlockCooldown>> cooldowns
+    ) =>
+        cooldowns.Select(c => new Schema.Cooldown
+        {
+            Block = c.Key.ToProto(),
+            Last = c.Value.Last.ToBytes(),
+            SinceUnixMs = c.Value.Since.ToUnixTimeMilliseconds(),
+            ByForce = c.Value.ByForce,
+        });
+
+    public static PrefixMap<BlockCooldown> ToDomain(this IEnumerable<Schema.Cooldown> cooldowns) =>
+        cooldowns.ToPrefixMap(
+            c => c.Block.ToDomain("block"),
+            c => new BlockCooldown(c.Last.ToHostId(), DateTimeOffset.FromUnixTimeMilliseconds(c.SinceUnixMs), c.ByForce)
+        );
 }

@@ -23,6 +23,12 @@ public sealed class JournalCompactor(SqliteDatabase database)
 {
     private const int RowsPerScan = 1000;
 
+    /// <summary>The registry's steps are longer, because each rewrites its whole state.</summary>
+    private const int RegistryStepFactor = 10;
+
+    /// <summary>Whether to compact the registry's streams too, which version 1.0 then cannot read.</summary>
+    public bool IncludesRegistry { get; init; }
+
     /// <summary>The most data that may be copied while writes wait. See <see cref="SqliteSpace.Reclaim"/>.</summary>
     public long MaxRebuildBytes { get; init; } = long.MaxValue;
 
@@ -59,6 +65,16 @@ public sealed class JournalCompactor(SqliteDatabase database)
             }
         }
 
+        if (IncludesRegistry)
+        {
+            deleted += await new RegistryCompactor(database, RegistryStepFactor * RowsPerStep).Run(
+                cut,
+                ticks => ticks > (now - keep).UtcTicks && ticks <= now.UtcTicks,
+                Progress,
+                cancellationToken
+            );
+        }
+
         Progress?.Report(new("releasing disk space"));
         var after = await SqliteSpace.Reclaim(database, MaxRebuildBytes, cancellationToken);
         return new(deleted, cut, before.Bytes, after.Bytes, after.FreeBytes);
@@ -83,7 +99,10 @@ public sealed class JournalCompactor(SqliteDatabase database)
             {
                 if (row.Timestamp > expiry.UtcTicks)
                     return target;
-                if (CompactionPlanner.IsCompactable(row))
+                if (
+                    CompactionPlanner.IsCompactable(row)
+                    || (IncludesRegistry && RegistryStreams.Contains(row.PersistenceId))
+                )
                     target = row.Ordering;
             }
 

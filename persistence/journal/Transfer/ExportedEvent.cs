@@ -8,8 +8,7 @@ public sealed record ExportedEvent(string PersistenceId, long SequenceNr, string
         new(id, sequenceNr, JournalEvents.Manifest(@event), JournalEvents.Write(@event));
 
     /// <summary>Returns whether the ID holds cluster-wide state rather than host state.</summary>
-    public static bool IsRegistryStream(string id) =>
-        id == PersistenceIds.Registry || PersistenceIds.IsNetwork(id, out _);
+    public static bool IsRegistryStream(string id) => Retention.RegistryStreams.Contains(id);
 
     /// <exception cref="UnreadableEventException">The payload cannot be decoded.</exception>
     public object Read()

@@ -1,5 +1,6 @@
 using Akka.Configuration;
 using IpvlanActors.Journal.Inspection;
+using IpvlanActors.Journal.Retention;
 
 namespace IpvlanActors.Journal.Transfer;
 
@@ -60,6 +61,7 @@ public static class JournalTransfer
             {
                 NetworkNameReserved e => [e.Network],
                 ConflictsChanged e => e.Conflicts.Select(c => c.Network),
+                RegistryBaseline e => e.State.Networks.Keys.Concat(e.State.Conflicts.Select(c => c.Network)),
                 _ => [],
             };
     }
@@ -111,22 +113,47 @@ public static class JournalTransfer
         return new(file, streams.Count, events, events - missing.Sum(s => s.Count));
     }
 
-    /// <summary>Numbers each compacted stream from 1, as journal plugins require for new streams.</summary>
+    /// <summary>Starts each compacted stream at its baseline with 1, as journal plugins require for new streams.</summary>
     private static List<ExportedEvent> Renumber(IReadOnlyList<ExportedEvent> events)
     {
-        var offsets = events
-            .DistinctBy(e => e.PersistenceId)
-            .Where(e => e.Read() is NetworkBaseline)
-            .ToDictionary(e => e.PersistenceId, e => e.SequenceNr - 1);
+        var offsets = GetOffsets(events);
         return
         [
-            .. events.Select(e => e with { SequenceNr = e.SequenceNr - offsets.GetValueOrDefault(e.PersistenceId) }),
+            .. events
+                .Select(e => e with { SequenceNr = e.SequenceNr - offsets.GetValueOrDefault(e.PersistenceId) })
+                .Where(e => e.SequenceNr > 0),
         ];
+    }
+
+    /// <summary>Returns the number of events that precede the baseline of each compacted stream.</summary>
+    private static Dictionary<string, long> GetOffsets(IReadOnlyList<ExportedEvent> events)
+    {
+        var (offsets, last) = (new Dictionary<string, long>(), new Dictionary<string, long>());
+        foreach (var (id, sequenceNr, manifest, _) in events)
+        {
+            if (sequenceNr > last.GetValueOrDefault(id) + 1 && RegistryStreams.MayFollowGap(manifest))
+                offsets[id] = sequenceNr - 1;
+            last[id] = sequenceNr;
+        }
+
+        return offsets;
     }
 
     private static TransferReport Write(string destination, List<ExportedEvent> events)
     {
-        ExportFile.Write(destination, Renumber(events));
-        return new(destination, events.Select(e => e.PersistenceId).Distinct().Count(), events.Count, 0);
+        var exported = Renumber(events);
+
+        // The catalogue's version counts the registry's events, and hosts take a lower version for lost data.
+        var skipped = GetOffsets(events).Where(o => RegistryStreams.Contains(o.Key)).Sum(o => o.Value);
+        if (skipped > 0 && exported.FindLast(e => e.PersistenceId == PersistenceIds.Registry) is { } last)
+        {
+            var stamp = JournalEvents.GetStamp(last.Read()) with { Asker = Stamp.Node, RequestId = 0 };
+            exported.Add(
+                ExportedEvent.Create(last.PersistenceId, last.SequenceNr + 1, new VersionsSkipped(stamp, skipped))
+            );
+        }
+
+        ExportFile.Write(destination, exported);
+        return new(destination, exported.Select(e => e.PersistenceId).Distinct().Count(), exported.Count, 0);
     }
 }

@@ -26,20 +26,24 @@ internal static class CompactionTables
             """
         );
         WriteTombstones(connection, step);
+        using var delete = PrepareDelete(connection);
+        return step.EndedStreams.Sum(id => delete.Bind(id, long.MaxValue).ExecuteNonQuery())
+            + Replace(connection, step.Baselines);
+    }
 
+    /// <summary>Stores each baseline in place of its stream's events up to its own sequence number.</summary>
+    /// <returns>The number of deleted events.</returns>
+    public static int Replace(SqliteConnection connection, IEnumerable<JournalRow> baselines)
+    {
         using var replace = connection.Prepare(
             "UPDATE event_journal SET manifest = $manifest, payload = $payload WHERE ordering = $ordering",
             ("$manifest", SqliteType.Text),
             ("$payload", SqliteType.Blob),
             ("$ordering", SqliteType.Integer)
         );
-        using var delete = connection.Prepare(
-            "DELETE FROM event_journal WHERE persistence_id = $id AND sequence_nr < $nr",
-            ("$id", SqliteType.Text),
-            ("$nr", SqliteType.Integer)
-        );
-        var deleted = step.EndedStreams.Sum(id => delete.Bind(id, long.MaxValue).ExecuteNonQuery());
-        foreach (var row in step.Baselines)
+        using var delete = PrepareDelete(connection);
+        var deleted = 0;
+        foreach (var row in baselines)
         {
             deleted += delete.Bind(row.PersistenceId, row.SequenceNr).ExecuteNonQuery();
             replace.Bind(row.Manifest, row.Payload, row.Ordering).ExecuteNonQuery();
@@ -47,6 +51,13 @@ internal static class CompactionTables
 
         return deleted;
     }
+
+    private static SqliteCommand PrepareDelete(SqliteConnection connection) =>
+        connection.Prepare(
+            "DELETE FROM event_journal WHERE persistence_id = $id AND sequence_nr < $nr",
+            ("$id", SqliteType.Text),
+            ("$nr", SqliteType.Integer)
+        );
 
     private static void WriteTombstones(SqliteConnection connection, CompactionStep step)
     {

@@ -29,6 +29,9 @@ internal sealed class ReadConnection(SqliteConnection connection) : IDisposable
         ("$toAt", SqliteType.Integer),
     ];
 
+    /// <summary>The connection itself, for queries that are not prepared here.</summary>
+    public SqliteConnection Sqlite => connection;
+
     public static ReadConnection Open(string path, SqliteSettings settings) =>
         new(Connection.Open(path, SqliteOpenMode.ReadOnly, settings.BusyTimeout));
 
@@ -65,11 +68,6 @@ internal sealed class ReadConnection(SqliteConnection connection) : IDisposable
         );
         return ReadRows(_readAfter.Bind(ordering, max));
     }
-
-    public List<JournalRow> ReadAfter(StreamSet streams, long ordering, int max) =>
-        SearchQueries.ReadAfter(connection, streams, ordering, max, isRecent: MaxOrdering() - ordering < ChunkSize);
-
-    public JournalRow? ReadLast(StreamSet streams) => SearchQueries.ReadLast(connection, streams);
 
     /// <summary>Reads all events after a position, in chunks.</summary>
     public IEnumerable<JournalRow> ReadAll(long after)

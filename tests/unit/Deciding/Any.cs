@@ -114,6 +114,7 @@ internal static class Any
         ),
         Gen.Select(Stamp, Epoch, RegistryEvent (s, n) => new VersionsSkipped(s, n)),
         Stamp.Select(RegistryEvent (s) => new ConflictsChanged(s, [])),
+        Stamp.Select(RegistryEvent (s) => new RegistryBaseline(s, RegistryDecider.Initial with { Term = 9 })),
         Gen.Select(Stamp, OneOf(HostA, HostB), RegistryEvent (s, h) => new HostRegistered(s, h, "h1")),
         Gen.Select(Stamp, OneOf(HostA, HostB), RegistryEvent (s, h) => new HostForgotten(s, h)),
         Gen.Select(Stamp, OneOf(HostA.Value, HostB.Value), Epoch, RegistryEvent (s, c, t) =>
@@ -181,6 +182,7 @@ internal static class Any
         Gen.Select(Stamp, Address, Epoch, NetworkEvent (s, a, e) =>
             new AddressReturned(s, a, e) { ByForce = e % 2 == 0 }
         ),
+        Stamp.Select(NetworkEvent (s) => new OwnershipBaseline(s, NetworkDecider.Initial with { LastEpoch = 9 })),
         Stamp.Select(NetworkEvent (s) => new NetworkRemoved(s))
     );
 

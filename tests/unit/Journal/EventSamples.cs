@@ -263,6 +263,14 @@ internal static partial class EventSamples
         {
             Names = new() { Labels = ["tier=front"] },
         },
+        new RegistryBaseline(
+            At,
+            Retention.BaselineTests.CreateRegistry(At, Network, Support.Domains.Spec("10.1.0.0/16", ""))
+        ),
+        new OwnershipBaseline(
+            At,
+            Retention.BaselineTests.CreateNetwork(At, Network, Support.Domains.Spec("10.1.0.0/16", ""))
+        ),
     ];
 
     private static VlanId Vlan(int number) =>

@@ -25,7 +25,7 @@ public class JournalSerializerTests() : TestKit(JournalSerializer.Config)
         var serializer = (SerializerWithStringManifest)Sys.Serialization.FindSerializerFor(@event);
         Assert.Equal(7201, serializer.Identifier);
         Assert.IsType<JournalSerializer>(serializer);
-        Assert.Equal(
+        AssertSameEvent(
             @event,
             Sys.Serialization.Deserialize(serializer.ToBinary(@event), 7201, serializer.Manifest(@event))
         );
@@ -42,7 +42,7 @@ public class JournalSerializerTests() : TestKit(JournalSerializer.Config)
         var actual = $"{JournalEvents.Manifest(@event)} {Convert.ToHexStringLower(JournalEvents.Write(@event))}";
         Assert.True(sample < EventSamples.Lines.Length, $"Add this line to EventSamples.Lines:\n{actual}");
         var line = EventSamples.Lines[sample].Split(' ');
-        Assert.Equal(@event, JournalEvents.Read(line[0], Convert.FromHexString(line[1])));
+        AssertSameEvent(@event, JournalEvents.Read(line[0], Convert.FromHexString(line[1])));
         Assert.Equal(EventSamples.Lines[sample], actual);
     }
 
@@ -163,6 +163,15 @@ public class JournalSerializerTests() : TestKit(JournalSerializer.Config)
         {
             Assert.Equal(manifest, e.Manifest);
         }
+    }
+
+    /// <summary>The registry's states compare their collections by reference, so they are compared by field.</summary>
+    private static void AssertSameEvent(object expected, object actual)
+    {
+        if (expected is RegistryBaseline or OwnershipBaseline)
+            Assert.Equal(Retention.BaselineTests.Describe(expected), Retention.BaselineTests.Describe(actual));
+        else
+            Assert.Equal(expected, actual);
     }
 
     private static void AssertSameValues<TDomain, TStored>()

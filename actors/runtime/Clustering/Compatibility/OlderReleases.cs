@@ -58,6 +58,7 @@ internal static class OlderReleases
         | (roles.Contains(PolicyRole) ? Capability.Policy : Capability.None)
         | (roles.Contains(ConfirmationRole) ? Capability.Confirmation | Capability.ExtendedPolicy : Capability.None)
         | (roles.Contains(ConfirmationRole) ? Capability.Detours : Capability.None)
+        | (roles.Contains(ConfirmationRole) ? Capability.RegistryCompaction : Capability.None)
         | (roles.Contains(DeduplicationRole) ? Capability.Deduplication : Capability.None)
         | (roles.Contains(VotingRole) ? Capability.Voting | Capability.Credentials : Capability.None)
         | (roles.Contains(VotingRole) ? Capability.PodNetworks : Capability.None)

@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal;
 using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Journal.Retention;
@@ -14,7 +15,8 @@ internal static class Compaction
         TimeSpan keep = default,
         DateTimeOffset? now = null,
         int rowsPerStep = 500,
-        long maxRebuildBytes = long.MaxValue
+        long maxRebuildBytes = long.MaxValue,
+        bool includesRegistry = false
     )
     {
         try
@@ -27,6 +29,7 @@ internal static class Compaction
             {
                 RowsPerStep = rowsPerStep,
                 MaxRebuildBytes = maxRebuildBytes,
+                IncludesRegistry = includesRegistry,
             };
             return await compactor.Run(
                 keep,
@@ -48,6 +51,18 @@ internal static class Compaction
         object[] states = [view.Host, .. view.Networks.Values, .. view.Endpoints.Values];
         return [.. states.Select(JournalJson.WriteLine)];
     }
+
+    /// <summary>Describes the registry and its existing networks, with their sequence numbers.</summary>
+    public static List<string> DescribeRegistry(string path) =>
+        [
+            .. from stream in SqliteJournalFile.PersistenceIds(path)
+            where RegistryStreams.Contains(stream.PersistenceId)
+            let replay = JournalReplay.Run(path, stream.PersistenceId)
+            let state = replay.State is NetworkState { Removed: true }
+                ? "removed"
+                : BaselineTests.Describe(replay.State)
+            select $"{stream.PersistenceId} {replay.Last} {state}",
+        ];
 
     public static void AssertSound(string path) =>
         Assert.Empty(JournalCheck.Run(path).Checks.SelectMany(c => c.Problems));

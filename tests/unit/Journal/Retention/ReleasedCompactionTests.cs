@@ -56,6 +56,24 @@ public sealed class ReleasedCompactionTests : IDisposable
     }
 
     [Theory]
+    [InlineData("463c514")]
+    [InlineData("6b6c329")]
+    [InlineData("89b80de")]
+    [InlineData("83c0ccb")]
+    public async Task Compacted_registry_keeps_its_state_and_can_be_restored(string release)
+    {
+        Extract(release);
+        var (state, events) = (Compaction.DescribeRegistry(Journal), ReadRegistry().Count);
+
+        await Compaction.Run(Journal, rowsPerStep: 1000, includesRegistry: true);
+
+        Assert.InRange(ReadRegistry().Count, 1, Math.Min(state.Count + 1, events - 1));
+        Assert.Equal((0, ""), RunCommand(_folder, "backup", Path.Combine(_folder, "copy")));
+        Assert.Equal((0, ""), RunCommand(_folder, "restore", Path.Combine(_folder, "copy")));
+        Assert.Equal(state, Compaction.DescribeRegistry(Journal));
+    }
+
+    [Theory]
     [InlineData("backup", "restore")]
     [InlineData("export", "import")]
     public async Task Compacted_journal_can_be_copied_and_compacted_again(string save, string load)
