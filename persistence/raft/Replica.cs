@@ -106,6 +106,7 @@ public sealed class Replica(SqliteDatabase database, ReplicaHost host, Action<st
         await node.HandOver(leader, [successor], () => EndTenure(leader));
     }
 
+    /// <summary>Prepares for a shutdown: a leader hands over if it can do so promptly. Never fails.</summary>
     public async Task Retire()
     {
         var (node, leader) = (_node, Volatile.Read(ref _leader));

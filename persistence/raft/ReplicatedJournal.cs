@@ -21,14 +21,23 @@ public sealed class ReplicatedJournal(Config config) : SqliteJournal(config)
             $"{SqlitePersistence.JournalPlugin}.class = \"{typeof(ReplicatedJournal).FullName}, IpvlanActors.Raft\""
         );
 
-    /// <summary>Creates an actor system's replica. Call this before starting a persistent actor.</summary>
+    /// <summary>
+    /// Creates an actor system's replica. Call this before starting a persistent actor. When the system terminates, a
+    /// leader hands over before it leaves the cluster.
+    /// </summary>
     public static IReplica OpenReplica(ActorSystem system, ReplicaHost host)
     {
         var config = system.Settings.Config.GetConfig(SqlitePersistence.JournalPlugin);
         var database = SqliteDatabase.Open(PluginPath.Resolve(config, system), SqliteSettings.From(config));
-        return system.WithExtension<Holder, HolderProvider>().Replica = new(database, host, text =>
-            system.Log.Warning("{Change}", text)
-        );
+        var replica = new Replica(database, host, text => system.Log.Warning("{Change}", text));
+        CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "hand-over", Retire);
+        return system.WithExtension<Holder, HolderProvider>().Replica = replica;
+
+        async Task<Akka.Done> Retire()
+        {
+            await replica.Retire();
+            return Akka.Done.Instance;
+        }
     }
 
     public override async Task<long> ReadHighestSequenceNrAsync(

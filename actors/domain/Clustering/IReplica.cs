@@ -30,9 +30,6 @@ public interface IReplica : IDisposable
     /// <summary>Stops leading, and has the successor stand immediately. Fails if it does not store entries.</summary>
     Task HandOver(Seat successor);
 
-    /// <summary>Prepares for a shutdown: a leader hands over if it can do so promptly. Never fails.</summary>
-    Task Retire();
-
     /// <summary>Completes once a majority has confirmed, after this call, that this host still leads.</summary>
     Task Confirm();
 }
