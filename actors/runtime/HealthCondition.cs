@@ -60,14 +60,17 @@ public sealed record HealthCondition(string Code, HealthSeverity Severity, strin
 public sealed class ReportedConditions
 {
     private readonly Lock _lock = new();
-    private volatile ImmutableSortedDictionary<string, ImmutableArray<HealthCondition>> _bySource =
-        ImmutableSortedDictionary.Create<string, ImmutableArray<HealthCondition>>(StringComparer.Ordinal);
+    private readonly Latest<ImmutableSortedDictionary<string, ImmutableArray<HealthCondition>>> _bySource = new(
+        ImmutableSortedDictionary.Create<string, ImmutableArray<HealthCondition>>(StringComparer.Ordinal)
+    );
 
     public ILoggingAdapter Log { get; set; } = NoLogger.Instance;
 
-    public IEnumerable<HealthCondition> All => _bySource.Values.SelectMany(c => c);
+    public IEnumerable<HealthCondition> All => _bySource.Current.Values.SelectMany(c => c);
 
-    public ImmutableArray<HealthCondition> Get(string source) => _bySource.GetValueOrDefault(source, []);
+    public Task NextChange => _bySource.NextChange;
+
+    public ImmutableArray<HealthCondition> Get(string source) => _bySource.Current.GetValueOrDefault(source, []);
 
     /// <summary>
     /// Replaces the conditions of one source. Logs each new one at its severity, and each one that was resolved.
@@ -79,7 +82,8 @@ public sealed class ReportedConditions
             var previous = Get(source);
             if (previous.SequenceEqual(conditions))
                 return;
-            _bySource = conditions.IsEmpty ? _bySource.Remove(source) : _bySource.SetItem(source, conditions);
+            var all = _bySource.Current;
+            _bySource.Current = conditions.IsEmpty ? all.Remove(source) : all.SetItem(source, conditions);
             foreach (var resolved in Subtract(previous, conditions))
                 Log.Info("resolved: {Text}", resolved.Text);
             foreach (var added in Subtract(conditions, previous))

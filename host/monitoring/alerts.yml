@@ -89,6 +89,12 @@ groups:
         annotations:
           summary: "an fsync of {{ $labels.instance }}'s journal takes {{ $value | humanizeDuration }}"
           description: "Connecting a container waits for an fsync. Move the data directory to a dedicated disk."
+      - alert: IpvlandDiskHung
+        expr: ipvland_disk_latency_seconds > 30
+        labels: {severity: critical}
+        annotations:
+          summary: "a journal write on {{ $labels.instance }} has not completed for {{ $value | humanizeDuration }}"
+          description: "The host cannot connect containers or vote. Running containers are unaffected. Check the disk with 'dmesg'."
       - alert: IpvlandDiskFilling
         expr: ipvland_disk_free_bytes < 256 * 1024 * 1024
         for: 1m

@@ -1,8 +1,11 @@
 namespace IpvlanActors.Sqlite;
 
 /// <summary>Times the writer's transactions, so that a slow or hung disk is noticed without extra writes.</summary>
-public sealed class DiskMonitor(TimeProvider clock)
+/// <param name="writeProbe">Commits a transaction that rewrites one page and changes nothing.</param>
+public sealed class DiskMonitor(TimeProvider clock, Func<Task> writeProbe)
 {
+    public const int SampleCount = 5;
+
     /// <summary>A transaction that takes this long counts as hung, unless the disk is always slow.</summary>
     public static readonly TimeSpan MinHangTime = TimeSpan.FromSeconds(5);
 
@@ -11,10 +14,8 @@ public sealed class DiskMonitor(TimeProvider clock)
     /// <summary>A commit with a checkpoint needs up to four fsyncs.</summary>
     private const int HangMultiplier = 5;
 
-    private const int SampleCount = 5;
-
     private readonly Lock _lock = new();
-    private readonly Queue<TimeSpan> _samples = new();
+    private readonly Queue<TimeSpan> _samples = new(new TimeSpan[SampleCount]);
     private long _endedAt = clock.GetTimestamp();
     private long? _startedAt;
     private TimeSpan _latency;
@@ -22,16 +23,21 @@ public sealed class DiskMonitor(TimeProvider clock)
     /// <summary>The median duration of the last five commits, which ignores a single slow one.</summary>
     public TimeSpan Latency => Locked(() => _latency);
 
+    public TimeSpan LastLatency => Locked(_samples.Last);
+
     /// <summary>How long the current transaction has been running, or zero if there is none.</summary>
     public TimeSpan Pending => Locked(() => _startedAt is { } start ? clock.GetElapsedTime(start) : TimeSpan.Zero);
 
-    /// <summary>The time since the last commit, or zero during a transaction.</summary>
+    /// <summary>The time since the last transaction, or zero during one.</summary>
     public TimeSpan Idle => Locked(() => _startedAt is null ? clock.GetElapsedTime(_endedAt) : TimeSpan.Zero);
 
     /// <summary>The duration after which a transaction counts as hung.</summary>
     public TimeSpan HangTime => new(Math.Clamp(HangMultiplier * Latency.Ticks, MinHangTime.Ticks, MaxHangTime.Ticks));
 
     public bool IsHung => Pending >= HangTime;
+
+    /// <summary>Takes a sample on an idle disk.</summary>
+    public async Task WriteProbe() => await writeProbe();
 
     internal void Begin()
     {
@@ -46,14 +52,12 @@ public sealed class DiskMonitor(TimeProvider clock)
         {
             if (hasCommitted)
             {
-                if (_samples.Count == SampleCount)
-                    _samples.Dequeue();
+                _samples.Dequeue();
                 _samples.Enqueue(Pending);
-                _latency = _samples.Order().ElementAt((_samples.Count - 1) / 2);
-                _endedAt = clock.GetTimestamp();
+                _latency = _samples.Order().ElementAt(SampleCount / 2);
             }
 
-            _startedAt = null;
+            (_startedAt, _endedAt) = (null, clock.GetTimestamp());
         }
     }
 

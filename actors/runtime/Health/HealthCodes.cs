@@ -10,6 +10,8 @@ public static class HealthCodes
     public const string Fenced = "fenced";
     public const string Config = "config";
     public const string Disk = "disk";
+    public const string DiskSlow = "disk-slow";
+    public const string DiskHung = "disk-hung";
     public const string JournalUnwritable = "journal-unwritable";
     public const string JournalRetention = "journal-retention";
     public const string Kernel = "kernel";
@@ -34,6 +36,7 @@ public static class HealthCodes
     public const string HostDuplicated = "host-duplicated";
     public const string HostUnreachable = "host-unreachable";
     public const string PathBroken = "path-broken";
+    public const string HostDisk = "host-disk";
     public const string ChangePending = "change-pending";
     public const string AddressMissing = "cluster-address-missing";
     public const string CertificateRenewal = "certificate-renewal";

@@ -10,6 +10,7 @@ public static class NodeHealth
             .Concat(SafetyConditions.Evaluate(models))
             .Concat(DuplicateConditions.Evaluate(models))
             .Concat(ClusterConditions.Evaluate(models))
+            .Concat(DiskConditions.Evaluate(models))
             .Concat(RolloutConditions.Evaluate(models))
             .Concat(NetworkConditions.Evaluate(models))
             .Concat(NamesakeConditions.Evaluate(models))

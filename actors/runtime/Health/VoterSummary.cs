@@ -1,3 +1,5 @@
+using IpvlanActors.Domain.Hosts;
+
 namespace IpvlanActors.Runtime.Health;
 
 /// <summary>The hosts that store the registry's journal, as seen by this host.</summary>
@@ -5,8 +7,11 @@ namespace IpvlanActors.Runtime.Health;
 /// <param name="Missing">The names of those that this host does not reach.</param>
 public sealed record VoterSummary(ImmutableArray<string> Names, ImmutableArray<string> Missing)
 {
+    /// <summary>The names of the reachable voters whose disks hang or cannot be written.</summary>
+    public ImmutableArray<string> Failed { get; private init; } = [];
+
     /// <summary>How many more voters may fail. Negative if that many must return before the registry works.</summary>
-    public int FailureTolerance => Names.Length - Missing.Length - ((Names.Length / 2) + 1);
+    public int FailureTolerance => Names.Length - Missing.Length - Failed.Length - ((Names.Length / 2) + 1);
 
     /// <summary>Returns the voters of a replicated journal, or null if it is not replicated.</summary>
     public static VoterSummary? OfGroup(ReadModels models) =>
@@ -31,7 +36,12 @@ public sealed record VoterSummary(ImmutableArray<string> Names, ImmutableArray<s
             .Select(m => m.Host)
             .Append(models.View.Current.Host.Id)
             .ToHashSet();
-        return new(GetNames(voters), GetNames(voters.Where(v => !reachable.Contains(v))));
+        return new(GetNames(voters), GetNames(voters.Where(v => !reachable.Contains(v))))
+        {
+            Failed = GetNames(voters.Where(v => reachable.Contains(v) && HasFailed(v))),
+        };
+
+        bool HasFailed(HostId host) => DiskConditions.GetState(host, models) is DiskState.Hung or DiskState.Unwritable;
 
         ImmutableArray<string> GetNames(IEnumerable<HostId> hosts) =>
             [.. hosts.Select(h => KnownMembers.GetName(h, models)).Order(StringComparer.Ordinal)];

@@ -145,7 +145,11 @@ internal static class ClusterCommands
         var fields = new Fields().Add("Self", cluster.Self).Add("Registry", cluster.Registry);
         if (cluster.FailureTolerance is { } tolerance)
         {
-            var voters = cluster.Voters.Select(v => cluster.MissingVoters.Contains(v) ? $"{v} (unreachable)" : v);
+            var voters = cluster.Voters.Select(v =>
+                cluster.MissingVoters.Contains(v) ? $"{v} (unreachable)"
+                : cluster.FailedVoters?.Contains(v) == true ? $"{v} (disk failed)"
+                : v
+            );
             fields.Add("Voters", string.Join(", ", voters)).Add("Tolerates", FormatTolerance(tolerance));
         }
 
@@ -157,7 +161,7 @@ internal static class ClusterCommands
     private static string FormatTolerance(int failures) =>
         failures switch
         {
-            < 0 => "no failure: most voters are unreachable",
+            < 0 => "no failure: most voters are unavailable",
             0 => "no failure of a voter",
             1 => "1 failure of a voter",
             _ => $"{failures} failures of voters",

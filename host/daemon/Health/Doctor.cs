@@ -27,6 +27,7 @@ internal static class Doctor
     public static async Task<DoctorReport> RunChecks(DaemonContext daemon)
     {
         var models = daemon.Node.Context.ReadModels;
+        var disk = DiskChecks.Test(daemon);
         var paths = PathChecks.Run(PathChecks.GetTargets(models));
         var tunnels = TunnelChecks.Run(daemon.Settings.Fabric, models);
         var routers = ReturnRouteChecks.Run(daemon.Node.Context, new("/"));
@@ -58,6 +59,7 @@ internal static class Doctor
             .. await firewall,
             .. await containerRules,
         ];
+        await disk;
         return CreateReport([
             .. findings.Select(f => NodeHealth.WithDockerNames(f, models)).Union(NodeHealth.Evaluate(models)),
         ]);

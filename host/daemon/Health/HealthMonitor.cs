@@ -37,6 +37,15 @@ internal sealed class HealthMonitor(DaemonContext daemon, Func<KernelFeatures> p
             }
         );
 
+        // This check has its own service, because the other checks may wait for the disk.
+        services.Start(new("the disk check", CheckDisk) { Interval = interval ?? DiskChecks.Interval });
+
+        Task CheckDisk(CancellationToken stop)
+        {
+            DiskChecks.Refresh(Models, journal.Disk, journal.Path);
+            return Task.CompletedTask;
+        }
+
         void OnWritten()
         {
             if (journal.WriteFailure is not null)

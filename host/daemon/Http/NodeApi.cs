@@ -4,7 +4,6 @@ using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Services.Enrolment;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Watching;
-using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Daemon.Http;
 
@@ -58,7 +57,8 @@ internal static class NodeApi
             );
         app.MapPost("/v1/cluster/forget/{host}", (string host) => node.Send(new ForgetHostCommand(host)).ToNoContent())
             .WithCommand<ForgetHostCommand>("Remove a permanently failed host and reclaim its address blocks", null);
-        app.MapGet("/v1/status", () => Results.Json(GetStatus(daemon), ContractJson.Default.NodeStatus))
+        var position = new JournalPosition(daemon.Settings.JournalPath);
+        app.MapGet("/v1/status", () => Results.Json(GetStatus(daemon, position), ContractJson.Default.NodeStatus))
             .WithOperation("Get this host's state, health conditions and resource counts", typeof(NodeStatus));
         if (!isPublic)
         {
@@ -130,11 +130,12 @@ internal static class NodeApi
             Problem = NodeProblems.GetClusterProblem(models),
             Voters = voters?.Names ?? [],
             MissingVoters = voters?.Missing ?? [],
+            FailedVoters = voters?.Failed ?? [],
             FailureTolerance = voters?.FailureTolerance,
         };
     }
 
-    private static NodeStatus GetStatus(DaemonContext daemon)
+    private static NodeStatus GetStatus(DaemonContext daemon, JournalPosition position)
     {
         var models = daemon.Node.Context.ReadModels;
         var view = models.View.Current;
@@ -150,7 +151,7 @@ internal static class NodeApi
             view.Networks.Count,
             view.Endpoints.Count,
             routes.Count,
-            SqliteJournalFile.MaxOrdering(daemon.Settings.JournalPath),
+            position.Get(),
             daemon.Settings.Data,
             daemon.ReadyAt,
             daemon.ReadySeconds

@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using IpvlanActors.Client.Security;
+using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Security;
 using IpvlanActors.Domain.Hosts;
@@ -215,7 +216,7 @@ internal sealed class NodeGauges : IDisposable
         );
         _meter.CreateObservableGauge(
             "ipvland.journal.events",
-            () => SqliteJournalFile.MaxOrdering(_daemon.Settings.JournalPath),
+            new JournalPosition(_daemon.Settings.JournalPath).Get,
             "{event}",
             "Total number of events ever written to this host's journal."
         );
@@ -224,6 +225,12 @@ internal sealed class NodeGauges : IDisposable
             () => GetJournalSize(_daemon.Settings.JournalPath),
             "By",
             "Size of the journal file and its write-ahead log."
+        );
+        _meter.CreateObservableGauge(
+            "ipvland.disk.latency",
+            () => Math.Max(_journal.Disk.Latency.TotalSeconds, _journal.Disk.Pending.TotalSeconds),
+            "s",
+            "Median duration of the journal's last five commits, or the age of the current one if that is longer."
         );
         _meter.CreateObservableGauge(
             "ipvland.disk.free",

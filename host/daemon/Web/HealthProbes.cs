@@ -69,6 +69,7 @@ internal static class HealthProbes
         condition.Code
             is HealthCodes.Fenced
                 or HealthCodes.Disk
+                or HealthCodes.DiskHung
                 or HealthCodes.JournalUnwritable
                 or HealthCodes.SurveyFailed;
 }

@@ -217,6 +217,10 @@ internal sealed class WriteConnection : IDisposable
         _connection.Execute("CREATE TABLE write_probe AS SELECT zeroblob(65536) AS filler");
     }
 
+    /// <summary>Rewrites the file's first page unchanged, which is the smallest write that needs an fsync.</summary>
+    public void TouchHeader() =>
+        _connection.Execute($"PRAGMA user_version = {Connection.FormatNumber((long)Scalar("PRAGMA user_version")!)}");
+
     public void RemoveProbe() => _connection.Execute("DROP TABLE IF EXISTS write_probe");
 
     /// <summary>Runs arbitrary SQL, for tests that inject faults or read settings.</summary>

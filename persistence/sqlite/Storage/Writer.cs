@@ -34,7 +34,9 @@ internal sealed class Writer(string path, SqliteSettings settings)
     /// <inheritdoc cref="SqliteDatabase.WriteFailure"/>
     public string? WriteFailure => _writeFailure;
 
-    public DiskMonitor Disk { get; } = new(TimeProvider.System);
+    public DiskMonitor Disk =>
+        Volatile.Read(ref field)
+        ?? LazyInitializer.EnsureInitialized(ref field, () => new(TimeProvider.System, TouchHeader));
 
     public SqliteCounters Counters =>
         new(Interlocked.Read(ref _commits), Interlocked.Read(ref _rows), Interlocked.Read(ref _failures));
@@ -93,6 +95,9 @@ internal sealed class Writer(string path, SqliteSettings settings)
             Monitor.Pulse(_gate);
         }
     }
+
+    private Task TouchHeader() =>
+        Enqueue(new(null, rows: 1, bytes: 0, static c => c.TouchHeader(), CancellationToken.None));
 
     /// <summary>
     /// Opens the file while the actor system starts. On failure, the first request retries and receives the error.

@@ -84,6 +84,35 @@ public sealed class HealthConditionTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Hung_disk_shows_in_status_metrics_readyz_and_the_feed_until_it_completes_the_write()
+    {
+        const string Code = HealthCodes.DiskHung;
+        _node.StartDirectory();
+        using var telemetry = new NodeTelemetry(_daemon, enableScraping: true);
+        await using var web = await WebServer.Start(_daemon, telemetry);
+        using var http = new HttpClient { BaseAddress = new($"http://{_daemon.Settings.Web}") };
+        await using var services = new ServiceRunner(_daemon.Node);
+        new HealthMonitor(_daemon, () => new(true, true, true, [])).Start(services, TimeSpan.FromMilliseconds(20));
+
+        using (new Voting.DiskStall(_host.Journal))
+        {
+            await DiskChecks.Test(_daemon);
+
+            await Eventually.True(() => GetPublishedState() == DiskState.Hung, "the feed reports the disk");
+            var status = await http.GetFromJsonAsync("/v1/status", ContractJson.Default.NodeStatus);
+            Assert.Single(status!.Conditions, c => c is { Code: Code, Severity: "error" });
+            Assert.Matches($"ipvland_health_conditions{{.*\"{Code}\".*}} 1", await http.GetStringAsync("/metrics"));
+            using var ready = await http.GetAsync("/readyz");
+            Assert.Equal(HttpStatusCode.ServiceUnavailable, ready.StatusCode);
+        }
+
+        await Eventually.True(() => GetPublishedState() == DiskState.Normal, "the condition clears without a command");
+
+        DiskState? GetPublishedState() =>
+            Models.Directory.Current.FindFeed(_node.Context.Host) is { } feed ? DiskItem.Read(feed) : null;
+    }
+
+    [Fact]
     public void Readiness_requires_a_reachable_registry_and_ignores_warnings()
     {
         var models = new ReadModels(new HostViewStore(HostView.Empty));

@@ -1,6 +1,8 @@
 using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
@@ -31,6 +33,35 @@ public sealed class VoterSummaryTests
 
         Assert.Equal((HealthCodes.VoterMissing, HealthSeverity.Warning), (condition.Code, condition.Severity));
         Assert.EndsWith("(h3), so the registry tolerates no further failure", condition.Text, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(DiskState.Slow, 1, "the disk of host h3 is slow")]
+    [InlineData(DiskState.Hung, 0, "the disk of host h3 does not complete writes")]
+    [InlineData(DiskState.Unwritable, 0, "the journal of host h3 cannot be written")]
+    public void Disk_of_another_voter_is_reported_and_counts_as_a_failure_unless_it_is_only_slow(
+        DiskState state,
+        int tolerance,
+        string text
+    )
+    {
+        var models = CreateModels(leader: 2, reachable: [2, 3]);
+        var feed = Feed.Start(new(1, 1), [DiskItem.ToFeedChange(state)]);
+        models.Writers.Directory.Current = EndpointDirectory.Empty.With(Id(3), feed);
+
+        var condition = Assert.Single(NodeHealth.Evaluate(models));
+
+        Assert.Equal((HealthCodes.HostDisk, text), (condition.Code, condition.Text));
+        Assert.Equal(tolerance, VoterSummary.Of(models, usesDatabase: false)!.FailureTolerance);
+    }
+
+    [Fact]
+    public void Own_hung_disk_counts_as_a_failure()
+    {
+        var models = CreateModels(leader: 2, reachable: [2, 3]);
+        models.Reported.Set("test", [HealthCondition.Error(HealthCodes.DiskHung, "hung")]);
+
+        Assert.Equal<string>(["h1"], VoterSummary.Of(models, usesDatabase: false)!.Failed);
     }
 
     [Fact]
@@ -74,6 +105,7 @@ public sealed class VoterSummaryTests
         {
             Voters = ["h1", "h2", "h3"],
             MissingVoters = ["h3"],
+            FailedVoters = ["h2"],
             FailureTolerance = 0,
         };
         node.On("GET /v1/cluster", status, c => c.ClusterStatus);
@@ -82,7 +114,7 @@ public sealed class VoterSummaryTests
             """
             Self:        h1
             Registry:    h2:4053
-            Voters:      h1, h2, h3 (unreachable)
+            Voters:      h1, h2 (disk failed), h3 (unreachable)
             Tolerates:   no failure of a voter
 
             """,

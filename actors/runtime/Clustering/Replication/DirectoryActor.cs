@@ -1,5 +1,6 @@
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Runtime.Directory;
+using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Runtime.Clustering.Replication;
@@ -46,6 +47,7 @@ internal sealed class DirectoryActor(NodeContext node, Latest<Feed> ownFeed) : U
                         _models.Catalogue.NextChange,
                         _models.Kernel.NextChange,
                         _models.Rollout.Applied.NextChange,
+                        _models.Reported.NextChange,
                         _models.DockerNetworkNames.NextChange
                     )
                     .PipeTo(Self, success: _ => Signal.Changed);
@@ -81,7 +83,8 @@ internal sealed class DirectoryActor(NodeContext node, Latest<Feed> ownFeed) : U
             view,
             _models.DockerNetworkNames.Current,
             degraded,
-            _models.Rollout.Applied.Current
+            _models.Rollout.Applied.Current,
+            DiskConditions.GetOwnState(_models.Reported)
         );
         if (ReferenceEquals(feed, directory.FindFeed(node.Host)))
             return directory;

@@ -19,12 +19,14 @@ internal sealed class OwnEndpointFeed(HostId self, string bootId)
         HostView view,
         SortedMap<NetworkId, string> networkNames,
         ImmutableHashSet<EndpointId>? degraded = null,
-        AppliedConfiguration? applied = null
+        AppliedConfiguration? applied = null,
+        DiskState disk = DiskState.Normal
     )
     {
         degraded ??= [];
         var changes = GetChanges(view.Endpoints, networkNames, degraded)
             .Append((applied ?? AppliedConfiguration.None).ToFeedChange())
+            .Append(DiskItem.ToFeedChange(disk))
             .Where(c => _endpoints is null || current.Content.Find(c.Key) != c.Value)
             .ToImmutableArray();
 

@@ -22,6 +22,9 @@ public sealed record ClusterStatus(string Self, string Registry, IReadOnlyList<M
     /// How many more voters may fail. Negative if that many must return before the registry works. Null without voters.
     /// </summary>
     public int? FailureTolerance { get; init; }
+
+    /// <summary>The reachable voters whose disks hang or cannot be written.</summary>
+    public IReadOnlyList<string> FailedVoters { get; init; } = [];
 }
 
 /// <summary>This host's state, health conditions and resource counts.</summary>

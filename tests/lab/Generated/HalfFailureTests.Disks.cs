@@ -1,0 +1,16 @@
+using IpvlanActors.Tests.Lab.Kernel;
+
+namespace IpvlanActors.Tests.Lab.Generated;
+
+public partial class HalfFailureTests
+{
+    [KernelFact]
+    public Task Leader_restarts_while_the_disk_of_a_follower_hangs() =>
+        Run("hung follower", "3 Load: Stall F1; Check; Restart L; Check");
+
+    [KernelFact]
+    public Task Leader_loses_power_while_all_disks_are_slow() => Run("slow disks", "3: Slow * 1000; PowerOff L; Check");
+
+    [KernelFact]
+    public Task Disk_of_the_leader_hangs_in_a_cluster_with_agents() => Run("hung leader", "8: Stall L; Check");
+}
