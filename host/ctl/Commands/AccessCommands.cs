@@ -90,6 +90,9 @@ internal static class AccessCommands
         var holders = lookup.Resolve(text, isExact);
         if (holders is not [var holder])
         {
+            // The text may be the exact name of a token, which must not stay valid because profiles resemble it.
+            if (method == HttpMethod.Put && HolderSpellings.IsPlainName(text))
+                return await Send(text, HolderLookup.DescribeAmbiguous(text, holders));
             return session.ReportError(
                 $"'{text}' matches {string.Join(" and ", holders)}. Specify one of them, or add --exact",
                 RefusalCodes.ReferenceAmbiguous,

@@ -63,6 +63,11 @@ internal sealed class HolderLookup(Session session, bool isRevoking)
             : $"'{text}' matches the revocation of {text} and the revocation of {namesake}. To lift only the first, "
                 + "add --exact.";
 
+    /// <summary>Describes the revocation of a text that resembles several holders, and so applies to none.</summary>
+    public static string DescribeAmbiguous(string text, IReadOnlyList<string> holders) =>
+        $"'{text}' resembles {string.Join(" and ", holders)}, which are NOT revoked: specify each of them exactly. "
+        + $"Only tokens and certificates from files that are named exactly '{text}' are revoked.";
+
     /// <summary>Describes the effect of a change that the daemon has accepted.</summary>
     public string Describe(string text, string holder)
     {

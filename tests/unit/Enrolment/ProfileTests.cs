@@ -225,9 +225,10 @@ public sealed class ProfileTests : IAsyncLifetime
         await AssertChange($"revoke {hash[..4]}", hash[..4], "no profile or host matches");
         await AssertChange("revoke --exact Billing", "Billing", "no profile or host matches");
         await Succeed($"access issue BILLING --out {GetPath("upper")}");
-        await Fail("access revoke bilLing", "matches BILLING and billing");
+        await Fail("access revoke CN=bilLing", "matches BILLING and billing");
+        await AssertChange("revoke bilLing", "bilLing", "resembles BILLING and billing, which are NOT revoked");
         Assert.Equivalent(
-            (string[])["biling", hash[..4], "Billing"],
+            (string[])["biling", hash[..4], "Billing", "bilLing"],
             _second.Host.ReadModels.Catalogue.Current.Revoked.Keys,
             strict: true
         );
