@@ -99,6 +99,9 @@ public static class IdleBlocks
     public static double CountFree(SubnetSpec subnet, HostNetworkState state) =>
         state.GetAvailableBlocks(subnet).Sum(b => b.Value.CountFree(b.Key, subnet));
 
+    /// <summary>Ignores a release that is dated far in the future. The registry's cooldown still applies.</summary>
     private static bool IsUnused(OwnBlock block, DateTimeOffset now, TimeSpan cooldown) =>
-        block.Used.IsEmpty && block.Lent.IsEmpty && block.CoolingDown.Values.All(since => since + cooldown <= now);
+        block.Used.IsEmpty
+        && block.Lent.IsEmpty
+        && block.CoolingDown.Values.All(since => (now - since).Duration() >= cooldown);
 }

@@ -31,7 +31,7 @@ public static class LoanRetention
         return state
             .Blocks.Where(b => BlockPlan.IsLoan(b.Key, state.Spec!) && b.Value.CoolingDown.ContainsKey(b.Key.First))
             .Select(b => (Address: b.Key.First, Released: b.Value.CoolingDown[b.Key.First]))
-            .Where(l => (now - l.Released < Lifetime && !IsScarce(l.Address)) || IsLenderDown(l.Address))
+            .Where(l => ((now - l.Released).Duration() < Lifetime && !IsScarce(l.Address)) || IsLenderDown(l.Address))
             .OrderByDescending(l => l.Released)
             .Take(MaxKept)
             .Select(l => Prefix.Single(l.Address));

@@ -72,7 +72,7 @@ public static class EnrolmentRules
         };
         var isRepeated = state.Enrolment.Claims.Exists(c =>
             (c.Name, c.KeyHash, c.TokenId) == (command.Name, command.KeyHash, id)
-            && command.Stamp.At - c.Stamp.At < ClaimLifetime / 2
+            && GetAge(c, command) < ClaimLifetime / 2
         );
         return CheckName(command, state, token) ?? Outcome.Accept<RegistryEvent>(isRepeated ? [] : [enrolled]);
     }
@@ -102,7 +102,7 @@ public static class EnrolmentRules
         command.NewHost is not { } host
             ? null
             : state
-                .Enrolment.Claims.Where(c => c.NewHost == host && command.Stamp.At - c.Stamp.At < ClaimLifetime)
+                .Enrolment.Claims.Where(c => c.NewHost == host && GetAge(c, command) < ClaimLifetime)
                 .Select(c => c.Name)
                 .Append((state.Hosts.GetValueOrDefault(host) ?? command.Published.Hosts.GetValueOrDefault(host))?.Name)
                 .FirstOrDefault(name => name is not null && !HostNames.Match(command.Name, name));
@@ -154,9 +154,9 @@ public static class EnrolmentRules
         // A replacement token admits one key, so that two machines cannot both take the name.
         var isTaken =
             token.Replaces.Length > 0
-                ? command.Reachable.Any(Matches) || claims.Exists(c => c.Stamp.At >= token.Stamp.At)
+                ? command.Reachable.Any(Matches) || claims.Exists(HasUsedUpToken)
                 : state.Hosts.Values.Concat(published.Hosts.Values).Any(h => Matches(h.Name))
-                    || claims.Exists(c => command.Stamp.At - c.Stamp.At < ClaimLifetime);
+                    || claims.Exists(c => GetAge(c, command) < ClaimLifetime);
         return isTaken
             ? Refuse(
                 RefusalCodes.HostExists,
@@ -167,7 +167,16 @@ public static class EnrolmentRules
             : null;
 
         bool Matches(string other) => HostNames.Match(name, other);
+
+        // A claim from the future was made by a clock that was ahead, so it may well predate the token.
+        bool HasUsedUpToken(HostEnrolled claim) =>
+            claim.TokenId == EnrolmentState.GetTokenId(token.Hash)
+            || (claim.Stamp.At >= token.Stamp.At && claim.Stamp.At - command.Stamp.At < ClaimLifetime);
     }
+
+    /// <summary>Treats a claim from the future as old, so that a clock that was ahead blocks no name.</summary>
+    private static TimeSpan GetAge(HostEnrolled claim, EnrolHost command) =>
+        (command.Stamp.At - claim.Stamp.At).Duration();
 
     private static Decision<RegistryEvent> Refuse(string code, string text) =>
         Outcome.Refuse<RegistryEvent>(code, text);

@@ -9,7 +9,7 @@ internal static class LoanCooldown
     {
         if (state.FindLoanCooldown(wanted, claim) is not { } cooldown)
             return null;
-        var until = cooldown.GetExpiry(claim.Cooldown).UtcDateTime;
+        var until = cooldown.GetExpiry(claim).UtcDateTime;
         var subject = wanted.IsSingle ? "it" : $"an address in its block {wanted}";
         return Outcome.Refuse<NetworkEvent>(
             RefusalCodes.NotReady,

@@ -37,6 +37,9 @@ public sealed record ClaimBlock(
     /// <summary>Unresolved ownership conflicts. Nothing is granted within their prefixes.</summary>
     public ImmutableArray<Conflict> Conflicts { get; init; } = [];
 
+    /// <summary>The time since the registry's clock was last set. No cooldown from the future is younger.</summary>
+    public TimeSpan ClockSteadyFor { get; init; }
+
     public Conflict? FindConflict(Prefix prefix) => Conflicts.FirstOrDefault(c => c.Covers(prefix));
 }
 

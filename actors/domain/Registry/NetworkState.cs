@@ -33,8 +33,13 @@ public sealed record BlockCooldown(HostId Last, DateTimeOffset Since, bool ByFor
     /// </summary>
     public static TimeSpan ReplyLifetime { get; } = TimeSpan.FromSeconds(30);
 
-    public DateTimeOffset GetExpiry(TimeSpan cooldown) =>
-        Since + (ByForce && cooldown < ReplyLifetime ? ReplyLifetime : cooldown);
+    /// <summary>
+    /// Returns when the cooldown ends. A start in the future comes from a clock that was ahead, so the cooldown then
+    /// starts at the latest time at which it can really have begun.
+    /// </summary>
+    public DateTimeOffset GetExpiry(ClaimBlock claim) =>
+        (Since > claim.Stamp.At ? claim.Stamp.At - claim.ClockSteadyFor : Since)
+        + (ByForce && claim.Cooldown < ReplyLifetime ? ReplyLifetime : claim.Cooldown);
 }
 
 /// <summary>A network's cluster-wide state: its specification and block ownership.</summary>
@@ -168,15 +173,15 @@ public sealed record NetworkState(
     /// <summary>Returns when a free block can be claimed, or null if it can be claimed now.</summary>
     public DateTimeOffset? CooldownUntil(Prefix block, ClaimBlock claim)
     {
-        if (!CoolingDown.TryGetValue(block, out var cooldown) || cooldown.GetExpiry(claim.Cooldown) <= claim.Stamp.At)
+        if (!CoolingDown.TryGetValue(block, out var cooldown) || cooldown.GetExpiry(claim) <= claim.Stamp.At)
             return null;
         var isExempt = !cooldown.ByForce && (claim.RequestedAddress is not null || cooldown.Last == claim.Stamp.Host);
-        return isExempt ? null : cooldown.GetExpiry(claim.Cooldown);
+        return isExempt ? null : cooldown.GetExpiry(claim);
     }
 
     /// <summary>Returns the cooldown of a revoked loan in the prefix, or null if none is in effect.</summary>
     public BlockCooldown? FindLoanCooldown(Prefix prefix, ClaimBlock claim) =>
-        FindRevokedLoan(prefix) is { } revoked && revoked.GetExpiry(claim.Cooldown) > claim.Stamp.At ? revoked : null;
+        FindRevokedLoan(prefix) is { } revoked && revoked.GetExpiry(claim) > claim.Stamp.At ? revoked : null;
 
     internal NetworkState WithGranted(HostId host, long epoch) =>
         epoch > Granted.GetValueOrDefault(host) ? this with { Granted = Granted.SetItem(host, epoch) } : this;

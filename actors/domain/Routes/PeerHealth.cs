@@ -28,8 +28,9 @@ public readonly record struct PeerHealth(PeerState State, DateTimeOffset Since)
         {
             true => PeerState.Live,
             null => PeerState.Stale,
-            false when State == PeerState.Live || (State == PeerState.Suspect && now - Since < SuspectTimeout) =>
-                PeerState.Suspect,
+            false
+                when State == PeerState.Live
+                    || (State == PeerState.Suspect && (now - Since).Duration() < SuspectTimeout) => PeerState.Suspect,
             false => PeerState.Stale,
         };
         return state == State ? this : new(state, now);

@@ -443,7 +443,7 @@ internal sealed class HostBlocks(
         bool IsUnneeded(Prefix block) =>
             BlockPlan.IsLoan(block, network.PendingState.Spec!)
             || exhausted.Any(s => s.Contains(block))
-            || now.At - _idleSince[block] >= IdleTimeout;
+            || (now.At - _idleSince[block]).Duration() >= IdleTimeout;
     }
 
     /// <summary>Keeps no loan while the registry cannot recall it.</summary>

@@ -33,7 +33,7 @@ internal sealed class PeerWatchActor(NodeContext node, NetlinkWorkerPool workers
     private readonly MembershipChanges _membership = new();
     private PeerLivenessTracker _tracker = PeerLivenessTracker.Create(settings.Count);
     private ImmutableHashSet<Hop> _hops = [];
-    private DateTimeOffset? _nextSuspectTimeout;
+    private DateTimeOffset? _suspectSince;
     private bool _hasAgents;
     private bool _isQueryingNeighbours;
 
@@ -101,7 +101,8 @@ internal sealed class PeerWatchActor(NodeContext node, NetlinkWorkerPool workers
     private void UpdateMembers()
     {
         var (cluster, catalogue) = (node.ReadModels.Cluster.Current, node.ReadModels.Catalogue.Current);
-        var hasTimedOut = _nextSuspectTimeout is { } timeout && node.Clock.GetUtcNow() >= timeout;
+        var hasTimedOut =
+            _suspectSince is { } since && (node.Clock.GetUtcNow() - since).Duration() >= PeerHealth.SuspectTimeout;
         if (!_membership.Update(cluster, catalogue) && !hasTimedOut)
             return;
         var members = cluster
@@ -110,9 +111,9 @@ internal sealed class PeerWatchActor(NodeContext node, NetlinkWorkerPool workers
             .ToDictionary(g => g.Key, g => g.Any(m => m.Reachable));
         _tracker = _tracker.WithMembers(members, catalogue.Hosts.ContainsKey, node.Clock.GetUtcNow());
         _hasAgents = cluster.Members.Any(m => m.IsAgent);
-        _nextSuspectTimeout = _tracker
+        _suspectSince = _tracker
             .Peers.Values.Where(peer => peer.State == PeerState.Suspect)
-            .Min(peer => (DateTimeOffset?)peer.Since + PeerHealth.SuspectTimeout);
+            .Min(peer => (DateTimeOffset?)peer.Since);
     }
 
     private void Probe()

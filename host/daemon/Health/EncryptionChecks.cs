@@ -73,7 +73,10 @@ internal sealed class EncryptionChecks
     public IEnumerable<HealthCondition> SelectLasting(IReadOnlyList<HealthCondition> results, DateTimeOffset now)
     {
         var errors = results.Where(r => r.IsError).DistinctBy(r => r.Text).ToList();
-        _failingSince = errors.ToDictionary(e => e.Text, e => _failingSince.GetValueOrDefault(e.Text, now));
+        _failingSince = errors.ToDictionary(
+            e => e.Text,
+            e => _failingSince.TryGetValue(e.Text, out var since) && since < now ? since : now
+        );
         return errors.FindAll(e => now - _failingSince[e.Text] >= GracePeriod);
     }
 }

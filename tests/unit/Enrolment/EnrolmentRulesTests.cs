@@ -82,6 +82,29 @@ public class EnrolmentRulesTests
     }
 
     [Fact]
+    public void Claim_made_by_a_clock_that_was_ahead_blocks_neither_its_name_nor_a_replacement()
+    {
+        var (corrected, lasting) = (_time, "cccccccccccc3333");
+        _time += TimeSpan.FromDays(200);
+        Run(new CreateJoinToken(Now, lasting, TimeSpan.FromHours(1), ""));
+        Assert.Null(Enrol("h2", "first", lasting));
+        Assert.Null(Enrol("h3", "third", lasting));
+        _time = corrected;
+
+        Assert.Null(Enrol("h2", "second", lasting));
+        Run(new CreateJoinToken(Now, Replacement, TimeSpan.FromHours(1), "h3"));
+        Assert.Null(Enrol("h3", "fourth", Replacement));
+    }
+
+    [Fact]
+    public void Replacement_token_from_a_clock_that_was_ahead_admits_one_key()
+    {
+        Run(new CreateJoinToken(new(_time.AddDays(200), Host), Replacement, TimeSpan.FromHours(1), "h1"));
+        Assert.Null(Enrol("h1", "first", Replacement));
+        Assert.Equal(RefusalCodes.HostExists, Enrol("h1", "second", Replacement));
+    }
+
+    [Fact]
     public void Replacement_token_for_a_matching_name_admits_only_the_registered_name()
     {
         Run(new CreateJoinToken(Now, Replacement, TimeSpan.FromHours(1), "H1.example.com"));

@@ -12,6 +12,7 @@ internal sealed class NetworkActor(NodeContext node, NetworkId network, IHostDir
     private static readonly TimeSpan HostTimeout = TimeSpan.FromSeconds(10);
 
     private readonly List<WaitingClaim> _waitingClaims = [];
+    private readonly ClockSteps _clockSteps = new(node.Clock);
 
     // No blocks are granted while hosts are releasing theirs for a deletion or an update.
     private Stamp? _deletion;
@@ -31,6 +32,7 @@ internal sealed class NetworkActor(NodeContext node, NetworkId network, IHostDir
 
     protected override void OnRequest(object message)
     {
+        _clockSteps.Detect();
         switch (message)
         {
             case CreateNetworkRequest create:
@@ -60,6 +62,7 @@ internal sealed class NetworkActor(NodeContext node, NetworkId network, IHostDir
                 break;
             case WriteNetworkMerge merge:
                 CancelAllClaims();
+                _clockSteps.Reset(); // Merged cooldowns may come from another clock.
                 WriteMerge(merge.Command);
                 break;
             default:
@@ -88,6 +91,7 @@ internal sealed class NetworkActor(NodeContext node, NetworkId network, IHostDir
         )
         {
             Conflicts = conflicts,
+            ClockSteadyFor = _clockSteps.SteadyFor,
         };
         if ((CheckCanGrant() ?? await Recall(claim) ?? CheckCanGrant()) is { } unavailable)
             return new RegistryRefused(unavailable);

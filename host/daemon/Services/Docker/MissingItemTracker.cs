@@ -15,7 +15,9 @@ internal sealed class MissingItemTracker<T>(TimeSpan gracePeriod)
     /// <returns>The items that have been missing for the whole grace period.</returns>
     public IReadOnlyList<T> Update(IEnumerable<T> missing, DateTimeOffset now)
     {
-        _missingSince = missing.Distinct().ToDictionary(m => m, m => _missingSince.GetValueOrDefault(m, now));
+        _missingSince = missing
+            .Distinct()
+            .ToDictionary(m => m, m => _missingSince.TryGetValue(m, out var since) && since < now ? since : now);
         return [.. _missingSince.Where(s => now - s.Value >= gracePeriod).Select(s => s.Key)];
     }
 

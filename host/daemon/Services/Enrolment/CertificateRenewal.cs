@@ -11,8 +11,8 @@ internal sealed class CertificateRenewal(EnrolmentService enrolment)
         if (enrolment.Settings.Enrolment is not { Name: var name })
             return TaskReport.Healthy;
         if (
-            enrolment.Daemon.Credentials?.Certificate is { } inUse
-            && !HostCertificates.IsRenewalDue(inUse, enrolment.Now)
+            enrolment.Daemon.Credentials is { Authorities: [var trusted, ..] } inUse
+            && !HostCertificates.IsRenewalDue(inUse.Certificate, trusted, enrolment.Now)
         )
         {
             return TaskReport.Healthy;
@@ -20,7 +20,8 @@ internal sealed class CertificateRenewal(EnrolmentService enrolment)
 
         var store = enrolment.Store;
         using var certificate = store.LoadCertificate();
-        if (!HostCertificates.IsRenewalDue(certificate, enrolment.Now))
+        using var authority = store.LoadAuthority();
+        if (!HostCertificates.IsRenewalDue(certificate, authority, enrolment.Now))
             return TaskReport.Healthy;
         var isExpired = enrolment.Now > certificate.NotAfter;
         if (isExpired && !store.HasAuthorityKey)
@@ -59,7 +60,10 @@ internal sealed class CertificateRenewal(EnrolmentService enrolment)
         using var key = enrolment.Store.LoadOrCreateKey();
         if (!isLocal)
         {
-            var request = new PeerRequest(PeerRequest.Renew, SigningRequest: HostCertificates.CreateRequest(key));
+            var request = new PeerRequest(PeerRequest.Renew, SigningRequest: HostCertificates.CreateRequest(key))
+            {
+                AcceptsEarlyStart = true,
+            };
             return enrolment.Registry is { } registry
                 ? (await enrolment.Send(registry, request, cancel)).Map(response => response.Pem)
                 : EnrolmentService.RegistryUnreachable;

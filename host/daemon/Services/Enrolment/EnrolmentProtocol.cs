@@ -45,6 +45,10 @@ internal sealed record PeerRequest(
     /// <summary>Requests a client certificate.</summary>
     public const string Issue = "issue";
 
+    /// <summary>Whether the requested certificate may start with its CA. See <see cref="HostCertificates"/>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool AcceptsEarlyStart { get; init; }
+
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IssueCredentialRequest? Credential { get; init; }
 

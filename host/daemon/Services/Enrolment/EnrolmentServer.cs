@@ -84,7 +84,7 @@ internal sealed class EnrolmentServer(EnrolmentService enrolment)
                 NewHost = request.HasHadPeers || request.Host == default ? null : new(request.Host),
             }
         );
-        var response = enrolled.Refused ?? await Issue(key.Value, request.Name, cancel);
+        var response = enrolled.Refused ?? await Issue(key.Value, request.Name, request.AcceptsEarlyStart, cancel);
         if (response.Refused is null)
         {
             enrolment.Log.Info(
@@ -101,17 +101,22 @@ internal sealed class EnrolmentServer(EnrolmentService enrolment)
     private async Task<Result<PeerResponse>> Renew(string name, PeerRequest request, CancellationToken cancel)
     {
         var key = HostCertificates.ReadRequest(request.SigningRequest);
-        var response = key.Refused ?? await Issue(key.Value, name, cancel);
+        var response = key.Refused ?? await Issue(key.Value, name, request.AcceptsEarlyStart, cancel);
         if (response.Refused is null)
             enrolment.Log.Info("renewing the certificate of host {Name}", name);
         return response;
     }
 
-    private async Task<Result<PeerResponse>> Issue(PublicKey key, string name, CancellationToken cancel) =>
+    private async Task<Result<PeerResponse>> Issue(
+        PublicKey key,
+        string name,
+        bool startsEarly,
+        CancellationToken cancel
+    ) =>
         (await enrolment.AuthorityKey.Load(cancel)).Map(authority =>
         {
             using (authority)
-                return new PeerResponse(HostCertificates.Issue(authority, key, name, enrolment.Now));
+                return new PeerResponse(HostCertificates.Issue(authority, key, name, enrolment.Now, startsEarly));
         });
 
     private async Task<Result<PeerResponse>> DialBack(IPEndPoint address, CancellationToken cancel) =>

@@ -6,6 +6,10 @@ using IpvlanActors.Daemon.Security;
 namespace IpvlanActors.Daemon.Services.Enrolment;
 
 /// <summary>Defines the names, lifetimes and signing requests of enrolled hosts' certificates.</summary>
+/// <remarks>
+/// A certificate is valid from the start of its CA, and a new CA from a fixed date. Neither start depends on the
+/// issuer's clock, so a certificate that was issued while the clock was ahead remains valid after the correction.
+/// </remarks>
 internal static class HostCertificates
 {
     private const int MaxNameLength = 63;
@@ -13,22 +17,35 @@ internal static class HostCertificates
     private static readonly TimeSpan AuthorityLifetime = TimeSpan.FromDays(20 * 365);
     private static readonly TimeSpan Backdating = TimeSpan.FromHours(1);
 
+    /// <summary>Later than the dates to which a clock without a battery resets, which must validate nothing.</summary>
+    private static readonly DateTimeOffset AuthorityStart = new(2025, 1, 1, 0, 0, 0, TimeSpan.Zero);
+
     public static X509Certificate2 CreateAuthority(DateTimeOffset now) =>
         CertificateFactory.CreateAuthority(
             $"ipvland cluster CA {RandomNumberGenerator.GetHexString(6, lowercase: true)}",
-            now - Backdating,
+            now - Backdating < AuthorityStart ? now - Backdating : AuthorityStart,
             now + AuthorityLifetime
         );
 
     /// <summary>Returns a host certificate in PEM format.</summary>
-    public static string Issue(X509Certificate2 authority, PublicKey key, string name, DateTimeOffset now)
+    /// <param name="startsEarly">
+    /// False for a host of version 1.0 or older, which would renew a certificate with an early start continuously.
+    /// </param>
+    public static string Issue(
+        X509Certificate2 authority,
+        PublicKey key,
+        string name,
+        DateTimeOffset now,
+        bool startsEarly = true
+    )
     {
         var role = PeerCertificate.RoleUri(CertificateRole.Host, []);
-        using var certificate = Sign(authority, key, name, role, now, Lifetime);
+        var start = startsEarly || now - Backdating < authority.NotBefore ? authority.NotBefore : now - Backdating;
+        using var certificate = CertificateFactory.Sign(authority, key, name, role, start, now + Lifetime);
         return certificate.ExportCertificatePem();
     }
 
-    /// <summary>Creates a certificate that machines with slightly slow clocks also accept.</summary>
+    /// <summary>Creates a client certificate.</summary>
     public static X509Certificate2 Sign(
         X509Certificate2 authority,
         PublicKey key,
@@ -36,15 +53,16 @@ internal static class HostCertificates
         Uri role,
         DateTimeOffset now,
         TimeSpan lifetime
-    )
-    {
-        var notBefore = now - Backdating > authority.NotBefore ? now - Backdating : authority.NotBefore;
-        return CertificateFactory.Sign(authority, key, name, role, notBefore, now + lifetime);
-    }
+    ) => CertificateFactory.Sign(authority, key, name, role, authority.NotBefore, now + lifetime);
 
-    /// <summary>Returns whether a third of the lifetime has passed, or the clock was ahead at issuance.</summary>
-    public static bool IsRenewalDue(X509Certificate2 certificate, DateTimeOffset now) =>
-        now < certificate.NotBefore || now - certificate.NotBefore > (certificate.NotAfter - certificate.NotBefore) / 3;
+    /// <summary>
+    /// Returns whether the certificate is invalid now, or a third of its lifetime has passed and the CA can extend it.
+    /// An unusually late expiry is kept: a clock that is behind would replace it with one that has already passed.
+    /// </summary>
+    public static bool IsRenewalDue(X509Certificate2 certificate, X509Certificate2 authority, DateTimeOffset now) =>
+        now < certificate.NotBefore
+        || now > certificate.NotAfter
+        || (certificate.NotAfter - now < Lifetime * 2 / 3 && certificate.NotAfter < authority.NotAfter);
 
     public static string CreateRequest(ECDsa key) =>
         new CertificateRequest("CN=host", key, HashAlgorithmName.SHA256).CreateSigningRequestPem();
