@@ -34,6 +34,9 @@ public sealed record DatabaseStatus(string Name, DateTimeOffset? UnavailableSinc
 /// </param>
 public sealed class PostgresMonitor(Action<DatabaseStatus> onStatusChanged, Action<string> onCommitsLost) : Setup
 {
+    /// <summary>Called when another host has taken the term. The actor system can then never write again.</summary>
+    public Action<string> OnSuperseded { get; init; } = static _ => { };
+
     /// <summary>Returns the actor system's monitor, or a no-op monitor if it has none.</summary>
     internal static PostgresMonitor Get(ActorSystem system) =>
         system.Settings.Setup.Get<PostgresMonitor>() is { HasValue: true } setup ? setup.Value : NoOp;

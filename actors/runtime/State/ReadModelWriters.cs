@@ -10,6 +10,7 @@ public sealed class ReadModelWriters
 {
     // Actors of the host system.
     public Latest<RegistrationReadModel> Registration { get; } = new(RegistrationReadModel.Initial);
+    public Latest<(Guid Cluster, long Version)> Accepted { get; } = new(default);
     public Latest<Task<Done>> Confirmation { get; } = new(Task.FromResult(Done.Instance));
     public Latest<Catalogue> Catalogue { get; } = new(Domain.Registry.Catalogue.Empty);
     public Latest<CatalogueCompared> Compared { get; } = new(new CatalogueCompared(0));
@@ -47,6 +48,7 @@ public sealed class ReadModelWriters
     public Latest<Fabric> Fabric { get; } = new(Domain.Kernel.Fabric.None);
     public Latest<DatabaseReadModel> Database { get; } = new(DatabaseReadModel.Healthy);
     public Latest<CommitLoss?> ReportedLoss { get; } = new(null);
+    public Latest<TermLoss?> LostTerm { get; } = new(null);
     public Latest<SortedMap<NetworkId, string>> DockerNetworkNames { get; } = new(SortedMap<NetworkId, string>.Empty);
     public Latest<Refusal?> Hold { get; } = new(null);
     public Latest<ImmutableDictionary<string, Refusal>> CreationFailures { get; } = new([]);

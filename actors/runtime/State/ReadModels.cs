@@ -159,6 +159,9 @@ public sealed record ReadModels(HostViewStore View)
     /// <summary>The registry's latest response to this host's registration.</summary>
     public ILatest<RegistrationReadModel> Registration => Writers.Registration;
 
+    /// <summary>The registry's cluster and version when it last accepted this host.</summary>
+    public ILatest<(Guid Cluster, long Version)> Accepted => Writers.Accepted;
+
     /// <summary>Whether this host's last registration got no reply, or it has no cluster to register with.</summary>
     public bool IsRegistryDown =>
         Registration.Current.IsUnanswered || Cluster.Current is { Problem: not null, Registry: null };
@@ -172,6 +175,9 @@ public sealed record ReadModels(HostViewStore View)
     /// </summary>
     public CommitLoss? LostCommits =>
         Writers.ReportedLoss.Current is { } loss && !ReferenceEquals(loss, Writers.RecordedLoss.Current) ? loss : null;
+
+    /// <summary>The last takeover of the registry's database from this process, or null.</summary>
+    public ILatest<TermLoss?> LostTerm => Writers.LostTerm;
 
     /// <summary>The hosts in the registry's journal while it recovers on this host. Otherwise empty.</summary>
     public ILatest<ImmutableList<HostId>> RecoveringHosts => Writers.RecoveringHosts;
@@ -400,6 +406,9 @@ public sealed record DatabaseReadModel(string Problem, DateTimeOffset? Unavailab
 
 /// <summary>A report of committed writes that the registry database has lost. Compare it by reference.</summary>
 public sealed record CommitLoss(string Details);
+
+/// <summary>A report that another host has taken over the registry's database. Compare it by reference.</summary>
+public sealed record TermLoss(string Details);
 
 /// <summary>An address probe that could not run.</summary>
 /// <param name="Address">One of its addresses, with which the probe is retried.</param>

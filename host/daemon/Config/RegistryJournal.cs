@@ -51,7 +51,10 @@ public sealed record RegistryJournal(string Kind, string Connection)
                     status.Failures
                 ),
             lost => node.Writers.ReportedLoss.Current = new(lost)
-        );
+        )
+        {
+            OnSuperseded = details => node.Writers.LostTerm.Current = new(details),
+        };
 
     /// <exception cref="ConfigException">The connection string is unusable or is set for SQLite.</exception>
     public void Validate(bool runsHere)

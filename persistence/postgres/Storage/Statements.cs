@@ -26,8 +26,8 @@ internal static class Statements
         }
     }
 
-    public static NpgsqlBatchCommand BeginTerm(string writer, string host) =>
-        Statement(TermTable.Begin, Text(writer), Text(host));
+    public static NpgsqlBatchCommand BeginTerm(string writer, string host, long lastTerm, string ownPrefix) =>
+        Statement(TermTable.Begin, Text(writer), Text(host), Number(lastTerm), Text(ownPrefix));
 
     public static NpgsqlBatchCommand SelectTerm() => new(TermTable.SelectCurrent);
 

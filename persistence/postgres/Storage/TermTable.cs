@@ -29,11 +29,14 @@ internal static class TermTable
 
     /// <summary>
     /// Starts a leadership term, making the caller the only writer. It waits for any append in progress, so later reads
-    /// see all writes of earlier terms.
+    /// see all writes of earlier terms. Returns no row if another writer has started a term after the caller's last
+    /// one ($3). The caller's own writer IDs start with $4.
     /// </summary>
     public const string Begin = """
         INSERT INTO journal_term AS last (term, writer, host, writes) VALUES (1, $1, $2, 0)
-        ON CONFLICT (only_row) DO UPDATE SET term = last.term + 1, writer = excluded.writer, host = excluded.host, since = now(), writes = 0
+        ON CONFLICT (only_row) DO UPDATE SET term = last.term + 1, writer = excluded.writer, host = excluded.host,
+            since = now(), writes = 0
+        WHERE last.term <= $3 OR starts_with(last.writer, $4)
         RETURNING term
         """;
 

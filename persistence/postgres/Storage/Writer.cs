@@ -55,6 +55,10 @@ internal sealed class Writer(Database database, string host, PostgresMonitor mon
     /// Becomes the only writer by starting a leadership term, retrying briefly during an outage. Later reads see all
     /// writes of earlier writers.
     /// </summary>
+    /// <exception cref="TermEndedException">
+    /// Another host has taken over from this writer. Its view of the cluster is then outdated, for example because it
+    /// is cut off, and taking the term back would stop the registry that the other hosts use.
+    /// </exception>
     public async Task BeginTerm(CancellationToken cancellationToken)
     {
         await _writeLock.WaitAsync(cancellationToken);
@@ -205,17 +209,20 @@ internal sealed class Writer(Database database, string host, PostgresMonitor mon
             return true;
         }
 
-        if (current?.Number > expected.Number)
-        {
-            _termEndReason = string.Create(
-                CultureInfo.InvariantCulture,
-                $"host {current.Host} took over the registry in {database.Name} at {current.Since:yyyy-MM-dd HH:mm:ss} "
-                    + $"UTC (term {current.Number}), so {host} (term {expected.Number}) has stopped writing"
-            );
-            throw new TermEndedException(_termEndReason);
-        }
+        throw current?.Number > expected.Number
+            ? OnSuperseded(expected, current)
+            : OnCommitsLost(DescribeLoss(expected, current));
+    }
 
-        throw OnCommitsLost(DescribeLoss(expected, current));
+    private TermEndedException OnSuperseded(Term own, Term current)
+    {
+        _termEndReason = string.Create(
+            CultureInfo.InvariantCulture,
+            $"host {current.Host} took over the registry in {database.Name} at {current.Since:yyyy-MM-dd HH:mm:ss} "
+                + $"UTC (term {current.Number}), so {host} (term {own.Number}) has stopped writing"
+        );
+        monitor.OnSuperseded(_termEndReason);
+        return new(_termEndReason);
     }
 
     private static string DescribeLoss(Term expected, Term? current) =>
@@ -255,10 +262,13 @@ internal sealed class Writer(Database database, string host, PostgresMonitor mon
                 database.Health.ReportLostCommits(DescribeLoss(expected, current));
             }
 
-            var writer = Guid.NewGuid().ToString("N");
+            var writer = $"{_id}-{Guid.NewGuid():N}";
+            var begin = Statements.BeginTerm(writer, host, _term?.Number ?? long.MaxValue, _id);
             var number = await database
-                .Read(Statements.BeginTerm(writer, host), row => row.GetInt64(0), cancellationToken)
-                .FirstAsync(cancellationToken);
+                .Read(begin, row => row.GetInt64(0), cancellationToken)
+                .FirstOrDefaultAsync(cancellationToken);
+            if (number == 0)
+                throw OnSuperseded(_term!, await ReadCurrentTerm(cancellationToken) ?? _term!);
             return monitor.Term = new(number, writer, host, TimeProvider.System.GetUtcNow().UtcDateTime, Writes: 0);
         }
         catch (PostgresException e) when (PostgresErrors.IsPermissionDenied(e))

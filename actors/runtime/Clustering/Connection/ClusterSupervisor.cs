@@ -129,6 +129,7 @@ public sealed class ClusterSupervisor(
                     _connection.Cluster?.Voter.Tell(new RefreshReplica());
                 if (_connection.IsOpen)
                     RefreshMembers(_connection.Cluster!);
+                _role?.ReviewTerm();
                 _placement?.Review();
                 _otherClusters?.Update();
                 _otherClusters?.Announce();

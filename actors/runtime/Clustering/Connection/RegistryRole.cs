@@ -34,6 +34,12 @@ internal sealed class RegistryRole(
     /// </summary>
     private RegistryMode? _decided;
 
+    /// <summary>The last takeover that has been handled, or that concerned an earlier connection.</summary>
+    private TermLoss? _handledLoss;
+
+    /// <summary>Another host has taken the database's term, and this host has not seen most hosts since.</summary>
+    private bool _isDeposed;
+
     /// <summary>Sets the registry roles for the next connection.</summary>
     public MembershipSettings Apply(MembershipSettings settings)
     {
@@ -41,7 +47,8 @@ internal sealed class RegistryRole(
         if (choice.IsMoveObsolete)
             host.Tell(new SetRegistryAllowed(IsAllowed: true));
         settings = settings with { Roles = settings.Roles.Remove(MemberRoles.Registry) };
-        if (!choice.HasRole)
+        _handledLoss = node.ReadModels.LostTerm.Current;
+        if (!choice.HasRole || _isDeposed)
             return settings;
         settings = settings.WithRoles(MemberRoles.Registry, OlderReleases.HandoverRole) with
         {
@@ -66,7 +73,7 @@ internal sealed class RegistryRole(
     {
         if (persisted.Refusal is null)
         {
-            _decided = new RegistryMode.Promoted(persisted.Promotion);
+            (_decided, _isDeposed) = (new RegistryMode.Promoted(persisted.Promotion), false);
             if (connection.IsOpen)
                 connection.Close("this host was promoted and is rejoining to run the registry.", resetBackoff: true);
         }
@@ -139,6 +146,33 @@ internal sealed class RegistryRole(
                 + "Rejoining without the registry role.",
             resetBackoff: true
         );
+    }
+
+    /// <summary>
+    /// Gives up the role when another host has taken the database's term, and takes it again once a new connection
+    /// reaches most hosts. The database alone cannot tell which of two registry hosts is the one that is cut off.
+    /// </summary>
+    public void ReviewTerm()
+    {
+        if (!connection.IsOpen)
+            return;
+        if (node.ReadModels.LostTerm.Current is { } loss && !ReferenceEquals(loss, _handledLoss))
+        {
+            _isDeposed = true;
+            connection.Close($"{loss.Details}. Rejoining without the registry role.", resetBackoff: true);
+        }
+        else if (_isDeposed && ReachesMostHosts())
+        {
+            _isDeposed = false;
+            connection.Restart("this host reaches most hosts again, and is rejoining with the registry role.");
+        }
+    }
+
+    private bool ReachesMostHosts()
+    {
+        var (roster, known) = (GetRoster(), KnownMembers.GetAll(node.ReadModels));
+        return roster.Self is not null
+            && (known.IsEmpty || 2 * known.Count(m => roster.Primaries.ContainsKey(m.Host)) > known.Length);
     }
 
     /// <summary>Moves the registry to the most recently promoted member. May close the connection.</summary>

@@ -1,3 +1,4 @@
+using Akka.Persistence;
 using IpvlanActors.Tests.Unit.Journal.Conformance;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
@@ -42,10 +43,28 @@ public sealed class TermTests : IAsyncLifetime
         Assert.Contains("host h2 took over", await host1.AssertWriteFails("untouched", 1), StringComparison.Ordinal);
         await host2.Write("a", 2);
 
+        host1 = await Start("h1");
         await host1.BeginTerm();
         await host1.Write("a", 3);
         Assert.Contains("host h1 took over", await host2.AssertWriteFails("a", 4), StringComparison.Ordinal);
         Assert.Equal(3L, TestPostgres.ExecuteScalar(_database, "SELECT count(*) FROM journal"));
+        Assert.Equal(3L, TestPostgres.ExecuteScalar(_database, "SELECT term FROM journal_term"));
+    }
+
+    [PostgresFact]
+    public async Task Former_leader_cannot_take_the_term_back_even_if_it_has_not_noticed_the_takeover()
+    {
+        var (host1, host2) = (await Start("h1"), await Start("h2"));
+        await host1.BeginTerm();
+        await host1.BeginTerm();
+        await host2.BeginTerm();
+
+        Assert.Contains("host h2 took over", await host1.AssertTermIsRefused(), StringComparison.Ordinal);
+
+        await host2.Write("a", 1);
+        await host1.AssertWriteFails("a", 2);
+        Assert.NotEmpty(_plugins[0].Takeovers);
+        Assert.Empty(_plugins[1].Takeovers);
         Assert.Equal(3L, TestPostgres.ExecuteScalar(_database, "SELECT term FROM journal_term"));
     }
 
@@ -220,6 +239,17 @@ public sealed class TermTests : IAsyncLifetime
     private sealed class Host(Plugin plugin) : PluginSpec(plugin)
     {
         public Task BeginTerm() => ReplayEvents(PostgresPlugin.Leader);
+
+        /// <returns>The cause of the failure.</returns>
+        public async Task<string> AssertTermIsRefused()
+        {
+            var probe = CreateTestProbe();
+            Journal.Tell(
+                new ReplayMessages(1, long.MaxValue, long.MaxValue, PostgresPlugin.Leader, probe.Ref),
+                probe.Ref
+            );
+            return (await probe.ExpectMsgAsync<ReplayMessagesFailure>()).Cause.ToString();
+        }
 
         public Task Write(string id, int nr) => WriteEvents(id, nr, nr);
 

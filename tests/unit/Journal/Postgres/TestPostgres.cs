@@ -106,11 +106,15 @@ internal sealed class PostgresPlugin(string connection, string? host = null) : P
 
     public ConcurrentQueue<string> LostCommits { get; } = [];
 
+    public ConcurrentQueue<string> Takeovers { get; } = [];
+
     protected override Akka.Configuration.Config Config =>
         host is null
             ? PostgresPersistence.ConfigFor(connection)
             : PostgresPersistence.ConfigFor(connection, Leader, host);
 
     protected override ActorSystemSetup Setup =>
-        ActorSystemSetup.Create(new PostgresMonitor(StatusChanges.Enqueue, LostCommits.Enqueue));
+        ActorSystemSetup.Create(
+            new PostgresMonitor(StatusChanges.Enqueue, LostCommits.Enqueue) { OnSuperseded = Takeovers.Enqueue }
+        );
 }
