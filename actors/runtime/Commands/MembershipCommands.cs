@@ -3,6 +3,7 @@ using Akka.Cluster;
 using IpvlanActors.Runtime.Clustering.Connection;
 using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Networks;
 
 namespace IpvlanActors.Runtime.Commands;
 
@@ -133,6 +134,36 @@ public sealed record FormClusterCommand() : AdminCommand<HostReply>(CommandQueue
                 "cannot re-form the cluster: this host is already a member, or its cluster connection is still "
                     + "starting. Check 'ipvlanctl cluster status'."
             );
+}
+
+/// <summary>
+/// Stores the cluster's hosts as of this host's last registration, so that a power loss cannot undo a join or bring
+/// back the host that it replaced. They are otherwise stored within a few seconds.
+/// </summary>
+public sealed record StoreMembershipCommand() : AdminCommand<Done>(CommandQueue.None)
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+
+    public override Refusal? CheckLimits() => null;
+
+    public override async Task<Result<Done>> Handle(CommandContext context)
+    {
+        var (models, services) = (context.Models, context.Services);
+        var accepted = models.Accepted.Current;
+        if (
+            !await models.WaitUntil(() => models.Compared.Current.Includes(accepted.Cluster, accepted.Version), Timeout)
+        )
+        {
+            return new Refusal(
+                RefusalCodes.OutcomeUnknown,
+                "this host has registered, but has not received the current list of hosts yet. It is safe to retry."
+            );
+        }
+
+        // The catalogue goes first, so that no stored host list is newer than it.
+        return (await services.Catalogue.Request(new CatalogueCacheActor.Flush(IncludesHosts: true), Timeout)).Refused
+            ?? await services.Host.Request(new StoreMembers(models.Catalogue.Current), Timeout);
+    }
 }
 
 public sealed record HostReply(HostId Host, string Name);

@@ -27,6 +27,9 @@ internal sealed class HostActor(NodeContext node)
     private bool _accepted;
     private string _fence = "";
 
+    /// <summary>The catalogue of the last <see cref="StoreMembers"/>, which an older one must not undo.</summary>
+    private (Guid Cluster, long Version) _stored;
+
     public ITimerScheduler Timers { get; set; } = null!;
 
     /// <summary>
@@ -75,6 +78,9 @@ internal sealed class HostActor(NodeContext node)
                 break;
             case VotersAnnounced { Leadership: var leadership }:
                 PersistMembers(leadership.Cluster, leadership.Term, leadership.Voters);
+                break;
+            case StoreMembers store:
+                Store(store, Sender);
                 break;
             case MemberGone gone:
                 var remaining = KnownMembers.GetAll(node.ReadModels).Where(m => m.Host != gone.Host);
@@ -157,6 +163,7 @@ internal sealed class HostActor(NodeContext node)
     {
         var newerIncarnation = known.LaterIncarnation == State.Incarnation && _accepted ? 0 : known.LaterIncarnation;
         _accepted |= newerIncarnation == 0;
+        node.Writers.Accepted.Current = (known.Cluster, known.Version);
         _known = known with { LaterIncarnation = newerIncarnation };
         node.Writers.Registration.Current = node.ReadModels.Registration.Current with
         {
@@ -171,10 +178,14 @@ internal sealed class HostActor(NodeContext node)
     private void PersistMembers(Guid cluster, long term, ImmutableArray<HostId> voters)
     {
         // While two clusters merge, the cached registry state still lists the hosts of the previous cluster.
-        var listed = node.ReadModels.Catalogue.Current.Cluster;
-        var isCurrent = listed == default || listed == (cluster == default ? State.Cluster?.Id : cluster);
+        var catalogue = node.ReadModels.Catalogue.Current;
+        var isCurrent =
+            (catalogue.Cluster == default || catalogue.Cluster == (cluster == default ? State.Cluster?.Id : cluster))
+            && !IsOutdated(catalogue);
         var hasCurrentMembers = _accepted && isCurrent && node.ReadModels.Cluster.Current.Registry is not null;
-        var members = hasCurrentMembers ? KnownMembers.FromCatalogue(node.ReadModels) : State.Cluster?.Members ?? [];
+        var members = hasCurrentMembers
+            ? KnownMembers.FromCatalogue(node.ReadModels)
+            : PendingState.Cluster?.Members ?? [];
 
         // The cluster's first host may have no member list yet. Record it, so that it can re-form the cluster later.
         if (members.IsEmpty && _accepted && node.ReadModels.Cluster.Current.Members is [{ IsSelf: true } self])
@@ -183,6 +194,22 @@ internal sealed class HostActor(NodeContext node)
         {
             Decide(new RememberCluster(node.Now(), cluster, term, members) { Voters = voters }, static _ => { });
         }
+    }
+
+    private bool IsOutdated(Catalogue catalogue) =>
+        _stored.Version > catalogue.Version && (catalogue.Cluster == _stored.Cluster || catalogue.Cluster == default);
+
+    private void Store(StoreMembers request, IActorRef replyTo)
+    {
+        var (catalogue, members) = (request.Catalogue, PendingState.Cluster?.Members ?? []);
+        var cluster = PendingState.Cluster?.Id ?? default;
+        if (!IsOutdated(catalogue) && (cluster == default || cluster == catalogue.Cluster))
+        {
+            _stored = (catalogue.Cluster, catalogue.Version);
+            members = KnownMembers.FromCatalogue(node.ReadModels, catalogue, request.Addresses);
+        }
+
+        Decide(new RememberCluster(node.Now(), default, 0, members), refusal => replyTo.Reply(refusal));
     }
 
     /// <summary>

@@ -145,7 +145,11 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
         var cluster = Cluster.Start(Context, "cluster");
         var routes = Context.ActorOf(Props.Create<RouteTableActor>(node, reconciler, cluster), "routes");
         Context.ActorOf(Props.Create<PeerWatchActor>(node, netlink, machine.Probe), "peers");
-        var services = new NetworkServices(netlink, reconciler, cluster, routes, machine.DefaultLink);
+        var services = new NetworkServices(netlink, reconciler, cluster, routes, machine.DefaultLink)
+        {
+            Host = host,
+            Catalogue = catalogue,
+        };
         var networks = NetworksActor.Supervised(node, services).Start(Context, "networks");
         Context.ActorOf(Props.Create<AdoptionActor>(node, networks, reconciler), "adoption");
         Context.ActorOf(Props.Create<RolloutActor>(node, networks, catalogue), "rollout");

@@ -47,7 +47,7 @@ internal sealed class CatalogueCacheActor(NodeContext node) : UntypedPersistentA
                 Sender.Tell(BackfillClusterId(_recovered));
                 _recovered = Catalogue.Empty;
                 break;
-            case Flush when IsFlushed(node.ReadModels.Catalogue.Current):
+            case Flush flush when IsFlushed(node.ReadModels.Catalogue.Current, flush.IncludesHosts):
                 Sender.Tell(Done.Instance);
                 break;
             case Flush:
@@ -77,8 +77,10 @@ internal sealed class CatalogueCacheActor(NodeContext node) : UntypedPersistentA
         }
     }
 
-    private bool IsFlushed(Catalogue catalogue) =>
-        catalogue.Policy.Equals(_flushed.Policy) && catalogue.Revoked.Keys.ToHashSet().SetEquals(_flushed.Revoked.Keys);
+    private bool IsFlushed(Catalogue catalogue, bool includesHosts) =>
+        catalogue.Policy.Equals(_flushed.Policy)
+        && catalogue.Revoked.Keys.ToHashSet().SetEquals(_flushed.Revoked.Keys)
+        && (!includesHosts || catalogue.Hosts.Keys.SequenceEqual(_flushed.Hosts.Keys));
 
     /// <summary>Saves the copy of the registry's state, then replies. Other messages wait until then.</summary>
     /// <param name="publisher">The actor that must publish the saved catalogue, or null if it is published.</param>
@@ -93,7 +95,12 @@ internal sealed class CatalogueCacheActor(NodeContext node) : UntypedPersistentA
                 return;
             }
 
-            _flushed = Catalogue.Empty with { Policy = catalogue.Policy, Revoked = catalogue.Revoked };
+            _flushed = Catalogue.Empty with
+            {
+                Hosts = catalogue.Hosts,
+                Policy = catalogue.Policy,
+                Revoked = catalogue.Revoked,
+            };
             replyTo.Reply(
                 publisher is null ? null : (await publisher.Request(new PublishAmended(catalogue), SaveTimeout)).Refusal
             );
@@ -130,7 +137,8 @@ internal sealed class CatalogueCacheActor(NodeContext node) : UntypedPersistentA
     /// Stores changed rules and revocations immediately, so that a restart without the registry cannot bring back the
     /// previous ones. The reply is <see cref="Done"/> or a refusal.
     /// </summary>
-    internal sealed record Flush : IRequest<Done>;
+    /// <param name="IncludesHosts">Whether added or removed hosts must be stored too.</param>
+    internal sealed record Flush(bool IncludesHosts = false) : IRequest<Done>;
 
     private sealed record SaveTick;
 }

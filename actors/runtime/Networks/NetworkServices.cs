@@ -18,6 +18,12 @@ public sealed record NetworkServices(
 {
     internal static readonly TimeSpan KernelTimeout = TimeSpan.FromSeconds(60);
 
+    /// <summary>The actor that journals this host's cluster state.</summary>
+    public IActorRef Host { get; init; } = ActorRefs.Nobody;
+
+    /// <summary>The actor that caches the catalogue on disk.</summary>
+    public IActorRef Catalogue { get; init; } = ActorRefs.Nobody;
+
     /// <summary>
     /// Returns the default route's link if the network selects its parent automatically, otherwise null. The lookup is
     /// avoided where possible because it scans all routes, and every routed network adds some.

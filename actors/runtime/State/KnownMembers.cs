@@ -13,7 +13,15 @@ internal static class KnownMembers
         models.View.Current.Host.Cluster is { Members.IsEmpty: false } known ? known.Members : FromCatalogue(models);
 
     /// <summary>Returns the registered hosts with their current or last known addresses.</summary>
-    public static ImmutableArray<KnownMember> FromCatalogue(ReadModels models)
+    public static ImmutableArray<KnownMember> FromCatalogue(ReadModels models) =>
+        FromCatalogue(models, models.Catalogue.Current, []);
+
+    /// <param name="newer">Addresses that take precedence over those of the members.</param>
+    public static ImmutableArray<KnownMember> FromCatalogue(
+        ReadModels models,
+        Catalogue catalogue,
+        ImmutableDictionary<HostId, string> newer
+    )
     {
         var addresses = new Dictionary<HostId, string>();
         foreach (var member in models.Cluster.Current.Members)
@@ -22,10 +30,9 @@ internal static class KnownMembers
                 addresses[host] = HostPort(member.Address);
         }
 
-        return (models.View.Current.Host.Cluster ?? ClusterMemory.Empty).MergeMembers(
-            models.Catalogue.Current.Hosts,
-            addresses
-        );
+        foreach (var (host, address) in newer)
+            addresses[host] = address;
+        return (models.View.Current.Host.Cluster ?? ClusterMemory.Empty).MergeMembers(catalogue.Hosts, addresses);
     }
 
     /// <summary>Returns a host's name from the registry's host list, falling back to the local journal.</summary>

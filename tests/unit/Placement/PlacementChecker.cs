@@ -8,9 +8,6 @@ public enum KnownDefect
 {
     /// <summary>No group is founded until every registered host has been seen, although three are up.</summary>
     AbsentHostDelaysVoters,
-
-    /// <summary>A founder that loses power just after a join comes back as the only host.</summary>
-    AcknowledgedJoinIsNotDurable,
 }
 
 internal sealed class ViolationException(string message) : Exception(message);
@@ -135,11 +132,7 @@ internal sealed class PlacementChecker(PlacementWorld world)
     {
         Formations++;
         if (isAlone && _joined.Any(m => m != founder.Machine && m.IsInstalled))
-        {
-            Known.Add(KnownDefect.AcknowledgedJoinIsNotDurable);
-            return;
-        }
-
+            Fail($"host {founder.Machine} forms a cluster as the only host, although another has joined");
         if (!IsQuorumExact || founder.Daemon.KnownMembers is not { Length: > 1 } known)
             return;
 

@@ -34,6 +34,7 @@ public sealed class PlacementSimulationTests
     [InlineData("Files 3: Join *; Settle; Crash *; Start *; Wait 20", "3 voters; 2 formed; 0 recoveries")]
     [InlineData("Files 7: Join *; Settle; PowerOff *; Start *; Wait 20", "3 voters; 2 formed; 0 recoveries")]
     [InlineData("Files 5: Join *; Settle; Crash *; LoseMessages; Start 012; Wait 40; Start *; Wait 40", "2 formed")]
+    [InlineData("Enrolled 2: Join 1; Await; PowerOff 0; Start 0; Wait 30", "join 1: done")]
     [InlineData("Files 3: Join *; Settle; Crash 12; Start 1; Endure", "1 formed")]
     [InlineData("Files 3: Join *; Settle; Isolate 0; Crash 0; Start 0; Wait 400", "1 formed")]
     public void Restarted_hosts_form_one_cluster(string history, string outcome) => AssertOutcome(history, outcome);
@@ -109,7 +110,6 @@ public sealed class PlacementSimulationTests
         KnownDefect.AbsentHostDelaysVoters,
         "Enrolled 4: Join 1; Settle; PowerOff 1; Crash 0; Start 0; Wait 60; Join 23; Await; Endure"
     )]
-    [InlineData(KnownDefect.AcknowledgedJoinIsNotDurable, "Enrolled 2: Join 1; Await; PowerOff 0")]
     public void Known_defect_still_occurs(KnownDefect defect, string history) =>
         Assert.Contains(Enumerable.Range(0, Timings), seed =>
             PlacementHistory.Parse(history, seed).Run(out var run) is null && run.World.Checker.Known.Contains(defect)

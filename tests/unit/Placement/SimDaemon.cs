@@ -118,6 +118,21 @@ internal sealed class SimDaemon
             Journal(new RememberCluster(Stamp, cluster, term, members) { Voters = voters });
     }
 
+    /// <summary>Journals a registering host before it is accepted, unless voters exclude a second registry.</summary>
+    /// <returns>False if the disk is not ready.</returns>
+    public bool StoreMembers(HostId host, RegistryData registry)
+    {
+        if (Host.Voters.Length > 1 || Host.Cluster?.Members.Any(m => m.Host == host) == true)
+            return true;
+        if (!Machine.IsDiskReady)
+            return false;
+        for (var count = _writes.Count; count > 0; count--)
+            _writes.Dequeue()();
+        Receive(registry);
+        Apply(new RememberCluster(Stamp, default, 0, registry.Members));
+        return true;
+    }
+
     /// <summary>Gives up the registry role, because a member reports that another host has taken over.</summary>
     public void StepDown(Promotion? successor)
     {

@@ -82,7 +82,7 @@ internal sealed class SimRegistry(SimConnection self)
         // A machine that lost its data replaces its earlier identity.
         foreach (var earlier in Data.Members.Where(m => m.Address == host.Machine.Address && m.Host != host.Id))
             Forget(earlier.Host);
-        return true;
+        return host == self.Daemon || self.UsesDatabase || self.Daemon.StoreMembers(host.Id, Data) ? true : null;
     }
 
     public bool Claim(ulong claim) => !Data.IsRecovering && Write(Data with { Claims = Data.Claims | claim });

@@ -10,6 +10,9 @@ namespace IpvlanActors.Runtime.Clustering.Connection;
 /// <summary>Finds hosts among the reachable members and agents.</summary>
 internal sealed class ClusterDirectory(ActorSystem system) : IHostDirectory
 {
+    /// <summary>This host's state and its host actor, if the registry's journal is on this host.</summary>
+    public (HostViewStore View, IActorRef Actor)? LocalHost { get; init; }
+
     public IEnumerable<HostId> Members => Roster.Primaries.Keys;
 
     public bool HasVoters => Roster.Leadership is not null;
@@ -40,6 +43,27 @@ internal sealed class ClusterDirectory(ActorSystem system) : IHostDirectory
         return roster.Peers.FirstOrDefault(p => p.Address == address) is { } peer
             ? roster.FindOlderDuplicate(peer)?.Address
             : null;
+    }
+
+    public Task<Result<Done>>? StoreMembers(HostId host, Address address, Func<Catalogue> getCatalogue)
+    {
+        // Two or more voters cannot elect a second leader, whatever a host remembers.
+        if (
+            LocalHost is not { View.Current.Host: { Voters.Length: < 2, Id: { } self } state } local
+            || host == self
+            || state.Cluster?.Members.Any(m => m.Host == host && m.Address.Length > 0) == true
+        )
+        {
+            return null;
+        }
+
+        var addresses = ImmutableDictionary<HostId, string>
+            .Empty.Add(host, KnownMembers.HostPort(ToGlobal(address).ToString()))
+            .Add(self, KnownMembers.HostPort(Cluster.Get(system).SelfAddress.ToString()));
+        return local.Actor.Request(
+            new StoreMembers(getCatalogue()) { Addresses = addresses },
+            ClusterNodeActor.RequestTimeout
+        );
     }
 
     public PeerCertificate? GetCertificate(Address address) =>

@@ -26,6 +26,14 @@ public interface IHostDirectory
     /// <returns>The other member's address, or null if there is none.</returns>
     Address? FindDuplicate(HostId host, Address claimant, bool mustConfirm);
 
+    /// <summary>
+    /// Journals the registered hosts on this host, if it could otherwise take itself for the whole cluster after a
+    /// power loss and run a second registry.
+    /// </summary>
+    /// <param name="host">The host that is registering.</param>
+    /// <returns>The pending write, or null if none is needed.</returns>
+    Task<Result<Done>>? StoreMembers(HostId host, Address address, Func<Catalogue> getCatalogue) => null;
+
     /// <returns>The peer's certificate, or null without TLS or before the handshake.</returns>
     PeerCertificate? GetCertificate(Address address) => null;
 

@@ -70,15 +70,17 @@ internal sealed partial class RegistryActor
     }
 
     /// <summary>Retires the host whose name a new machine has taken with a replacement token.</summary>
-    private void RetireReplaced(RegisterHostRequest request)
+    /// <returns>Whether the host replaces another.</returns>
+    private bool RetireReplaced(RegisterHostRequest request)
     {
         var host = request.Stamp.Host;
         if (EnrolmentRules.GetReplaced(PendingState, host, request.Name) is not { } replaced || replaced == node.Host)
-            return;
+            return false;
         if (hosts.Find(replaced) is not null)
             RemoveHost(request.Stamp, replaced, ActorRefs.Nobody);
         else if (!PendingState.GetEarlierIdentities(host).Contains(replaced)) // The same machine inherits the blocks.
             ForgetLost(request.Stamp, replaced, ActorRefs.Nobody);
+        return true;
     }
 
     /// <summary>
@@ -107,12 +109,16 @@ internal sealed partial class RegistryActor
     private void OnRegistered(RegisterHostRequest request, long laterIncarnation, bool needsMerge, IActorRef replyTo)
     {
         var host = request.Stamp.Host;
-        RetireReplaced(request);
+        var replaces = RetireReplaced(request);
         var isSuccessor = laterIncarnation == 0 && State.GetEarlierIdentities(host).Any(h => hosts.Find(h) is null);
         if (!PendingState.IsInRecovery && (needsMerge || isSuccessor || IsAwaitingReport(host)))
-            MergeHostReport(host, () => ConfirmRegistration(request, laterIncarnation, replyTo));
+            MergeHostReport(host, Confirm);
+        else if (replaces) // The empty command waits for the retirement, so that the reply's version includes it.
+            Decide(new ApplyRegistryMerge(node.Now(), PendingState, []), PersistCallback.OnSuccess(replyTo, Confirm));
         else
-            ConfirmRegistration(request, laterIncarnation, replyTo);
+            Confirm();
+
+        void Confirm() => ConfirmRegistration(request, laterIncarnation, replyTo);
     }
 
     private void ConfirmRegistration(RegisterHostRequest request, long laterIncarnation, IActorRef replyTo)
@@ -130,13 +136,23 @@ internal sealed partial class RegistryActor
             if (laterIncarnation == 0 || mayBeSameProcess)
                 hosts.DownUnreachable(host, replyTo.Path.Address);
             Publish();
-            replyTo.Tell(
-                new HostKnown(host, Version, laterIncarnation, node.Clock.GetUtcNow())
-                {
-                    Cluster = State.Cluster,
-                    Term = State.Term,
-                }
-            );
+            var known = new HostKnown(host, Version, laterIncarnation, node.Clock.GetUtcNow())
+            {
+                Cluster = State.Cluster,
+                Term = State.Term,
+            };
+            if (hosts.StoreMembers(host, replyTo.Path.Address, BuildCatalogue) is { } storing)
+            {
+                storing.PipeTo(
+                    replyTo,
+                    success: stored => stored.Refusal is { } failure ? RegistryRefused.From(failure) : known,
+                    failure: _ => RegistryRefused.From(FailureReplies.Interrupted)
+                );
+            }
+            else
+            {
+                replyTo.Tell(known);
+            }
         }
 
         RequestReportIfNeeded(host);
@@ -154,10 +170,10 @@ internal sealed partial class RegistryActor
         new(
             RefusalCodes.Fenced,
             $"address allocation is disabled on {request.Name}: its data directory was copied from the host at "
-                + $"{other.HostPort()}, so both have host ID {request.Stamp.Host}. Stop one of the two. To run the "
-                + "copy as a separate host, give it a new directory with '--data'. If the other host is gone, run "
-                + "'ipvlanctl cluster forget HOST'. If this host has only changed its address, this clears within "
-                + "seconds."
+                + $"{other.HostPort()}, so both have host ID {request.Stamp.Host}. A copy takes a new identity once it "
+                + "reaches that host; before version 1.1, give it a new directory with '--data'. If the other host is "
+                + "gone, run 'ipvlanctl cluster forget HOST'. If this host has only changed its address, this clears "
+                + "within seconds."
         );
 
     private void Forget(ForgetHostRequest request, IActorRef replyTo)

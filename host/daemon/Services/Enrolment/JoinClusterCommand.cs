@@ -47,7 +47,7 @@ internal sealed record JoinClusterCommand(EnrolmentService Enrolment, JoinCluste
         }
 
         if (hasCertificate && Enrolment.IsRegistered && Request.Advertise is null && token is not null)
-            return Done.Instance;
+            return await StoreMembership();
 
         Enrolment.Progress = $"contacting {Request.Address}";
         var client = new EnrolmentClient(Enrolment.Node, token?.Pin ?? Enrolment.GetPin());
@@ -132,7 +132,10 @@ internal sealed record JoinClusterCommand(EnrolmentService Enrolment, JoinCluste
             HostCertificates.CreateRequest(key),
             Host: Enrolment.Node.Host.Value,
             HasHadPeers: Enrolment.Node.View.Current.Host.HasHadPeers
-        );
+        )
+        {
+            AcceptsEarlyStart = true,
+        };
         return await client.Send(registry, request, deadline);
     }
 
@@ -178,7 +181,7 @@ internal sealed record JoinClusterCommand(EnrolmentService Enrolment, JoinCluste
     {
         var isUnchanged = certificate is null && record.Address == Enrolment.Record.Address;
         if (isUnchanged && Enrolment.IsRegistered && Enrolment.Registry == greeting.Registry)
-            return Done.Instance;
+            return await StoreMembership();
         await Enrolment.Reconnect($"this host is rejoining the cluster at {Request.Address}.", () =>
         {
             if (certificate is not null)
@@ -244,7 +247,7 @@ internal sealed record JoinClusterCommand(EnrolmentService Enrolment, JoinCluste
     private async Task<Result<Done>> WaitForRegistration(Guid cluster, CancellationToken deadline)
     {
         Enrolment.Progress = "waiting for the cluster's networks";
-        return await Enrolment.WaitUntil(IsReady, deadline) ? Done.Instance
+        return await Enrolment.WaitUntil(IsReady, deadline) ? await StoreMembership()
             : Enrolment.Node.Ended.Task.IsCompleted ? Retired
             : new Refusal(
                 RefusalCodes.OutcomeUnknown,
@@ -257,4 +260,6 @@ internal sealed record JoinClusterCommand(EnrolmentService Enrolment, JoinCluste
             && Enrolment.IsRegistered
             && Enrolment.Models is { IsFenced: false, ClusterConflicts.Current.IsEmpty: true };
     }
+
+    private Task<Result<Done>> StoreMembership() => Enrolment.Ask(new StoreMembershipCommand());
 }
