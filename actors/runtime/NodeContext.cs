@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Reconciling;
 
@@ -73,6 +74,9 @@ public sealed record NodeContext(
     /// </summary>
     public BlockEvaluator CheckBlocks { get; init; } = BlockCheck.GetCommands;
 
+    /// <summary>See <see cref="CopyRules.IsCopy"/>. Tests can inject a faulty rule.</summary>
+    public Func<TwinStatus, TwinStatus, bool, bool> IsCopy { get; init; } = CopyRules.IsCopy;
+
     /// <summary>
     /// Filters endpoints to those that the journal has ever recorded. Any other endpoint indicates journal data loss.
     /// The default keeps them all.
@@ -92,6 +96,9 @@ public enum IdentityEnd
 
     /// <summary>Another host has the ID.</summary>
     Copied,
+
+    /// <summary>A running member has the ID, and its machine has the same product UUID and machine-id.</summary>
+    Duplicated,
 
     /// <summary>The host belongs to another cluster than the one that its machine is part of now.</summary>
     Foreign,

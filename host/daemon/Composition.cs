@@ -100,6 +100,7 @@ public static class Composition
             Fabric = settings.Fabric,
             FindJournaledEndpoints = endpoints => HostJournal.FindJournaledEndpoints(settings.JournalPath, endpoints),
             CheckBlocks = parts.CheckBlocks,
+            IsCopy = parts.IsCopy,
             FindNetworks = isKnown => settings.Journal.FindNetworks(settings.JournalPath, isKnown),
         };
 
@@ -193,9 +194,11 @@ public static class Composition
         Setup monitor
     ) =>
         () =>
-            current().Tls is { } files
+            current().IsUnresolvedCopy
+                ? throw new InvalidOperationException("this host is a copy of another. See 'ipvlanctl status'.")
+            : current().Tls is { } files
                 ? ActorSystemSetup.Create(monitor, CreateTlsSetup(HostCredentials.Load(files), current(), daemon))
-                : ActorSystemSetup.Create(monitor);
+            : ActorSystemSetup.Create(monitor);
 
     /// <summary>Lets an enrolled host serve enrolment and profiles, and use a renewed certificate right away.</summary>
     private static TlsSetup CreateTlsSetup(

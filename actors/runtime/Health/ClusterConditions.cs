@@ -118,7 +118,8 @@ internal static class ClusterConditions
                 $"the member at {member.Address} is ignored because it has the same host ID as "
                     + $"{NodeProblems.GetMemberName(member, models)} at {member.OlderDuplicate}. Its data directory "
                     + "was copied from that host",
-                $"Stop ipvland at {member.Address}, or it replaces the original when that stops or restarts."
+                $"A copy takes a new identity once it reaches its original. If this persists, stop ipvland at "
+                    + $"{member.Address}."
             );
         }
 

@@ -15,8 +15,7 @@ public static class Fence
             return CreateRefusal(
                 $"an older cluster member at {olderMember} has the same host ID as this host. After an "
                     + "address change, this clears within seconds. Otherwise, this data directory is a copy of that "
-                    + "host's. Stop one of the two hosts. To run the copy as a separate host, give it a new directory "
-                    + "with '--data'."
+                    + "host's, and the copy takes a new identity once the two hosts reach each other."
             );
         }
 

@@ -34,6 +34,13 @@ public sealed record DaemonSettings(
 
     public IdentityRecord Identity { get; private init; } = IdentityRecord.Empty;
 
+    /// <summary>
+    /// Whether this host would join without a token under the name of the host that it was copied from. It must not
+    /// connect, because it would inherit that host's blocks as soon as that host restarts.
+    /// </summary>
+    public bool IsUnresolvedCopy =>
+        Identity.CopyOf == HostName && Enrolment is null && (ManualSetting is not null || Kubernetes is not null);
+
     /// <summary>A setting that configures the cluster manually and so rules out enrolment, or null.</summary>
     public Setting? ManualSetting { get; private init; }
 

@@ -23,7 +23,16 @@ internal sealed class IdentityChange(string data, Action<string> warn)
     public void End(HostView view, IdentityEnd cause)
     {
         var record = IdentityRecord.Read(data) ?? IdentityRecord.Empty;
-        (cause == IdentityEnd.Copied ? AsCopy(record, view.Host) : AsRetired(record, view, cause)).Save(data);
+        var ended = cause switch
+        {
+            IdentityEnd.Copied => AsCopy(record, view.Host),
+            IdentityEnd.Duplicated => AsCopy(record, view.Host) with
+            {
+                CopyOf = view.Host.Cluster?.Members.FirstOrDefault(m => m.Host == view.Host.Id)?.Name,
+            },
+            _ => AsRetired(record, view, cause),
+        };
+        ended.Save(data);
     }
 
     /// <summary>Records the current machine, and replaces the identity if necessary.</summary>

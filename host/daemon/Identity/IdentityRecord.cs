@@ -23,6 +23,12 @@ public sealed record IdentityRecord
     /// <summary>Why this host lost its enrolment, or null. It allocates nothing until it enrols again.</summary>
     public string? Unenrolled { get; init; }
 
+    /// <summary>
+    /// The name of the running host that this one was found to be a copy of, or null. The cluster cannot tell their
+    /// machines apart, so under that name it would take this host for the original after a loss of its data.
+    /// </summary>
+    public string? CopyOf { get; init; }
+
     /// <summary>The IDs of the endpoints that this host had when its previous identity was retired.</summary>
     public IReadOnlyList<string>? RetiredEndpoints { get; init; }
 

@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
@@ -19,6 +20,8 @@ internal sealed partial record NodeParts
         Runtime.State.Fence.Evaluate;
 
     public BlockEvaluator CheckBlocks { get; init; } = BlockCheck.GetCommands;
+
+    public Func<TwinStatus, TwinStatus, bool, bool> IsCopy { get; init; } = CopyRules.IsCopy;
 
     /// <inheritdoc cref="NodeContext.CrashPoint"/>
     public Action<string> CrashPoint { get; init; } = static _ => { };

@@ -21,12 +21,6 @@ internal static class KnownFailures
     [
         new("a hung disk is not reported", "untruthful: ", DiskFault),
         new("a slow or hung disk prevents elections", "liveness: ", DiskFault),
-        new("certificates from the future lock hosts out", "recovery: |false alarm: .*certificate", "StepClock "),
-        new(
-            "a copy with the same machine IDs displaces its original",
-            "liveness: |recovery: |I1: ",
-            @"Clone \S+ \d*[13579]\b"
-        ),
         new("datagrams above a container's MTU are lost", "blocked: (1450|4000) bytes") { IsImmediate = true },
         new("a firewall reload leaks and resets", "leaked: |interrupted: ", "Reload "),
         new("doctor's probes fail between encrypted racks", "false alarm: doctor .*do not enter the tunnel", "Racks")

@@ -9,7 +9,7 @@ namespace IpvlanActors.Tests.Lab.Generated;
 // The faults, and the steps that administer a single host.
 internal sealed partial class ScheduleRun
 {
-    private static readonly int[] ClockSteps = [-200, -1, 3, 200, 200];
+    private static readonly int[] ClockSteps = [-200, -1, 3, 200, 200, 400, 9_000];
 
     /// <summary>The result of a step that does not apply in the current state.</summary>
     private static readonly Task Impossible = Task.FromResult(Skipped);
@@ -80,7 +80,7 @@ internal sealed partial class ScheduleRun
             Act.Flap => Flap(host),
             Act.Fill when host.Disk is not null => Fill(host),
             Act.Snapshot when host.Disk is not null && IsCalm => host.Disk.TakeSnapshot(),
-            Act.Clone when host.Disk is not null => Clone(host, hasSameIds: number % 2 == 1),
+            Act.Clone when host.Disk is not null => Clone(host, hasSameIds: number % 2 == 1 && IsCalm),
             Act.Backup => Backup(host),
             _ when !host.ShouldRun => Impossible,
             Act.Reload => host.Lab.Namespace.Run("nft", "flush", "ruleset"),
@@ -320,6 +320,14 @@ internal sealed partial class ScheduleRun
         }
 
         await spare.Start();
+        if (!hasSameIds)
+            return;
+        var id = (await original.Ctl.Status()).HostId;
+        await Require("safety", async () =>
+            await spare.Ctl.Status() is var status && status.HostId != id && status.State == "fenced"
+                ? null
+                : $"the copy {spare.Name} is {status.State} with host ID {status.HostId}"
+        );
     }
 
     private async Task FailOver(int seconds)

@@ -53,28 +53,26 @@ public sealed class IdentityTests : OwnClusterTestBase
     }
 
     [LabFact]
-    public async Task Host_with_a_cloned_disk_rejects_new_containers_and_the_original_keeps_working()
+    public async Task Host_with_a_cloned_disk_and_its_own_name_joins_as_a_new_host_and_the_original_keeps_working()
     {
         await StartWithNetwork(Formation.Files);
-        H3.Daemon.MachineId = H2.Daemon.MachineId; // Only the registry can tell the hosts apart.
-        await H2.RunContainer("wide");
+        H3.Daemon.MachineId = H2.Daemon.MachineId; // Only the running original reveals the copy.
+        var first = await H2.RunContainer("wide");
         // Suspend the daemon to get a consistent copy of its data directory.
         await H2.Daemon.WhileSuspended(() => Shell.Run("cp", ["-a", H2.Daemon.Data, H3.Daemon.Data]));
         await H3.Daemon.Start();
 
         await Eventually.Holds(
-            async () =>
-                Assert.Equal(
-                    "10.0.0.3:4053",
-                    AddressOf(Assert.Single((await H1.Ctl.Cluster()).Members, m => m.CopyOf.Length > 0).Address)
-                ),
+            async () => Assert.NotEqual((await H2.Ctl.Status()).HostId, (await H3.Ctl.Status()).HostId),
             seconds: 30,
-            H1,
             H2,
             H3
         );
-        await AssertFenced(H3, "copy");
-        Assert.NotEqual(Fenced, (await H2.Ctl.Status()).State);
+        await WaitUntilSettled(H1, H2, H3);
+        await H3.WaitForNetwork("wide");
+        var other = await H3.RunContainer("wide");
+        Assert.Empty((await first.GetAddresses()).Intersect(await other.GetAddresses()));
+        Assert.Equal(2, (await H1.Ctl.Network("wide")).Blocks.DistinctBy(b => b.HostId).Count());
         await H2.RunContainer("wide");
     }
 
@@ -158,6 +156,4 @@ public sealed class IdentityTests : OwnClusterTestBase
         Assert.Equal(Fenced, status.State);
         Assert.Contains(status.Problems, p => p.Contains(reason, StringComparison.Ordinal));
     }
-
-    private static string AddressOf(string member) => member.Split('@')[^1];
 }

@@ -336,6 +336,7 @@ internal static partial class ClusterSamples
         ),
         new HoldersQuery([new(Ip.Parse("10.1.0.2"), Time)]),
         new HoldersReply([new(Holder, Time, Time.AddSeconds(5)), new(Holder, Time, null)]),
+        new MembershipAnswer(new(Host, default, 0, 0), TimeSpan.Zero) { HasMoved = true },
     ];
 
     private static DirectoryEntry Holder =>

@@ -136,11 +136,8 @@ public sealed class AgentTests : IAsyncLifetime
         copy.CopyJournalFrom(_hosts[2]);
         await copy.Start();
 
-        await Eventually.True(
-            () => copy.ReadModels.Registration.Current.Refusal?.Code == RefusalCodes.Fenced,
-            "the registry refuses the copy",
-            seconds: 60
-        );
+        await Eventually.True(() => copy.Node.Context.Ended.Task.IsCompleted, "the copy gives up its ID", seconds: 60);
+        Assert.False(_hosts[2].Node.Context.Ended.Task.IsCompleted);
         await JoinAndWaitForRoutes(_hosts[2], "web", _hosts);
     }
 

@@ -112,7 +112,7 @@ public sealed class ClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Host_with_a_copied_data_directory_cannot_allocate_until_the_original_stops()
+    public async Task Copy_of_a_running_host_gives_up_its_ID_and_the_original_keeps_its_block()
     {
         Assert.IsType<NetworkReply>(
             await _one.Ask(TestNode.BuildCreate("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
@@ -123,27 +123,13 @@ public sealed class ClusterTests : IAsyncLifetime
         copy.CopyJournalFrom(_two);
         await copy.Start();
 
-        await Eventually.True(
-            () =>
-                _one.ReadModels.Cluster.Current.Members.Any(m =>
-                    m.OlderDuplicate is not null && m.Address.EndsWith($":{copy.Port}", StringComparison.Ordinal)
-                ),
-            "the first host detects the duplicate",
-            seconds: 60
-        );
-        await Eventually.True(
-            () => copy.ReadModels.Registration.Current.Refusal?.Code == RefusalCodes.Fenced,
-            "the registry refuses the copy"
-        );
+        Assert.Equal(IdentityEnd.Duplicated, await copy.Node.Context.Ended.Task.WaitAsync(TimeSpan.FromSeconds(60)));
         var refused = Assert.IsType<Refused>(await copy.TryJoin("web", "c3"));
         Assert.Equal(RefusalCodes.Fenced, Assert.Single(refused.Reasons).Code);
         Assert.Null(_two.ReadModels.Fence);
         await _two.Join("web", "c4");
         await WaitForRoute(_one, block, via: "10.0.0.2");
-
-        await _two.Stop();
-        await Eventually.True(() => copy.ReadModels.Fence is null, "the copy is confirmed after the original stops");
-        Assert.Equal(block, await copy.Join("web", "c5"));
+        Assert.False(_two.Node.Context.Ended.Task.IsCompleted);
     }
 
     [Fact]

@@ -90,6 +90,47 @@ public sealed class NewIdentityTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Registry_host_has_journaled_a_new_host_when_it_accepts_it()
+    {
+        await _two.StartOn("m2");
+
+        Assert.True(
+            await _two.ReadModels.WaitUntil(
+                () => _two.ReadModels.Accepted.Current.Version > 0,
+                TimeSpan.FromSeconds(60)
+            )
+        );
+
+        var remembered = _one.View.Host.Cluster!.Members.Where(m => m.Host == _two.View.Host.Id);
+        Assert.Equal($"127.0.0.1:{_two.Port}", Assert.Single(remembered).Address);
+    }
+
+    [Fact]
+    public async Task Original_that_returns_after_its_copy_was_accepted_gives_up_the_ID()
+    {
+        await _two.StartOn("m2");
+        await CreateNetwork(_one, _two);
+        var block = await _two.Join("web", "c1");
+        await StopSecondHost();
+        CopyData(_two, _three);
+
+        // So far, this looks like a host that has changed its address.
+        await _three.StartOn("m2");
+        await Eventually.True(
+            () =>
+                _three.ReadModels.Fence is null
+                && _three.View.Host.Cluster!.Members.Any(m => m.Address == $"127.0.0.1:{_three.Port}"),
+            "the copy is accepted at its address",
+            seconds: 60
+        );
+        await _two.Start();
+
+        await Eventually.True(() => _two.Node.Context.Ended.Task.IsCompleted, "the original gives up", seconds: 60);
+        Assert.False(_three.Node.Context.Ended.Task.IsCompleted);
+        Assert.Equal(block, await _three.Join("web", "c2"));
+    }
+
+    [Fact]
     public async Task Clone_of_a_member_joins_as_a_new_host_while_the_original_is_stopped()
     {
         await _two.StartOn("m2");

@@ -79,6 +79,7 @@ internal sealed record ClusterSystem(
         var uplink = system.ActorOf(Props.Create<UplinkActor>(node, host, store, feeds, referrals), UplinkActor.Name);
         var relay = system.ActorOf(Props.Create<RelayActor>(node, store, feeds, uplink), RelayActor.Name);
         system.ActorOf(Props.Create<HostQueryActor>(node), HostQueryActor.Name);
+        system.ActorOf(Props.Create<CopyDetectorActor>(node), CopyDetectorActor.Name);
         system.EventStream.Subscribe(supervisor, typeof(RosterChanged));
         system.ActorOf(Props.Create<DeadLetterReplyActor>(true), "undelivered");
         IActorRef voter = ActorRefs.Nobody;
@@ -140,7 +141,8 @@ internal sealed record ClusterSystem(
             }
         );
         system.RegisterOnTermination(replica.Dispose);
-        var supervised = RegistryActor.Supervised(node, new ClusterDirectory(system), feeds);
+        var directory = new ClusterDirectory(system) { LocalHost = (node.View, host) };
+        var supervised = RegistryActor.Supervised(node, directory, feeds);
         var registry = system.ActorOf(
             Props.Create<RegistryManagerActor>(Props.Create<SqliteRegistryActor>(supervised, replica, feeds)),
             ClusterPaths.RegistryManager

@@ -165,6 +165,9 @@ public sealed record MembershipAnswer(MembershipReport Report, TimeSpan At) : IC
 {
     /// <summary>The sender's cluster has retired the recipient's host ID.</summary>
     public bool IsRetired { get; init; }
+
+    /// <inheritdoc cref="TwinStatus.HasMoved"/>
+    public bool HasMoved { get; init; }
 }
 
 /// <param name="Spec">The requested specification, with a default subnet filled in if needed.</param>

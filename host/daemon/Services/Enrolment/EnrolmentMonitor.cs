@@ -1,4 +1,5 @@
 using IpvlanActors.Daemon.Config;
+using IpvlanActors.Daemon.Identity;
 using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Services.Enrolment;
@@ -16,6 +17,13 @@ internal sealed class EnrolmentMonitor(EnrolmentService enrolment)
     public static Refusal? GetFence(DaemonSettings settings) =>
         settings switch
         {
+            { IsUnresolvedCopy: true } => new(
+                RefusalCodes.Fenced,
+                $"address allocation is suspended: this host is a copy of {settings.Identity.CopyOf}, with the same "
+                    + "name and machine ID. To run it as a separate host, give it its own ipvland.host.name and "
+                    + "certificate. If the original is permanently gone, delete "
+                    + $"{Path.Combine(settings.Data, IdentityRecord.FileName)} to take its place. Then restart ipvland."
+            ),
             { Identity.Unenrolled: { } cause, Enrolment: null, ManualSetting: null } => new(
                 RefusalCodes.Fenced,
                 $"address allocation is suspended: {cause}, and it now has a new identity. To join the cluster, run "
@@ -44,7 +52,7 @@ internal sealed class EnrolmentMonitor(EnrolmentService enrolment)
             services.Start(CreateService(HealthCodes.JoinFailed, "join the cluster", JoinFromFile));
     }
 
-    /// <summary>Repeats a task, with exponential backoff after failures until the settings change.</summary>
+    /// <summary>Repeats a task. Backs off after failures, until the settings change or the clock is set.</summary>
     private DaemonService CreateService(
         string code,
         string action,
@@ -56,7 +64,7 @@ internal sealed class EnrolmentMonitor(EnrolmentService enrolment)
             Interval = Interval,
             RetryDelay = Interval,
             MaxRetryDelay = MaxRetryDelay,
-            RetryTrigger = () => enrolment.Daemon.NextSettingsChange,
+            RetryTrigger = () => Task.WhenAny(enrolment.Daemon.NextSettingsChange, WaitForClockStep()),
             ToleratedFailures = 1, // A single failure is normal while the registry moves.
             DescribeFailure = e => HealthCondition.Warning(code, $"failed to {action}: {e.Message}"),
         };
@@ -68,6 +76,14 @@ internal sealed class EnrolmentMonitor(EnrolmentService enrolment)
                 throw new InvalidOperationException(string.Join(' ', refused.Reasons.Select(r => r.Text)));
             enrolment.Models.Reported.Set(code, result.Value.Condition is { } condition ? [condition] : []);
         }
+    }
+
+    /// <summary>Completes when the clock is set, or after the longest retry delay.</summary>
+    private async Task WaitForClockStep()
+    {
+        var steps = new ClockSteps(enrolment.Node.Clock);
+        while (!steps.Detect() && steps.SteadyFor < MaxRetryDelay)
+            await Task.Delay(Interval, enrolment.Node.Clock);
     }
 
     private async Task<Result<TaskReport>> FollowAddress(CancellationToken _)

@@ -47,6 +47,8 @@ internal sealed class NodeMembership(EnrolmentService enrolment, KubernetesApi a
 
     private async Task Run(CancellationToken stop)
     {
+        if (enrolment.Settings.IsUnresolvedCopy) // It would be admitted as the Node's replacement.
+            return;
         try
         {
             if (store.Current is not null && IsIdle(await Observe(stop)))

@@ -97,7 +97,7 @@ public enum Act
     /// <summary>Deletes one of the daemon's routes or links.</summary>
     Meddle,
 
-    /// <summary>Moves the clock by -200, -1, 3 or 200 days.</summary>
+    /// <summary>Moves the clock by -200, -1, 3, 200, 400 or 9,000 days, which is beyond the CA's expiry.</summary>
     StepClock,
 
     // Faults of a disk.
@@ -118,7 +118,8 @@ public enum Act
     Revert,
 
     /// <summary>
-    /// Starts a spare machine with a copy of the disk. If N is odd, it has the same name and IDs too.
+    /// Starts a spare machine with a copy of the disk. If N is odd and there has been no fault in this round, it has
+    /// the same name and IDs too. Without a running original, such a copy would look like a host that has moved.
     /// </summary>
     Clone,
 

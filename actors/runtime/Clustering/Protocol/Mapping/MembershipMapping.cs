@@ -17,10 +17,11 @@ internal static class MembershipMapping
             Report = ToProto(m.Report),
             At = m.At.Ticks,
             IsRetired = m.IsRetired,
+            HasMoved = m.HasMoved,
         };
 
     public static MembershipAnswer ToDomain(Wire.MembershipAnswer p) =>
-        new(ToDomain(p.Report), new(p.At)) { IsRetired = p.IsRetired };
+        new(ToDomain(p.Report), new(p.At)) { IsRetired = p.IsRetired, HasMoved = p.HasMoved };
 
     private static Wire.MembershipReport ToProto(MembershipReport m) =>
         new()

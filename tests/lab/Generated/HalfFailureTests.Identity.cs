@@ -1,0 +1,105 @@
+using IpvlanActors.Journal;
+using IpvlanActors.Tests.Lab.Kernel;
+using IpvlanActors.Tests.Lab.Support;
+using Xunit;
+
+namespace IpvlanActors.Tests.Lab.Generated;
+
+// Copied hosts, joins just before a power loss, wrong clocks, and a second PostgreSQL registry.
+public partial class HalfFailureTests
+{
+    [KernelFact]
+    public Task Copy_of_a_member_stays_fenced_across_restarts_and_a_failover() =>
+        Run("copied member", "3: Clone F1 1; Restart F1 1; Restart h4 1; Reboot L; Check");
+
+    /// <summary>All hosts renew their certificates at 200 days ahead. The fourth has no CA key.</summary>
+    [KernelFact]
+    public Task Hosts_return_after_all_clocks_jumped_ahead_and_back() =>
+        Run("clocks ahead", "4: StepClock * 3; Wait 6; Start *; Restart F3 1; Check");
+
+    [KernelFact]
+    public async Task Join_and_replacement_survive_a_power_loss_right_after_the_command()
+    {
+        var cluster = await LabCluster.Start(new(3) { Formation = Formation.None, SkipReason = null });
+        try
+        {
+            var (founder, lost, replacement) = (cluster.H1, cluster.H2, cluster.H3);
+            await replacement.Daemon.Restart(() => replacement.Daemon.Config = lost.Daemon.Config);
+            await LabCluster.Enrol(await founder.GetJoinCommand("init"), lost);
+
+            await Task.WhenAll(founder.Daemon.Kill(), lost.Daemon.Kill());
+
+            Assert.All([founder, lost], host =>
+                Assert.Equal(
+                    [$"{founder.Address}:4053", $"{lost.Address}:4053"],
+                    HostJournal.LoadView(host.Daemon.Journal).Host.Cluster!.Members.Select(m => m.Address).Order()
+                )
+            );
+
+            await founder.Daemon.Start();
+            var join = "";
+            await Eventually.Holds(
+                async () => join = await founder.GetJoinCommand("token create --replace h2"),
+                60,
+                founder
+            );
+            await LabCluster.Enrol(join, replacement);
+
+            await Task.WhenAll(founder.Daemon.Kill(), replacement.Daemon.Kill());
+
+            await replacement.Daemon.Start();
+            var promotion = await replacement.Ctl.Run("cluster promote");
+            Assert.Contains("h1", promotion.Out + promotion.Err, StringComparison.Ordinal);
+            await replacement.Ctl.RunChecked("cluster forget h1");
+            await cluster.WaitUntilSettled(replacement);
+        }
+        finally
+        {
+            await cluster.DisposeAsync();
+        }
+    }
+
+    [KernelFact]
+    public async Task Cut_off_PostgreSQL_registry_host_does_not_take_the_term_back()
+    {
+        var cluster = await LabCluster.Start(new(3) { Formation = Formation.PostgreSql, SkipReason = null });
+        try
+        {
+            var registry = (await cluster.H1.Ctl.Cluster()).Registry;
+            var old = cluster.Hosts.Single(h => registry.Contains($"{h.Address}:", StringComparison.Ordinal));
+            var others = cluster.Hosts.Except([old]).ToList();
+            await old.Daemon.SetSuspended(true);
+            await cluster.SetBrokenPaths([.. others.SelectMany(h => new BrokenPath[] { new(old, h), new(h, old) })]);
+            await Eventually.Holds(() => others[0].Ctl.RunChecked("access revoke first"), 60, [.. others]);
+
+            await old.Daemon.SetSuspended(false);
+            var stale = old.Ctl.Run("access revoke stale");
+
+            await Eventually.IsTrue(
+                () => old.Daemon.Log.Contains("without the registry role", StringComparison.Ordinal),
+                "the old host keeps its role",
+                30,
+                old
+            );
+            await others[0].Ctl.RunChecked("access revoke second");
+            Assert.All(others, h =>
+                Assert.DoesNotContain("took over the registry", h.Daemon.Log, StringComparison.Ordinal)
+            );
+
+            await cluster.SetBrokenPaths([]);
+            await stale;
+            await cluster.WaitUntilSettled();
+            await Eventually.Holds(() => old.Ctl.RunChecked("access revoke third"), 60, old);
+            await Eventually.IsTrue(
+                () => old.Daemon.Log.Contains("rejoining with the registry role", StringComparison.Ordinal),
+                "the old host does not regain its role",
+                30,
+                old
+            );
+        }
+        finally
+        {
+            await cluster.DisposeAsync();
+        }
+    }
+}
