@@ -159,8 +159,10 @@ internal static class ClusterConditions
                 HealthCodes.RegistryMissing,
                 $"the registry needs a majority of its voters ({string.Join(", ", voters.Names)}), so networks cannot "
                     + "be changed and blocks cannot be allocated",
-                $"{caution}Start or reconnect {string.Join(" or ", voters.Missing)}. Run 'ipvlanctl cluster promote' "
-                    + "on one host only if most voters are permanently lost."
+                caution
+                    + Advise("Start or reconnect", voters.Missing)
+                    + Advise("Repair the disk of", voters.Failed)
+                    + "Run 'ipvlanctl cluster promote' on one host only if most voters are permanently lost."
             );
         }
 
@@ -178,6 +180,9 @@ internal static class ClusterConditions
                     )
             );
     }
+
+    private static string Advise(string action, ImmutableArray<string> hosts) =>
+        hosts.IsEmpty ? "" : $"{action} {string.Join(" or ", hosts)}. ";
 
     private static HealthCondition DescribeMissing(VoterSummary voters) =>
         Warning(

@@ -15,12 +15,8 @@ internal sealed record KnownFailure(string Name, string Violation, string Cause 
 /// <summary>The open defects that the generated test finds. Delete an entry with the fix of its defect.</summary>
 internal static class KnownFailures
 {
-    private const string DiskFault = @"\b(Stall|Slow) ";
-
     private static readonly KnownFailure[] All =
     [
-        new("a hung disk is not reported", "untruthful: ", DiskFault),
-        new("a slow or hung disk prevents elections", "liveness: ", DiskFault),
         new("datagrams above a container's MTU are lost", "blocked: (1450|4000) bytes") { IsImmediate = true },
         new("a firewall reload leaks and resets", "leaked: |interrupted: ", "Reload "),
         new("doctor's probes fail between encrypted racks", "false alarm: doctor .*do not enter the tunnel", "Racks")

@@ -56,12 +56,14 @@ public sealed class VoterSummaryTests
     }
 
     [Fact]
-    public void Own_hung_disk_counts_as_a_failure()
+    public void Own_hung_disk_counts_as_a_failure_and_is_named_if_it_costs_the_majority()
     {
-        var models = CreateModels(leader: 2, reachable: [2, 3]);
+        var models = CreateModels(leader: null, reachable: [2]);
         models.Reported.Set("test", [HealthCondition.Error(HealthCodes.DiskHung, "hung")]);
 
         Assert.Equal<string>(["h1"], VoterSummary.Of(models, usesDatabase: false)!.Failed);
+        var error = Assert.Single(NodeHealth.Evaluate(models), c => c.Code == HealthCodes.RegistryMissing);
+        Assert.StartsWith("Start or reconnect h3. Repair the disk of h1. Run", error.Advice, StringComparison.Ordinal);
     }
 
     [Fact]
