@@ -1,4 +1,4 @@
-using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Journal.Retention;
 using IpvlanActors.Sqlite;
 using IpvlanActors.Sqlite.Storage;
 using Microsoft.Data.Sqlite;
@@ -17,8 +17,11 @@ internal sealed record LogChange(Wire.State? State)
     /// <summary>Events to append to the journal.</summary>
     public IReadOnlyList<Wire.Event> Events { get; init; } = [];
 
-    /// <summary>Events that replace all of the registry's streams, or null.</summary>
-    public IReadOnlyList<Wire.Event>? Copy { get; init; }
+    /// <summary>Whether the journal may already have some of <see cref="Events"/>, from a transfer.</summary>
+    public bool SkipsKnownEvents { get; init; }
+
+    /// <summary>A change to the registry's streams from <see cref="StreamEdits"/>, or null.</summary>
+    public Action<WriteConnection>? Edit { get; init; }
 }
 
 /// <summary>
@@ -35,51 +38,66 @@ internal sealed class LogStore(SqliteDatabase database)
         INSERT INTO raft_state VALUES (0, x'');
         """;
 
-    private const string IsRegistryStream =
-        $"(persistence_id = '{PersistenceIds.Registry}' OR persistence_id GLOB '{PersistenceIds.Networks}*')";
+    /// <summary>This version raises the revision by 2 with each write, and version 1.0 by 1.</summary>
+    private const int RevisionStep = 2;
+
+    /// <summary>
+    /// Makes version 1.0 give up the seat after a rollback, if the registry has been compacted. It could otherwise win
+    /// an election, and then fail to read the journal.
+    /// </summary>
+    private const string CreateRollbackGuard = $"""
+        {StreamTables.Create}
+        CREATE TRIGGER IF NOT EXISTS raft_rollback_guard BEFORE UPDATE ON raft_state
+            WHEN NEW.revision = OLD.revision + 1 AND (SELECT cut FROM stream_marks) > 0
+            BEGIN SELECT RAISE(ABORT, 'a later version of ipvland has compacted the registry. Upgrade this host'); END;
+        """;
 
     /// <summary>The number of the last queued write. Each write checks that the previous one was stored.</summary>
     private long _revision;
+
+    public SqliteStreams Streams { get; } = new(database, RegistryStreams.All);
 
     /// <summary>Returns the stored log after all earlier writes, or null if there is none.</summary>
     public async Task<(Wire.State State, List<Wire.Entry> Entries)?> Load()
     {
         await database.WhenReady();
-        return await Read<(Wire.State, List<Wire.Entry>)?>(connection =>
+        if (!await Streams.Read(view => Exists(view.Sqlite, "raft_state")))
+            return null;
+        if (!await Streams.Read(view => Exists(view.Sqlite, "raft_rollback_guard")))
+            await Write(writer => writer.Sqlite.Execute(CreateRollbackGuard));
+        return await Streams.Read(view =>
         {
-            if (connection.Scalar("SELECT COUNT(*) FROM sqlite_schema WHERE name = 'raft_state'") is 0L)
-                return null;
-            _revision = (long)connection.Scalar("SELECT revision FROM raft_state")!;
-            using var command = connection.Prepare("SELECT entry FROM raft_log ORDER BY position");
+            _revision = (long)view.Sqlite.Scalar("SELECT revision FROM raft_state")!;
+            using var command = view.Sqlite.Prepare("SELECT entry FROM raft_log ORDER BY position");
             using var rows = command.ExecuteReader();
             var entries = new List<Wire.Entry>();
             while (rows.Read())
                 entries.Add(Wire.Entry.Parser.ParseFrom(rows.GetFieldValue<byte[]>(0)));
-            return (ReadState(connection), entries);
+            return (ReadState(view), entries);
         });
     }
 
-    /// <summary>Returns the registry's streams, and the index of the last entry that they include.</summary>
-    public Task<(long Index, List<Wire.Event> Events)> Export() =>
-        Read(connection => (ReadState(connection).Applied, ReadEvents(connection)));
+    public static Wire.State ReadState(StreamView view) =>
+        Wire.State.Parser.ParseFrom((byte[])view.Sqlite.Scalar("SELECT state FROM raft_state")!);
 
     /// <summary>Queues a change. The caller must not call this concurrently.</summary>
     /// <param name="isNew">Whether to discard the stored log first.</param>
     public Task Write(LogChange change, bool isNew = false)
     {
-        var (state, revision) = (change.State?.ToByteArray(), _revision = isNew ? 1 : _revision + 1);
+        var (state, revision) = (change.State?.ToByteArray(), _revision = (isNew ? 0 : _revision) + RevisionStep);
         var trimmed = change.State?.Base.Index ?? 0;
-        return database.File.Write(new(null, rows: 1, bytes: 0, c => c.RunInSavepoint(Store), CancellationToken.None));
+        return Write(Store);
 
         void Store(WriteConnection writer)
         {
             var connection = writer.Sqlite;
             if (isNew)
-                connection.Execute(Create);
-            if (change.Copy is { } copy)
-                ReplaceStreams(writer, copy);
-            if (change.Events.Count > 0)
+                connection.Execute(Create + CreateRollbackGuard);
+            if (change.SkipsKnownEvents)
+                StreamEdits.Extend(writer, change.Events);
+            else if (change.Events.Count > 0)
                 writer.Insert([.. change.Events.Select(Mapping.ToRow)]);
+            change.Edit?.Invoke(writer);
             if (state is null)
             {
                 connection.Execute("DROP TABLE IF EXISTS raft_state; DROP TABLE IF EXISTS raft_log");
@@ -87,11 +105,12 @@ internal sealed class LogStore(SqliteDatabase database)
             }
 
             var update = writer.GetStatement(
-                "UPDATE raft_state SET revision = $revision, state = $state WHERE revision = $revision - 1",
+                "UPDATE raft_state SET revision = $revision, state = $state WHERE revision = $previous",
                 ("$revision", SqliteType.Integer),
-                ("$state", SqliteType.Blob)
+                ("$state", SqliteType.Blob),
+                ("$previous", SqliteType.Integer)
             );
-            if (update.Bind(revision, state).ExecuteNonQuery() != 1)
+            if (update.Bind(revision, state, revision - RevisionStep).ExecuteNonQuery() != 1)
                 throw new InvalidOperationException("an earlier write to the replicated log failed");
             StoreEntries(writer, change, trimmed);
         }
@@ -114,61 +133,9 @@ internal sealed class LogStore(SqliteDatabase database)
             insert.Bind(change.From + offset, entry.ToByteArray()).ExecuteNonQuery();
     }
 
-    /// <summary>Keeps each stream that the copy only extends, so that its followers see no event twice.</summary>
-    private static void ReplaceStreams(WriteConnection writer, IReadOnlyList<Wire.Event> copy)
-    {
-        var (streams, kept) = (copy.ToLookup(e => e.PersistenceId), new Dictionary<string, long>());
+    private static bool Exists(SqliteConnection connection, string name) =>
+        connection.Scalar($"SELECT COUNT(*) FROM sqlite_schema WHERE name = '{name}'") is not 0L;
 
-        // SQLite would reuse the position of the newest row, so that row becomes a tombstone in no stream.
-        using var delete = writer.Sqlite.Prepare(
-            """
-            UPDATE event_journal SET persistence_id = 'replaced', sequence_nr = ordering, is_deleted = 1, payload = x''
-            WHERE persistence_id = $id AND ordering = (SELECT MAX(ordering) FROM event_journal);
-            DELETE FROM event_journal WHERE persistence_id = $id;
-            """,
-            ("$id", SqliteType.Text)
-        );
-        foreach (var stream in ReadEvents(writer.Sqlite).GroupBy(e => e.PersistenceId))
-        {
-            if (stream.SequenceEqual(streams[stream.Key].Take(stream.Count())))
-                kept[stream.Key] = stream.Last().SequenceNr;
-            else
-                delete.Bind(stream.Key).ExecuteNonQuery();
-        }
-
-        writer.Insert([
-            .. copy.Where(e => e.SequenceNr > kept.GetValueOrDefault(e.PersistenceId)).Select(Mapping.ToRow),
-        ]);
-    }
-
-    private static Wire.State ReadState(SqliteConnection connection) =>
-        Wire.State.Parser.ParseFrom((byte[])connection.Scalar("SELECT state FROM raft_state")!);
-
-    /// <summary>Reads the registry's streams in the order in which they were written.</summary>
-    private static List<Wire.Event> ReadEvents(SqliteConnection connection)
-    {
-        using var command = connection.Prepare(
-            $"SELECT {Schema.RowColumns} FROM event_journal WHERE {IsRegistryStream} AND is_deleted = 0 ORDER BY 1"
-        );
-        return ReadConnection
-            .ReadRows(command)
-            .ConvertAll(row => new Wire.Event
-            {
-                PersistenceId = row.PersistenceId,
-                SequenceNr = row.SequenceNr,
-                Timestamp = row.Timestamp,
-                SerializerId = row.SerializerId,
-                Manifest = row.Manifest,
-                Payload = ByteString.CopyFrom(row.Payload),
-            });
-    }
-
-    /// <summary>Reads in one transaction.</summary>
-    private Task<T> Read<T>(Func<SqliteConnection, T> read) =>
-        database.File.Read(_ =>
-        {
-            using var connection = SqliteJournalFile.Open(database.Path);
-            connection.Execute("BEGIN");
-            return read(connection);
-        });
+    private Task Write(Action<WriteConnection> write) =>
+        database.File.Write(new(null, rows: 1, bytes: 0, c => c.RunInSavepoint(write), CancellationToken.None));
 }

@@ -1,4 +1,5 @@
 using IpvlanActors.Rows;
+using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Raft;
 
@@ -35,6 +36,17 @@ internal static class Mapping
             SerializerId = row.Payload.SerializerId,
             Manifest = row.Payload.Manifest,
             Payload = ByteString.CopyFrom(row.Payload.Bytes),
+        };
+
+    public static Wire.Event ToProto(this JournalRow row) =>
+        new()
+        {
+            PersistenceId = row.PersistenceId,
+            SequenceNr = row.SequenceNr,
+            Timestamp = row.Timestamp,
+            SerializerId = row.SerializerId,
+            Manifest = row.Manifest,
+            Payload = UnsafeByteOperations.UnsafeWrap(row.Payload),
         };
 
     public static EventRow ToRow(this Wire.Event e) =>

@@ -215,8 +215,36 @@ internal sealed class RaftLog : IDisposable
             (_state.Base, _state.Applied) = (copy.Position, index);
             SetCommitted(index);
             FindVoters();
-            return Save(new(_state) { From = LastIndex + 1, Copy = copy.Events });
+            return Save(new(_state) { From = LastIndex + 1, Edit = writer => StreamEdits.Install(writer, copy) });
         }
+    }
+
+    /// <summary>Stores a part of a transfer. The journal is then ahead of the log until the transfer ends.</summary>
+    public Task Extend(Wire.Part part)
+    {
+        lock (_lock)
+        {
+            _state.Copied = Math.Max(_state.Copied, part.Applied);
+            return Save(new(_state) { Edit = writer => StreamEdits.Extend(writer, part.Events) });
+        }
+    }
+
+    /// <summary>Changes the registry's streams on a new voter, whose log does not describe them yet.</summary>
+    /// <returns>False if the log is not empty.</returns>
+    public async Task<bool> EditIfEmpty(Action<Sqlite.Storage.WriteConnection> edit)
+    {
+        var write = Locked(() => LastIndex == 0 ? Save(new(_state) { Edit = edit }) : null);
+        await (write ?? Task.CompletedTask);
+        return write is not null;
+    }
+
+    /// <summary>Makes an elected voter's journal end exactly at its last applied entry, so that it can be sent.</summary>
+    public async Task ApplyCopied()
+    {
+        // Only committed entries are copied, and an elected voter's log has them all.
+        if (Locked(() => _state.Copied) is var copied && copied > Committed)
+            await Commit(copied);
+        await Apply();
     }
 
     /// <summary>Refuses all further changes.</summary>
@@ -261,6 +289,7 @@ internal sealed class RaftLog : IDisposable
     {
         ObjectDisposedException.ThrowIf(_isClosed, this);
         var committed = _entries.GetRange(GetOffset(_state.Applied + 1), (int)(_committed - _state.Applied));
+        change = change with { SkipsKnownEvents = _state.Copied > _state.Applied };
         _state.Applied = _committed;
         if (_committed - _state.Base.Index >= 2 * RetainedEntries)
         {

@@ -22,7 +22,6 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(5);
 
-    private readonly LogStore _store;
     private readonly Packets _packets;
     private readonly Action<Exception> _onFailure;
     private ImmutableArray<Seat> _appliedVoters = [];
@@ -36,13 +35,15 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
     public RaftNode(RaftLog log, LogStore store, Packets packets, Action<Exception> onFailure)
         : base(new Timing())
     {
-        (Log, Timer, _store, _packets, _onFailure) = (log, new(this), store, packets, onFailure);
+        (Log, Timer, Transfer, _packets, _onFailure) = (log, new(this), new(log, store.Streams), packets, onFailure);
         AuditTrail = LibraryLog.For(log, Timer);
     }
 
     public RaftLog Log { get; }
 
     public ElectionTimer Timer { get; }
+
+    public StreamTransfer Transfer { get; }
 
     public Ballots Ballots { get; } = new();
 
@@ -169,13 +170,6 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
             await Task.Delay(PollInterval, timeout.Token);
     }
 
-    public async Task<Wire.Copy> CreateCopy()
-    {
-        await Log.Apply();
-        var (index, events) = await _store.Export();
-        return new() { Position = Log.Describe(index), Events = { events } };
-    }
-
     /// <summary>Decides whether a follower that has timed out asks for pre-votes. A round shares one result.</summary>
     public Task<bool> NeedsElection() => _leaderCheck = _leaderCheck.IsCompleted ? CheckLeader() : _leaderCheck;
 
@@ -236,6 +230,8 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
                 if (term >= Log.Term)
                     _heartbeat = new(request.Sender.Seat.ToGuid(), term, Environment.TickCount64);
                 return await Append(sender, term, append);
+            case { Transfer: { } step }:
+                return await Transfer.Receive(term, step);
             case { Copy.Position: { } position } when position.Index <= Log.Committed:
                 return new() { Term = Log.Term, Outcome = ToOutcome(term >= Log.Term) };
             case { Copy: { Position: { } position } copy }:

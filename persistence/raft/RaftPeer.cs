@@ -123,9 +123,8 @@ internal sealed class RaftPeer(RaftNode node, Seat seat, bool isRemote) : IRaftC
         CancellationToken token
     )
     {
-        // Reading the whole journal for a voter that is down would be wasted.
-        await Replicate(new() { Term = term }, token);
-        var reply = await Replicate(new() { Term = term, Copy = await node.CreateCopy() }, token);
+        var reply = await node.Transfer.Send(term, offer: null, request => Replicate(request, token));
+        IsFailing = reply.Outcome == Wire.Outcome.Rejected; // Version 1.0 gets no copy of a compacted journal.
         return new() { Term = reply.Term, Value = ToResult(reply.Outcome) };
     }
 

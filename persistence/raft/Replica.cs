@@ -1,3 +1,4 @@
+using IpvlanActors.Journal.Retention;
 using IpvlanActors.Rows;
 using IpvlanActors.Sqlite;
 using Microsoft.Data.Sqlite;
@@ -46,9 +47,12 @@ public sealed class Replica(SqliteDatabase database, ReplicaHost host, Action<st
 
     public Tenure? Tenure => _tenure;
 
+    internal RegistrySnapshots Snapshots { get; } = new(database, report);
+
     public Task Refresh() =>
         Change(async () =>
         {
+            _ = Snapshots.Update();
             if (_failure is not null || (_node is { } node && !host.IsCurrent(node.Log.Group.ToGroup())))
                 await Close();
             if (!_isLoaded)
@@ -84,14 +88,34 @@ public sealed class Replica(SqliteDatabase database, ReplicaHost host, Action<st
         }
     }
 
-    public async Task Add(HostId host, Guid replacedSeat)
+    public async Task Add(HostId candidate, Guid replacedSeat, Seat? outgoing = null)
     {
-        var (node, leader) = GetLeadership();
-        var (seat, copy) = (new Seat(host, Guid.NewGuid()), await node.CreateCopy());
-        (copy.IsOffer, copy.ReplacedSeat) = (true, replacedSeat.ToBytes());
-        if (await node.Send(seat, new() { Term = leader.Term, Copy = copy }) is not { Outcome: Wire.Outcome.Accepted })
+        var ((node, leader), seat) = (GetLeadership(), new Seat(candidate, Guid.NewGuid()));
+        var offer = new Wire.Offer
+        {
+            Voters = { node.Log.Voters.Select(Mapping.ToProto) },
+            ReplacedSeat = replacedSeat.ToBytes(),
+        };
+        var reply = await (host.IsOlder(candidate) ? OfferWholeCopy() : node.Transfer.Send(leader.Term, offer, Send));
+        if (reply.Outcome != Wire.Outcome.Accepted)
             throw new IOException("the host did not accept a copy of the journal");
+        if (outgoing is { } removed)
+            await ChangeVoters(node, leader, node.Log.Voters.Remove(removed));
         await ChangeVoters(node, leader, node.Log.Voters.Add(seat));
+
+        async Task<Wire.Reply> Send(Wire.Request request) =>
+            await node.Send(seat, request).WaitAsync(leader.Token)
+            ?? throw new IOException("the host did not respond while it was sent a copy of the journal");
+
+        async Task<Wire.Reply> OfferWholeCopy()
+        {
+            var copy = await node.Transfer.CreateWholeCopy()
+                ?? throw new IOException(
+                    "the host runs ipvland 1.0, which cannot read a compacted registry. Upgrade it"
+                );
+            (copy.IsOffer, copy.ReplacedSeat) = (true, offer.ReplacedSeat);
+            return await Send(new() { Term = leader.Term, Copy = copy });
+        }
     }
 
     public async Task Remove(Seat seat)
@@ -130,6 +154,7 @@ public sealed class Replica(SqliteDatabase database, ReplicaHost host, Action<st
         {
             (_isDisposed, _tenure, _leader) = (true, null, null);
             _node?.Log.Dispose();
+            Snapshots.Dispose();
             database.Dispose();
         }
 
@@ -186,13 +211,16 @@ public sealed class Replica(SqliteDatabase database, ReplicaHost host, Action<st
 
     private async Task<byte[]> Handle(Wire.Request request)
     {
-        if (request.Copy is { IsOffer: true })
+        if (request is { Copy.IsOffer: true } or { Transfer.Offer: not null })
             await Change(() => TakeSeat(request));
         var isForThisSeat =
             _node?.Log is { } log && log.Group.Equals(request.Group) && log.Self.Id == request.Seat.ToGuid();
-        return isForThisSeat && _failure is null && host.IsCurrent(request.Group.ToGroup())
-            ? (await _node!.Receive(request)).ToByteArray()
-            : [];
+        if (!isForThisSeat || _failure is not null || !host.IsCurrent(request.Group.ToGroup()))
+            return [];
+        var reply = await _node!.Receive(request);
+        if (reply.Progress is { } progress && (progress.NeedsSnapshot = await Snapshots.IsFarBehind()))
+            _ = Snapshots.Update();
+        return reply.ToByteArray();
     }
 
     /// <summary>
@@ -263,7 +291,7 @@ public sealed class Replica(SqliteDatabase database, ReplicaHost host, Action<st
 
             // Entries that this host never saw committed may have been acknowledged. A forced recovery needs them.
             var unapplied = entries.Skip((int)(state.Applied - state.Base.Index)).SelectMany(e => e.Events);
-            await Store(new(null) { Events = isDamaged ? [] : [.. unapplied] });
+            await Store(new(null) { Events = isDamaged ? [] : [.. unapplied], SkipsKnownEvents = true });
             report($"this host is no longer a voter: {reason}");
         }
 
@@ -289,15 +317,20 @@ public sealed class Replica(SqliteDatabase database, ReplicaHost host, Action<st
     private async Task TakeSeat(Wire.Request offer)
     {
         var (own, copy) = (State, offer.Copy);
+        var replaced = (copy?.ReplacedSeat ?? offer.Transfer.Offer.ReplacedSeat).ToGuid();
         var isOutdated = own.Group == offer.Group.ToGroup() && _node?.Log.Term > offer.Term;
-        if (own.Failure.Length > 0 || own.Seat != copy.ReplacedSeat.ToGuid() || isOutdated)
+        if (own.Failure.Length > 0 || own.Seat != replaced || isOutdated)
             return;
         if (!host.IsCurrent(offer.Group.ToGroup()))
             return;
         await Close();
         var state = CreateState(offer.Group, offer.Seat.ToGuid());
-        (state.Term, state.Base, state.Applied) = (offer.Term, copy.Position, copy.Position.Index);
-        await Store(new(state) { Copy = copy.Events }, isNew: true);
+        state.Base = copy?.Position ?? new() { Voters = { offer.Transfer.Offer.Voters } };
+        (state.Term, state.Applied) = (offer.Term, state.Base.Index);
+        await Store(
+            new(state) { Edit = copy is null ? null : writer => StreamEdits.Install(writer, copy) },
+            isNew: true
+        );
         await Start(state, [], NextTenure());
     }
 

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
+using Akka.Persistence;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Rows;
 using IpvlanActors.Sqlite;
@@ -48,6 +49,32 @@ public sealed class ReplicatedJournal(Config config) : SqliteJournal(config)
     {
         await _replica.PrepareReplay(isFirst: persistenceId == PersistenceIds.Registry);
         return await base.ReadHighestSequenceNrAsync(persistenceId, fromSequenceNr, cancellationToken);
+    }
+
+    /// <summary>Starts with the stream's snapshot, which the actor receives as a baseline event.</summary>
+    public override async Task ReplayMessagesAsync(
+        IActorContext context,
+        string persistenceId,
+        long fromSequenceNr,
+        long toSequenceNr,
+        long max,
+        Action<IPersistentRepresentation> recoveryCallback
+    )
+    {
+        // After an upgrade there is no snapshot. A replay would queue the whole history in the actor's mailbox.
+        if (persistenceId == PersistenceIds.Registry && await _replica.Snapshots.IsFarBehind())
+            await _replica.Snapshots.Update();
+        if (
+            await _replica.Snapshots.Load(persistenceId) is { Row: var row, Event: var baseline }
+            && row.SequenceNr >= fromSequenceNr
+            && row.SequenceNr <= toSequenceNr
+        )
+        {
+            recoveryCallback(new Persistent(baseline, row.SequenceNr, persistenceId, row.Manifest));
+            fromSequenceNr = row.SequenceNr + 1;
+        }
+
+        await base.ReplayMessagesAsync(context, persistenceId, fromSequenceNr, toSequenceNr, max, recoveryCallback);
     }
 
     internal override Task Write(List<EventRow> rows, CancellationToken cancellationToken) =>

@@ -1,5 +1,4 @@
 using IpvlanActors.Sqlite.Storage;
-using Microsoft.Data.Sqlite;
 
 namespace IpvlanActors.Sqlite;
 
@@ -27,7 +26,7 @@ public sealed class SqliteStreams(SqliteDatabase database, StreamSet streams)
     /// <param name="position">The last event that the snapshots include.</param>
     /// <param name="ended">The streams that no longer need a snapshot.</param>
     public Task SaveSnapshots(long position, IReadOnlyList<JournalRow> snapshots, IReadOnlyList<string> ended) =>
-        Write(snapshots, c => StreamTables.SaveSnapshots(c, position, snapshots, ended));
+        Write(snapshots, c => StreamTables.SaveSnapshots(c.Sqlite, position, snapshots, ended));
 
     /// <summary>Stores each baseline in place of its stream's events up to its own sequence number.</summary>
     /// <param name="position">The position after which compaction continues.</param>
@@ -39,13 +38,13 @@ public sealed class SqliteStreams(SqliteDatabase database, StreamSet streams)
         return deleted;
     }
 
-    private Task Write(IReadOnlyList<JournalRow> rows, Action<SqliteConnection> write) =>
+    private Task Write(IReadOnlyList<JournalRow> rows, Action<WriteConnection> write) =>
         database.File.Write(
             new(
                 null,
                 rows: 1,
                 rows.Sum(r => (long)r.Payload.Length),
-                c => c.RunInSavepoint(_ => write(c.Sqlite)),
+                c => c.RunInSavepoint(write),
                 CancellationToken.None
             )
         );

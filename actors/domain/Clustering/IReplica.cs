@@ -9,7 +9,7 @@ public interface IReplica : IDisposable
     /// <summary>Null while this host may not write the registry's journal.</summary>
     Tenure? Tenure { get; }
 
-    /// <summary>Loads the log if necessary, and gives up a seat that is obsolete. Call it periodically.</summary>
+    /// <summary>Loads the log if necessary, gives up an obsolete seat and updates snapshots. Call it periodically.</summary>
     Task Refresh();
 
     /// <summary>Handles a packet from another host's replica, and returns the reply.</summary>
@@ -23,7 +23,8 @@ public interface IReplica : IDisposable
 
     /// <summary>Copies the journal to a host, then makes it a voter.</summary>
     /// <param name="replacedSeat">The obsolete seat that the host holds, or default.</param>
-    Task Add(HostId host, Guid replacedSeat);
+    /// <param name="outgoing">A voter to remove once the host has caught up, or null.</param>
+    Task Add(HostId candidate, Guid replacedSeat, Seat? outgoing = null);
 
     Task Remove(Seat seat);
 
@@ -47,6 +48,9 @@ public sealed record ReplicaHost(
     Action Changed
 )
 {
+    /// <summary>Returns whether a host runs version 1.0, which needs the whole uncompacted journal at once.</summary>
+    public Func<HostId, bool> IsOlder { get; init; } = static _ => false;
+
     /// <summary>Returns whether a host's silence may be due to load, because its kernel still responds.</summary>
     public Func<HostId, bool> MayBeSlow { get; init; } = static _ => false;
 }

@@ -9,8 +9,7 @@ namespace IpvlanActors.Journal.Retention;
 /// Snapshots are a cache: without them, the registry replays all events.
 /// </summary>
 /// <param name="report">Receives the reason why the snapshots cannot be updated.</param>
-/// <param name="stop">Ends an update that is in progress.</param>
-public sealed class RegistrySnapshots(SqliteDatabase database, Action<string> report, CancellationToken stop)
+public sealed class RegistrySnapshots(SqliteDatabase database, Action<string> report) : IDisposable
 {
     /// <summary>The number of journal rows between updates.</summary>
     internal const int Interval = 2_000;
@@ -23,6 +22,7 @@ public sealed class RegistrySnapshots(SqliteDatabase database, Action<string> re
 
     private readonly Lock _lock = new();
     private readonly SqliteStreams _streams = new(database, RegistryStreams.All);
+    private readonly CancellationTokenSource _stop = new();
     private Task _update = Task.CompletedTask;
     private long _commits = -1;
     private long _interval = Interval;
@@ -37,7 +37,7 @@ public sealed class RegistrySnapshots(SqliteDatabase database, Action<string> re
         lock (_lock)
         {
             if (_update.IsCompleted && database.Counters.Commits is var commits && commits != _commits)
-                (_commits, _update) = (commits, Task.Run(UpdateIfDue, CancellationToken.None));
+                (_commits, _update) = (commits, Task.Run(UpdateIfDue));
             return _update;
         }
     }
@@ -52,6 +52,15 @@ public sealed class RegistrySnapshots(SqliteDatabase database, Action<string> re
                 ? entry
                 : null
         );
+
+    /// <summary>Ends an update that is in progress.</summary>
+    public void Dispose()
+    {
+        if (_stop.IsCancellationRequested)
+            return;
+        _stop.Cancel();
+        _stop.Dispose();
+    }
 
     private long CountNewRows(StreamView view) =>
         view.End - Math.Max(view.ReadMarks().Snapshots, Volatile.Read(ref _attempted));
@@ -76,7 +85,7 @@ public sealed class RegistrySnapshots(SqliteDatabase database, Action<string> re
         }
         catch (Exception e)
         {
-            if (!stop.IsCancellationRequested)
+            if (!_stop.IsCancellationRequested)
                 report($"failed to snapshot the registry, so it will take longer to start on this host: {e.Message}");
         }
 
@@ -88,7 +97,7 @@ public sealed class RegistrySnapshots(SqliteDatabase database, Action<string> re
     private (long Position, List<JournalRow> Snapshots, List<string> Ended) Fold(StreamView view)
     {
         var (position, stored, changed) = (0L, view.ListSnapshots(), new Dictionary<string, RowHeader>());
-        List<string> ended = [];
+        var (ended, stop) = (new List<string>(), _stop.Token);
         foreach (var row in view.Scan(view.ReadMarks().Snapshots))
         {
             stop.ThrowIfCancellationRequested();

@@ -18,6 +18,12 @@ internal static class StreamTables
     /// <summary>Selects the rows of a <see cref="StreamSet"/>.</summary>
     public const string InStreams = "(persistence_id = $id OR persistence_id BETWEEN $prefix AND $prefix || '~')";
 
+    /// <summary>SQLite would reuse the position of the newest row, so that row becomes a tombstone in no stream.</summary>
+    public const string MarkNewestAsReplaced = $"""
+        UPDATE event_journal SET persistence_id = 'replaced', sequence_nr = ordering, is_deleted = 1, payload = x''
+        WHERE ordering = ({Schema.MaxOrdering})
+        """;
+
     public static bool Exist(SqliteConnection connection) =>
         connection.Scalar("SELECT COUNT(*) FROM sqlite_schema WHERE name = 'stream_marks'") is not 0L;
 
@@ -49,17 +55,23 @@ internal static class StreamTables
     }
 
     /// <returns>The number of deleted events.</returns>
-    public static int Compact(SqliteConnection connection, long position, IReadOnlyList<JournalRow> baselines)
+    public static int Compact(WriteConnection writer, long position, IReadOnlyList<JournalRow> baselines)
     {
+        var connection = writer.Sqlite;
         var present = baselines.Where(row => HasRow(connection, row.Ordering)).ToList();
         connection.Execute($"{Create} UPDATE stream_marks SET compacted = {Connection.FormatNumber(position)}");
         if (present.Count > 0)
-            AdvanceCut(connection, present.Max(row => row.Ordering));
+            AdvanceCut(writer, present.Max(row => row.Ordering));
         return CompactionTables.Replace(connection, present);
     }
 
-    public static void AdvanceCut(SqliteConnection connection, long position) =>
-        connection.Execute($"{Create} UPDATE stream_marks SET cut = MAX(cut, {Connection.FormatNumber(position)})");
+    public static void AdvanceCut(WriteConnection writer, long position) =>
+        writer
+            .GetStatement("UPDATE stream_marks SET cut = MAX(cut, $position)", ("$position", SqliteType.Integer))
+            .Bind(position)
+            .ExecuteNonQuery();
+
+    public static void ClearCut(SqliteConnection connection) => connection.Execute("UPDATE stream_marks SET cut = 0");
 
     /// <summary>Deletes the newest events before a position, so that the remaining ones are a valid history.</summary>
     /// <returns>The position from which to continue, or 0 if no event remains.</returns>
@@ -79,28 +91,18 @@ internal static class StreamTables
         );
         var first = (long?)find.Bind(streams.Id, streams.Prefix, before, max - 1).ExecuteScalar() ?? 0;
 
-        // SQLite would reuse the position of the newest row, so that row becomes a tombstone in no stream.
         using var delete = connection.Prepare(
             $"""
-            UPDATE event_journal SET persistence_id = 'replaced', sequence_nr = ordering, is_deleted = 1, payload = x''
-            WHERE {InStreams} AND ordering = ({Schema.MaxOrdering});
+            {MarkNewestAsReplaced} AND {InStreams};
             DELETE FROM event_journal {Selected} AND ordering >= $first AND ordering < $before;
             """,
             [.. parameters[..^1], ("$first", SqliteType.Integer)]
         );
         delete.Bind(streams.Id, streams.Prefix, before, first).ExecuteNonQuery();
-        Reset(connection, keepsCut: first > 0);
-        return first;
-    }
-
-    /// <summary>Discards the snapshots of streams that are being replaced.</summary>
-    public static void Reset(SqliteConnection connection, bool keepsCut)
-    {
-        if (!Exist(connection))
-            return;
         connection.Execute("DELETE FROM stream_snapshot; UPDATE stream_marks SET snapshots = 0");
-        if (!keepsCut)
-            connection.Execute("UPDATE stream_marks SET cut = 0");
+        if (first == 0)
+            ClearCut(connection);
+        return first;
     }
 
     /// <summary>Returns false if the streams have been replaced since the caller read the row.</summary>

@@ -28,6 +28,9 @@ internal sealed class RaftRig : IAsyncDisposable
     /// <summary>Decides whether a request is delivered. The request is null for a part of a large one.</summary>
     public Func<Voter, Voter, Wire.Request?, bool> Delivers { get; set; } = static (_, _, _) => true;
 
+    /// <summary>Returns a task for which a request waits before it is delivered.</summary>
+    public Func<Wire.Request?, Task> Delay { get; set; } = static _ => Task.CompletedTask;
+
     /// <summary>A running host whose messages are delayed until the task completes, or null.</summary>
     public (Voter Host, Task Until)? Slow { get; set; }
 
@@ -86,6 +89,9 @@ internal sealed class RaftRig : IAsyncDisposable
         /// <summary>The identity of the journal file at the next start.</summary>
         public string Journal { get; set; } = "original";
 
+        /// <summary>Whether the other hosts take this one for version 1.0.</summary>
+        public bool IsOlder { get; set; }
+
         public ConcurrentQueue<string> Reports { get; } = [];
 
         public Replica Replica => _replica!;
@@ -104,6 +110,7 @@ internal sealed class RaftRig : IAsyncDisposable
         {
             var host = new ReplicaHost(Id, Journal, _ => true, Send, () => { })
             {
+                IsOlder = id => rig.All.Single(v => v.Id == id).IsOlder,
                 MayBeSlow = id => rig.Slow is not null && rig.All.Any(v => v.Id == id && v._replica is not null),
             };
             _replica = new(SqliteDatabase.Open(path), host, Reports.Enqueue);
@@ -163,6 +170,7 @@ internal sealed class RaftRig : IAsyncDisposable
                 rig.Waiting[this] = true;
             if (rig.Slow is var (slow, until) && (slow == this || slow == to))
                 await until.WaitAsync(timeout);
+            await rig.Delay(request);
             if (rig.Delivers(this, to, request) && to._replica is { } replica)
                 return await replica.Receive(bytes);
             await Task.Delay(timeout);

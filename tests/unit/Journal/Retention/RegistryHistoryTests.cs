@@ -207,7 +207,7 @@ public sealed class RegistryHistoryTests
     private static async Task<JournalEntry?> UpdateSnapshots(JournalFile file, Action<string> report)
     {
         using var database = SqliteDatabase.Open(file.Path);
-        var snapshots = new RegistrySnapshots(database, report, CancellationToken.None);
+        using var snapshots = new RegistrySnapshots(database, report);
         await snapshots.Update();
         return await snapshots.Load(Registry);
     }
