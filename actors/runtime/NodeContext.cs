@@ -48,6 +48,9 @@ public sealed record NodeContext(
     public Func<Func<NetworkId, bool>, Task<ImmutableArray<NetworkId>>> FindNetworks { get; init; } =
         static _ => Task.FromResult(ImmutableArray<NetworkId>.Empty);
 
+    /// <summary>Whether this host must not become a voter or receive the CA key.</summary>
+    public bool IsExcludedFromVoting { get; init; }
+
     /// <summary>The pools for networks that do not specify a subnet.</summary>
     public DefaultPools Pools { get; init; } = DefaultPools.Create(Host, []);
 

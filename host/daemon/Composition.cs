@@ -98,6 +98,7 @@ public static class Composition
             Pools = DefaultPools.Create(host, settings.Pools),
             BgpTable = settings.BgpTable,
             Fabric = settings.Fabric,
+            IsExcludedFromVoting = settings.IsExcludedFromVoting,
             FindJournaledEndpoints = endpoints => HostJournal.FindJournaledEndpoints(settings.JournalPath, endpoints),
             CheckBlocks = parts.CheckBlocks,
             IsCopy = parts.IsCopy,

@@ -8,7 +8,8 @@ public abstract record VoterStep
     /// <summary>Starts replicating the journal of the registry that runs on this host.</summary>
     public sealed record Found : VoterStep;
 
-    public sealed record Add(VoterStatus Host) : VoterStep;
+    /// <param name="Outgoing">The removal that makes room once the host has caught up, or null.</param>
+    public sealed record Add(VoterStatus Host, Remove? Outgoing = null) : VoterStep;
 
     public sealed record Remove(Seat Seat, string Reason) : VoterStep;
 
@@ -35,21 +36,31 @@ public sealed record VoterPolicy(VoterStatus Own, ImmutableArray<VoterStatus> Ot
     /// <summary>The voters that have been silent for long enough to be replaced.</summary>
     public ImmutableHashSet<HostId> Overdue { get; init; } = [];
 
+    /// <summary>The hosts that began to answer too recently to displace a voter that works.</summary>
+    public ImmutableHashSet<HostId> Newcomers { get; init; } = [];
+
+    /// <summary>The hosts that are known to be excluded from voting, including those that were not queried.</summary>
+    public ImmutableHashSet<HostId> Excluded { get; init; } = [];
+
     /// <summary>Every host is reachable or has been replaced at its address, and every member has answered.</summary>
     public bool IsComplete { get; init; }
+
+    /// <summary>The number of voters that the cluster should have.</summary>
+    public int Size => Hosts.Except(Excluded).Count < GroupSize || KeepsOneVoter ? 1 : GroupSize;
 
     private IEnumerable<VoterStatus> All => Others.Prepend(Own);
 
     private bool KeepsOneVoter => All.Any(s => s.KeepsOneVoter);
-
-    private int Size => Hosts.Count < GroupSize || KeepsOneVoter ? 1 : GroupSize;
 
     private ImmutableArray<Seat> Followers => Own.Replica.Voters.RemoveAll(v => v.Id == Own.Replica.Seat);
 
     private ImmutableArray<VoterStatus> Candidates =>
         [
             .. Others
-                .Where(s => s is { IsEligible: true, Intent: not VoterIntent.Leave } && Hosts.Contains(s.Host))
+                .Where(s =>
+                    s is { IsEligible: true, IsExcluded: false, Intent: not VoterIntent.Leave }
+                    && Hosts.Contains(s.Host)
+                )
                 .Where(s => Own.Replica.Voters.All(v => v.Host != s.Host))
                 .OrderBy(s => s.Host),
         ];
@@ -70,14 +81,30 @@ public sealed record VoterPolicy(VoterStatus Own, ImmutableArray<VoterStatus> Ot
 
     /// <summary>Decides for a host that runs an unreplicated registry, once every host supports voting.</summary>
     public VoterStep? DecideAlone() =>
-        Size == GroupSize && Own.IsEligible && Candidates.Length >= GroupSize - 1 ? new VoterStep.Found() : null;
+        Size == GroupSize && Own.IsEligible && Candidates.Length >= GroupSize - (Own.IsExcluded ? 0 : 1)
+            ? new VoterStep.Found()
+            : null;
+
+    /// <summary>
+    /// Returns whether a host that was not queried could fill a vacancy, or add a rack. Agents are queried only then.
+    /// </summary>
+    /// <param name="address">The host's cluster address, or null if it cannot report its rack.</param>
+    public bool MayNeed(Ip? address)
+    {
+        var staying = All.Where(s => s == Own || Own.Replica.Voters.Any(v => v.Host == s.Host))
+            .Where(s => s is { IsExcluded: false, Intent: not VoterIntent.Leave } && !Overdue.Contains(s.Host))
+            .ToList();
+        var silent = Followers.Count(v => Find(v) is null && !Overdue.Contains(v.Host));
+        return staying.Count + silent + Candidates.Length < Size
+            || (address is { } ip && FindCrowded().Any() && staying.TrueForAll(s => s.Segment?.Contains(ip) == false));
+    }
 
     public VoterStep? DecideAsLeader()
     {
         // A new leader may not have received its own list of hosts yet. One that cannot write is stepping down.
         if (Own.Replica.Failure.Length > 0 || Others.Any(s => s.CatalogueVersion > Own.CatalogueVersion))
             return null;
-        return RemoveUnusable() ?? MoveLeadership() ?? Resize() ?? (VoterStep?)Dismiss() ?? Dissolve();
+        return RemoveUnusable() ?? MoveLeadership() ?? Resize() ?? Spread() ?? (VoterStep?)Dismiss() ?? Dissolve();
     }
 
     /// <summary>
@@ -89,11 +116,14 @@ public sealed record VoterPolicy(VoterStatus Own, ImmutableArray<VoterStatus> Ot
     {
         if (!IsComplete || All.Any(s => s.Replica.Failure.Length > 0 || s.Replica.Group.Term > term))
             return null;
-        var holders = All.Where(s => s.Replica.HasSeat && s.Replica.Group.Term == term).ToList();
+
+        // A seat without entries has not received the whole journal yet, and no log lists it.
+        var holders = All.Where(s => s.Replica is { HasSeat: true, End.Index: > 0 } && s.Replica.Group.Term == term)
+            .ToList();
         var best = holders.OrderByDescending(s => s.Replica.End).ThenBy(s => s.Host).FirstOrDefault();
         if (best is not null && HasMajority(best.Replica.Voters, v => holders.Exists(s => s.Replica.Seat == v.Id)))
             return null;
-        best ??= All.OrderByDescending(s => s.CatalogueVersion).ThenBy(s => s.Host).First();
+        best ??= All.OrderBy(s => s.IsExcluded).ThenByDescending(s => s.CatalogueVersion).ThenBy(s => s.Host).First();
         return best.Host == Own.Host
             ? new VoterStep.Promote("most voters have lost their copy of the journal")
             : new VoterStep.Remind(best.Host);
@@ -107,20 +137,58 @@ public sealed record VoterPolicy(VoterStatus Own, ImmutableArray<VoterStatus> Ot
     private bool IsHealthy(Seat seat) =>
         Find(seat) is { } status && IsStoring(Own, status) && status.Replica.Seat == seat.Id;
 
-    private VoterStep.Remove? RemoveUnusable() =>
-        Followers
-            .Select(s => GetRemovalReason(s) is { } reason ? Remove(s, reason) : null)
-            .FirstOrDefault(s => s != null);
+    private VoterStep? RemoveUnusable() => Followers.Select(RemoveIfUnusable).FirstOrDefault(s => s is not null);
 
-    private string? GetRemovalReason(Seat seat) =>
+    private VoterStep? RemoveIfUnusable(Seat seat) =>
         Find(seat) switch
         {
-            _ when !Hosts.Contains(seat.Host) => "it was removed or revoked",
-            { Intent: VoterIntent.Leave } => "it is leaving the cluster",
-            { Replica: { Failure: "" } replica } when replica.Seat != seat.Id => "it has lost its copy of the journal",
-            _ when Overdue.Contains(seat.Host) && !Candidates.IsEmpty => "it is unavailable",
+            _ when !Hosts.Contains(seat.Host) => Remove(seat, "it was removed or revoked"),
+            { Intent: VoterIntent.Leave } => ReplaceOrRemove(seat, "it is leaving the cluster"),
+            { Replica: { Failure: "" } replica } when replica.Seat != seat.Id => Remove(
+                seat,
+                "it has lost its copy of the journal"
+            ),
+            { IsExcluded: true } => ReplaceOrRemove(seat, "it is excluded from voting"),
+            _ when Overdue.Contains(seat.Host) => Replace(seat, "it is unavailable"),
             _ => null,
         };
+
+    private VoterStep? ReplaceOrRemove(Seat seat, string reason) =>
+        (Size == GroupSize ? (VoterStep?)Replace(seat, reason) : null) ?? Remove(seat, reason);
+
+    private VoterStep.Add? Replace(Seat seat, string reason) =>
+        Remove(seat, reason) is { } removal && ChooseCandidate(seat) is { } candidate ? new(candidate, removal) : null;
+
+    /// <summary>Prefers the rack with the fewest voters, and then a host that is known to be in it.</summary>
+    private VoterStatus? ChooseCandidate(Seat? outgoing = null) =>
+        Candidates.MinBy(s => (CountNeighbours(s, outgoing), s.Segment is null));
+
+    /// <summary>Counts the other voters that are known to be in a host's rack.</summary>
+    private int CountNeighbours(VoterStatus host, Seat? outgoing = null) =>
+        All.Count(other =>
+            other.Host != host.Host
+            && other.Host != outgoing?.Host
+            && Own.Replica.Voters.Any(v => v.Host == other.Host)
+            && other.Segment is { } segment
+            && host.Segment?.Overlaps(segment) == true
+        );
+
+    private IEnumerable<Seat> FindCrowded() => Followers.Where(s => Find(s) is { } voter && CountNeighbours(voter) > 0);
+
+    /// <summary>Moves a seat to a rack without a voter. Each move adds a rack, so they cannot repeat.</summary>
+    private VoterStep.Add? Spread()
+    {
+        if (Own.Segment is null || !Followers.All(s => IsHealthy(s) && Find(s)!.Segment is not null))
+            return null;
+        var candidate = Candidates.FirstOrDefault(s =>
+            s.Segment is not null && CountNeighbours(s) == 0 && !Newcomers.Contains(s.Host)
+        );
+        return candidate is not null
+            ? FindCrowded()
+                .Select(s => new VoterStep.Add(candidate, new(s, "its rack has another voter")))
+                .FirstOrDefault()
+            : null;
+    }
 
     /// <summary>Returns null unless every remaining voter works. With two voters, both are needed.</summary>
     private VoterStep.Remove? Remove(Seat seat, string reason) =>
@@ -128,11 +196,13 @@ public sealed record VoterPolicy(VoterStatus Own, ImmutableArray<VoterStatus> Ot
 
     private VoterStep? MoveLeadership()
     {
-        if (Own.Intent == VoterIntent.Leave || !Hosts.Contains(Own.Host))
+        var mustGo = Own.Intent == VoterIntent.Leave || !Hosts.Contains(Own.Host);
+        if (mustGo || Own.IsExcluded)
         {
             if (Followers.IsEmpty)
                 return AddCandidate();
-            return Followers.Where(IsHealthy).Select(s => new VoterStep.HandOver(s)).FirstOrDefault();
+            var successors = Followers.Where(s => IsHealthy(s) && (mustGo || !Find(s)!.IsExcluded));
+            return successors.Select(s => new VoterStep.HandOver(s)).FirstOrDefault();
         }
 
         if (
@@ -145,9 +215,11 @@ public sealed record VoterPolicy(VoterStatus Own, ImmutableArray<VoterStatus> Ot
 
         if (Followers.FirstOrDefault(s => s.Host == next.Host) is var seat && IsHealthy(seat))
             return new VoterStep.HandOver(seat);
-        return !Candidates.Contains(next) ? null
-            : Own.Replica.Voters.Length < GroupSize ? new VoterStep.Add(next)
-            : RemoveAny("a promoted host takes its place");
+        if (!Candidates.Contains(next))
+            return null;
+        if (Own.Replica.Voters.Length < GroupSize)
+            return new VoterStep.Add(next);
+        return RemoveAny("a promoted host takes its place") is { } removal ? new VoterStep.Add(next, removal) : null;
     }
 
     /// <summary>A group does not grow from one voter to two unless a third can follow.</summary>
@@ -159,7 +231,7 @@ public sealed record VoterPolicy(VoterStatus Own, ImmutableArray<VoterStatus> Ot
             _ => null,
         };
 
-    private VoterStep.Add? AddCandidate() => Candidates is [var first, ..] ? new(first) : null;
+    private VoterStep.Add? AddCandidate() => ChooseCandidate() is { } candidate ? new(candidate) : null;
 
     private VoterStep.Remove? RemoveAny(string reason) =>
         Followers.Select(s => Remove(s, reason)).FirstOrDefault(s => s is not null);

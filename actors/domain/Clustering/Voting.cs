@@ -101,6 +101,12 @@ public sealed record VoterStatus(HostId Host, ReplicaState Replica)
     /// <summary>The host is configured to keep the registry on one voter.</summary>
     public bool KeepsOneVoter { get; init; }
 
+    /// <summary>The host is configured not to vote, so that it never gets the CA key.</summary>
+    public bool IsExcluded { get; init; }
+
+    /// <summary>The subnet of the host's cluster address, which identifies its rack. Null if it is unknown.</summary>
+    public Prefix? Segment { get; init; }
+
     public long CatalogueVersion { get; init; }
 
     /// <summary>The last announcement that the host has accepted, or null.</summary>

@@ -75,6 +75,12 @@ public sealed record VoterState
             ? this
             : Follow(host, announced);
 
+    /// <summary>
+    /// Returns whether a host gives up a seat on request. A deposed leader of version 1.0 can ask for one that its
+    /// successor has just assigned.
+    /// </summary>
+    public bool AcceptsDismissal(HostId host) => Latest?.Voters.Contains(host) != true;
+
     /// <summary>Returns the announcement whose term or voters the host has yet to journal, or null.</summary>
     public Leadership? GetUnjournaled(HostState host) =>
         Latest is { } known && (known.Term != host.Cluster!.Term || !known.Voters.SequenceEqual(host.Voters))

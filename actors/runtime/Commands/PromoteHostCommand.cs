@@ -13,6 +13,15 @@ public sealed record PromoteHostCommand() : AdminCommand<PromotedReply>(CommandQ
 
     public override async Task<Result<PromotedReply>> Handle(CommandContext context)
     {
+        if (context.Node.IsExcludedFromVoting)
+        {
+            return new Refusal(
+                RefusalCodes.ConfigurationInvalid,
+                "cannot move the registry here: ipvland.registry.may-vote is false on this host. Promote another host, "
+                    + "or remove the setting and restart ipvland."
+            );
+        }
+
         var request = new MoveRegistryHere(context.Node.Now(Principal.Current.Name));
         var moved = await context.Services.Registry.Request(request, ReplyTimeout);
         return moved.Refusal is { } refusal

@@ -30,6 +30,7 @@ public static class HealthCodes
     public const string RegistryReplaced = "registry-replaced";
     public const string RegistrationRefused = "registration-refused";
     public const string VoterMissing = "voter-missing";
+    public const string TooFewVoters = "too-few-voters";
     public const string Database = "database";
     public const string DatabaseSetup = "database-setup";
     public const string DatabaseLostCommits = "database-lost-commits";

@@ -41,6 +41,8 @@ public sealed class ReadModelWriters
     public Latest<ImmutableList<Conflict>> ClusterConflicts { get; } = new([]);
     public Latest<Task> RegistryShutdown { get; } = new(Task.CompletedTask);
     public Latest<ImmutableList<HostId>> RecoveringHosts { get; } = new([]);
+
+    public Latest<ImmutableDictionary<HostId, Guid>> RegisteredInstances { get; } = new([]);
     public Latest<CommitLoss?> RecordedLoss { get; } = new(null);
 
     // Services of the daemon.

@@ -148,6 +148,18 @@ internal static class ClusterKeys
             """
         );
 
+    public static Setting<bool> MayVote { get; } =
+        Group.Add(
+            "registry.may-vote",
+            SettingTypes.Boolean,
+            defaultText: "true",
+            """
+            Whether this host may become a voter. With `false`, it never receives the registry's journal or the CA key,
+            and refuses `ipvlanctl cluster init` and `promote`. A voter hands its seat to another host. The registry
+            fails over only if three hosts may vote.
+            """
+        );
+
     public static Setting<string> ConnectionString { get; } =
         Group.Add(
             "registry.connection-string",

@@ -75,6 +75,9 @@ public sealed record DaemonSettings(
 
     public bool KeepsOneVoter { get; private init; }
 
+    /// <inheritdoc cref="NodeContext.IsExcludedFromVoting"/>
+    public bool IsExcludedFromVoting { get; private init; }
+
     public Fabric Fabric { get; private init; } = Fabric.None;
 
     public string LogFormat { get; init; } = LogLine.Text;
@@ -134,6 +137,7 @@ public sealed record DaemonSettings(
             Probe = ProbeConfig.Read(config),
             AutoMerge = config.Get(ClusterKeys.AutoMerge),
             KeepsOneVoter = config.Get(ClusterKeys.Voters) == "1",
+            IsExcludedFromVoting = !config.Get(ClusterKeys.MayVote),
             Web = new(config.Get(HostKeys.WebBind), config.Get(HostKeys.WebPort)),
             Pools = config.Get(NetworkKeys.Pools),
             LogFormat = config.Get(HostKeys.LogFormat),
@@ -232,6 +236,15 @@ public sealed record DaemonSettings(
         }
 
         Journal.Validate(Registry);
+        if (IsExcludedFromVoting && Journal.IsShared && Registry)
+        {
+            throw new ConfigException(
+                "ipvland.registry.may-vote is false, but with PostgreSQL there are no voters, and this host can run the "
+                    + "registry. Set ipvland.cluster.registry = false, or remove the setting.",
+                ClusterKeys.MayVote,
+                ClusterKeys.Registry
+            );
+        }
     }
 
     /// <summary>

@@ -3,13 +3,6 @@ using IpvlanActors.Domain.Clustering;
 
 namespace IpvlanActors.Tests.Unit.Placement;
 
-/// <summary>A violation that the product still has. It does not end a history. Delete it with its cause.</summary>
-public enum KnownDefect
-{
-    /// <summary>No group is founded until every registered host has been seen, although three are up.</summary>
-    AbsentHostDelaysVoters,
-}
-
 internal sealed class ViolationException(string message) : Exception(message);
 
 /// <summary>Checks safety in every tick, and liveness on request. It sees the true state of every machine.</summary>
@@ -31,8 +24,6 @@ internal sealed class PlacementChecker(PlacementWorld world)
 
     /// <summary>The latest leader's log, or null if there are no voters or a promotion has ended them.</summary>
     private SeatLog? _group;
-
-    public HashSet<KnownDefect> Known { get; } = [];
 
     /// <summary>The results of the operator's commands.</summary>
     public List<string> Replies { get; } = [];
@@ -156,7 +147,7 @@ internal sealed class PlacementChecker(PlacementWorld world)
     /// <param name="askedAt">The tick at which the survey began. Later failures cannot be foreseen.</param>
     public void OnVoterStep(SimConnection host, VoterStep step, int askedAt)
     {
-        if (step is VoterStep.Remove remove)
+        if (((step as VoterStep.Add)?.Outgoing ?? step) is VoterStep.Remove remove)
         {
             var voters = host.Machine.Disk.Log!.Voters;
             var working = voters.Where(v => _healthyAt.GetValueOrDefault(v.Host) >= askedAt - 1).ToList();
@@ -197,11 +188,7 @@ internal sealed class PlacementChecker(PlacementWorld world)
     {
         world.Run(DetectionTime);
         world.Run(LivenessBound - DetectionTime, () => world.Now % Ticks.Second == 0 && FindOutage() is null);
-        if (FindOutage() is not { } outage)
-            return;
-        if (_group is null && Registry?.Data.Members.Any(m => !Registry.Machine.Daemon!.Sees(m.Host)) == true)
-            Known.Add(KnownDefect.AbsentHostDelaysVoters);
-        else
+        if (FindOutage() is { } outage)
             Fail(outage);
     }
 

@@ -104,15 +104,11 @@ public sealed class PlacementSimulationTests
     [InlineData("Enrolled 4: Join *; Settle; HangDisk F; Endure")]
     public void Voter_with_a_hung_disk_does_not_count_as_healthy(string history) => AssertOutcome(history, "voters");
 
-    /// <summary>Once a defect is fixed, delete it from <see cref="KnownDefect"/> and keep its history above.</summary>
-    [Theory]
-    [InlineData(
-        KnownDefect.AbsentHostDelaysVoters,
-        "Enrolled 4: Join 1; Settle; PowerOff 1; Crash 0; Start 0; Wait 60; Join 23; Await; Endure"
-    )]
-    public void Known_defect_still_occurs(KnownDefect defect, string history) =>
-        Assert.Contains(Enumerable.Range(0, Timings), seed =>
-            PlacementHistory.Parse(history, seed).Run(out var run) is null && run.World.Checker.Known.Contains(defect)
+    [Fact]
+    public void Three_hosts_get_voters_while_a_fourth_is_away() =>
+        AssertOutcome(
+            "Enrolled 4: Join 1; Settle; PowerOff 1; Crash 0; Start 0; Wait 60; Join 23; Await; Endure",
+            "3 voters"
         );
 
     private static void AssertGenerated(int first, int count)
@@ -130,7 +126,6 @@ public sealed class PlacementSimulationTests
             var history = PlacementHistory.Parse(text, seed);
             if (history.Run(out var run) is not null)
                 Assert.Fail(history.Explain()!);
-            Assert.Empty(run.World.Checker.Known);
             Assert.True(
                 outcome
                     .Split("; ")

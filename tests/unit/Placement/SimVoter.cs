@@ -16,7 +16,6 @@ internal sealed class SimVoter(SimConnection self)
 
     private readonly Dictionary<HostId, TimeSpan> _silentSince = [];
     private readonly Dictionary<HostId, int> _passedOverUntil = [];
-    private readonly HashSet<HostId> _seen = [];
     private VoterState _state = new();
     private (Tenure? Tenure, HostState? Host) _announced;
     private long? _running;
@@ -66,6 +65,12 @@ internal sealed class SimVoter(SimConnection self)
 
     private void OnAnnounced(Leadership? announced) => Follow(_state.OnAnnounced(Host, announced));
 
+    private void OnDismissed(Guid seat)
+    {
+        if (_state.AcceptsDismissal(Daemon.Id))
+            Replica.GiveUp(seat);
+    }
+
     private void Follow(VoterState next)
     {
         _state = next;
@@ -83,14 +88,11 @@ internal sealed class SimVoter(SimConnection self)
     private VoterDuty GetDuty(Tenure? tenure) =>
         VoterState.GetDuty(Host, tenure, _running is not null, self.Roster.Registry is not null, MayFound);
 
-    private bool MayFound()
-    {
-        if (self.Machine.KeepsOneVoter || Daemon.Catalogue.Members.Length < VoterPolicy.GroupSize)
-            return false;
-        _seen.UnionWith(self.Roster.Primaries.Keys);
-        return Daemon.Catalogue.Members.All(m => _seen.Contains(m.Host))
-            && Daemon.Registration.AcceptedBy == self.Registry;
-    }
+    /// <summary>No simulated host runs an older version.</summary>
+    private bool MayFound() =>
+        !self.Machine.KeepsOneVoter
+        && Daemon.Catalogue.Members.Length >= VoterPolicy.GroupSize
+        && Daemon.Registration.AcceptedBy == self.Registry;
 
     private VoterStatus GetStatus()
     {
@@ -175,15 +177,18 @@ internal sealed class SimVoter(SimConnection self)
                 var group = new VoterGroup(Host.Cluster!.Id, Host.Cluster.Term + 1, World.NewId());
                 Attempt(() => Replica.Found(group));
                 break;
-            case VoterStep.Add { Host: var candidate }:
+            case VoterStep.Add(var candidate, var outgoing):
                 var (seat, hasCopy) = (new Seat(candidate.Host, World.NewId()), false);
                 Attempt(CopyThenAdd, () => _passedOverUntil[seat.Host] = World.Now + PassOverTime);
 
                 bool CopyThenAdd()
                 {
-                    if (hasCopy)
+                    if (!hasCopy)
+                        hasCopy = Replica.Offer(seat, candidate.Replica.Seat);
+                    else if (outgoing is null)
                         return Replica.ChangeVoters(v => v.Add(seat));
-                    hasCopy = Replica.Offer(seat, candidate.Replica.Seat);
+                    else if (Replica.ChangeVoters(v => v.Remove(outgoing.Seat)))
+                        outgoing = null;
                     return false;
                 }
 
@@ -195,7 +200,8 @@ internal sealed class SimVoter(SimConnection self)
                 Replica.HandOver(handOver.Successor);
                 break;
             case VoterStep.Dismiss { Seat: var dismissed }:
-                Notify(dismissed.Host, voter => voter.Replica.GiveUp(dismissed.Id));
+                if (Replica.CanCommit)
+                    Notify(dismissed.Host, voter => voter.OnDismissed(dismissed.Id));
                 break;
             case VoterStep.Remind remind:
                 var journaled = VoterState.GetJournaledGroup(Host);

@@ -42,6 +42,8 @@ internal sealed class ClusterHost(string name, string address, int port, params 
 
     public bool KeepsOneVoter { get; set; }
 
+    public bool IsExcludedFromVoting { get; set; }
+
     public TimeSpan VoterTimeout { get; init; } = TimeSpan.FromSeconds(60);
 
     /// <inheritdoc cref="NodeContext.RetiredEndpoints"/>
@@ -112,7 +114,11 @@ internal sealed class ClusterHost(string name, string address, int port, params 
 
     protected override NodeContext CreateContext(HostView view)
     {
-        var context = base.CreateContext(view) with { RetiredEndpoints = RetiredEndpoints };
+        var context = base.CreateContext(view) with
+        {
+            RetiredEndpoints = RetiredEndpoints,
+            IsExcludedFromVoting = IsExcludedFromVoting,
+        };
         return Database is null
             ? context
             : context with

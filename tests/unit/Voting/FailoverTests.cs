@@ -1,6 +1,7 @@
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering.Membership;
+using IpvlanActors.Runtime.Health;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Voting.VotingCluster;
@@ -50,6 +51,23 @@ public sealed class FailoverTests
             () => others.All(h => h.View.Host.Voters is { Length: 3 } v && !v.Contains(old.View.Host.Id!.Value)),
             "another host has become a voter"
         );
+    }
+
+    [Fact]
+    public async Task Agent_becomes_a_voter_if_a_member_is_excluded()
+    {
+        await using var cluster = new VotingCluster(4, maxMembers: 3, voterTimeout: 1);
+        cluster.All[1].IsExcludedFromVoting = true;
+        await Task.WhenAll(cluster.All[..3].Select(h => h.Start()));
+        await Eventually.True(
+            () => cluster.All[..3].All(h => h.ReadModels.Reported.All.Any(c => c.Code == HealthCodes.TooFewVoters)),
+            "every host explains why there is one voter"
+        );
+
+        await cluster.All[3].Start();
+
+        var leader = await Settle(cluster.All, voters: 3);
+        Assert.DoesNotContain(cluster.All[1].View.Host.Id!.Value, leader.View.Host.Voters);
     }
 
     [Fact]

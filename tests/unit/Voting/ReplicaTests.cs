@@ -88,12 +88,12 @@ public sealed class ReplicaTests
     }
 
     /// <summary>
-    /// Growing to three voters and shrinking again takes about 20 requests. All hosts stop when a given one is sent.
+    /// Growing to three voters and shrinking again takes about 22 requests. All hosts stop when a given one is sent.
     /// </summary>
     [Fact]
     public Task Voter_changes_survive_a_crash_at_every_request() =>
         Parallel.ForEachAsync(
-            Enumerable.Range(1, 24),
+            Enumerable.Range(1, 26),
             new ParallelOptions { MaxDegreeOfParallelism = 8 },
             async (request, _) => await CrashAt(request)
         );

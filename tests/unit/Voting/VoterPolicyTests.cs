@@ -1,13 +1,15 @@
 using System.Collections.Immutable;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Domain.Hosts;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Voting;
 
 /// <summary>
 /// Hosts are digits, and host 1 decides. An answer is a host followed by flags: v holds its seat, L wants to lead,
-/// Q wants to leave, F has a failed disk, X is not eligible, S keeps one voter, N has a newer catalogue or log.
+/// Q wants to leave, F has a failed disk, X is not eligible, S keeps one voter, N has a newer catalogue or log,
+/// E is excluded, l has a seat but no entries yet, and a, b and c are racks.
 /// </summary>
 public sealed class VoterPolicyTests
 {
@@ -19,6 +21,10 @@ public sealed class VoterPolicyTests
     [InlineData("123", "1 2", "")]
     [InlineData("123", "1 2 3X", "")]
     [InlineData("123", "1 2 3S", "")]
+    [InlineData("1234", "1 2 3", "Found")]
+    [InlineData("123", "1 2 3E", "")]
+    [InlineData("1234", "1E 2 3", "")]
+    [InlineData("1234", "1E 2 3 4", "Found")]
     public void Unreplicated_registry_founds_a_group_once_two_hosts_can_join(
         string hosts,
         string answers,
@@ -48,17 +54,35 @@ public sealed class VoterPolicyTests
     [InlineData("12", "1", "1vQ 2", "Add 2")]
     [InlineData("123", "123", "1v 2v 3vL", "HandOver 3")]
     [InlineData("123", "123", "1vL 2v 3vL", "")]
-    [InlineData("1234", "123", "1v 2v 4L", "Remove 3")]
+    [InlineData("1234", "123", "1v 2v 4L", "Add 4 for 3")]
     [InlineData("1234", "12", "1v 2v 3 4L", "Add 4")]
     [InlineData("12", "12", "1v 2vL", "HandOver 2")]
+    [InlineData("1234", "123", "1v 2v 3vQ 4", "Add 4 for 3")]
+    [InlineData("1234", "1", "1v 2E 3 4", "Add 3")]
+    [InlineData("1234", "123", "1v 2vE 3v 4", "Add 4 for 2")]
+    [InlineData("1234", "123", "1v 2vE 4", "")]
+    [InlineData("1234", "123", "1v 2v 3v 4EL", "")]
+    [InlineData("1234", "123", "1vE 2v 3v 4", "HandOver 2")]
+    [InlineData("1234", "1", "1vE 2 3 4", "Add 2")]
+    [InlineData("123", "123", "1v 2v 3vE", "Remove 3")]
+    [InlineData("123", "12", "1v 2v 3E", "Remove 2")]
+    [InlineData("123", "1", "1vE 2E 3E", "")]
+    [InlineData("1234", "1", "1va 2a 3a 4b", "Add 4")]
+    [InlineData("1234", "12", "1va 2vb 3a 4c", "Add 4")]
+    [InlineData("1234", "123", "1va 2va 3va 4b", "Add 4 for 2")]
+    [InlineData("1234", "123", "1va 2vb 3va 4c", "Add 4 for 3")]
+    [InlineData("1234", "123", "1va 2va 3vb 4b", "")]
+    [InlineData("1234", "123", "1va 2va 3va 4", "")]
+    [InlineData("1234", "123", "1va 2va 3v 4b", "")]
+    [InlineData("1234", "123", "1va 2va 3vaF 4b", "")]
     public void Leader_takes_one_safe_step(string hosts, string voters, string answers, string step) =>
         Assert.Equal(step, Describe(Create(hosts, voters, answers).DecideAsLeader()));
 
     [Theory]
-    [InlineData("1v 2v 4", "Remove 3")]
+    [InlineData("1v 2v 4", "Add 4 for 3")]
     [InlineData("1v 2v 4X", "")]
     [InlineData("1v 2v", "")]
-    public void Overdue_voter_is_removed_only_if_another_host_can_replace_it(string answers, string step) =>
+    public void Overdue_voter_stays_until_another_host_has_caught_up(string answers, string step) =>
         Assert.Equal(step, Describe((Create("1234", "123", answers) with { Overdue = [Host('3')] }).DecideAsLeader()));
 
     [Theory]
@@ -80,6 +104,8 @@ public sealed class VoterPolicyTests
     [InlineData("1 2v 3", true, "Remind 2")]
     [InlineData("1 2 3", true, "Promote")]
     [InlineData("1 2 3N", true, "Remind 3")]
+    [InlineData("1E 2 3NE", true, "Remind 2")]
+    [InlineData("1vl 2 3N", true, "Remind 3")]
     public void Best_host_recovers_only_when_all_hosts_confirm_that_most_seats_are_gone(
         string answers,
         bool isComplete,
@@ -90,6 +116,46 @@ public sealed class VoterPolicyTests
             Describe((Create("123", "123", answers) with { IsComplete = isComplete }).DecideWithoutLeader(Group.Term))
         );
 
+    [Theory]
+    [InlineData("123", "1va 2va 3va", 'a', false)]
+    [InlineData("123", "1va 2va 3va", 'b', true)]
+    [InlineData("123", "1va 2vb 3vc", 'd', false)]
+    [InlineData("123", "1va 2vb", 'a', false)]
+    [InlineData("123", "1va 2va 3vaE", 'a', true)]
+    [InlineData("1", "1va 2aE 3a", 'a', true)]
+    [InlineData("1", "1va 2a 3a", 'a', false)]
+    public void Agent_is_queried_only_for_a_vacancy_or_a_new_rack(
+        string voters,
+        string answers,
+        char rack,
+        bool expected
+    ) => Assert.Equal(expected, Create("1234", voters, answers).MayNeed(GetSegment(rack).First.Offset(9)));
+
+    [Fact]
+    public void Host_that_has_just_appeared_fills_a_vacancy_but_displaces_no_working_voter()
+    {
+        var policy = Create("1234", "123", "1va 2va 3va 4b") with { Newcomers = [Host('4')] };
+
+        Assert.Null(policy.DecideAsLeader());
+        Assert.Equal("Add 4 for 3", Describe((policy with { Overdue = [Host('3')] }).DecideAsLeader()));
+    }
+
+    [Fact]
+    public void Host_keeps_its_seat_while_the_latest_leader_lists_it()
+    {
+        var cluster = new ClusterMemory(Group.Cluster, Group.Term, []);
+        var host = HostDecider.Evolve(HostDecider.Initial, new ClusterRemembered(default, cluster));
+        var listed = new Leadership(Group.Cluster, Group.Term, Election: 2, 1, 7, [Host('1'), Host('2')]);
+        var state = new VoterState().OnAnnounced(host, listed);
+
+        Assert.False(state.AcceptsDismissal(Host('2')));
+        Assert.True(
+            state.OnAnnounced(host, listed with { Revision = 8, Voters = [Host('1')] }).AcceptsDismissal(Host('2'))
+        );
+    }
+
+    private static Prefix GetSegment(char rack) => Prefix.Parse($"10.0.{(int)rack}.0/24");
+
     private static HostId Host(char digit) => new(new(digit - '0', 0, 0, new byte[8]));
 
     private static Seat SeatOf(char digit) => new(Host(digit), new(digit, 1, 0, new byte[8]));
@@ -97,7 +163,11 @@ public sealed class VoterPolicyTests
     private static VoterPolicy Create(string hosts, string voters, string answers)
     {
         ImmutableArray<VoterStatus> all = [.. answers.Split(' ').Select(Parse)];
-        return new(all[0], all[1..], [.. hosts.Select(Host)]) { IsComplete = true };
+        return new(all[0], all[1..], [.. hosts.Select(Host)])
+        {
+            IsComplete = true,
+            Excluded = [.. all.Where(s => s.IsExcluded).Select(s => s.Host)],
+        };
 
         VoterStatus Parse(string text)
         {
@@ -109,6 +179,7 @@ public sealed class VoterPolicyTests
                     Group = Group,
                     Seat = SeatOf(text[0]).Id,
                     Voters = [.. voters.Select(SeatOf)],
+                    End = text.Contains('l') ? default : (1, 1),
                 };
             }
 
@@ -120,6 +191,8 @@ public sealed class VoterPolicyTests
                     : VoterIntent.None,
                 IsEligible = !text.Contains('X') && !text.Contains('F'),
                 KeepsOneVoter = text.Contains('S'),
+                IsExcluded = text.Contains('E'),
+                Segment = text.Intersect("abc").Select(rack => (Prefix?)GetSegment(rack)).FirstOrDefault(),
                 CatalogueVersion = text.Contains('N') ? 2 : 1,
             };
         }
@@ -129,6 +202,7 @@ public sealed class VoterPolicyTests
         step switch
         {
             null => "",
+            VoterStep.Add(var host, { } outgoing) => $"Add {Name(host.Host)} for {Name(outgoing.Seat.Host)}",
             VoterStep.Add add => $"Add {Name(add.Host.Host)}",
             VoterStep.Remove remove => $"Remove {Name(remove.Seat.Host)}",
             VoterStep.HandOver handOver => $"HandOver {Name(handOver.Successor.Host)}",

@@ -49,6 +49,7 @@ internal sealed record ClusterSystem(
             Clock = node.Clock,
             ServesClients = host.ClientApi is not null,
         };
+        settings = node.IsExcludedFromVoting ? settings.WithRoles(MemberRoles.NonVoter) : settings;
         var hasVoters = !node.View.Current.Host.Voters.IsEmpty && !settings.KeepsOneVoter;
         var roles = string.Join(", ", OlderReleases.GetRoles(settings.Roles, hasVoters).Select(r => $"\"{r}\""));
         config = ConfigurationFactory.ParseString($"akka.cluster.roles = [{roles}]").WithFallback(config);
@@ -137,6 +138,11 @@ internal sealed record ClusterSystem(
                 () => system.EventStream.Publish(new ReviewVoters())
             )
             {
+                IsOlder = peer =>
+                    ClusterRoster
+                        .Get(system)
+                        .Current.Primaries.GetValueOrDefault(peer)
+                        ?.Supports(Capability.RegistryCompaction) == false,
                 MayBeSlow = peer => SlowPeers.Get(Akka.Cluster.Cluster.Get(system)).MayBeSlow(peer),
             }
         );

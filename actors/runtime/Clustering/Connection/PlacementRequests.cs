@@ -46,8 +46,8 @@ internal sealed class PlacementRequests(
     private static readonly Refusal StillNeeded = new(
         RefusalCodes.RegistryHere,
         "this host cannot leave the cluster yet: it is a voter, and the registry cannot do without it while "
-            + "another voter is unavailable. Check 'ipvlanctl cluster status'. Start that host, or run "
-            + "'ipvlanctl cluster forget HOST' if it is permanently lost, then retry."
+            + "another voter is unavailable or its replacement is catching up. Check 'ipvlanctl cluster status'. Start "
+            + "a missing voter, or run 'ipvlanctl cluster forget HOST' if it is permanently lost, then retry."
     );
 
     private readonly List<Move> _moves = [];

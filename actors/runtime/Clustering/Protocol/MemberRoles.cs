@@ -9,6 +9,9 @@ public static class MemberRoles
 {
     public const string Registry = "registry";
 
+    /// <summary>The role of a host that is excluded from voting.</summary>
+    public const string NonVoter = "non-voter";
+
     public const string SqliteRegistry = "sqlite";
     public const string PostgresRegistry = "postgresql";
 

@@ -38,6 +38,7 @@ internal sealed class VoterActor(
     private readonly Cluster _cluster = Cluster.Get(Context.System);
     private readonly ClusterRoster _roster = ClusterRoster.Get(Context.System);
     private readonly VoterSurvey _survey = new(node, Context.System, settings.VoterTimeout);
+    private readonly VoterConditions _conditions = new(node, settings.KeepsOneVoter);
 
     private VoterState _state = new();
     private VoterIntent _intent;
@@ -61,7 +62,11 @@ internal sealed class VoterActor(
         Self.Tell(new RefreshReplica());
     }
 
-    protected override void PostStop() => _cluster.Unsubscribe(Self);
+    protected override void PostStop()
+    {
+        _cluster.Unsubscribe(Self);
+        _conditions.Clear();
+    }
 
     protected override void OnReceive(object message)
     {
@@ -71,7 +76,7 @@ internal sealed class VoterActor(
                 replica.Receive(packet.Data).PipeTo(Sender, success: reply => new ReplicaPacket(reply));
                 break;
             case VoterQuestion question:
-                if (question.DismissedSeat != default)
+                if (question.DismissedSeat != default && _state.AcceptsDismissal(node.Host))
                     _ = replica.GiveUp(question.DismissedSeat);
                 var journaled = Host;
                 Follow(journaled, _state.OnAnnounced(journaled, question.Leadership));
@@ -126,10 +131,17 @@ internal sealed class VoterActor(
             registry.Tell(new RunRegistry(wanted));
         }
 
-        if (!_isBusy && _isAdmitted && roster.IsSelfMember && _survey.IsDue && GetDuty(tenure) != VoterDuty.None)
+        _conditions.Update(roster, isLeading: tenure is { Election: > 0 }, FindBlockingHosts(tenure));
+        if (
+            !_isBusy
+            && _isAdmitted
+            && roster.IsSelfMember
+            && _survey.IsDue
+            && GetDuty(tenure) is not VoterDuty.None and var duty
+        )
         {
             _isBusy = true;
-            _survey.Run().PipeTo(Self, success: answers => new Surveyed(tenure, answers));
+            _survey.Run(duty != VoterDuty.Recover).PipeTo(Self, success: answers => new Surveyed(tenure, answers));
         }
     }
 
@@ -175,6 +187,8 @@ internal sealed class VoterActor(
             IsEligible =
                 isCurrent && catalogue.Hosts.ContainsKey(node.Host) && !models.IsFenced && state.Failure.Length == 0,
             KeepsOneVoter = settings.KeepsOneVoter,
+            IsExcluded = node.IsExcludedFromVoting,
+            Segment = _survey.FindSegment(),
             CatalogueVersion = isCurrent ? catalogue.Version : 0,
             Leadership = _state.Latest,
         };
@@ -189,9 +203,15 @@ internal sealed class VoterActor(
     private bool MayFound() =>
         !settings.KeepsOneVoter
         && node.ReadModels.Catalogue.Current.Hosts is { Count: >= VoterPolicy.GroupSize } hosts
-        && _survey.AllSupportVoting(hosts.Keys)
+        && _survey.FindOlderHosts(hosts.Keys).Count == 0
         && node.ReadModels.Registration.Current is { Refusal: null } registration
         && !ReferenceEquals(registration, _staleRegistration);
+
+    /// <summary>Returns the hosts whose version keeps the registry that runs here from being replicated.</summary>
+    private List<HostId> FindBlockingHosts(Tenure? tenure) =>
+        _running is not null && tenure is { Election: 0 }
+            ? _survey.FindOlderHosts(node.ReadModels.Catalogue.Current.Hosts.Keys)
+            : [];
 
     private void Decide(Surveyed surveyed)
     {
@@ -199,6 +219,8 @@ internal sealed class VoterActor(
         var policy = _survey.CreatePolicy(GetStatus(), surveyed.Answers);
         var duty = tenure == surveyed.Tenure ? GetDuty(tenure) : VoterDuty.None;
         (_state, var step) = _state.Decide(Host, duty, policy, _roster.Current.Promotions);
+        if (policy.Own.Replica.Voters.Length >= policy.Size && policy.Overdue.All(h => h == node.Host))
+            _conditions.AddFailure = null;
         if (step is null)
             _isBusy = false;
         else
@@ -211,6 +233,14 @@ internal sealed class VoterActor(
         {
             case VoterStep.Found:
                 return replica.Found(new(Host.Cluster!.Id, Host.Cluster.Term + 1, Guid.NewGuid()));
+            case VoterStep.Add(var candidate, var (outgoing, reason)):
+                _log.Info(
+                    "replacing voter {Old} with host {Host}, because {Reason}",
+                    GetName(outgoing.Host),
+                    GetName(candidate.Host),
+                    reason
+                );
+                return replica.Add(candidate.Host, candidate.Replica.Seat, outgoing);
             case VoterStep.Add { Host: var candidate }:
                 _log.Info("making host {Host} a voter", GetName(candidate.Host));
                 return replica.Add(candidate.Host, candidate.Replica.Seat);
@@ -221,7 +251,7 @@ internal sealed class VoterActor(
                 _log.Info("handing the registry to host {Host}", GetName(successor.Host));
                 return replica.HandOver(successor);
             case VoterStep.Dismiss dismiss:
-                return _survey.Notify(dismiss.Seat.Host, new(null, dismiss.Seat.Id));
+                return Dismiss(dismiss.Seat);
             case VoterStep.Remind remind:
                 return _survey.Notify(remind.Host, new(VoterState.GetJournaledGroup(Host)));
             default:
@@ -231,6 +261,13 @@ internal sealed class VoterActor(
         }
     }
 
+    /// <summary>A deposed leader would take a seat that its successor has assigned for an obsolete one.</summary>
+    private async Task Dismiss(Seat seat)
+    {
+        await replica.Confirm();
+        await _survey.Notify(seat.Host, new(null, seat.Id));
+    }
+
     private void OnStepEnded(StepEnded ended)
     {
         _isBusy = false;
@@ -238,7 +275,10 @@ internal sealed class VoterActor(
         {
             _log.Warning("failed to change the registry's voters: {Reason}", failure.GetBaseException().Message);
             if (ended.Step is VoterStep.Add add)
+            {
                 _survey.PassOver(add.Host.Host);
+                _conditions.AddFailure = (add.Host.Host, failure.GetBaseException().Message);
+            }
         }
         else if (ended.Step is VoterStep.Found or VoterStep.Add or VoterStep.Remove)
         {

@@ -19,17 +19,22 @@ internal sealed class VoterSurvey(NodeContext node, ActorSystem system, TimeSpan
     /// <summary>How long other candidates are preferred after a host has failed to take a seat.</summary>
     private static readonly TimeSpan PassOverTime = TimeSpan.FromSeconds(5);
 
+    /// <summary>How long a host must answer every survey before it takes a seat only to add a rack.</summary>
+    private static readonly TimeSpan StabilizationTime = TimeSpan.FromSeconds(10);
+
     private readonly ClusterRoster _roster = ClusterRoster.Get(system);
     private readonly long _start = node.Clock.GetTimestamp();
     private readonly Dictionary<HostId, TimeSpan> _silentSince = [];
     private readonly Dictionary<HostId, TimeSpan> _passedOverUntil = [];
 
-    /// <summary>The hosts whose last known version supports voting.</summary>
-    private readonly HashSet<HostId> _capable = [];
+    /// <summary>Whether each host's last seen version supports voting.</summary>
+    private readonly Dictionary<HostId, bool> _canVote = [];
 
     /// <summary>When each peer is next sent <see cref="_announced"/>. Never, once it has confirmed it.</summary>
     private readonly Dictionary<UniqueAddress, TimeSpan> _announceAt = [];
     private Leadership? _announced;
+    private Dictionary<HostId, TimeSpan> _answersSince = [];
+    private VoterPolicy? _lastPolicy;
     private TimeSpan _dueAt;
 
     public bool IsDue => Now >= _dueAt;
@@ -60,25 +65,41 @@ internal sealed class VoterSurvey(NodeContext node, ActorSystem system, TimeSpan
         return (await Select(system, address).Ask<ReplicaPacket>(new ReplicaPacket(packet), timeout)).Data;
     }
 
+    public static ImmutableHashSet<HostId> FindExcluded(Roster roster) =>
+        [.. roster.Peers.Where(p => p.Host is not null && p.HasRole(MemberRoles.NonVoter)).Select(p => p.Host!.Value)];
+
+    /// <summary>Returns the subnet of this host's cluster address, or null if the kernel has not reported it.</summary>
+    public Prefix? FindSegment() =>
+        GetIp(Cluster.Get(system).SelfAddress) is { } ip
+        && node.ReadModels.Kernel.Current.Observed.Addresses.FirstOrDefault(a => a.Address.Address == ip) is { } own
+            ? Prefix.Create(ip, own.Address.PrefixLength)
+            : null;
+
     public void MakeDue() => _dueAt = Now;
 
     public void PassOver(HostId host) => _passedOverUntil[host] = Now + PassOverTime;
 
-    /// <summary>A host that has not been seen since this connection opened may run an older version.</summary>
-    public bool AllSupportVoting(IEnumerable<HostId> hosts)
+    /// <summary>
+    /// Returns the hosts that may run 0.10 or older, which voters would lock out. An absent host is judged by its last
+    /// registration: only 1.0 and later record an instance ID.
+    /// </summary>
+    public List<HostId> FindOlderHosts(IEnumerable<HostId> hosts)
     {
         foreach (var (host, peer) in _roster.Current.Primaries)
-            _ = peer.Supports(Capability.Voting) ? _capable.Add(host) : _capable.Remove(host);
-        return _capable.IsSupersetOf(hosts);
+            _canVote[host] = peer.Supports(Capability.Voting);
+        var instances = node.ReadModels.RegisteredInstances.Current;
+        return [.. hosts.Where(h => !_canVote.GetValueOrDefault(h, instances.GetValueOrDefault(h) != default))];
     }
 
+    /// <param name="seeksVoters">Whether this host chooses the voters, so that it may need agents.</param>
     /// <returns>Each member's answer, or null for one that did not answer.</returns>
-    public async Task<ImmutableArray<VoterStatus?>> Run()
+    public async Task<ImmutableArray<VoterStatus?>> Run(bool seeksVoters)
     {
         _dueAt = Now + Interval;
         var voters = node.View.Current.Host.Voters;
-        var asked = Others.Where(p => p.IsStaying && (!p.IsAgent || voters.Contains(p.Host!.Value)));
-        return [.. await Task.WhenAll(asked.Select(peer => Ask(peer, new(null))))];
+        var peers = Others.Where(p => p.IsStaying).ToLookup(p => p.IsAgent && !voters.Contains(p.Host!.Value));
+        var agents = peers[true].Where(p => seeksVoters && MayNeed(p)).Take(VoterPolicy.GroupSize);
+        return [.. await Task.WhenAll(peers[false].Concat(agents).Select(peer => Ask(peer, new(null))))];
     }
 
     public Task Notify(HostId host, VoterQuestion question) =>
@@ -95,7 +116,8 @@ internal sealed class VoterSurvey(NodeContext node, ActorSystem system, TimeSpan
             _silentSince.Remove(host);
         foreach (var host in silent)
             _silentSince.TryAdd(host, now);
-        return new(
+        _answersSince = others.ToDictionary(s => s.Host, s => _answersSince.GetValueOrDefault(s.Host, now));
+        return _lastPolicy = new(
             own,
             [
                 .. others.Select(s =>
@@ -105,6 +127,8 @@ internal sealed class VoterSurvey(NodeContext node, ActorSystem system, TimeSpan
             [.. GetAdmittedHosts(node.ReadModels.Catalogue.Current)]
         )
         {
+            Excluded = FindExcluded(_roster.Current),
+            Newcomers = [.. _answersSince.Where(s => now - s.Value < StabilizationTime).Select(s => s.Key)],
             Overdue = [.. _silentSince.Where(s => now - s.Value >= voterTimeout).Select(s => s.Key)],
             IsComplete =
                 others.Count == answers.Length
@@ -150,6 +174,14 @@ internal sealed class VoterSurvey(NodeContext node, ActorSystem system, TimeSpan
         var addresses = present.Values.Select(p => KnownMembers.HostPort(p.Address.ToString())).ToHashSet();
         return known.Count > 0 && known.All(m => present.ContainsKey(m.Host) || addresses.Contains(m.Address));
     }
+
+    private bool MayNeed(Peer agent) =>
+        _lastPolicy is { } policy
+        && !policy.Excluded.Contains(agent.Host!.Value)
+        && Now >= _passedOverUntil.GetValueOrDefault(agent.Host.Value)
+        && policy.MayNeed(agent.Supports(Capability.RegistryCompaction) ? GetIp(agent.Address) : null);
+
+    private static Ip? GetIp(Address address) => Ip.TryParse(address.Host?.Trim('[', ']'), out var ip) ? ip : null;
 
     private ImmutableArray<KnownMember> GetExpectedHosts()
     {

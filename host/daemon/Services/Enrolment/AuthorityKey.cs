@@ -5,11 +5,19 @@ namespace IpvlanActors.Daemon.Services.Enrolment;
 
 /// <summary>
 /// Keeps the CA's private key on the registry host and on every voter. A cluster with fewer than two voters also keeps
-/// it on one standby host.
+/// it on one standby host. A host that is excluded from voting neither requests nor stores it.
 /// </summary>
 internal sealed class AuthorityKey(EnrolmentService enrolment)
 {
     private const int Copies = 2;
+
+    /// <summary>The error for an excluded host that would need the key.</summary>
+    public static Refusal Excluded { get; } =
+        new(
+            RefusalCodes.ConfigurationInvalid,
+            "this host must not have the CA key, because ipvland.registry.may-vote is false. Use a host that may vote, "
+                + "or remove the setting and restart ipvland."
+        );
 
     private EnrolmentStore Store => enrolment.Store;
 
@@ -49,6 +57,8 @@ internal sealed class AuthorityKey(EnrolmentService enrolment)
     {
         if (Store.HasAuthorityKey)
             return null;
+        if (enrolment.Node.IsExcludedFromVoting)
+            return enrolment.Models.Cluster.Current.IsRegistryHere ? Excluded : null;
         if (!IsNeededHere)
         {
             if (Voters.Length > 1)
@@ -81,6 +91,8 @@ internal sealed class AuthorityKey(EnrolmentService enrolment)
     /// </summary>
     public async Task FindOtherHolders(CancellationToken cancel)
     {
+        if (enrolment.Node.IsExcludedFromVoting)
+            return; // The reply contains the key.
         var (catalogue, known) = (enrolment.Models.Catalogue.Current, GetHolders());
         var unknown = enrolment
             .Models.Cluster.Current.Members.Where(m => m is { IsSelf: false, Reachable: true })
@@ -141,6 +153,8 @@ internal sealed class AuthorityKey(EnrolmentService enrolment)
     /// <returns>Null on success.</returns>
     public Refusal? Install(string pem, IReadOnlyList<string> holders)
     {
+        if (enrolment.Node.IsExcludedFromVoting)
+            return Excluded;
         try
         {
             return enrolment.Update(() =>

@@ -104,6 +104,17 @@ internal sealed class EnrolmentMonitor(EnrolmentService enrolment)
             return TaskReport.Healthy;
         }
 
+        if (enrolment.Node.IsExcludedFromVoting && enrolment.Store.HasAuthorityKey)
+        {
+            return new TaskReport(
+                HealthCondition.Warning(
+                    HealthCodes.CaKey,
+                    "this host is excluded from voting, but still has the CA key from before",
+                    $"Check that 'ipvlanctl cluster ca status' lists another host, then delete {enrolment.Store.AuthorityKeyPath}."
+                )
+            );
+        }
+
         var catalogue = enrolment.Models.Catalogue.Current;
         var state = (
             enrolment.Registry,

@@ -57,6 +57,8 @@ internal sealed record InitClusterCommand(EnrolmentService Enrolment, string? Ad
     /// <summary>Must run within <see cref="EnrolmentService.RunExclusive"/>, on a host without peers.</summary>
     public async Task<Refusal?> Create(CancellationToken deadline)
     {
+        if (Enrolment.Node.IsExcludedFromVoting)
+            return AuthorityKey.Excluded;
         var chosen = EnrolmentChecks.ChooseAddress(Enrolment, Advertise, null);
         if (chosen.Refusal is { } invalid)
             return invalid;

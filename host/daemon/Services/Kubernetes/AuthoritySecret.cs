@@ -33,6 +33,7 @@ internal sealed class AuthoritySecret(EnrolmentService enrolment, KubernetesApi 
         var (files, clock) = (enrolment.Store, enrolment.Node.Clock);
         if (
             enrolment.Models is not { Hold: null, Cluster.Current.IsRegistryHere: true }
+            || enrolment.Node.IsExcludedFromVoting
             || (_checkedAt is { } time && clock.GetElapsedTime(time) < CheckInterval)
             || store.Current?.Authority != enrolment.GetPin()
         )
