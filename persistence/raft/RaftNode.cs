@@ -20,12 +20,16 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
     /// <summary>Gives the successor time for two attempts to be elected.</summary>
     private static readonly TimeSpan HandOverTime = TimeSpan.FromSeconds(6);
 
+    /// <summary>Gives a voter that has been granted a pre-vote time to stand. Less than an election timeout.</summary>
+    private static readonly TimeSpan PreVoteTime = TimeSpan.FromMilliseconds(750);
+
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(5);
 
     private readonly Packets _packets;
     private readonly Action<Exception> _onFailure;
     private ImmutableArray<Seat> _appliedVoters = [];
-    private volatile Abstention? _abstention;
+    private volatile Period? _abstention;
+    private volatile Period? _preVoting;
     private volatile Heartbeat? _heartbeat;
     private Task<bool> _leaderCheck = Task.FromResult(false);
     private long _resignedTerm;
@@ -52,10 +56,7 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
 
     /// <summary>Whether this voter may ask for votes. The library must count them by the log's latest voters.</summary>
     public bool MayStand =>
-        _appliedVoters == Log.Voters
-        && !_isRetired
-        && !_packets.Disk.IsHung
-        && !(_abstention is { } until && until.Term == Log.Term && Since(until.Start) < HandOverTime);
+        _appliedVoters == Log.Voters && !_isRetired && !_packets.Disk.IsHung && !IsCurrent(_abstention);
 
     /// <summary>The followers that lack committed entries, and did not store the last ones they were sent.</summary>
     public ImmutableArray<HostId> Stalled =>
@@ -132,7 +133,7 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
         try
         {
             await WaitUntilStored(leader, [successor], 1);
-            Abstain(leader.Term);
+            Abstain(leader.Term, HandOverTime);
         }
         finally
         {
@@ -140,9 +141,11 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
             Timer.ForgetLeader();
         }
 
-        foreach (var other in GetFollowers(Log.Voters).Where(m => m != successor))
+        // If any follower will do and the successor does not stand now, the other one must remain free to.
+        var stands = await Notify(successor) is { Outcome: Wire.Outcome.Accepted };
+        foreach (var other in GetFollowers(Log.Voters).Where(m => m != successor && (stands || candidates is [_])))
             _ = Notify(other);
-        return await Notify(successor) is { Outcome: Wire.Outcome.Accepted };
+        return stands;
 
         Task<Wire.Reply?> Notify(RaftPeer peer) =>
             Send(
@@ -172,6 +175,9 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
 
     /// <summary>Decides whether a follower that has timed out asks for pre-votes. A round shares one result.</summary>
     public Task<bool> NeedsElection() => _leaderCheck = _leaderCheck.IsCompleted ? CheckLeader() : _leaderCheck;
+
+    /// <summary>Stops competing with other voters' pre-votes.</summary>
+    public void OnPreVoteRefused() => _preVoting = null;
 
     /// <returns>The reply, or null if the voter is unreachable, lacks its seat or has lost writes.</returns>
     public async Task<Wire.Reply?> Send(Seat to, Wire.Request request, TimeSpan? timeout = null)
@@ -213,13 +219,13 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
     {
         var (sender, term, none) = (RaftPeer.GetId(request.Sender.Seat.ToGuid()), request.Term, CancellationToken.None);
         if (!request.Successor.IsEmpty && request.Successor != request.Seat)
-            Abstain(term);
+            Abstain(term, HandOverTime);
         switch (request)
         {
             case { HasResigned: true }:
                 return new() { Outcome = ToOutcome(await OnResigned(term, request.Successor == request.Seat)) };
             case { PreVote: { } end }:
-                var isGranted = await GrantPreVote(sender, term, end);
+                var isGranted = await GrantPreVote(request.Sender.Seat.ToGuid(), term, end);
                 return new() { Term = Log.Term, Outcome = ToOutcome(isGranted) };
             case { Vote: { } end }:
                 var vote = await VoteAsync(sender, term, end.Index, end.Term, 0, none);
@@ -263,10 +269,14 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
         return !_isRetired;
     }
 
-    private async Task<bool> GrantPreVote(ClusterMemberId sender, long term, Wire.Position end)
+    private async Task<bool> GrantPreVote(Guid sender, long term, Wire.Position end)
     {
         // An election is in progress on a slow disk. A second candidate would split the votes.
         if (Log.IsSavingVote)
+            return false;
+
+        // Both followers have timed out. The one with the longer log stands, or else the one with the greater seat.
+        if (IsCurrent(_preVoting) && (Log.End, Log.Self.Id).CompareTo(((end.Term, end.Index), sender)) > 0)
             return false;
 
         // The first follower to time out starts the election. If its log is shorter, this one takes its place.
@@ -277,7 +287,9 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
                 _ = Timer.Expire();
         }
 
-        var poll = await PreVoteAsync(sender, term + 1, end.Index, end.Term, 0, CancellationToken.None);
+        var poll = await PreVoteAsync(RaftPeer.GetId(sender), term + 1, end.Index, end.Term, 0, CancellationToken.None);
+        if (poll.Value == PreVoteResult.Accepted && !IsCurrent(_abstention))
+            Abstain(poll.Term, PreVoteTime);
         return poll.Value == PreVoteResult.Accepted;
     }
 
@@ -319,7 +331,10 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
 
     private static TimeSpan Since(long ticks) => TimeSpan.FromMilliseconds(Environment.TickCount64 - ticks);
 
-    private void Abstain(long term) => _abstention = new(term, Environment.TickCount64);
+    private bool IsCurrent(Period? period) => period?.Term == Log.Term && Since(period.Start) < period.Length;
+
+    /// <summary>Leaves the election that ends a term to another voter.</summary>
+    private void Abstain(long term, TimeSpan time) => _abstention = new(term, Environment.TickCount64, time);
 
     private List<RaftPeer> GetFollowers(ImmutableArray<Seat> seats) =>
         [.. Members.Where(m => m.IsRemote && seats.Contains(m.Seat))];
@@ -340,7 +355,10 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
             }
         }
 
-        return !Log.IsSavingVote;
+        if (Log.IsSavingVote || !MayStand)
+            return false;
+        _preVoting = new(Log.Term, Environment.TickCount64, RequestTimeout);
+        return true;
     }
 
     /// <summary>Returns the followers that have the whole log, once there are enough or the rest have failed.</summary>
@@ -379,8 +397,8 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
     /// <summary>The last request from a leader.</summary>
     private sealed record Heartbeat(Guid Seat, long Term, long At);
 
-    /// <summary>Leaves the election that ends a term to the leader's successor.</summary>
-    private sealed record Abstention(long Term, long Start);
+    /// <summary>A period that also ends with its term.</summary>
+    private sealed record Period(long Term, long Start, TimeSpan Length);
 
     private sealed class Timing : IClusterMemberConfiguration
     {

@@ -63,6 +63,8 @@ internal sealed class RaftPeer(RaftNode node, Seat seat, bool isRemote) : IRaftC
             return new() { Term = term, Value = PreVoteResult.RejectedByFollower };
         var end = new Wire.Position { Index = lastLogIndex, Term = lastLogTerm };
         var vote = await RequestVote(new() { Term = term, PreVote = end }, token);
+        if (!vote.Value)
+            node.OnPreVoteRefused();
         return new() { Term = vote.Term, Value = vote.Value ? PreVoteResult.Accepted : default };
     }
 

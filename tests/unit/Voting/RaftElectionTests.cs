@@ -1,3 +1,4 @@
+using IpvlanActors.Raft;
 using IpvlanActors.Sqlite;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
@@ -90,6 +91,29 @@ public sealed class RaftElectionTests
 
         Assert.Equal(election + 1, rig.B.Replica.Tenure!.Election);
         await RaftRig.WaitForEvents("before shared missed after", rig.B, rig.C);
+    }
+
+    /// <summary>Each follower receives the other's pre-vote after it has sent its own.</summary>
+    [Fact]
+    public async Task Followers_that_time_out_together_do_not_split_the_vote()
+    {
+        await using var rig = await RaftRig.Start(voters: 3);
+        await RaftRig.Write("shared", rig.A);
+        await RaftRig.WaitForEvents("before shared", rig.All);
+        var election = rig.A.Replica.Tenure!.Election;
+        var (b, c) = (new TaskCompletionSource(), new TaskCompletionSource());
+        rig.Delay = request =>
+        {
+            if (request?.PreVote is null)
+                return Task.CompletedTask;
+            (request.Sender.Seat.ToGuid() == rig.B.Seat.Id ? b : c).TrySetResult();
+            return Task.WhenAll(b.Task, c.Task);
+        };
+        await rig.A.Stop();
+
+        var leader = await RaftRig.Write("after", rig.B, rig.C);
+
+        Assert.Equal(election + 1, leader.Replica.Tenure!.Election);
     }
 
     /// <param name="toFollower">The percentage of the leader's requests to one follower that are lost.</param>
