@@ -15,6 +15,7 @@ internal sealed class HealthMonitor(DaemonContext daemon, Func<KernelFeatures> p
     private const int IntervalsPerFullCheck = 12;
 
     private readonly EncryptionChecks _encryption = new();
+    private readonly ClockSteps _clockSteps = new(daemon.Node.Context.Clock);
     private long _tick;
     private object[] _previousInputs = [];
 
@@ -69,6 +70,7 @@ internal sealed class HealthMonitor(DaemonContext daemon, Func<KernelFeatures> p
     private async Task Check(SqliteDatabase journal, CancellationToken stop)
     {
         var (isFirst, isFull) = (_tick == 0, _tick++ % IntervalsPerFullCheck == 0);
+        isFull |= _clockSteps.Detect(); // Certificates may have become valid or invalid.
         object[] inputs =
         [
             daemon.Settings,

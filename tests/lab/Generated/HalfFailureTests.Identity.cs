@@ -12,10 +12,10 @@ public partial class HalfFailureTests
     public Task Copy_of_a_member_stays_fenced_across_restarts_and_a_failover() =>
         Run("copied member", "3: Clone F1 1; Restart F1 1; Restart h4 1; Reboot L; Check");
 
-    /// <summary>All hosts renew their certificates at 200 days ahead. The fourth has no CA key.</summary>
+    /// <summary>All hosts renew at 200 days ahead, and then the CA expires. The fourth host has no CA key.</summary>
     [KernelFact]
     public Task Hosts_return_after_all_clocks_jumped_ahead_and_back() =>
-        Run("clocks ahead", "4: StepClock * 3; Wait 6; Start *; Restart F3 1; Check");
+        Run("clocks ahead", "4: StepClock * 3; Wait 6; StepClock * 6; Restart F3 1; Restart L 1");
 
     [KernelFact]
     public async Task Join_and_replacement_survive_a_power_loss_right_after_the_command()
