@@ -44,8 +44,8 @@ internal sealed class Connection(
     /// </summary>
     public Func<bool>? IsUnread { get; init; }
 
-    /// <summary>Whether the peer wants this connection extended to the host that its handshake names.</summary>
-    public bool IsForwardRequest { get; private set; }
+    /// <summary>The command in the peer's first frame. Only <see cref="Command.Associate"/> is for Akka.</summary>
+    public Command Purpose { get; private set; }
 
     public bool IsOpen => !Volatile.Read(ref _isClosed);
 
@@ -147,10 +147,10 @@ internal sealed class Connection(
 
     private Address Identify(Instruction? instruction, bool isInbound)
     {
-        IsForwardRequest = isInbound && instruction?.Command == Command.Forward;
+        Purpose = instruction?.Command ?? Command.None;
         if (
             instruction is not { Handshake.Origin: { Port: <= ushort.MaxValue } origin }
-            || !(IsForwardRequest || instruction.Command == Command.Associate)
+            || !(Purpose == Command.Associate || (isInbound && Purpose is Command.Forward or Command.Echo))
         )
         {
             throw new InvalidDataException(InvalidFrame);

@@ -88,10 +88,14 @@ internal sealed class ConnectionAcceptor(Address local, IAssociationEventListene
             timeout.CancelAfter(Timeout.InfiniteTimeSpan);
             slot.Dispose();
             context.ReportSuccess(source);
-            if (connection.IsForwardRequest)
-                await new ConnectionForwarder(context).Serve(stream, origin).ConfigureAwait(false);
-            else
-                await Receive(connection, origin).ConfigureAwait(false);
+            await (
+                connection.Purpose switch
+                {
+                    Frames.Command.Forward => context.Detours.Forward(stream, origin),
+                    Frames.Command.Echo => context.Detours.Echo(stream),
+                    _ => Receive(connection, origin),
+                }
+            ).ConfigureAwait(false);
         }
         catch (Exception e)
         {

@@ -26,7 +26,7 @@ internal sealed class ConnectionDialer(Address local, TransportContext context)
             peer.OnConnected(tcp.Socket, via);
             stream = via is null
                 ? tcp
-                : await new ConnectionForwarder(context).Extend(tcp, via, remote, timeout.Token).ConfigureAwait(false);
+                : await context.Detours.Extend(tcp, via, remote, timeout.Token).ConfigureAwait(false);
             PeerCertificate? certificate = null;
             if (context.Tls is { } tls)
             {

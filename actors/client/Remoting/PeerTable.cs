@@ -20,6 +20,9 @@ internal sealed class PeerTable(TlsSetup? tls) : IExtension
     /// <summary>The current certificate of this actor system, or null without TLS.</summary>
     public PeerCertificate? Local => tls is null ? null : PeerCertificate.Of(tls.Credentials.Certificate);
 
+    /// <summary>Set when the transport starts.</summary>
+    public DetourProtocol Detours { get; set; } = null!;
+
     /// <summary>The peers that this actor system has tried to connect to.</summary>
     public IEnumerable<(Address Address, RemotePeer Peer)> Dialed =>
         _peers.Where(p => p.Value.DialedAddress is not null).Select(p => (p.Value.DialedAddress!, p.Value));

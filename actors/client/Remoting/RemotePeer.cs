@@ -14,6 +14,9 @@ internal sealed class RemotePeer
     /// <summary>How long a failed attempt counts, unless another follows it. Akka dials only to send a message.</summary>
     private static readonly TimeSpan FailureLifetime = TimeSpan.FromSeconds(10);
 
+    /// <summary>Long, because an overloaded peer looks the same as a path that loses its large packets.</summary>
+    private static readonly TimeSpan MaxHandshakeTime = TimeSpan.FromSeconds(20);
+
     private readonly Lock _lock = new();
     private long _connectingAt;
     private volatile Connection? _inbound;
@@ -43,7 +46,14 @@ internal sealed class RemotePeer
     public bool IsStalled =>
         Volatile.Read(ref _connectingAt) is not 0 and var since
             ? TimeProvider.System.GetElapsedTime(since) < FailureLifetime
-            : OutboundSocket?.Socket is { Connected: true } socket && !Tcp.IsAcknowledging(socket);
+            : OutboundSocket is { Socket.Connected: true } opened
+                && (
+                    !Tcp.IsAcknowledging(opened.Socket)
+                    || (
+                        _outbound is not { IsOpen: true }
+                        && TimeProvider.System.GetElapsedTime(opened.OpenedAt) > MaxHandshakeTime
+                    )
+                );
 
     public bool IsConnected => _inbound is { IsOpen: true } || _outbound is { IsOpen: true };
 

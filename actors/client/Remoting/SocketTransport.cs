@@ -23,6 +23,7 @@ internal sealed class SocketTransport : Transport
     {
         (System, Config) = (system, config);
         _context = new(system, config, _stop.Token);
+        _context.Peers.Detours = _context.Detours;
         _needsReplyChannels =
             system.Name == ClientProtocol.System
             && !system.Settings.Config.GetBoolean("akka.remote.use-passive-connections");

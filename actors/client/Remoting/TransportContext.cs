@@ -18,6 +18,7 @@ internal sealed class TransportContext
     public TransportContext(ActorSystem system, Config config, CancellationToken stopping)
     {
         (Stopping, Peers) = (stopping, PeerTable.Of(system));
+        Detours = new(this);
         Log = Logging.GetLogger(system, nameof(SocketTransport));
         Access = system.Settings.Setup.Get<AccessSetup>().GetOrElse(new());
         MaxFrameBytes = (int)config.GetByteSize("maximum-frame-size", null)!.Value;
@@ -36,6 +37,8 @@ internal sealed class TransportContext
     public ILoggingAdapter Log { get; }
     public PeerTable Peers { get; }
     public AccessSetup Access { get; }
+
+    public DetourProtocol Detours { get; }
     public TlsHandshaker? Tls { get; }
     public CancellationToken Stopping { get; }
     public int MaxFrameBytes { get; }

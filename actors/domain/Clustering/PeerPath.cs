@@ -13,13 +13,10 @@ public sealed record PeerPath
     /// <summary>How long a detour is kept without a confirmation, or while it carries no data.</summary>
     public static readonly TimeSpan DetourTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>A direct connection that stalls again within this time has not been repaired.</summary>
-    public static readonly TimeSpan StableTime = TimeSpan.FromSeconds(30);
-
     /// <summary>Covers one heartbeat interval between a member and the peer.</summary>
     private static readonly TimeSpan MaxSilence = TimeSpan.FromSeconds(3);
 
-    private static readonly TimeSpan MinProbeInterval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan MaxQuestionInterval = TimeSpan.FromSeconds(4);
 
     public static PeerPath Direct { get; } = new();
@@ -30,6 +27,9 @@ public sealed record PeerPath
     /// <summary>Whether a direct connection attempt is in progress.</summary>
     public bool IsProbing { get; init; }
 
+    /// <summary>Whether the state holds nothing that affects a later decision.</summary>
+    public bool IsSettled => Via is null && StalledSince is null && !IsProbing;
+
     private TimeSpan? StalledSince { get; init; }
 
     private TimeSpan ConfirmedAt { get; init; }
@@ -37,12 +37,6 @@ public sealed record PeerPath
     private TimeSpan AskAt { get; init; }
 
     private TimeSpan ProbeAt { get; init; }
-
-    /// <summary>When a successful probe last led to a new direct connection, or null.</summary>
-    private TimeSpan? ReconnectedAt { get; init; }
-
-    /// <summary>Grows while the path accepts connections but then loses their data, as with a wrong MTU.</summary>
-    private TimeSpan ProbeInterval { get; init; } = MinProbeInterval;
 
     /// <param name="isStalled">Whether the current connection, direct or not, fails to open or to carry data.</param>
     public PeerPath Observe(bool isStalled, TimeSpan now)
@@ -56,9 +50,6 @@ public sealed record PeerPath
             }
             : next;
     }
-
-    /// <summary>Returns whether the state holds nothing that affects a later decision.</summary>
-    public bool IsSettled(TimeSpan now) => Via is null && StalledSince is null && !IsProbing && !HasRelapsed(now);
 
     public bool IsQuestionDue(TimeSpan now) => Via is not null || (now - StalledSince >= StallTime && now >= AskAt);
 
@@ -80,7 +71,7 @@ public sealed record PeerPath
 
     public bool IsProbeDue(TimeSpan now) => Via is not null && !IsProbing && now >= ProbeAt;
 
-    /// <param name="isOpen">Whether the peer accepted a direct TCP connection.</param>
+    /// <param name="isOpen">Whether a new direct connection carried full-sized packets both ways.</param>
     /// <param name="member">The member whose confirmation caused the probe, or null if it was periodic.</param>
     /// <returns>The next state, and whether to replace the current connection.</returns>
     public (PeerPath Next, bool Reconnects) OnProbed(bool isOpen, string? member, TimeSpan now)
@@ -88,24 +79,8 @@ public sealed record PeerPath
         var next = this with { IsProbing = false, ProbeAt = now + ProbeInterval };
         if (Via is null ? member is null || StalledSince is null : !isOpen)
             return (next, false);
-        if (isOpen && (Via is not null || !HasRelapsed(now)))
-            return (next with { Via = null, StalledSince = null, ReconnectedAt = now }, true);
-
-        var interval = HasRelapsed(now) ? Min(ProbeInterval * 4, StableTime) : MinProbeInterval;
-        return (
-            next with
-            {
-                Via = member,
-                StalledSince = null,
-                ConfirmedAt = now,
-                ProbeAt = now + interval,
-                ProbeInterval = interval,
-            },
-            true
-        );
+        return (next with { Via = isOpen ? null : member, StalledSince = null, ConfirmedAt = now }, true);
     }
 
     private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
-
-    private bool HasRelapsed(TimeSpan now) => now - ReconnectedAt < StableTime;
 }

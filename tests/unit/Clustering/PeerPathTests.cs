@@ -13,7 +13,7 @@ public sealed class PeerPathTests
     {
         Assert.False(Stalled.IsQuestionDue(At(0.9)));
         Assert.True(Stalled.IsQuestionDue(At(1)));
-        Assert.True(Stalled.Observe(isStalled: false, At(0.5)).IsSettled(At(0.5)));
+        Assert.True(Stalled.Observe(isStalled: false, At(0.5)).IsSettled);
     }
 
     [Fact]
@@ -56,22 +56,6 @@ public sealed class PeerPathTests
         var path = Detoured.Observe(isStalled, At(2)).OnConfirmed(from, At(6)).Observe(isStalled, At(7));
 
         Assert.Equal((via, via is null), (path.Via, path.NeedsDetour(At(7))));
-    }
-
-    [Fact]
-    public void Path_that_connects_but_loses_data_is_retried_ever_less_often()
-    {
-        var (path, now, intervals) = (Stalled.OnProbed(isOpen: true, "m", At(2)).Next, 2.0, new List<double>());
-
-        for (var relapse = 0; relapse < 3; relapse++)
-        {
-            path = path.Observe(isStalled: true, At(now)).OnProbed(isOpen: true, "m", At(now += 2)).Next;
-            Assert.Equal("m", path.Via);
-            intervals.Add(Enumerable.Range(1, 60).First(seconds => path.IsProbeDue(At(now + seconds))));
-            path = path.OnProbed(isOpen: true, null, At(now += intervals[^1])).Next;
-        }
-
-        Assert.Equal([8, 30, 30], intervals);
     }
 
     private static TimeSpan At(double seconds) => TimeSpan.FromSeconds(seconds);

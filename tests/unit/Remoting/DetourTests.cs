@@ -69,6 +69,21 @@ public sealed class DetourTests
     }
 
     [Fact]
+    public async Task Probe_needs_more_than_an_open_port()
+    {
+        await using var caller = new RemoteSystem();
+        await using var peer = new RemoteSystem();
+        using var silent = new TcpListener(IPAddress.Loopback, 0);
+        silent.Start();
+
+        await using (var stream = await Tcp.Connect(peer.Address, CancellationToken.None))
+            await caller.Peers.Detours.Exchange(stream, peer.Address, CancellationToken.None);
+        await Assert.ThrowsAsync<IOException>(() =>
+            caller.Peers.Detours.Probe(peer.Address.WithPort(((IPEndPoint)silent.LocalEndpoint).Port))
+        );
+    }
+
+    [Fact]
     public async Task Peer_is_stalled_from_a_failed_attempt_until_a_connection_opens()
     {
         await using var caller = new RemoteSystem();
@@ -84,9 +99,7 @@ public sealed class DetourTests
 
     private static async Task<Stream> Extend(RemoteSystem caller, RemoteSystem via, Address target)
     {
-        var config = caller.System.Settings.Config.GetConfig("akka.remote.dot-netty.tcp");
-        var forwarder = new ConnectionForwarder(new(caller.System, config, CancellationToken.None));
         var stream = await Tcp.Connect(via.Address, CancellationToken.None);
-        return await forwarder.Extend(stream, via.Address, target, CancellationToken.None);
+        return await caller.Peers.Detours.Extend(stream, via.Address, target, CancellationToken.None);
     }
 }

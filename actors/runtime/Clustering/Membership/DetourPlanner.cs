@@ -13,9 +13,6 @@ internal sealed record PathProbed(Address Peer, Address? Via, bool IsOpen);
 /// </summary>
 internal sealed class DetourPlanner(IActorContext context, ILoggingAdapter log)
 {
-    /// <summary>Ends before the first retransmission of the TCP handshake.</summary>
-    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromMilliseconds(800);
-
     private readonly PeerTable _peers = PeerTable.Of(context.System);
     private readonly ClusterRoster _roster = ClusterRoster.Get(context.System);
     private readonly Dictionary<Address, PeerPath> _paths = [];
@@ -30,7 +27,7 @@ internal sealed class DetourPlanner(IActorContext context, ILoggingAdapter log)
             Update(address, (_paths.GetValueOrDefault(address) ?? PeerPath.Direct).Observe(isStalled, now));
             if (_paths[address].IsProbeDue(now))
                 Probe(address, via: null);
-            else if (_paths[address].IsSettled(now))
+            else if (_paths[address].IsSettled)
                 _paths.Remove(address);
         }
 
@@ -109,14 +106,12 @@ internal sealed class DetourPlanner(IActorContext context, ILoggingAdapter log)
     private void Probe(Address address, Address? via)
     {
         _paths[address] = _paths[address] with { IsProbing = true };
-        Connect(address)
+        _peers
+            .Detours.Probe(address)
             .PipeTo(
                 context.Self,
                 success: () => new PathProbed(address, via, IsOpen: true),
                 failure: _ => new PathProbed(address, via, IsOpen: false)
             );
     }
-
-    private static async Task Connect(Address address) =>
-        await (await Tcp.Connect(address, ProbeTimeout, CancellationToken.None)).DisposeAsync();
 }
