@@ -5,7 +5,7 @@ using Akka.Dispatch;
 namespace IpvlanActors.Runtime;
 
 /// <summary>
-/// An Akka scheduler based on .NET timers. It wakes only when work is due, and aligns periodic work to share wakeups.
+/// An Akka scheduler based on .NET timers. It wakes only when work is due, and runs periodic work on the <see cref="WakeupGrid"/>.
 /// Akka's default scheduler wakes on every tick, even when idle, and can be up to one tick late.
 /// </summary>
 public sealed class SleepingScheduler(Config config, ILoggingAdapter log)
@@ -14,10 +14,6 @@ public sealed class SleepingScheduler(Config config, ILoggingAdapter log)
         IDisposable
 {
     private static readonly TimeSpan MaxDelay = TimeSpan.FromDays(40); // Within the limit of .NET timers.
-    private static readonly TimeSpan MinAligned = TimeSpan.FromMilliseconds(100);
-
-    /// <summary>The origin of aligned times. It differs between processes, so that they do not wake together.</summary>
-    private static readonly long Origin = Environment.TickCount64;
 
     private volatile bool _isStopped;
 
@@ -78,19 +74,6 @@ public sealed class SleepingScheduler(Config config, ILoggingAdapter log)
         }
     }
 
-    /// <summary>
-    /// Returns the delay until the next run of periodic work. Runs fall on multiples of the interval or of a second, so
-    /// that most share a wakeup. The delay is between a half and one and a half intervals.
-    /// </summary>
-    internal static TimeSpan Align(TimeSpan interval, long nowMilliseconds)
-    {
-        if (interval < MinAligned)
-            return interval;
-        var period = (long)interval.TotalMilliseconds;
-        var grid = period % 1000 == 0 ? 1000 : period;
-        return TimeSpan.FromMilliseconds(((nowMilliseconds + period + (grid / 2)) / grid * grid) - nowMilliseconds);
-    }
-
     private static TimeSpan Clamp(TimeSpan time) => time < MaxDelay ? time : MaxDelay;
 
     /// <summary>A scheduled action. The timer queue keeps it alive while it is pending.</summary>
@@ -101,6 +84,7 @@ public sealed class SleepingScheduler(Config config, ILoggingAdapter log)
         private readonly TimeSpan? _interval;
         private readonly ITimer _timer;
         private readonly CancellationTokenRegistration _cancellation;
+        private TimeSpan? _dueAt;
         private int _isRunning;
 
         public Entry(SleepingScheduler scheduler, Action action, TimeSpan? interval, ICancelable? cancelable)
@@ -122,7 +106,7 @@ public sealed class SleepingScheduler(Config config, ILoggingAdapter log)
         private void OnTimer()
         {
             if (_interval is { } interval && !_scheduler._isStopped)
-                Start(Align(interval, Environment.TickCount64 - Origin));
+                Repeat(Clamp(interval));
             else
                 Stop();
             if (
@@ -144,6 +128,13 @@ public sealed class SleepingScheduler(Config config, ILoggingAdapter log)
             }
 
             Volatile.Write(ref _isRunning, 0);
+        }
+
+        private void Repeat(TimeSpan interval)
+        {
+            var now = WakeupGrid.Now;
+            (_dueAt, var delay) = WakeupGrid.GetNext(_dueAt ?? now, interval, now);
+            Start(delay);
         }
 
         private void Stop()

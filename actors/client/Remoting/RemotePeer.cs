@@ -49,11 +49,11 @@ internal sealed class RemotePeer
             : OutboundSocket is { Socket.Connected: true } opened
                 && (
                     !Tcp.IsAcknowledging(opened.Socket)
-                    || (
-                        _outbound is not { IsOpen: true }
-                        && TimeProvider.System.GetElapsedTime(opened.OpenedAt) > MaxHandshakeTime
-                    )
+                    || (IsInHandshake && TimeProvider.System.GetElapsedTime(opened.OpenedAt) > MaxHandshakeTime)
                 );
+
+    /// <summary>Whether the outbound connection is waiting for the TLS handshake or for Akka's.</summary>
+    public bool IsInHandshake => OutboundSocket is { Socket.Connected: true } && _outbound is not { IsOpen: true };
 
     public bool IsConnected => _inbound is { IsOpen: true } || _outbound is { IsOpen: true };
 

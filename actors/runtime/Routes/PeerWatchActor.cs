@@ -81,7 +81,8 @@ internal sealed class PeerWatchActor(NodeContext node, NetlinkWorkerPool workers
     }
 
     /// <summary>Uses a single timer, because periodic ticks queue up under load and leave no time to reply.</summary>
-    private void ScheduleTick() => Timers.StartSingleTimer("tick", new Tick(), settings.Interval * _schedule.Delay);
+    private void ScheduleTick() =>
+        Timers.StartSingleTimer("tick", new Tick(), WakeupGrid.Align(settings.Interval * _schedule.Delay));
 
     private void OnTick()
     {

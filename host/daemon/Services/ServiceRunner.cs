@@ -129,7 +129,7 @@ internal sealed class ServiceRunner(ReportedConditions conditions, ILoggingAdapt
             if (failures > 0)
                 await WaitForRetry(service, failures, stop);
             else if (service.Interval is { } interval)
-                await Task.Delay(interval, clock, stop);
+                await Task.Delay(WakeupGrid.Align(interval), clock, stop);
             else
                 return;
         }

@@ -6,5 +6,9 @@ public partial class HalfFailureTests
 {
     [KernelFact]
     public Task Leader_loses_a_path_and_then_its_power() =>
-        Run("two steps", "3 Load: Split L F1; Wait 12; Check; PowerOff L; Check");
+        Run("two steps", "3: Split L F1; Wait 10; Check; PowerOff L; Check");
+
+    [KernelFact]
+    public Task Agent_works_without_a_path_to_the_leader_and_two_voters_re_form_the_cluster() =>
+        Run("nine hosts", "9: BlackHole L F8; SplitDaemons L F7; Wait 5; Check; Heal; PowerOff *; Start F1 F2; Check");
 }

@@ -28,7 +28,24 @@ internal sealed partial class ScheduleRun
         await Task.WhenAll(
             working.Select(host => Require("untruthful", () => CheckTolerance(host, working.Count), multiple: 2))
         );
+        await Task.WhenAll(working.Select(host => Require("untruthful", () => CheckBrokenPaths(host, working))));
         await CheckTraffic();
+    }
+
+    /// <summary>Voters are always in contact, so each notices a broken path to another.</summary>
+    private async Task<string?> CheckBrokenPaths(FaultyHost host, List<FaultyHost> working)
+    {
+        var voters = (await host.Ctl.Cluster()).Voters;
+        var other = working.Find(w => voters.Contains(w.Name) && _conditions.IsCut(host, w));
+        return
+            other is not null
+            && voters.Contains(host.Name)
+            && !(await host.Ctl.Status()).Conditions.Any(c =>
+                c.Code is "path-broken" or "host-unreachable"
+                && c.Text.Contains($"host {other.Name} ", StringComparison.Ordinal)
+            )
+            ? $"{host.Name} does not report its broken path to {other.Name}"
+            : null;
     }
 
     /// <summary>Each host must claim a block, and get routes to those of the hosts that it can reach.</summary>

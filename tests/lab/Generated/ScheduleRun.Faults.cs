@@ -26,6 +26,7 @@ internal sealed partial class ScheduleRun
                 Act.Split => Break(hosts[..1], hosts[1..], isTwoWay: true),
                 Act.OneWay => Break(hosts[..1], hosts[1..]),
                 Act.SplitDaemons => Break(hosts[..1], hosts[1..], isTwoWay: true, port: ClusterPort),
+                Act.BlackHole => Break(hosts[..1], hosts[1..], isTwoWay: true, port: ClusterPort, largerThan: 500),
                 Act.Lossy => Break(hosts, others, isTwoWay: true, percent: step.Number),
                 Act.Heal => Heal(),
                 Act.Start => StartAll(hosts),
@@ -104,11 +105,12 @@ internal sealed partial class ScheduleRun
         List<FaultyHost> receivers,
         bool isTwoWay = false,
         int? port = null,
-        int percent = 100
+        int percent = 100,
+        int largerThan = 0
     )
     {
         var paths = senders
-            .SelectMany(s => receivers.Select(r => new BrokenPath(s.Lab, r.Lab, port, percent)))
+            .SelectMany(s => receivers.Select(r => new BrokenPath(s.Lab, r.Lab, port, percent, largerThan)))
             .ToList();
         _conditions.BrokenPaths.AddRange([
             .. paths,

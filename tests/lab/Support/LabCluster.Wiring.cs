@@ -2,7 +2,7 @@ namespace IpvlanActors.Tests.Lab.Support;
 
 /// <summary>Drops the packets from one host and its containers to another. ARP still passes.</summary>
 /// <param name="Port">The only TCP port to affect, or null for all traffic.</param>
-public sealed record BrokenPath(LabHost From, LabHost To, int? Port = null, int LossPercent = 100);
+public sealed record BrokenPath(LabHost From, LabHost To, int? Port = null, int LossPercent = 100, int LargerThan = 0);
 
 // The switches, routers, cables and power of the machines.
 public partial class LabCluster
@@ -137,7 +137,8 @@ public partial class LabCluster
                 : [.. GetUplink(path.To).Zip(["ip", "ip6"], (a, family) => $"{family} daddr {a.Split('/')[0]}")];
         string[] ports = path.Port is { } port ? [$"tcp sport {port}", $"tcp dport {port}"] : [""];
         var share = path.LossPercent < 100 ? $"numgen random mod 100 < {path.LossPercent}" : "";
-        return string.Concat(targets.SelectMany(target => ports.Select(p => $"{target} {p} {share} drop; ")));
+        var size = path.LargerThan > 0 ? $"meta length > {path.LargerThan}" : "";
+        return string.Concat(targets.SelectMany(target => ports.Select(p => $"{target} {p} {size} {share} drop; ")));
     }
 
     private async Task Wire()

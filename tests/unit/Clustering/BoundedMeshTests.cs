@@ -84,6 +84,18 @@ public sealed class BoundedMeshTests
         Assert.Equal(restarted, Assert.Single(table.Agents));
     }
 
+    [Theory]
+    [InlineData(1, 3, 1)]
+    [InlineData(2, 3, 0)]
+    [InlineData(2, 9, 2)]
+    public void Host_that_misses_most_members_waits_longer_before_it_marks_them_as_down(int lost, int wait, int downed)
+    {
+        var members = Enumerable.Range(1, 3).Select(n => Member(n) with { IsReachable = n > lost });
+        var roster = new Roster([.. members, Member(4) with { Status = MemberStatus.Down }], Member(3).Id);
+
+        Assert.Equal(downed, MemberSeats.FindBlocking(roster, TimeSpan.FromSeconds(wait)).Count);
+    }
+
     [Fact]
     public void Searching_host_queries_its_seeds_and_then_the_first_two_live_hosts_and_its_voters()
     {
@@ -102,10 +114,11 @@ public sealed class BoundedMeshTests
             .RecordReport("h90", new(Host(90), default, 1, 1) { Vote = Host(0) }, null, Delay)
             .RecordReport("h91", new(Host(91), default, 1, 1), null, Delay);
         Assert.Equal(["h50", "h1", "h2", "h3", "h90"], SearchContacts.Select(search, input, ["h50"], Delay));
+        Assert.Contains("h7", SearchContacts.Select(search, input with { VoterAddresses = ["h7"] }, ["h50"], Delay));
     }
 
     [Fact]
-    public async Task Agent_keeps_two_uplinks_and_uses_the_roster_of_one_of_them()
+    public async Task Agent_uses_the_roster_of_one_of_two_uplinks_and_keeps_it_while_it_replaces_both()
     {
         var system = ActorSystem.Create(
             "ipvland",
@@ -113,6 +126,7 @@ public sealed class BoundedMeshTests
             akka { loglevel = OFF, stdout-loglevel = OFF, actor.provider = cluster }
             akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 }
             akka.cluster.failure-detector.acceptable-heartbeat-pause = 1 h
+            akka.cluster.failure-detector.heartbeat-interval = 1 h
             """
         );
         var timing = new RelayTiming(Akka.Cluster.Cluster.Get(system));
@@ -134,6 +148,11 @@ public sealed class BoundedMeshTests
 
             Assert.Equal(2, links.All.Count);
             Assert.Contains(links.All, l => ReferenceEquals(l.Peers, used));
+
+            links.All.ToList().ForEach(l => l.IsGone = true);
+            Assert.Same(used, links.UpdateAsAgent());
+            Assert.Single(links.All, l => l.IsOpening).IsGone = true;
+            Assert.Empty(links.UpdateAsAgent());
         }
     }
 

@@ -174,7 +174,7 @@ public sealed class ServiceRunnerTests : IAsyncLifetime
         _clock.Pauses.TryDequeue(out var pause);
         _clock.Advance(pause);
         await Eventually.True(() => !_clock.Pauses.IsEmpty, "the service pauses again");
-        return pause;
+        return (pause - Flaky.Interval!.Value).Duration() <= Second / 5 ? Flaky.Interval.Value : pause; // see WakeupGrid
     }
 
     private sealed class RecordingClock : FakeTimeProvider

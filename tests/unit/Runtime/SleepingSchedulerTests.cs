@@ -31,12 +31,28 @@ public class SleepingSchedulerTests()
     }
 
     [Theory]
-    [InlineData(500, 1003, 497)]
-    [InlineData(500, 999, 501)]
-    [InlineData(4000, 1300, 3700)]
-    [InlineData(20, 1003, 20)]
-    public void Periodic_work_is_aligned_to_shared_wakeups(int interval, long now, int expected) =>
-        Assert.Equal(expected, SleepingScheduler.Align(TimeSpan.FromMilliseconds(interval), now).TotalMilliseconds);
+    [InlineData(400, new[] { 400, 800, 1200, 1600 })]
+    [InlineData(500, new[] { 400, 1200, 1600, 2000 })]
+    [InlineData(1000, new[] { 1200, 2000, 3200, 4000 })]
+    [InlineData(20, new[] { 23, 46, 69, 92 })]
+    public void Periodic_work_shares_wakeups_and_keeps_its_average_interval(int interval, int[] expected)
+    {
+        var (due, now) = (TimeSpan.Zero, TimeSpan.Zero);
+
+        foreach (var run in expected)
+        {
+            now += TimeSpan.FromMilliseconds(3);
+            (due, var delay) = WakeupGrid.GetNext(due, TimeSpan.FromMilliseconds(interval), now);
+            Assert.Equal(run, (now += delay).TotalMilliseconds);
+        }
+    }
+
+    [Fact]
+    public void Missed_runs_are_skipped() =>
+        Assert.Equal(
+            TimeSpan.FromSeconds(2),
+            WakeupGrid.GetNext(TimeSpan.Zero, TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(60)).Delay
+        );
 
     [Fact]
     public void Repeating_action_survives_exceptions_and_can_cancel_itself()

@@ -31,6 +31,9 @@ internal sealed class MembershipActor(
     private static readonly TimeSpan MinQueryDelay = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan MaxQueryDelay = TimeSpan.FromSeconds(3);
 
+    /// <summary>Replaces that limit for a peer that has received the queries, and is only slow to reply.</summary>
+    private static readonly TimeSpan MaxSlowQueryDelay = TimeSpan.FromSeconds(12);
+
     /// <summary>Akka retries a join only for a limited time.</summary>
     private static readonly TimeSpan JoinRetryInterval = TimeSpan.FromSeconds(5);
 
@@ -359,10 +362,14 @@ internal sealed class MembershipActor(
             var isKnown = _queries.TryGetValue(address, out var peer);
             if (Now < peer.DueAt)
                 continue;
-            _queries[address] = (
-                peer.Unanswered + 1,
-                Now + Backoff.GetDelay(peer.Unanswered, MinQueryDelay, MaxQueryDelay)
-            );
+            var connection = PeerTable.Of(Context.System).Find(Address.Parse(address));
+            if (peer.Unanswered > 0 && connection is { IsInHandshake: true })
+                continue; // Akka still holds the last query.
+            var delay =
+                peer.Unanswered > 1 && connection is { IsDirect: true, IsStalled: false }
+                    ? Backoff.GetDelay(peer.Unanswered - 1, TickInterval, MaxSlowQueryDelay)
+                    : Backoff.GetDelay(peer.Unanswered, MinQueryDelay, MaxQueryDelay);
+            _queries[address] = (peer.Unanswered + 1, Now + delay);
 
             // A host without a membership actor logs an error for each query, so check that the peer has one.
             Context

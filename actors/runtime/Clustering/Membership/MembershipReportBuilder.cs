@@ -11,7 +11,7 @@ namespace IpvlanActors.Runtime.Clustering.Membership;
 internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster, MembershipSettings settings)
 {
     private readonly ClusterRoster _roster = ClusterRoster.Get(cluster.System);
-    private (ImmutableArray<KnownMember> Source, ImmutableArray<string> Result) _addresses;
+    private KnownPeers? _known;
 
     /// <summary>Whether this host is in a cluster, as a member or an agent.</summary>
     private bool IsMember => _roster.Current.Self is not null;
@@ -33,15 +33,18 @@ internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster,
 
     /// <summary>Returns whether either host lists the other among its seeds or known cluster members.</summary>
     public bool IsListed(Address peer, MembershipReport report) =>
-        report.RecipientIsKnown || GetPeerAddresses().Contains(peer.ToString());
+        report.RecipientIsKnown || GetKnown().AddressSet.Contains(peer.ToString());
 
     /// <summary>Addresses where hosts of this cluster may be.</summary>
-    public ImmutableArray<string> GetPeerAddresses()
+    public ImmutableArray<string> GetPeerAddresses() => GetKnown().Addresses;
+
+    /// <summary>Cached, because a seed builds reports for all hosts of a large cluster at once.</summary>
+    private KnownPeers GetKnown()
     {
         var known = KnownMembers.GetAll(node.ReadModels);
-        if (known != _addresses.Source)
-            _addresses = (known, [.. ToAddresses(known)]);
-        return _addresses.Result;
+        return known == _known?.Source
+            ? _known
+            : _known = new(known, [.. known.Select(m => m.Host).Append(node.Host).Distinct()], [.. ToAddresses(known)]);
     }
 
     private IEnumerable<string> ToAddresses(ImmutableArray<KnownMember> known) =>
@@ -88,7 +91,7 @@ internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster,
         var (memory, catalogue) = (models.View.Current.Host.Cluster, models.Catalogue.Current);
         var members = roster.Self is null ? [] : roster.Members.RemoveAll(m => m.Host is null);
         var isAgent = roster.Self is { IsAgent: true };
-        var remembered = KnownMembers.GetAll(models);
+        var (remembered, known, _) = GetKnown();
         var isFounder = settings.IsFounder(cluster.SelfAddress);
         var mayForm = remembered.IsEmpty ? memory is null && isFounder : !IsNew || isFounder;
         // A formerly standalone host reports the oldest possible state, so that it loses the election to hosts that are
@@ -96,12 +99,12 @@ internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster,
         var (term, version) = IsNew && !IsMember ? (0, 0) : (memory?.Term ?? 0, catalogue.Version);
         if (catalogue.Cluster != default && catalogue.Cluster != memory?.Id)
             version = 0; // a merge is in progress, and the catalogue is still the previous cluster's
-        ImmutableArray<HostId> known = [.. remembered.Select(m => m.Host).Append(node.Host).Distinct()];
+        var hosts = mayForm ? known : [];
         var registry = members.IsEmpty ? default : roster.Registry?.Host ?? default;
         var recovering = registry == node.Host ? models.RecoveringHosts.Current : [];
         return new(node.Host, memory?.Id ?? default, term, version)
         {
-            KnownHosts = [.. (mayForm ? known : []).Union(recovering)],
+            KnownHosts = recovering.IsEmpty ? hosts : [.. hosts.Union(recovering)],
 
             // Released hosts join through the peer with the highest count, which must not be an agent.
             ReachableCount = isAgent ? 1 : members.Count(m => m.IsReachable),
@@ -120,10 +123,19 @@ internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster,
                 && models.View.Current.Networks.IsEmpty,
             InstanceId = cluster.SelfUniqueAddress.Uid,
             RecipientIsKnown =
-                !members.IsEmpty && recipient is not null && GetPeerAddresses().Contains(recipient.ToString()),
+                !members.IsEmpty && recipient is not null && GetKnown().AddressSet.Contains(recipient.ToString()),
             RecipientIsMember = members.Any(m =>
                 m.Address == recipient && m.Status != MemberStatus.Down && (instance is null || m.Id.Uid == instance)
             ),
         };
+    }
+
+    private sealed record KnownPeers(
+        ImmutableArray<KnownMember> Source,
+        ImmutableArray<HostId> Hosts,
+        ImmutableArray<string> Addresses
+    )
+    {
+        public HashSet<string> AddressSet { get; } = [.. Addresses];
     }
 }

@@ -82,7 +82,10 @@ internal sealed class ClusterRoster(ActorSystem system) : IExtension
     {
         lock (_lock)
         {
-            if (FindDisputed(_cluster.State).SequenceEqual(_disputed))
+            if (
+                _cluster.State is var state
+                && (state.Unreachable.Count == 0 || FindDisputed(state).SequenceEqual(_disputed))
+            )
                 return;
             _state = null;
         }

@@ -27,6 +27,12 @@ internal sealed class Uplink(UniqueAddress member, ActorSelection relay, RelayTi
     /// <summary>Whether the member is responsive or only slow.</summary>
     public bool IsHealthy => !IsGone && _detector.IsAvailable;
 
+    /// <summary>Whether the member's roster has ever listed this agent.</summary>
+    public bool HasWorked { get; set; }
+
+    /// <summary>Whether the link is new, and the member's machine is not known to be down.</summary>
+    public bool IsOpening => !HasWorked && !IsGone && _detector.IsPromising;
+
     /// <summary>When to repeat the last request.</summary>
     public TimeSpan RetryAt { get; private set; }
 
@@ -81,6 +87,11 @@ internal sealed class RelayTiming(Cluster cluster)
 
         /// <summary>Whether the peer is responsive or only slow.</summary>
         public bool IsAvailable => IsResponsive || timing._slowPeers.IsSlow(peer, _lastMessageAt);
+
+        /// <summary>Whether the peer has had no time to connect yet, or its kernel acknowledges data.</summary>
+        public bool IsPromising =>
+            TimeProvider.System.GetElapsedTime(_lastMessageAt) < timing.Heartbeat
+            || timing._slowPeers.IsSlow(peer, _lastMessageAt);
 
         public void HeartBeat() => _lastMessageAt = TimeProvider.System.GetTimestamp();
     }

@@ -83,6 +83,7 @@ internal sealed class UplinkActor(
             case AgentsPresent:
                 Start();
                 break;
+            case Tick when _links.IsBridging:
             case Tick when _roster.Current.IsSelfMember || !_healthy.SequenceEqual(_links.All.Where(l => l.IsHealthy)):
                 Update();
                 break;

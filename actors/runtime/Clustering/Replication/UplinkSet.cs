@@ -12,11 +12,15 @@ internal sealed class UplinkSet(UniqueAddress self, Func<UniqueAddress, Uplink> 
 
     private readonly Dictionary<Address, Uplink> _links = [];
     private Uplink? _source;
+    private IReadOnlyCollection<Peer> _last = [];
 
     /// <summary>The members in the last roster that this agent received, in order of preference.</summary>
     private List<Peer> _candidates = [];
 
     public IReadOnlyCollection<Uplink> All => _links.Values;
+
+    /// <summary>Whether this agent uses the roster of a link that has failed.</summary>
+    public bool IsBridging => _source is null && _last.Count > 0;
 
     public Uplink? Find(Address member) => _links.GetValueOrDefault(member);
 
@@ -38,10 +42,14 @@ internal sealed class UplinkSet(UniqueAddress self, Func<UniqueAddress, Uplink> 
     /// <summary>
     /// Links an agent to the two healthy members that it prefers. Other links close once those two work.
     /// </summary>
-    /// <returns>The roster to use, which is empty if no member lists this agent.</returns>
+    /// <returns>
+    /// The roster to use, which is empty if no member lists this agent. The last one remains while a replacement link
+    /// opens, because a search would burden the seeds just when members have failed.
+    /// </returns>
     public IReadOnlyCollection<Peer> UpdateAsAgent()
     {
         var working = All.Where(l => l.IsHealthy && l.Peers.Any(p => p.Id == self && p.IsReachable)).ToList();
+        working.ForEach(l => l.HasWorked = true);
         SelectSource(working);
         if (_source is not null)
         {
@@ -57,7 +65,8 @@ internal sealed class UplinkSet(UniqueAddress self, Func<UniqueAddress, Uplink> 
         if (preferred.Exists(working.Contains) && preferred.TrueForAll(l => !l.IsHealthy || working.Contains(l)))
             CloseAllExcept(preferred);
         SelectSource(working.Intersect(All)); // a closed link's roster would never be updated
-        return _source?.Peers ?? [];
+        _last = _source?.Peers ?? (All.Any(l => l.IsOpening) ? _last : []);
+        return _last;
     }
 
     /// <summary>Picks the link whose roster to use. If the members are partitioned, it is on the larger side.</summary>

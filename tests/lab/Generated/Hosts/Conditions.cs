@@ -26,6 +26,10 @@ internal sealed class Conditions(LabCluster cluster, IReadOnlyList<FaultyHost> m
 
     public bool AreConnected(FaultyHost one, FaultyHost other) => !FindBreaks(one.Name, other.Name).Any();
 
+    /// <summary>Whether no TCP connection between the two daemons works.</summary>
+    public bool IsCut(FaultyHost one, FaultyHost other) =>
+        FindBreaks(one.Name, other.Name).Any(path => path is { LossPercent: 100, LargerThan: 0 });
+
     public bool CarryPackets(string one, string other) =>
         !GetHosts(one, other).Any(h => h.Faults.Overlaps([Act.PowerOff, Act.Unplug, Act.LoseParent]))
         && FindBreaks(one, other).All(path => path.Port is not null);

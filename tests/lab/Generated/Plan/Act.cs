@@ -146,6 +146,9 @@ public enum Act
     /// <summary>Drops the packets between two daemons, but not those between their containers.</summary>
     SplitDaemons,
 
+    /// <summary>Drops only the large packets between two daemons, as a wrong MTU does.</summary>
+    BlackHole,
+
     /// <summary>Drops N percent of the host's packets.</summary>
     Lossy,
 

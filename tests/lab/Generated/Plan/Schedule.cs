@@ -52,7 +52,7 @@ public sealed partial record Step(Act Act, ImmutableArray<string> Hosts, int Num
         var hosts = words.Skip(1).TakeWhile(w => HostPattern().IsMatch(w)).ToImmutableArray();
         var (isValid, expected) = act switch
         {
-            Act.Noise or Act.Split or Act.OneWay or Act.SplitDaemons => (
+            Act.Noise or Act.Split or Act.OneWay or Act.SplitDaemons or Act.BlackHole => (
                 hosts.Length == 2 && hosts[0] != hosts[1],
                 "two different hosts"
             ),

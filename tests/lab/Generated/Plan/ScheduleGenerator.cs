@@ -25,7 +25,7 @@ public sealed partial class ScheduleGenerator
         new(Kind.Outage, "Reload X", With: Traits.Traffic),
         .. Of(Kind.Fault, "Kill X", "Pause X", "Start X", "Meddle X N", "StepClock X N", "StepClock * N"),
         .. Of(Kind.Fault, "Cut X", "Mute X", "Deafen X", "Split X Y", "OneWay X Y", "SplitDaemons X Y"),
-        .. Of(Kind.Fault, "Lossy X 55", "Unplug X", "Flap X", "Heal"),
+        .. Of(Kind.Fault, "Lossy X 55", "BlackHole X Y", "Unplug X", "Flap X", "Heal"),
         .. Unless(Traits.Docker, Of(Kind.Fault, "PowerOff *; Start X Y", "LoseParent X", "Add N")),
         .. Unless(Traits.Traffic, Of(Kind.Fault, "Stall X", "Slow X 3000", "Slow X 600000", "Fill X")),
         .. Unless(Traits.Traffic, Of(Kind.Fault, "Slow * 300", "Slow * 1000")),
