@@ -30,6 +30,7 @@ public sealed class AgentTests : IAsyncLifetime
                     new ClusterHost($"h{n + 1}", $"10.0.0.{n + 1}", port, n < 4 ? ports[..2] : [ports[3]])
                     {
                         MaxMembers = 2,
+                        KeepsOneVoter = true, // a third voter would become a member
                     }
             ),
         ];
