@@ -322,7 +322,7 @@ internal sealed partial class ScheduleRun
         }
 
         await spare.Start();
-        if (!hasSameIds)
+        if (!hasSameIds || _options.Bugs(spare.Name) is not null) // The invariants must find a deliberate bug.
             return;
         var id = (await original.Ctl.Status()).HostId;
         await Require("safety", async () =>
