@@ -1,7 +1,9 @@
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Raft;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Health;
+using IpvlanActors.Sqlite;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Voting.VotingCluster;
@@ -35,6 +37,25 @@ public sealed class FailoverTests
         await Settle(cluster.All, voters: 3);
         await cluster.Claim(old);
         Assert.All(cluster.All, h => Assert.Equal(term, h.View.Host.Cluster!.Term));
+    }
+
+    [Fact]
+    public async Task Leader_that_is_stopped_takes_part_in_the_election_of_its_successor()
+    {
+        await using var cluster = new VotingCluster(3);
+        var old = await cluster.Start();
+        var election = await ReadElection();
+
+        await old.Stop();
+
+        Assert.True(await ReadElection() > election);
+        await Task.WhenAll(cluster.Without(old).Select(cluster.Claim));
+
+        async Task<long> ReadElection()
+        {
+            using var database = SqliteDatabase.Open(old.Backup());
+            return (await new LogStore(database).Load())!.Value.State.Term;
+        }
     }
 
     [Fact]

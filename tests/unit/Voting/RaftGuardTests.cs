@@ -104,7 +104,7 @@ public sealed class RaftGuardTests
     public async Task Leader_that_restarts_before_the_second_voter_knows_of_its_seat_is_elected_again()
     {
         await using var rig = await RaftRig.Start(voters: 1);
-        rig.Delivers = (_, _, request) => request?.Copy is not null;
+        rig.Delivers = (_, _, request) => request?.Append is null;
         await rig.A.Replica.Add(rig.B.Id, default);
         await rig.A.Stop();
         Assert.Single(rig.B.Replica.State.Voters);
@@ -119,7 +119,7 @@ public sealed class RaftGuardTests
     public async Task Survivors_elect_a_leader_if_it_dies_before_the_third_voter_knows_of_its_seat()
     {
         await using var rig = await RaftRig.Start(voters: 2);
-        rig.Delivers = (_, to, request) => to != rig.C || request?.Copy is not null;
+        rig.Delivers = (_, to, request) => to != rig.C || request?.Append is null;
         await rig.A.Replica.Add(rig.C.Id, default);
         await rig.A.Stop();
         Assert.Equal(2, rig.C.Replica.State.Voters.Length);
