@@ -238,7 +238,7 @@ internal sealed class RaftLog : IDisposable
         return write is not null;
     }
 
-    /// <summary>Makes an elected voter's journal end exactly at its last applied entry, so that it can be sent.</summary>
+    /// <summary>Makes an elected voter's journal end at its last applied entry, so that it can be sent.</summary>
     public async Task ApplyCopied()
     {
         // Only committed entries are copied, and an elected voter's log has them all.

@@ -39,8 +39,8 @@ internal static class StreamEdits
     }
 
     /// <summary>
-    /// Replaces all streams with the whole copy that version 1.0 sends. Keeps each stream that the copy only extends, so
-    /// that its followers see no event twice.
+    /// Replaces all streams with the whole copy that version 1.0 sends. Keeps each stream that the copy only extends,
+    /// so that its followers see no event twice.
     /// </summary>
     private static void Replace(WriteConnection writer, IReadOnlyList<Wire.Event> copy)
     {

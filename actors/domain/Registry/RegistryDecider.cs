@@ -20,6 +20,7 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
                     && known.Name == c.Name
                     && known.Incarnation >= c.Incarnation
                     && state.FollowingHosts.Contains(c.Stamp.Host) == c.FollowsUpdates
+                    && state.VotingHosts.Contains(c.Stamp.Host) == c.CanVote
                     && (c.Machine.Length == 0 || state.Machines.GetValueOrDefault(c.Stamp.Host) == c.Machine) =>
                 Accept(),
             RegisterHost c => Accept(CreateRegisteredEvent(c, state)),
@@ -85,6 +86,7 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
                 Instances = state.Instances.SetItem(e.Id, e.InstanceId),
                 Forgotten = state.Forgotten.Remove(e.Id),
                 FollowingHosts = e.FollowsUpdates ? state.FollowingHosts.Add(e.Id) : state.FollowingHosts.Remove(e.Id),
+                VotingHosts = e.CanVote ? state.VotingHosts.Add(e.Id) : state.VotingHosts.Remove(e.Id),
             },
             RegistryDoubted e => state with
             {
@@ -105,6 +107,7 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
                 Machines = state.Machines.Remove(e.Id),
                 Instances = state.Instances.Remove(e.Id),
                 FollowingHosts = state.FollowingHosts.Remove(e.Id),
+                VotingHosts = state.VotingHosts.Remove(e.Id),
                 Forgotten = state.Forgotten.Add(e.Id),
                 Enrolment = state.Enrolment.With(e, state.Hosts),
             },
@@ -171,6 +174,7 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
             InstanceId = c.Incarnation > recorded ? c.InstanceId : state.Instances.GetValueOrDefault(host),
             Machine = c.Machine,
             FollowsUpdates = c.FollowsUpdates,
+            CanVote = c.CanVote,
         };
     }
 

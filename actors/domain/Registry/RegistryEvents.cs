@@ -22,6 +22,10 @@ public sealed record HostRegistered(Stamp Stamp, HostId Id, string Name, long In
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool FollowsUpdates { get; init; }
 
+    /// <summary>Whether the host is known to run a version that supports voters. Recorded since 1.1.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool CanVote { get; init; }
+
     /// <summary>The process that first reported this start count, or default if it is unknown.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public Guid InstanceId { get; init; }

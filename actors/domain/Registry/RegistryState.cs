@@ -52,6 +52,10 @@ public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long Reti
     [JsonIgnore]
     public ImmutableHashSet<HostId> FollowingHosts { get; init; } = [];
 
+    /// <summary>The hosts whose version supports voters. See <see cref="HostRegistered.CanVote"/>.</summary>
+    [JsonIgnore]
+    public ImmutableHashSet<HostId> VotingHosts { get; init; } = [];
+
     /// <summary>Each host's <see cref="HostRegistered.InstanceId"/>.</summary>
     [JsonIgnore]
     public ImmutableDictionary<HostId, Guid> Instances { get; init; } = [];

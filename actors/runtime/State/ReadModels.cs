@@ -182,8 +182,8 @@ public sealed record ReadModels(HostViewStore View)
     /// <summary>The hosts in the registry's journal while it recovers on this host. Otherwise empty.</summary>
     public ILatest<ImmutableList<HostId>> RecoveringHosts => Writers.RecoveringHosts;
 
-    /// <summary>The <see cref="RegistryState.Instances"/> of the last registry that ran on this host.</summary>
-    public ILatest<ImmutableDictionary<HostId, Guid>> RegisteredInstances => Writers.RegisteredInstances;
+    /// <summary>The <see cref="RegistryState.VotingHosts"/> of the last registry that ran on this host.</summary>
+    public ILatest<ImmutableHashSet<HostId>> VotingHosts => Writers.VotingHosts;
 
     /// <summary>
     /// Completes when the registry has confirmed this host's blocks or the wait is no longer needed. No address is

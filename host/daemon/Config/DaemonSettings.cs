@@ -239,8 +239,8 @@ public sealed record DaemonSettings(
         if (IsExcludedFromVoting && Journal.IsShared && Registry)
         {
             throw new ConfigException(
-                "ipvland.registry.may-vote is false, but with PostgreSQL there are no voters, and this host can run the "
-                    + "registry. Set ipvland.cluster.registry = false, or remove the setting.",
+                "ipvland.registry.may-vote is false, but with PostgreSQL there are no voters, and this host can run "
+                    + "the registry. Set ipvland.cluster.registry = false, or remove the setting.",
                 ClusterKeys.MayVote,
                 ClusterKeys.Registry
             );

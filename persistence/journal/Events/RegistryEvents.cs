@@ -20,6 +20,7 @@ internal sealed class RegistryEvents : StreamEvents<RegistryEvents, RegistryEven
                         Incarnation = e.Incarnation,
                         Machine = e.Machine,
                         FollowsUpdates = e.FollowsUpdates,
+                        CanVote = e.CanVote,
                         InstanceId = e.InstanceId.ToBytes(),
                     },
                 Read = p =>
@@ -27,6 +28,7 @@ internal sealed class RegistryEvents : StreamEvents<RegistryEvents, RegistryEven
                     {
                         Machine = p.Machine,
                         FollowsUpdates = p.FollowsUpdates,
+                        CanVote = p.CanVote,
                         InstanceId = p.InstanceId.ToOptionalGuid(),
                     },
                 Text = e =>

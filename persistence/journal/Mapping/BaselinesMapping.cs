@@ -45,6 +45,7 @@ internal static class BaselinesMapping
                     .Select(m => new Schema.HostMachine { Host = m.Key.ToBytes(), Machine = m.Value }),
             },
             FollowingHosts = { state.FollowingHosts.Order().Select(h => h.ToBytes()) },
+            VotingHosts = { state.VotingHosts.Order().Select(h => h.ToBytes()) },
             Instances =
             {
                 state
@@ -85,6 +86,7 @@ internal static class BaselinesMapping
             Forgotten = [.. proto.Forgotten.Select(h => h.ToHostId())],
             Machines = proto.Machines.ToImmutableDictionary(m => m.Host.ToHostId(), m => m.Machine),
             FollowingHosts = [.. proto.FollowingHosts.Select(h => h.ToHostId())],
+            VotingHosts = [.. proto.VotingHosts.Select(h => h.ToHostId())],
             Instances = proto.Instances.ToImmutableDictionary(
                 i => i.Host.ToHostId(),
                 i => i.InstanceId.ToOptionalGuid()

@@ -4,8 +4,8 @@ using IpvlanActors.Sqlite;
 namespace IpvlanActors.Journal.Retention;
 
 /// <summary>
-/// Keeps recent snapshots of the registry and its networks in a journal file, so that a registry's start does not depend
-/// on the length of its history. It reads the file instead of the running registry, so it also works on a follower.
+/// Keeps recent snapshots of the registry and its networks in a journal file, so that a registry's start does not
+/// depend on the length of its history. It reads the file instead of a running registry, so it works on a follower too.
 /// Snapshots are a cache: without them, the registry replays all events.
 /// </summary>
 /// <param name="report">Receives the reason why the snapshots cannot be updated.</param>

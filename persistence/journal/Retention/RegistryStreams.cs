@@ -29,7 +29,7 @@ public static class RegistryStreams
 
     /// <summary>Returns a baseline that can replace a stream's events up to and including the given one.</summary>
     /// <param name="snapshot">A snapshot from which to start, or null. It is ignored if it is unreadable.</param>
-    /// <exception cref="InvalidDataException">An event is missing or unreadable, which a baseline would hide.</exception>
+    /// <exception cref="InvalidDataException">An event is missing or unreadable.</exception>
     internal static JournalRow Fold(StreamView view, RowHeader last, JournalRow? snapshot, CancellationToken stop)
     {
         var (id, sequenceNr) = (last.PersistenceId, 0L);

@@ -113,7 +113,7 @@ public static class JournalTransfer
         return new(file, streams.Count, events, events - missing.Sum(s => s.Count));
     }
 
-    /// <summary>Starts each compacted stream at its baseline with 1, as journal plugins require for new streams.</summary>
+    /// <summary>Numbers each compacted stream from 1 at its baseline, as plugins require for new streams.</summary>
     private static List<ExportedEvent> Renumber(IReadOnlyList<ExportedEvent> events)
     {
         var offsets = GetOffsets(events);

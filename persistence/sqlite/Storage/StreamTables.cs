@@ -18,7 +18,7 @@ internal static class StreamTables
     /// <summary>Selects the rows of a <see cref="StreamSet"/>.</summary>
     public const string InStreams = "(persistence_id = $id OR persistence_id BETWEEN $prefix AND $prefix || '~')";
 
-    /// <summary>SQLite would reuse the position of the newest row, so that row becomes a tombstone in no stream.</summary>
+    /// <summary>SQLite would reuse the position of the newest row, so it becomes a tombstone in no stream.</summary>
     public const string MarkNewestAsReplaced = $"""
         UPDATE event_journal SET persistence_id = 'replaced', sequence_nr = ordering, is_deleted = 1, payload = x''
         WHERE ordering = ({Schema.MaxOrdering})
@@ -86,7 +86,10 @@ internal static class StreamTables
             ("$count", SqliteType.Integer),
         ];
         using var find = connection.Prepare(
-            $"SELECT ordering FROM event_journal {Selected} AND ordering < $before ORDER BY 1 DESC LIMIT 1 OFFSET $count",
+            $"""
+            SELECT ordering FROM event_journal {Selected} AND ordering < $before
+            ORDER BY 1 DESC LIMIT 1 OFFSET $count
+            """,
             parameters
         );
         var first = (long?)find.Bind(streams.Id, streams.Prefix, before, max - 1).ExecuteScalar() ?? 0;

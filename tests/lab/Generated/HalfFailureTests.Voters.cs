@@ -144,7 +144,7 @@ public partial class HalfFailureTests
         return read(journal.GetStreams(RegistryStreams.All));
     }
 
-    /// <summary>Repeats the last revocation and its end in a stopped voter's journal, and makes all events old.</summary>
+    /// <summary>Repeats the last revocation and its end in a stopped voter's journal, and ages all events.</summary>
     private static void LengthenHistory(LabHost host, int events)
     {
         using var connection = new SqliteConnection($"Data Source={host.Daemon.Journal};Pooling=False");
@@ -154,7 +154,8 @@ public partial class HalfFailureTests
             WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < $events),
                 last(nr) AS MATERIALIZED (SELECT MAX(sequence_nr) FROM event_journal WHERE persistence_id = 'registry'),
                 pair AS MATERIALIZED (SELECT * FROM event_journal WHERE manifest IN ('AccessRevoked', 'AccessAllowed'))
-            INSERT INTO event_journal (persistence_id, sequence_nr, is_deleted, manifest, timestamp, payload, serializer_id)
+            INSERT INTO event_journal
+                (persistence_id, sequence_nr, is_deleted, manifest, timestamp, payload, serializer_id)
             SELECT 'registry', nr + i, 0, manifest, 1, payload, serializer_id FROM n CROSS JOIN last CROSS JOIN pair
             WHERE (manifest = 'AccessRevoked') = i % 2;
             UPDATE event_journal SET timestamp = 1;

@@ -115,7 +115,9 @@ internal static class Any
         Gen.Select(Stamp, Epoch, RegistryEvent (s, n) => new VersionsSkipped(s, n)),
         Stamp.Select(RegistryEvent (s) => new ConflictsChanged(s, [])),
         Stamp.Select(RegistryEvent (s) => new RegistryBaseline(s, RegistryDecider.Initial with { Term = 9 })),
-        Gen.Select(Stamp, OneOf(HostA, HostB), RegistryEvent (s, h) => new HostRegistered(s, h, "h1")),
+        Gen.Select(Stamp, OneOf(HostA, HostB), RegistryEvent (s, h) =>
+            new HostRegistered(s, h, "h1") { CanVote = h == HostA }
+        ),
         Gen.Select(Stamp, OneOf(HostA, HostB), RegistryEvent (s, h) => new HostForgotten(s, h)),
         Gen.Select(Stamp, OneOf(HostA.Value, HostB.Value), Epoch, RegistryEvent (s, c, t) =>
             new ClusterFounded(s, c, t)

@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Registry;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Voting;
@@ -138,6 +140,22 @@ public sealed class VoterPolicyTests
 
         Assert.Null(policy.DecideAsLeader());
         Assert.Equal("Add 4 for 3", Describe((policy with { Overdue = [Host('3')] }).DecideAsLeader()));
+    }
+
+    [Fact]
+    public void Registry_records_whether_the_last_version_of_a_host_can_vote()
+    {
+        var (state, command) = (
+            RegistryDecider.Initial,
+            new RegisterHost(new(DateTimeOffset.UnixEpoch, Host('2')), "h2", 1)
+        );
+        foreach (var canVote in (bool[])[false, true, false])
+        {
+            var accepted = (Decision<RegistryEvent>.Accepted)
+                RegistryDecider.Decide(command with { CanVote = canVote }, state);
+            state = RegistryDecider.Evolve(state, Assert.Single(accepted.Events));
+            Assert.Equal(canVote, state.VotingHosts.Contains(Host('2')));
+        }
     }
 
     [Fact]

@@ -43,12 +43,18 @@ internal sealed partial class RegistryActor
                 Machine = request.Machine,
                 InstanceId = request.InstanceId,
                 FollowsUpdates = request.FollowsUpdates,
+                CanVote = CanVote(host),
             },
             PersistCallback.OnSuccess(replyTo, () =>
                 OnRegistered(request, laterIncarnation, request.NeedsMerge || hasHistory, replyTo)
             )
         );
     }
+
+    /// <summary>A host can register before its roles are known here. Its next registration then records them.</summary>
+    private bool CanVote(HostId host) =>
+        host == node.Host
+        || (hosts.Find(host) is null ? PendingState.VotingHosts.Contains(host) : !hosts.Lacks(host, Capability.Voting));
 
     private Refusal? CheckCertificate(RegisterHostRequest request, Address address) =>
         hosts.GetCertificate(address) is not { } certificate ? null

@@ -45,7 +45,7 @@ internal sealed partial class RegistryActor : IWithTimers
             : GetStaleReason(node.HostName, models.Catalogue.Current.Cluster, models.Catalogue.Current.Version);
         if (reason is null)
             return;
-        Decide(new RegisterHost(node.Now(), node.HostName) { FollowsUpdates = true }, _ => { });
+        Decide(new RegisterHost(node.Now(), node.HostName) { FollowsUpdates = true, CanVote = true }, _ => { });
         Decide(
             new BeginRegistryRecovery(node.Now(), reason, Version),
             PersistCallback.OnSuccess(() => node.Writers.RecordedLoss.Update(recorded => loss ?? recorded))

@@ -219,8 +219,8 @@ internal sealed partial class RegistryActor(NodeContext node, IHostDirectory hos
             return;
         }
         _publishedVersion = Version;
-        if (node.ReadModels.RegisteredInstances.Current != State.Instances)
-            node.Writers.RegisteredInstances.Current = State.Instances;
+        if (node.ReadModels.VotingHosts.Current != State.VotingHosts)
+            node.Writers.VotingHosts.Current = State.VotingHosts;
         publisher.Tell(new PublishCatalogue(BuildCatalogue()));
     }
 

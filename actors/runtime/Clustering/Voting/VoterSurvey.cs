@@ -81,14 +81,14 @@ internal sealed class VoterSurvey(NodeContext node, ActorSystem system, TimeSpan
 
     /// <summary>
     /// Returns the hosts that may run 0.10 or older, which voters would lock out. An absent host is judged by its last
-    /// registration: only 1.0 and later record an instance ID.
+    /// registration.
     /// </summary>
     public List<HostId> FindOlderHosts(IEnumerable<HostId> hosts)
     {
         foreach (var (host, peer) in _roster.Current.Primaries)
             _canVote[host] = peer.Supports(Capability.Voting);
-        var instances = node.ReadModels.RegisteredInstances.Current;
-        return [.. hosts.Where(h => !_canVote.GetValueOrDefault(h, instances.GetValueOrDefault(h) != default))];
+        var recorded = node.ReadModels.VotingHosts.Current;
+        return [.. hosts.Where(h => !_canVote.GetValueOrDefault(h, recorded.Contains(h)))];
     }
 
     /// <param name="seeksVoters">Whether this host chooses the voters, so that it may need agents.</param>

@@ -110,7 +110,8 @@ internal sealed class EnrolmentMonitor(EnrolmentService enrolment)
                 HealthCondition.Warning(
                     HealthCodes.CaKey,
                     "this host is excluded from voting, but still has the CA key from before",
-                    $"Check that 'ipvlanctl cluster ca status' lists another host, then delete {enrolment.Store.AuthorityKeyPath}."
+                    "Check that 'ipvlanctl cluster ca status' lists another host, then delete "
+                        + $"{enrolment.Store.AuthorityKeyPath}."
                 )
             );
         }
