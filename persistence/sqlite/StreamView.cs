@@ -125,9 +125,11 @@ public sealed class StreamView
         foreach (var id in _reader.ListIds(_streams.Prefix).Append(_streams.Id))
         {
             if (command.Bind(id, position).ExecuteScalar() is string end)
+            {
                 checksum ^= BinaryPrimitives.ReadUInt64BigEndian(
                     SHA256.HashData(Encoding.UTF8.GetBytes($"{id} {end}"))
                 );
+            }
         }
 
         return checksum;

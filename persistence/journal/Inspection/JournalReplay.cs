@@ -27,7 +27,9 @@ public sealed record JournalReplay(string PersistenceId, long SequenceNr, long L
                 entry.Event is NetworkBaseline
                 || (last > previous + 1 && RegistryStreams.MayFollowGap(entry.Row.Manifest))
             )
+            {
                 first = last <= to ? last : throw new HistoryCompactedException(persistenceId, to, last);
+            }
             if (last <= to && entity.Evolve(JournalReader.Decode(entry.Row)))
                 applied = last;
         }

@@ -103,7 +103,9 @@ public sealed class JournalCompactor(SqliteDatabase database)
                     CompactionPlanner.IsCompactable(row)
                     || (IncludesRegistry && RegistryStreams.Contains(row.PersistenceId))
                 )
+                {
                     target = row.Ordering;
+                }
             }
 
             position = rows[^1].Ordering;
