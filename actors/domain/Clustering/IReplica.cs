@@ -9,7 +9,7 @@ public interface IReplica : IDisposable
     /// <summary>Null while this host may not write the registry's journal.</summary>
     Tenure? Tenure { get; }
 
-    /// <summary>Loads the log if needed, gives up an obsolete seat and updates snapshots. Call it periodically.</summary>
+    /// <summary>Loads the log, gives up an obsolete seat and updates snapshots. Call it periodically.</summary>
     Task Refresh();
 
     /// <summary>Handles a packet from another host's replica, and returns the reply.</summary>
