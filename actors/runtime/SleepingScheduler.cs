@@ -5,8 +5,8 @@ using Akka.Dispatch;
 namespace IpvlanActors.Runtime;
 
 /// <summary>
-/// An Akka scheduler based on .NET timers. It wakes only when work is due, and runs periodic work on the <see cref="WakeupGrid"/>.
-/// Akka's default scheduler wakes on every tick, even when idle, and can be up to one tick late.
+/// An Akka scheduler based on .NET timers. It wakes only when work is due, and runs periodic work on the
+/// <see cref="WakeupGrid"/>. Akka's default scheduler wakes on every tick, even when idle, and can be one tick late.
 /// </summary>
 public sealed class SleepingScheduler(Config config, ILoggingAdapter log)
     : SchedulerBase(config, log),

@@ -11,7 +11,7 @@ internal sealed record OpenedSocket(Socket Socket, long OpenedAt, Address? Via);
 /// <summary>The connections to and from one remote actor system address.</summary>
 internal sealed class RemotePeer
 {
-    /// <summary>How long a failed attempt counts, unless another follows it. Akka dials only to send a message.</summary>
+    /// <summary>How long a failed attempt counts. Akka dials again only to send another message.</summary>
     private static readonly TimeSpan FailureLifetime = TimeSpan.FromSeconds(10);
 
     /// <summary>Long, because an overloaded peer looks the same as a path that loses its large packets.</summary>

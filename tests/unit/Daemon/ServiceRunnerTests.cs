@@ -174,7 +174,9 @@ public sealed class ServiceRunnerTests : IAsyncLifetime
         _clock.Pauses.TryDequeue(out var pause);
         _clock.Advance(pause);
         await Eventually.True(() => !_clock.Pauses.IsEmpty, "the service pauses again");
-        return (pause - Flaky.Interval!.Value).Duration() <= Second / 5 ? Flaky.Interval.Value : pause; // see WakeupGrid
+
+        // WakeupGrid moves the end of an interval by up to 200 ms.
+        return (pause - Flaky.Interval!.Value).Duration() <= Second / 5 ? Flaky.Interval.Value : pause;
     }
 
     private sealed class RecordingClock : FakeTimeProvider

@@ -156,7 +156,9 @@ internal sealed class RegistryRequestQueue(
                 return;
             }
 
-            await Task.Delay(RetryInterval, CancellationToken.None);
+            // The pause ends early when the registry moves.
+            await Task.Delay(RetryInterval, registry.Stopped.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         catch (AskTimeoutException)
         {
