@@ -149,10 +149,8 @@ public sealed record StoreMembershipCommand() : AdminCommand<Done>(CommandQueue.
     public override async Task<Result<Done>> Handle(CommandContext context)
     {
         var (models, services) = (context.Models, context.Services);
-        var accepted = models.Accepted.Current;
-        if (
-            !await models.WaitUntil(() => models.Compared.Current.Includes(accepted.Cluster, accepted.Version), Timeout)
-        )
+        long? version = null;
+        if (!await models.WaitUntil(HasCatalogue, Timeout))
         {
             return new Refusal(
                 RefusalCodes.OutcomeUnknown,
@@ -163,6 +161,14 @@ public sealed record StoreMembershipCommand() : AdminCommand<Done>(CommandQueue.
         // The catalogue goes first, so that no stored host list is newer than it.
         return (await services.Catalogue.Request(new CatalogueCacheActor.Flush(IncludesHosts: true), Timeout)).Refused
             ?? await services.Host.Request(new StoreMembers(models.Catalogue.Current), Timeout);
+
+        // The catalogue can arrive first. The last registration is then still the one with the previous cluster.
+        bool HasCatalogue()
+        {
+            var (accepted, compared) = (models.Accepted.Current, models.Compared.Current);
+            version ??= compared.Includes(accepted.Cluster, 0) ? accepted.Version : null;
+            return compared.Version >= version;
+        }
     }
 }
 

@@ -79,9 +79,10 @@ public sealed record ReadModels(HostViewStore View)
             Task[] networks = [View.NextChange, Catalogue.NextChange, Compared.NextChange, AttachFailures.NextChange];
             Task[] membership = [Cluster.NextChange, Registration.NextChange, ClusterConflicts.NextChange];
             Task[] daemon = [Writers.HasSeeds.NextChange, Writers.Hold.NextChange, Writers.CreationFailures.NextChange];
+            var accepted = Accepted.NextChange;
             if (condition())
                 return true;
-            await Task.WhenAny([.. networks, .. membership, .. daemon, deadline]);
+            await Task.WhenAny([.. networks, .. membership, .. daemon, accepted, deadline]);
         }
 
         return condition();

@@ -38,7 +38,9 @@ public sealed class RegistrySnapshots(SqliteDatabase database, Action<string> re
         {
             if (_update.IsCompleted && database.Counters.Commits is var commits && commits != _commits)
                 (_commits, _update) = (commits, Task.Run(UpdateIfDue));
+#pragma warning disable VSTHRD003 // The daemon has no synchronization context.
             return _update;
+#pragma warning restore VSTHRD003
         }
     }
 

@@ -82,10 +82,8 @@ internal sealed class ClusterRoster(ActorSystem system) : IExtension
     {
         lock (_lock)
         {
-            if (
-                _cluster.State is var state
-                && (state.Unreachable.Count == 0 || FindDisputed(state).SequenceEqual(_disputed))
-            )
+            var state = _cluster.State;
+            if (state.Unreachable.Count == 0 || FindDisputed(state).SequenceEqual(_disputed))
                 return;
             _state = null;
         }
