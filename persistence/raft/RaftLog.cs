@@ -233,9 +233,11 @@ internal sealed class RaftLog : IDisposable
     /// <returns>False if the log is not empty.</returns>
     public async Task<bool> EditIfEmpty(Action<Sqlite.Storage.WriteConnection> edit)
     {
-        var write = Locked(() => LastIndex == 0 ? Save(new(_state) { Edit = edit }) : null);
-        await (write ?? Task.CompletedTask);
-        return write is not null;
+        var (isEmpty, write) = Locked(() =>
+            LastIndex == 0 ? (true, Save(new(_state) { Edit = edit })) : (false, Task.CompletedTask)
+        );
+        await write;
+        return isEmpty;
     }
 
     /// <summary>Makes an elected voter's journal end at its last applied entry, so that it can be sent.</summary>

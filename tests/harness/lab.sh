@@ -81,7 +81,7 @@ run_on_this_kernel() {
 
 # run_control MINUTES: an empty duration selects the short run, which has fixed schedules and a fixed seed.
 run_control() {
-  local fixed=(MutationTests.Power_loss HalfFailureTests)
+  local fixed=(--parallel 3 MutationTests.Power_loss HalfFailures.)
   [ -z "$1${IPVLAND_SCHEDULE:-}${IPVLAND_SEED:-}" ] || fixed=()
   IPVLAND_MINUTES=$1 run_on_this_kernel control "${fixed[@]}" GeneratedTests.Control_plane
 }

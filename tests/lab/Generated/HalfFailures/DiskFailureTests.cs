@@ -1,8 +1,10 @@
 using IpvlanActors.Tests.Lab.Kernel;
+using Xunit;
 
-namespace IpvlanActors.Tests.Lab.Generated;
+namespace IpvlanActors.Tests.Lab.Generated.HalfFailures;
 
-public partial class HalfFailureTests
+[Trait("run", "by name")]
+public sealed class DiskFailureTests : HalfFailureTestBase
 {
     [KernelFact]
     public Task Leader_restarts_while_the_disk_of_a_follower_hangs() =>

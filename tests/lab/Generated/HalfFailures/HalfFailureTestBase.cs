@@ -1,13 +1,12 @@
 using IpvlanActors.Tests.Lab.Generated.Plan;
 using Xunit;
 
-namespace IpvlanActors.Tests.Lab.Generated;
+namespace IpvlanActors.Tests.Lab.Generated.HalfFailures;
 
 /// <summary>Fixed schedules in which hosts half fail. No known failure is tolerated.</summary>
-[Trait("run", "by name")]
-public partial class HalfFailureTests
+public abstract class HalfFailureTestBase
 {
-    private static async Task Run(string name, string text)
+    protected static async Task Run(string name, string text)
     {
         var schedule = Schedule.Parse(text);
 

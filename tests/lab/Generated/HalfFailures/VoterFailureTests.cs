@@ -5,10 +5,11 @@ using IpvlanActors.Tests.Lab.Support;
 using Microsoft.Data.Sqlite;
 using Xunit;
 
-namespace IpvlanActors.Tests.Lab.Generated;
+namespace IpvlanActors.Tests.Lab.Generated.HalfFailures;
 
 // The choice of voters, and their copies of a long history.
-public partial class HalfFailureTests
+[Trait("run", "by name")]
+public sealed class VoterFailureTests : HalfFailureTestBase
 {
     private const string Pods = "--subnet=10.9.0.0/16 -o parent=eth0 -o ipvlan_mode=l3 pods";
 

@@ -1,8 +1,10 @@
 using IpvlanActors.Tests.Lab.Kernel;
+using Xunit;
 
-namespace IpvlanActors.Tests.Lab.Generated;
+namespace IpvlanActors.Tests.Lab.Generated.HalfFailures;
 
-public partial class HalfFailureTests
+[Trait("run", "by name")]
+public sealed class PathFailureTests : HalfFailureTestBase
 {
     [KernelFact]
     public Task Leader_loses_a_path_and_then_its_power() =>

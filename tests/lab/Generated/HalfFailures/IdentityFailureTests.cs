@@ -3,10 +3,11 @@ using IpvlanActors.Tests.Lab.Kernel;
 using IpvlanActors.Tests.Lab.Support;
 using Xunit;
 
-namespace IpvlanActors.Tests.Lab.Generated;
+namespace IpvlanActors.Tests.Lab.Generated.HalfFailures;
 
 // Copied hosts, joins just before a power loss, wrong clocks, and a second PostgreSQL registry.
-public partial class HalfFailureTests
+[Trait("run", "by name")]
+public sealed class IdentityFailureTests : HalfFailureTestBase
 {
     [KernelFact]
     public Task Copy_of_a_member_stays_fenced_across_restarts_and_a_failover() =>
