@@ -31,12 +31,14 @@ internal sealed partial record NodeParts
         if (!EnabledFaults.IsEmpty)
             parts = parts with { Kernel = static kernel => new FaultyKernel(kernel) };
         if (Has("skip-fence")) // Deliberate bug: trust copied or restored journals and keep revoked blocks.
+        {
             parts = parts with
             {
                 Fence = static (_, _, _) => null,
                 CheckBlocks = KeepAllBlocks,
                 IsCopy = static (_, _, _) => false,
             };
+        }
     }
 
     private static bool Has(string fault) => EnabledFaults.Contains(fault);

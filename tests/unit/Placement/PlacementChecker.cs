@@ -134,7 +134,10 @@ internal sealed class PlacementChecker(PlacementWorld world)
             voters.Length > 1
             && 2 * voters.Count(v => _searchedAt.GetValueOrDefault(v, int.MinValue) >= since) > voters.Length
         )
+        {
             return;
+        }
+
         if (2 * known.Count(m => _searchedAt.GetValueOrDefault(m.Host, int.MinValue) >= since) < known.Length)
             Fail($"host {founder.Machine} forms a cluster, although most hosts are not searching for one");
         var majority = world

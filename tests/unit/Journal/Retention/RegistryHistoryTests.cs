@@ -131,7 +131,7 @@ public sealed class RegistryHistoryTests
             BaselineTests.Describe(replay.State),
             BaselineTests.Describe(((RegistryBaseline)snapshot.Event!).State)
         );
-        file.Add(CreateCycles(2 * Cycles, 1).Take(2).ToArray());
+        file.Add([.. CreateCycles(2 * Cycles, 1).Take(2)]);
         Assert.Equal<NetworkKey>([GetNetwork(2 * Cycles)], JournaledNetworks.Find(file.Path, _ => false));
 
         // Version 1.0 replaces a stream without knowing of snapshots.
