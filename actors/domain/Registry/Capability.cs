@@ -87,6 +87,10 @@ public static class UpgradeAdvice
     /// <summary>Follows a host's name.</summary>
     public const string Confirmation = "runs ipvland 1.0 or older, which does not confirm changes";
 
+    public static string AbsentVoters(string hosts) =>
+        $"the registry is not replicated and cannot fail over: {hosts} is absent and may run ipvland 0.10 or older, "
+        + "which cannot return to a cluster with voters";
+
     public static string HostUpdates(IEnumerable<string> hosts) =>
         $"cannot update a network: {string.Join(", ", hosts)} would not apply the change, because no ipvland 0.10 or "
         + "later has registered from there. Upgrade and start every host, or remove a lost one with "

@@ -351,7 +351,7 @@ public sealed record ClusterMember(
     /// <summary>Whether the host is attached to the cluster without being an Akka.Cluster member.</summary>
     public bool IsAgent { get; init; }
 
-    /// <summary>The address of the member that forwards this host's connection to it, or null if it is direct.</summary>
+    /// <summary>The address of the member that forwards this host's connection, or null if it is direct.</summary>
     public string? Via { get; init; }
 
     public Capability Capabilities { get; init; } = Capability.All;

@@ -124,7 +124,7 @@ public sealed class IdentityTests : IAsyncLifetime
             RefusalCodes.Fenced,
             Fence.Evaluate(confirmed, Self("10.0.0.2:4053"), noRegistration),
             "cluster member at 10.0.0.2:4053",
-            "Stop one of the two"
+            "the copy takes a new identity"
         );
         Refused(
             RefusalCodes.Fenced,

@@ -113,6 +113,10 @@ public sealed class RolloutTests : IAsyncLifetime
 
         await H3.Start();
         await Eventually.True(() => _hosts.All(h => GetGaps(h).Count == 0), "the gaps close");
+
+        // Status gives a host that has just started some time to catch up, whereas commands wait for it.
+        await Eventually.True(() => !H2.ReadModels.IsHostStale(h3), "h2 reaches h3");
+        Assert.Empty(await SetPolicy(H2, "closed"));
         Assert.Equal(FilterVerdict.Allow, ConnectToDb());
     }
 

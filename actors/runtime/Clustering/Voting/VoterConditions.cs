@@ -55,8 +55,7 @@ internal sealed class VoterConditions(NodeContext node, bool keepsOneVoter)
         {
             yield return HealthCondition.Warning(
                 HealthCodes.TooFewVoters,
-                $"the registry is not replicated and cannot fail over: {Format(absent)} is absent and may run ipvland "
-                    + "0.10 or older, which cannot return to a cluster with voters",
+                UpgradeAdvice.AbsentVoters(Format(absent)),
                 "Upgrade and start that host, or run 'ipvlanctl cluster forget HOST' if it is permanently gone."
             );
         }
