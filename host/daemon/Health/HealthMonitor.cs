@@ -17,6 +17,7 @@ internal sealed class HealthMonitor(DaemonContext daemon, Func<KernelFeatures> p
     private readonly EncryptionChecks _encryption = new();
     private readonly ClockSteps _clockSteps = new(daemon.Node.Context.Clock);
     private long _tick;
+    private bool _wasSkewed;
     private object[] _previousInputs = [];
 
     private ReadModels Models => daemon.Node.Context.ReadModels;
@@ -71,6 +72,10 @@ internal sealed class HealthMonitor(DaemonContext daemon, Func<KernelFeatures> p
     {
         var (isFirst, isFull) = (_tick == 0, _tick++ % IntervalsPerFullCheck == 0);
         isFull |= _clockSteps.Detect(); // Certificates may have become valid or invalid.
+
+        // The registry's clock may have been set instead.
+        var isSkewed = ClusterChecks.CheckClockSkew(Models).Any(c => c.Severity != HealthSeverity.Ok);
+        (isFull, _wasSkewed) = (isFull || isSkewed != _wasSkewed, isSkewed);
         object[] inputs =
         [
             daemon.Settings,
