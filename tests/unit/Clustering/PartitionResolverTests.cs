@@ -41,6 +41,15 @@ public sealed class PartitionResolverTests
 
         Compare(sentAt: 31, now: 32);
         Assert.Equal([new RemovedFromCluster()], supervisor.Messages);
+
+        // A member that lists this host will pass that on, so a slower member's denials do not count for a while.
+        var (confirmation, at) = (denial with { RecipientIsMember = true }, TimeSpan.FromSeconds(40));
+        resolver.Compare(cluster.SelfAddress, denial, confirmation, at, at);
+        Compare(sentAt: 41, now: 42);
+        Compare(sentAt: 48, now: 49);
+        Assert.Single(supervisor.Messages);
+        Compare(sentAt: 49, now: 50);
+        Assert.Equal(2, supervisor.Messages.Count);
     }
 
     private sealed class RecordingRef : MinimalActorRef

@@ -79,10 +79,13 @@ public sealed class EncryptionTests : IAsyncLifetime
         var web = await Node.Join("shop", _api.Host.Container("web"));
         Assert.Equal(1408, _api.Host.Kernel.Observe([web.Sandbox!]).Sandboxes.Single().Slaves.Single().Link.Mtu);
         for (var attempt = 0; attempt < 1000; attempt++)
+        {
             _api.Host.Kernel.FailNext(
                 op => op is SetEncryption(not null),
                 new(FaultClass.Unsupported, 0, "no WireGuard")
             );
+        }
+
         _api.Host.Kernel.Apply([new SetEncryption(null), new UnplugSlave(web.Network, web.Endpoint, web.Sandbox!)]);
         await Node.Reconcile();
 

@@ -15,11 +15,17 @@ internal sealed class PartitionResolver(Cluster cluster, IActorRef supervisor)
     /// </summary>
     public static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(2);
 
+    /// <summary>How long one member's confirmation outweighs the denial of another, whose gossip may lag.</summary>
+    private static readonly TimeSpan ConfirmationLifetime = TimeSpan.FromSeconds(10);
+
     /// <summary>When each address was first seen in another partition.</summary>
     private readonly Dictionary<string, TimeSpan> _firstSeenAt = [];
 
     /// <summary>When each of those addresses last reported that it is in another partition.</summary>
     private readonly Dictionary<string, TimeSpan> _lastSeenAt = [];
+
+    /// <summary>When a member last replied that this host is a member too, or null.</summary>
+    private TimeSpan? _confirmedAt;
 
     /// <summary>Joins a partition that does not answer queries, if the split has lasted long enough.</summary>
     public void JoinWhenSettled(string address, TimeSpan now)
@@ -56,6 +62,8 @@ internal sealed class PartitionResolver(Cluster cluster, IActorRef supervisor)
         var listed = cluster.State.Members.FirstOrDefault(m =>
             m.UniqueAddress == new UniqueAddress(address, other.InstanceId)
         );
+        if (listed is not null && sentAt is not null && other.RecipientIsMember)
+            _confirmedAt = now;
         if (!other.IsMember || other.RecipientIsMember)
         {
             if (sentAt is not null || !other.IsMember)
@@ -72,6 +80,8 @@ internal sealed class PartitionResolver(Cluster cluster, IActorRef supervisor)
 
         // A slow peer's replies can describe the time before this host joined, so only a later query confirms a split.
         if (_firstSeenAt.TryAdd(address.ToString(), now) || sentAt - _firstSeenAt[address.ToString()] < SettleTime)
+            return false;
+        if (listed is not null && now - _confirmedAt < ConfirmationLifetime)
             return false;
         if (listed is not null)
             supervisor.Tell(new RemovedFromCluster());
