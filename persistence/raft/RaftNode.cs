@@ -340,7 +340,7 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
         [.. Members.Where(m => m.IsRemote && seats.Contains(m.Seat))];
 
     /// <summary>
-    /// Returns false if the last leader says that it still leads, because load on either host can delay heartbeats.
+    /// Returns false if the last leader confirms its leadership, because load on either host can delay heartbeats.
     /// A leader that stays silent for longer than load explains is replaced regardless.
     /// </summary>
     private async Task<bool> CheckLeader()

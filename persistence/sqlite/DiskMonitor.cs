@@ -45,7 +45,7 @@ public sealed class DiskMonitor(TimeProvider clock, Func<Task> writeProbe)
             _startedAt = clock.GetTimestamp();
     }
 
-    /// <param name="hasCommitted">Whether the transaction wrote to the disk. Others say nothing about it.</param>
+    /// <param name="hasCommitted">Whether the transaction wrote to the disk. Only writes are measured.</param>
     internal void End(bool hasCommitted)
     {
         lock (_lock)

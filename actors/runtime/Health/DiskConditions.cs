@@ -3,7 +3,7 @@ using IpvlanActors.Runtime.Directory;
 
 namespace IpvlanActors.Runtime.Health;
 
-/// <summary>Reports the other hosts whose feeds say that their disk is slow or cannot be written.</summary>
+/// <summary>Lists the other hosts whose feeds report a slow or unwritable disk.</summary>
 internal static class DiskConditions
 {
     public static IEnumerable<HealthCondition> Evaluate(ReadModels models) =>

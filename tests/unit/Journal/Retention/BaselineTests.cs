@@ -13,7 +13,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Journal.Retention;
 
 /// <summary>
-/// A baseline replaces events for good, so it must store every field. These tests find the fields by reflection, and
+/// A baseline discards its events, so it must store every field. These tests find the fields by reflection, and
 /// fail if a new one is not stored, or if no generated history sets it.
 /// </summary>
 public sealed class BaselineTests
