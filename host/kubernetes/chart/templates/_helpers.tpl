@@ -5,7 +5,8 @@ version 1.0 may therefore be missing, and has its default in the templates too.
 
 {{- /*
 Returns the namespace of all objects. An installation never moves, because its namespace holds the cluster record and
-the CA key. The ClusterRoleBinding records that namespace. Version 0.10 has only a DaemonSet.
+the CA key. The ClusterRoleBinding records that namespace. Version 0.10 has only a DaemonSet. Without access to
+the cluster, an installation of version 1.0 may exist, so the namespace stays kube-system.
 */}}
 {{- define "ipvland.namespace" }}
 {{- $installed := "" }}
@@ -19,12 +20,8 @@ the CA key. The ClusterRoleBinding records that namespace. Version 0.10 has only
 {{- $problem := printf "namespaceOverride is '%s', but ipvland is installed in '%s' and cannot move." $override $installed }}
 {{- fail (print $problem " Remove the value, or uninstall ipvland first.") }}
 {{- end }}
-{{- $namespace := coalesce $installed $override (eq .Release.Namespace "default" | ternary "kube-system" .Release.Namespace) }}
-{{- if not (or $installed $override (eq $namespace "kube-system") (lookup "v1" "Namespace" "" "kube-system")) }}
-{{- $problem := printf "Without access to the cluster, the chart cannot tell whether '%s' would move an installation." $namespace }}
-{{- fail (printf "%s Set namespaceOverride=kube-system if version 1.0 installed it, or else namespaceOverride=%s." $problem $namespace) }}
-{{- end }}
-{{- $namespace }}
+{{- $isNew := and (lookup "v1" "Namespace" "" "kube-system") (ne .Release.Namespace "default") }}
+{{- coalesce $installed $override (empty $isNew | ternary "kube-system" .Release.Namespace) }}
 {{- end }}
 
 {{- define "ipvland.labels" -}}
