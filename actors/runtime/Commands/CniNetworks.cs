@@ -15,6 +15,8 @@ internal sealed class CniNetworks(CommandContext context)
     /// <summary>The network that each definition last shared, to avoid searching all networks per join.</summary>
     private readonly ConcurrentDictionary<string, string> _sharedNetworks = new(StringComparer.Ordinal);
 
+    public CniTurns Turns { get; } = new();
+
     public CniHost Host => new(context.Node.HostName, GetLink, context.Services.DefaultLink, HasEndpoints);
 
     public CniPlan Plan(CniDefinition definition)
@@ -33,12 +35,13 @@ internal sealed class CniNetworks(CommandContext context)
     }
 
     /// <summary>Returns the network once the endpoint can join it.</summary>
-    public async Task<Result<NetworkSpec>> Prepare(CniDefinition definition)
+    /// <param name="turn">Holds the network until the caller has joined it.</param>
+    public async Task<Result<NetworkSpec>> Prepare(CniDefinition definition, CniTurns.Turn turn)
     {
         string? awaited = null;
         for (var step = 0; step < MaxSteps; step++)
         {
-            var plan = Plan(definition);
+            var plan = await turn.Plan(() => Plan(definition));
             if (plan.Network is { Name: var name } && name != awaited)
             {
                 if (!Principal.Current.MayChangeNetwork(name))
@@ -134,7 +137,8 @@ internal sealed class CniNetworks(CommandContext context)
 
     private LinkName? GetLink(NetworkSpec network) => FindAttached(network)?.Parent?.Name;
 
-    private bool HasEndpoints(NetworkSpec network) => FindAttached(network) is { Holders.IsEmpty: false };
+    private bool HasEndpoints(NetworkSpec network) =>
+        Turns.IsJoining(network) || FindAttached(network) is { Holders.IsEmpty: false };
 
     private HostNetworkState? FindAttached(NetworkSpec network) =>
         context

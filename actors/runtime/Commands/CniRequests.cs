@@ -13,12 +13,15 @@ internal sealed class CniRequests(CommandContext context, CniNetworks networks)
 
     private static readonly ImmutableArray<string> OnePerFamily = ["0.0.0.0/0", "::/0"];
 
-    public async Task<Result<CniJoin>> Translate(JoinEndpointCommand command)
+    /// <inheritdoc cref="CniTurns.Begin"/>
+    public CniTurns.Turn BeginTurn() => networks.Turns.Begin();
+
+    public async Task<Result<CniJoin>> Translate(JoinEndpointCommand command, CniTurns.Turn turn)
     {
         var (definition, refusals) = Read(command.Network, command.Expected!, command.Addresses ?? []);
         if (definition is null)
             return new Refused(refusals);
-        var prepared = await networks.Prepare(definition);
+        var prepared = await networks.Prepare(definition, turn);
         if (prepared.Refused is { } refused)
             return refused;
 

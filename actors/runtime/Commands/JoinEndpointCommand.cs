@@ -156,9 +156,10 @@ internal sealed class JoinEndpointHandler(CommandContext context)
         if (context.Models.Hold is { } hold) // Before a network can be created in the wrong cluster.
             return hold;
         ImmutableArray<Prefix> linkPrefixes = [];
-        if (CniDefinition.IsDescribedBy(command.Expected))
+        using var turn = CniDefinition.IsDescribedBy(command.Expected) ? context.Cni.BeginTurn() : null;
+        if (turn is not null)
         {
-            var translated = await context.Cni.Translate(command);
+            var translated = await context.Cni.Translate(command, turn);
             if (translated.Refused is { } unsuitable)
                 return unsuitable;
             (command, linkPrefixes) = translated.Value;

@@ -156,6 +156,21 @@ public sealed class SharedNetworkTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Of_two_first_pods_with_one_subnet_on_different_parents_one_joins_its_own_and_one_is_refused()
+    {
+        string[] parents = ["eth0", "eth1"];
+        var configurations = parents.Select(parent => _cni.Conf(keys: [("master", parent)])).ToList();
+        for (var round = 0; round < 10; round++)
+        {
+            var results = await Task.WhenAll(configurations.Select((c, n) => _cni.Add(c, $"c{n + 1}")));
+
+            var (winner, _) = Assert.Single(results.Index(), r => r.Item.Exit == 0);
+            Assert.Equal(parents[winner], $"{Assert.Single(_cni.Node.View.Networks).Value.Parent!.Name}");
+            Assert.Equal(Success, await _cni.Delete(configurations[winner], $"c{winner + 1}"));
+        }
+    }
+
+    [Fact]
     public async Task Edited_master_and_mode_apply_once_the_pods_are_gone()
     {
         _cni.Host.Kernel.AddLink("eth1");
