@@ -115,6 +115,23 @@ public static class BlockCheck
     ) => entry.Blocks.GetContained(block).Where(l => l.Value.Host != self && !l.Value.IsOffered);
 
     /// <summary>
+    /// Returns the addresses that a forgotten host had borrowed and may still use, each with a description. The
+    /// registry withholds them from other hosts, and their block's owner must do the same.
+    /// </summary>
+    public static IEnumerable<KeyValuePair<Ip, string>> GetRevokedLoans(
+        CatalogueEntry? entry,
+        DateTimeOffset now,
+        TimeSpan cooldown
+    ) =>
+        from revoked in entry?.Cooldowns ?? PrefixMap<BlockCooldown>.Empty
+        let length = revoked.Value.GetLength(cooldown)
+        where revoked is { Key.IsSingle: true, Value.ByForce: true } && (now - revoked.Value.Since).Duration() < length
+        select KeyValuePair.Create(
+            revoked.Key.First,
+            $"the cooldown after its borrower was forgotten, until {revoked.Value.Since + length:u}"
+        );
+
+    /// <summary>
     /// Returns address blocks that the registry assigns to this host but the host does not hold, because a message was
     /// lost. Do not release them while a block request is pending: its reply may deliver one of them.
     /// </summary>

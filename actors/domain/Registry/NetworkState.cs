@@ -38,8 +38,10 @@ public sealed record BlockCooldown(HostId Last, DateTimeOffset Since, bool ByFor
     /// starts at the latest time at which it can really have begun.
     /// </summary>
     public DateTimeOffset GetExpiry(ClaimBlock claim) =>
-        (Since > claim.Stamp.At ? claim.Stamp.At - claim.ClockSteadyFor : Since)
-        + (ByForce && claim.Cooldown < ReplyLifetime ? ReplyLifetime : claim.Cooldown);
+        (Since > claim.Stamp.At ? claim.Stamp.At - claim.ClockSteadyFor : Since) + GetLength(claim.Cooldown);
+
+    public TimeSpan GetLength(TimeSpan configured) =>
+        ByForce && configured < ReplyLifetime ? ReplyLifetime : configured;
 }
 
 /// <summary>A network's cluster-wide state: its specification and block ownership.</summary>

@@ -46,7 +46,7 @@ internal sealed class AddressAllocator(
     {
         if (network.Setup is { IsCompleted: false } setup)
             await setup; // Address probes and DHCP need the parent link.
-        return network.PendingState.Spec is { UsesDhcp: true }
+        return network.PendingState.Spec is { UsesDhcp: true } && !isAdoption
             ? await network.LeaseAllocator.Allocate(createCommand)
             : await ClaimAndPersist(createCommand, isAdoption);
     }
@@ -179,6 +179,7 @@ internal sealed class AddressAllocator(
             OtherHosts = node.ReadModels.OtherHosts.Current,
             Held = AddedAddresses
                 .GetHolders(node.ReadModels, network.Id, command.Endpoint)
+                .SetItems(BlockCheck.GetRevokedLoans(network.Entry, command.Stamp.At, node.BlockCooldown))
                 .SetItems(node.ReadModels.Kernel.Current.Orphans.GetAddressesExcept(command.Endpoint)),
         };
     }

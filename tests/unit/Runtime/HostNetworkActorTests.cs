@@ -193,6 +193,32 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
         Assert.Equal(RefusalCodes.AddressInUse, Assert.IsType<Refusal>(await reserved).Code);
     }
 
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(61, true)]
+    public async Task Owner_uses_the_loan_of_a_forgotten_host_only_after_the_cooldown(int seconds, bool isAllocated)
+    {
+        var (node, block) = (Node(), P("10.1.0.0/28"));
+        var cooldown = new BlockCooldown(HostB, DateTimeOffset.UtcNow.AddSeconds(-seconds), ByForce: true);
+        var entry = new CatalogueEntry(Attached.Spec, Noon, PrefixMap<BlockOwner>.Empty.Add(block, new(HostA, 1)), 2)
+        {
+            Cooldowns = PrefixMap<BlockCooldown>.Empty.Add(P("10.1.0.9/32"), cooldown),
+        };
+        node.Writers.Catalogue.Current = Catalogue.Empty with
+        {
+            Networks = Catalogue.Empty.Networks.Add(Network('1'), entry),
+        };
+        var network = await Start(node, CreateTestProbe(), Attached, new BlockReceived(At(), block, 1));
+
+        var reply = await network.Ask<object>(new Reserve(Network('1'), IpFamily.V4, I("10.1.0.9")), WaitTimeout);
+
+        Assert.Equal(isAllocated, reply is InterfaceAddress);
+        Assert.Equal(
+            !isAllocated,
+            reply is Refusal { Text: var text } && text.Contains("cooldown", StringComparison.Ordinal)
+        );
+    }
+
     [Fact]
     public async Task Repeated_recall_returns_the_same_claim()
     {
