@@ -1,5 +1,7 @@
+using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
@@ -38,13 +40,22 @@ public sealed record OrphanedLink(
         return isTaken(name) ? $"{name}-{Endpoint.Short}" : name;
     }
 
+    /// <summary>Returns the link's addresses in the network's subnets, and the request for its lease.</summary>
+    public ImmutableArray<Prefix> GetRequestedAddresses(NetworkSpec spec)
+    {
+        var fromSubnets = Addresses.Where(a => spec.FindSubnet(a) is not null && !(spec.UsesDhcp && a.IsV4));
+        ImmutableArray<Prefix> requested = [.. fromSubnets.Select(Prefix.Single)];
+        return spec.UsesDhcp ? requested.Insert(0, RequestedAddresses.ForFamily(IpFamily.V4, null)) : requested;
+    }
+
     /// <summary>Returns the commands that adopt the link as an endpoint without changing the kernel.</summary>
     /// <param name="addresses">The addresses allocated to the endpoint on this host.</param>
     public ImmutableArray<EndpointCommand> CreateAdoptionCommands(
         Stamp stamp,
         string name,
         ImmutableArray<InterfaceAddress> addresses,
-        NetworkSpec spec
+        NetworkSpec spec,
+        LeaseOptions? lease = null
     )
     {
         if (IsRuntimeManaged)
@@ -52,18 +63,19 @@ public sealed record OrphanedLink(
             var hasDefault = Slave.Routes.Any(r => r.IsDefault);
             return
             [
-                new CreateEndpoint(stamp, Endpoint, Network, name, addresses, BringsDefault: null),
+                new CreateEndpoint(stamp, Endpoint, Network, name, addresses, BringsDefault: null) { Lease = lease },
                 new HandOverEndpoint(stamp, Sandbox with { Inode = 0 }, Ownership.TemporaryName(Endpoint), hasDefault),
             ];
         }
 
-        var (otherDefaults, customRoutes) = InferRouteOptions(addresses, spec);
+        var (otherDefaults, customRoutes) = InferRouteOptions(addresses, spec, lease);
         return
         [
             new JoinEndpoint(stamp, Endpoint, Network, name, addresses, Sandbox, Slave.Link.Name)
             {
                 Parent = spec.Parents.InContainer ? SandboxParent : null,
                 OtherDefaults = otherDefaults,
+                Lease = lease,
                 Spec = new() { Routes = customRoutes, Bandwidth = Slave.Bandwidth },
             },
         ];
@@ -75,13 +87,19 @@ public sealed record OrphanedLink(
     /// </summary>
     private (Families OtherDefaults, GivenRoutes? Given) InferRouteOptions(
         ImmutableArray<InterfaceAddress> addresses,
-        NetworkSpec spec
+        NetworkSpec spec,
+        LeaseOptions? lease
     )
     {
         var actual = Slave
             .Routes.Where(r => r is { Kind: RouteKind.Unicast, Protocol: Ownership.ContainerRouteProtocol })
             .ToList();
-        var standalone = EndpointDecider.Initial with { Addresses = addresses, Interface = Slave.Link.Name };
+        var standalone = EndpointDecider.Initial with
+        {
+            Addresses = addresses,
+            Interface = Slave.Link.Name,
+            Lease = lease,
+        };
         var otherDefaults = ContainerRoutes
             .ForEndpoint(standalone, spec)
             .Where(r => r.IsDefault && !actual.Exists(t => t.IsDefault && t.Destination == r.Destination))

@@ -16,7 +16,7 @@ internal static class UnknownContainerConditions
         var names = models
             .Adopted.GetIncomplete(models.View.Current)
             .Where(e => models.Policy.IsActive || models.GetSpec(e.Network) is { HasNat: true })
-            .Select(e => $"{e.Names.GetDisplayName(e.Name)} ({e.Addresses[0].Address})")
+            .Select(e => e.Names.GetDisplayName(e.Name) + (e.Addresses is [var a, ..] ? $" ({a.Address})" : ""))
             .Order(StringComparer.Ordinal)
             .ToList();
         if (names.Count == 0)

@@ -1,4 +1,5 @@
 using Akka.Persistence;
+using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Reconciling;
@@ -316,19 +317,12 @@ internal sealed class HostNetworkActor
     {
         if (PendingState.Spec is not { } spec)
             return AddressAllocator.NotAttached;
-        if (spec.UsesDhcp)
-        {
-            return new Refusal(
-                RefusalCodes.LeaseFailed,
-                $"the DHCP lease of container link {link.Slave.Link.Name} is missing from the journal and cannot be "
-                    + "renewed. Restart the container"
-            );
-        }
+        var copy = spec.UsesDhcp ? await LeaseAllocator.FindCopy(link) : (Result<Lease>?)null;
+        if (copy?.Refusal is { } missing)
+            return missing;
 
-        ImmutableArray<Prefix> requested =
-        [
-            .. link.Addresses.Where(a => spec.FindSubnet(a) is not null).Select(Prefix.Single),
-        ];
+        var lease = copy?.Value;
+        var requested = link.GetRequestedAddresses(spec);
         if (requested.IsEmpty)
         {
             return new Refusal(
@@ -339,7 +333,7 @@ internal sealed class HostNetworkActor
 
         var name = link.ChooseName(n => PendingState.FindHolderByName(n) is { } id && id != link.Endpoint);
         var holder = await Addresses.Allocate(
-            () => Addresses.CreateCommand(link.Endpoint, name, requested),
+            () => Addresses.CreateCommand(link.Endpoint, name, requested) with { Lease = lease },
             isAdoption: true
         );
         if (holder.Refusal is { } refusal)
@@ -355,7 +349,10 @@ internal sealed class HostNetworkActor
             string.Join(", ", allocated),
             name
         );
-        return new AdoptEndpoint(link.Endpoint, link.CreateAdoptionCommands(_node.Now(), name, allocated, spec));
+        return new AdoptEndpoint(
+            link.Endpoint,
+            link.CreateAdoptionCommands(_node.Now(), name, allocated, spec, lease?.Options)
+        );
     }
 
     /// <summary>An existing endpoint with the same name keeps its ID and addresses.</summary>

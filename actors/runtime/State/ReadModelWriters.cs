@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Policy;
 
 namespace IpvlanActors.Runtime.State;
@@ -24,6 +25,7 @@ public sealed class ReadModelWriters
     public Latest<EndpointDirectory> Directory { get; } = new(EndpointDirectory.Empty);
     public Latest<IReadOnlyList<DuplicateAddress>> Duplicates { get; } = new([]);
     public Latest<ImmutableDictionary<EndpointId, Refusal>> Adoptions { get; } = new([]);
+    public Latest<ImmutableDictionary<EndpointId, Lease>> LeaseCopies { get; } = new([]);
     public Latest<ImmutableDictionary<NetworkId, string>> UnsupportedFilters { get; } = new([]);
     public Latest<ImmutableHashSet<NetworkId>> ServiceNetworks { get; } = new([]);
 

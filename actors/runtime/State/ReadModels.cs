@@ -1,4 +1,5 @@
 using IpvlanActors.Client.Security;
+using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Domain.Recovery;
@@ -264,6 +265,9 @@ public sealed record ReadModels(HostViewStore View)
     /// <summary>The reason each container missing from the journal has not been adopted yet, by endpoint ID.</summary>
     public ILatest<ImmutableDictionary<EndpointId, Refusal>> Adoptions => Writers.Adoptions;
 
+    /// <summary>The leases in the copy outside the data directory, by endpoint ID.</summary>
+    public ILatest<ImmutableDictionary<EndpointId, Lease>> LeaseCopies => Writers.LeaseCopies;
+
     public AdoptedEndpoints Adopted { get; } = new();
 
     /// <summary>The MAC address that last responded for each of this host's addresses found in use elsewhere.</summary>
@@ -387,6 +391,9 @@ public sealed record ClusterMember(
     public string? Rejection { get; init; }
 
     public Capability Capabilities { get; init; } = Capability.All;
+
+    /// <summary>The version of ipvland, or empty for a client application.</summary>
+    public string Version { get; init; } = "";
 
     /// <summary>Returns whether the member is a host whose version lacks a capability.</summary>
     public bool Lacks(Capability capability) => Host is not null && !Capabilities.HasFlag(capability);

@@ -32,6 +32,32 @@ public sealed class LeaseRecoveryTests(SingleHostFixture fixture) : DhcpTestBase
     }
 
     [DhcpFact]
+    public async Task Container_that_a_restored_journal_lacks_is_adopted_and_its_lease_is_renewed()
+    {
+        await Server.StartDnsmasq(FrequentRenewals);
+        await CreateNetwork();
+        var backup = Host.Daemon.Data + ".backup";
+        (await Host.Ctl.Journal($"backup {backup}")).EnsureSuccess();
+        var container = await Host.RunContainer("lan");
+        var (address, lease) = (await GetAddress(container), await GetLease(container));
+        await WaitForRenewal(container);
+
+        await Host.Daemon.RestoreJournal(backup);
+        await Host.Daemon.Start();
+
+        await Eventually.Holds(
+            async () => Assert.Equal(lease.ClientId, (await GetLease(container)).ClientId),
+            20,
+            Host
+        );
+        await WaitForRenewal(container);
+        await AssertConnected(container, $"{address}/24");
+        await Host.WaitForHealthyLeases();
+        await Host.RemoveContainer(container);
+        await Eventually.IsTrue(() => Server.Log.Contains("DHCPRELEASE", StringComparison.Ordinal), "no release", 10);
+    }
+
+    [DhcpFact]
     [Trait("run", "full")]
     public async Task Refused_lease_is_replaced_in_a_namespace_and_a_CNI_container_waits_for_its_own_address()
     {

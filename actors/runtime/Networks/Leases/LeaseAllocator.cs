@@ -1,6 +1,7 @@
 using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Kernel;
@@ -53,6 +54,29 @@ internal sealed class LeaseAllocator(HostNetworkActor network, NodeContext node,
             : await AllocateWithLease(createCommand, requestedAt);
         turn.SetResult(true);
         return result;
+    }
+
+    /// <summary>Returns the lease of a container that is missing from the journal.</summary>
+    public async ActorTask<Result<Lease>> FindCopy(OrphanedLink link)
+    {
+        if (node.ReadModels.LeaseCopies.Current.GetValueOrDefault(link.Endpoint) is not { } lease)
+        {
+            return new Refusal(
+                RefusalCodes.LeaseFailed,
+                $"no record of the DHCP lease of container link {link.Slave.Link.Name} remains, so it cannot be "
+                    + "renewed. Restart the container"
+            );
+        }
+
+        var address = lease.Address.Address;
+        await network.RemoveIfDead(network.PendingState.FindHolder(address));
+        return network.PendingState.FindHolder(address) is { } holder && holder != link.Endpoint
+            ? new Refusal(
+                RefusalCodes.LeaseFailed,
+                $"the journal has {address} for endpoint {network.PendingState.Holders[holder].Name}. Remove that "
+                    + "endpoint"
+            )
+            : lease;
     }
 
     /// <summary>Makes one attempt to replace a lost lease, and asks for the same address.</summary>
