@@ -44,6 +44,7 @@ public static class HealthCodes
     public const string ProfileExpiring = "profile-expiring";
     public const string CaKey = "ca-key";
     public const string JoinFailed = "join-failed";
+    public const string MergeFailed = "merge-failed";
 
     // Kubernetes
     public const string KubernetesMembership = "kubernetes-membership";
@@ -68,6 +69,7 @@ public static class HealthCodes
     public const string LeaseLost = "lease-lost";
     public const string LeaseUnrenewed = "lease-unrenewed";
     public const string LeaseOverlap = "lease-overlap";
+    public const string PrefixMissing = "prefix-missing";
     public const string ReservationUnused = "reservation-unused";
     public const string BlockLost = "block-lost";
     public const string AddressInUse = "address-in-use";

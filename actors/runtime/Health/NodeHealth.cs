@@ -18,6 +18,7 @@ public static class NodeHealth
             .Concat(OptionConditions.Evaluate(models))
             .Concat(LanConditions.Evaluate(models))
             .Concat(LeaseOverlapConditions.Evaluate(models))
+            .Concat(SlaacConditions.Evaluate(models.View.Current, TimeProvider.System.GetUtcNow()))
             .Concat(BandwidthConditions.Evaluate(models))
             .Concat(ProfileConditions.Evaluate(models.Catalogue.Current, TimeProvider.System.GetUtcNow()))
             .Concat(RouteConditions.Evaluate(models))

@@ -52,6 +52,7 @@ internal static class Doctor
             .. PodmanChecks.CheckIsolation(models.View.Current, Environment.MachineName),
             .. HealthChecks.RefreshMachine(daemon),
             .. LinkChecks.Check(view, observed, new("/"), FindObstacles),
+            .. NeighbourMtuChecks.Run(view, observed),
             .. NatChecks.CheckHostAddresses(view, observed),
             .. NatChecks.CheckConflicts(view),
             .. DockerChecks.CheckNamesakes(models),

@@ -1,5 +1,6 @@
 using System.Globalization;
 using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Daemon.Health;
@@ -166,6 +167,17 @@ internal static class MachineChecks
                 $"Linux {release} is older than 4.20, the oldest supported version",
                 "Upgrade the kernel. ipvland needs ipvlan flags (4.15) and filtered netlink dumps (4.20), unless the "
                     + "distribution has backported them."
+            );
+        }
+
+        // Other features fail with an error on a kernel that is too old.
+        if (IsBefore(release, 5, 9) && machine.ReadNumber($"/sys/class/net/{Ownership.TunnelLink}/mtu") is not null)
+        {
+            yield return CheckResult.Warning(
+                "kernel-version",
+                $"Linux {release} does not report packets that are too large for the tunnel between racks",
+                "Upgrade to Linux 5.9 or later, unless the distribution has backported path MTU discovery for bridged "
+                    + "tunnels. Otherwise set the network option mtu to fit the tunnel."
             );
         }
 

@@ -35,6 +35,19 @@ public sealed class SlaacTests(SingleHostFixture fixture) : SingleHostTestBase(f
     }
 
     [DnsFact]
+    public async Task Status_warns_until_a_router_advertises_a_prefix()
+    {
+        await Host.CreateNetwork($"{Lan} lan");
+        var container = await Host.RunContainer("lan");
+        await Host.WaitForOutput("status", $"network lan have only a link-local IPv6 address.*{container.Name}");
+
+        using var advertiser = await Router.StartAdvertising(Host);
+
+        await Host.WaitForAddress(container.Name);
+        Assert.DoesNotContain("link-local", await Host.Ctl.RunChecked("status"), StringComparison.Ordinal);
+    }
+
+    [DnsFact]
     [Trait("run", "full")]
     public async Task Name_keeps_its_address_and_a_sibling_with_the_same_name_gets_another()
     {

@@ -127,6 +127,15 @@ public sealed class DoctorTests : DoctorTestBase
     }
 
     [Fact]
+    public void Kernel_without_path_MTU_discovery_for_tunnels_is_a_warning_once_a_tunnel_exists()
+    {
+        WriteFile("/proc/sys/kernel/osrelease", "5.4.0-216-generic");
+        Assert.Empty(MachineChecks.CheckKernelLimits(Machine));
+        WriteFile("/sys/class/net/ipvland-tunnel/mtu", "1450");
+        AssertFinding(MachineChecks.CheckKernelLimits(Machine), "kernel-version", "warning", "5.4.0", "Linux 5.9");
+    }
+
+    [Fact]
     public void Half_full_neighbour_table_is_a_warning()
     {
         WriteFile("/proc/sys/net/ipv4/neigh/default/gc_thresh3", "8");
