@@ -30,6 +30,15 @@ public sealed record MemberDetail(
     /// <summary>Whether the host is attached to members instead of being one, as in a large cluster.</summary>
     public bool Agent { get; init; }
 
+    /// <summary>
+    /// <c>registry</c> if the registry runs there, <c>voter</c> for another voter, <c>standby</c> for a host that can
+    /// take over a registry without voters, and otherwise empty.
+    /// </summary>
+    public string Role { get; init; } = "";
+
+    /// <summary>The version of ipvland, without a patch number before 1.1. Empty for an absent host.</summary>
+    public string Version { get; init; } = "";
+
     /// <summary>The table of 'ipvlanctl cluster ls' and 'cluster status'.</summary>
     public static Column[] Columns =>
         [

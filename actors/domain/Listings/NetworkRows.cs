@@ -26,6 +26,12 @@ public sealed record NetworkSummary(
 
     public IReadOnlyDictionary<string, string> Labels { get; init; } = new Dictionary<string, string>();
 
+    /// <summary>The option <c>policy</c>: <c>open</c>, <c>audit</c> or <c>closed</c>.</summary>
+    public string Policy { get; init; } = "open";
+
+    /// <summary>Whether the option <c>encrypted</c> is on.</summary>
+    public bool Encrypted { get; init; }
+
     /// <summary>The endpoints on all hosts. Null on a standalone host, in events and for a past time.</summary>
     public int? ClusterEndpoints { get; init; }
 

@@ -28,6 +28,15 @@ public sealed record MergeCheck(
     /// <summary>Why the two hosts' configurations cannot share a cluster, or null if they can.</summary>
     public string? Incompatibility { get; init; }
 
+    /// <summary>The hosts of the other cluster that have accepted this host's <see cref="MergeNotices"/>.</summary>
+    public ImmutableArray<HostId> Notified { get; init; } = [];
+
+    /// <summary>Whether a host of the other cluster has replied that it has committed to a merge of its own.</summary>
+    public bool IsOtherMerging { get; init; }
+
+    /// <summary>Whether the CAs differ, so that a host without a new certificate cannot follow.</summary>
+    public bool ChangesAuthority { get; init; }
+
     public bool IsSameCluster => Own.Cluster != default && Own.Cluster == Other.Cluster;
 
     /// <summary>
@@ -76,6 +85,13 @@ public sealed record MergeCheck(
         : MustFollow ? []
         : [.. preview.Conflicts.Select(c => new Refusal(RefusalCodes.MergeConflict, $"{c.Text} {c.Advice}"))];
 
+    public Refusal RefuseOppositeMerge() =>
+        Refuse(
+            RefusalCodes.NotReady,
+            "another cluster is merging into this one at the same time. Check 'ipvlanctl cluster status', and retry in "
+                + $"{MergeNotices.Lifetime.TotalSeconds:0} s if the clusters are still separate."
+        );
+
     private Refusal? CheckPreconditions()
     {
         var hasRegistry = Other.Registry != default;
@@ -100,6 +116,17 @@ public sealed record MergeCheck(
             return null;
         if (HasAbsorbed(Joining, Other.Cluster))
             return Refuse(RefusalCodes.NotReady, "it was merged into this cluster. Its hosts follow automatically.");
+        if (IsOtherMerging)
+            return Refuse(RefusalCodes.NotReady, "it is itself merging into a cluster. Retry when that has finished.");
+        if (ChangesAuthority && FormatAbsentHosts() is { Length: > 0 } absent)
+        {
+            return Refuse(
+                RefusalCodes.HostUnreachable,
+                $"every host needs a certificate from that cluster, but this host cannot reach {absent}. Start "
+                    + "ipvland there, or remove a lost host with 'ipvlanctl cluster forget HOST'."
+            );
+        }
+
         var hasData = !Own.IsAlone || !Joining[0].Catalogue.Networks.IsEmpty || !Joining[0].Holdings.IsEmpty;
         if (hasData && FormatOutdatedHosts() is { Length: > 0 } outdated)
             return Refuse(RefusalCodes.MergeConflict, UpgradeAdvice.Merging(outdated));
@@ -111,6 +138,12 @@ public sealed record MergeCheck(
                 "its registry is not running. Run 'ipvlanctl status' there to see which hosts it needs."
             );
     }
+
+    private string FormatAbsentHosts() =>
+        string.Join(
+            ", ",
+            Joining[0].Catalogue.Hosts.Where(h => Joining.All(r => r.Host != h.Key)).Select(h => h.Value.Name)
+        );
 
     private string FormatOutdatedHosts()
     {

@@ -78,8 +78,14 @@ public enum Capability
     /// <summary>Honours <c>service_address</c> and <c>discovery</c>.</summary>
     Services = 1 << 27,
 
+    /// <summary>Reports when its certificate expires.</summary>
+    CertificateQuery = 1 << 28,
+
     /// <summary>Removes the taint that another host has put on its Kubernetes Node.</summary>
     NodeTaints = 1 << 29,
+
+    /// <summary>Merges into a cluster with another CA, or answers the preview of such a merge.</summary>
+    TokenMerge = 1 << 30,
 }
 
 /// <summary>The messages for operations that a host's version does not support.</summary>
@@ -145,6 +151,9 @@ public static class UpgradeAdvice
     public static string RegistryHandover(IEnumerable<string> hosts) =>
         $"the version of ipvland on {string.Join(", ", hosts)} cannot hand it over. Upgrade it, or stop it and wait "
         + "until 'ipvlanctl cluster status' no longer shows it as reachable. Then retry.";
+
+    public static string TokenMerge(IEnumerable<string> hosts) =>
+        $"merging clusters with different CAs requires ipvland 1.1 on every host. Upgrade {string.Join(", ", hosts)}.";
 
     public static string Merging(string hosts) =>
         $"the version of ipvland on {hosts} cannot merge networks. Upgrade every host of both clusters.";

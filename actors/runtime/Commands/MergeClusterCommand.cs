@@ -11,10 +11,13 @@ namespace IpvlanActors.Runtime.Commands;
 public sealed record MergeClusterCommand(string? Address = null, bool IsDryRun = false)
     : AdminCommand<MergedReply>(CommandQueue.None)
 {
+    /// <summary>The path to a cluster with another CA, or null if both have the same one.</summary>
+    public IForeignCluster? Foreign { get; init; }
+
     public override Refusal? CheckLimits() => InputLimits.CheckLength(("address", Address));
 
     public override Task<Result<MergedReply>> Handle(CommandContext context) =>
-        new MergeHandler(context.Node, context.Services.Registry).Handle(this);
+        new MergeHandler(context.Node, context.Services.Registry, Foreign).Handle(this);
 }
 
 /// <param name="Hosts">Names of the joining hosts. Empty if the clusters were already merged.</param>
@@ -22,10 +25,14 @@ public sealed record MergedReply(
     ImmutableArray<string> Imported,
     ImmutableArray<string> Unified,
     ImmutableArray<string> Hosts
-);
+)
+{
+    /// <summary>The profiles that stop working, because the joining cluster gives up its CA.</summary>
+    public ImmutableArray<string> InvalidProfiles { get; init; } = [];
+}
 
 /// <summary>Previews a merge into another cluster, starts it, and waits until all reachable hosts have moved.</summary>
-internal sealed class MergeHandler(NodeContext node, IActorRef cluster)
+internal sealed class MergeHandler(NodeContext node, IActorRef cluster, IForeignCluster? foreign)
 {
     private const int DefaultPort = 4053;
 
@@ -80,7 +87,7 @@ internal sealed class MergeHandler(NodeContext node, IActorRef cluster)
             );
         }
 
-        return await Merge(survey, address ?? state.Contacts[0], command.IsDryRun, clock);
+        return await Merge(survey.Via(foreign), address ?? state.Contacts[0], command.IsDryRun, clock);
     }
 
     private async Task<Result<MergedReply>> Merge(MergeSurvey survey, string address, bool isDryRun, Stopwatch clock)
@@ -107,14 +114,38 @@ internal sealed class MergeHandler(NodeContext node, IActorRef cluster)
             preview.Imported,
             preview.Unified,
             preview.Hosts.IsEmpty ? [node.HostName] : preview.Hosts
-        );
+        )
+        {
+            InvalidProfiles = foreign is null ? [] : GetProfiles(stamp.At),
+        };
         if (isDryRun)
             return reply;
+        var joining = check.Joining.Skip(1).Select(r => r.Host).ToHashSet();
+        ImmutableArray<string> peers =
+        [
+            .. check.Joining[0].Members.Where(m => joining.Contains(m.Host)).Select(m => m.Address),
+        ];
+        if (foreign is not null && await foreign.Prepare(peers) is { } unprepared)
+            return unprepared;
+        check = await survey.Announce(check);
+        if (check.Evaluate(preview) is { IsEmpty: false } opposed)
+            return new Refused(opposed);
         if (await cluster.Request(new StartMerge(check, preview.Shared, stamp), Timeout) is { Refusal: { } refusal })
             return refusal;
-        var peers = check.Joining[0].Members.Where(m => check.Joining.Skip(1).Any(r => r.Host == m.Host));
-        return await WaitForMerge(reply, new(peers.Select(m => m.Address)), clock);
+        node.CrashPoint("cluster-merge.journaled");
+        if (foreign is not null)
+            await foreign.Enter();
+        return await WaitForMerge(reply, new(peers), clock);
     }
+
+    private ImmutableArray<string> GetProfiles(DateTimeOffset now) =>
+        [
+            .. Models
+                .Catalogue.Current.Credentials.Values.Where(c => c.Expires > now)
+                .Select(c => c.Name)
+                .Except(Models.Catalogue.Current.Revoked.Keys)
+                .Order(StringComparer.Ordinal),
+        ];
 
     /// <param name="peers">Addresses of the hosts that must follow this one.</param>
     private async Task<Result<MergedReply>> WaitForMerge(MergedReply reply, Queue<string> peers, Stopwatch clock)

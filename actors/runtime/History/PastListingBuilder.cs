@@ -109,6 +109,8 @@ internal sealed class PastListingBuilder
                 DisplayName = members.FirstOrDefault()?.NetworkDisplayName
                     ?? NetworkNames.GetDisplayName(network.Key, spec.Name, _models),
                 Labels = spec.Labels,
+                Policy = PolicyOption.GetValue(spec),
+                Encrypted = spec.IsEncrypted,
             },
         ];
     }

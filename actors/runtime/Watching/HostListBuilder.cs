@@ -1,5 +1,6 @@
 using IpvlanActors.Domain.Listings;
 using IpvlanActors.Domain.Routes;
+using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Runtime.Watching;
@@ -57,6 +58,12 @@ public sealed class HostListBuilder
         )
         {
             Agent = member.IsAgent,
+            Version = member.Version,
+            Role =
+                member.Address == _models.Cluster.Current.Registry && member.Reachable ? "registry"
+                : !member.CanRunRegistry ? ""
+                : _models.Cluster.Current.HasVoters ? "voter"
+                : "standby",
         };
         return member is { IsSelf: false, Host: { } host, OlderDuplicate: null } ? WithHealth(item, host) : item;
     }
@@ -76,7 +83,11 @@ public sealed class HostListBuilder
             Registry: self.Voters.Contains(id),
             _blocks.GetValueOrDefault(id),
             _models.OwnRoutes.Count()
-        );
+        )
+        {
+            Role = GetRememberedRole(id),
+            Version = OlderReleases.OwnVersion,
+        };
     }
 
     private MemberDetail FromAbsentHost(HostId host) =>
@@ -90,9 +101,14 @@ public sealed class HostListBuilder
                 Registry: _models.View.Current.Host.Voters.Contains(host),
                 _blocks.GetValueOrDefault(host),
                 GetRoutes(host).Count()
-            ),
+            )
+            {
+                Role = GetRememberedRole(host),
+            },
             host
         );
+
+    private string GetRememberedRole(HostId host) => _models.View.Current.Host.Voters.Contains(host) ? "voter" : "";
 
     private MemberDetail WithHealth(MemberDetail item, HostId host)
     {

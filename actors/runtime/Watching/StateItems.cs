@@ -69,6 +69,8 @@ public static class StateItems
             {
                 Reason = reason,
                 ParentKind = kind,
+                Policy = PolicyOption.GetValue(spec),
+                Encrypted = spec.IsEncrypted,
                 DisplayName = NetworkNames.GetDisplayName(id, spec.Name, models),
                 Labels = new ValueDictionary(spec.Labels),
             };

@@ -101,23 +101,28 @@ internal static class ClusterCommands
             Arity = ArgumentArity.ZeroOrOne,
         };
         var dryRun = Flags.Switch("--dry-run", "Show the result or any conflicts without making changes");
-        return new Verb(
+        var token = new TokenOptions("A join token of the other cluster, if both were created with 'cluster init'");
+        var verb = new Verb(
             "merge",
             "Merge this cluster into another, keeping all hosts, networks and running containers",
             "ipvlanctl cluster merge 192.0.2.1 --dry-run",
+            "ipvlanctl cluster merge 192.0.2.1 --token TOKEN",
             "ipvlanctl cluster merge"
-        )
-            .With(address, dryRun)
-            .WithAction(globals, s =>
-                s.SendAndHandle(
-                    HttpMethod.Post,
-                    $"{Path}/merge",
-                    JsonSerializer.SerializeToUtf8Bytes(
-                        new(s.Parsed.GetValue(address), s.Get(dryRun)),
-                        ContractJson.Default.MergeRequest
-                    ),
-                    body => s.Render(body, s.Json, c => c.MergeReply, WriteMergeResult)
-                )
+        );
+        return token
+            .Validate(verb)
+            .With(address, dryRun, token.Token, token.File)
+            .WithAction(globals, s => token.Read(s, secret => Send(s, secret)));
+
+        Task<int> Send(Session s, string? secret) =>
+            s.SendAndHandle(
+                HttpMethod.Post,
+                $"{Path}/merge",
+                JsonSerializer.SerializeToUtf8Bytes(
+                    new(s.Parsed.GetValue(address), s.Get(dryRun), secret),
+                    ContractJson.Default.MergeRequest
+                ),
+                body => s.Render(body, s.Json, c => c.MergeReply, WriteMergeResult)
             );
     }
 
@@ -132,6 +137,8 @@ internal static class ClusterCommands
         page.Out.WriteLine($"Joining hosts:     {FormatNames(reply.Hosts)}");
         page.Out.WriteLine($"Imported networks: {FormatNames(reply.Imported)}");
         page.Out.WriteLine($"Unified networks:  {FormatNames(reply.Unified)}");
+        if (reply.InvalidProfiles is { Count: > 0 } profiles)
+            page.Out.WriteLine($"Profiles to issue again, because the CA changes: {FormatNames(profiles)}");
         page.Out.WriteLine(reply.DryRun ? "No conflicts. Nothing was changed (dry run)." : "Merged.");
 
         static string FormatNames(IReadOnlyList<string> names) =>

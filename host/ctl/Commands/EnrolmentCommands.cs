@@ -39,8 +39,7 @@ internal static class EnrolmentCommands
     public static Verb Join(GlobalOptions globals)
     {
         var address = new Argument<string>("ADDRESS") { Description = "Any host of the cluster, as HOST[:PORT]" };
-        var token = Flags.One("--token", "TOKEN", "The join token from 'cluster init' or 'cluster token create'");
-        var file = Flags.One("--token-file", "FILE", "Read the token from a file, or from standard input with -");
+        var token = new TokenOptions("The join token from 'cluster init' or 'cluster token create'");
         var advertise = CreateAdvertiseOption();
         var verb = new Verb(
             "join",
@@ -50,17 +49,10 @@ internal static class EnrolmentCommands
         {
             Fields = c => c.EnrolmentStatus,
         };
-        verb.Validators.Add(result =>
-        {
-            if (result.GetResult(token) is not null && result.GetResult(file) is not null)
-                result.AddError("--token and --token-file cannot be combined");
-        });
-        return verb.With(address, token, file, advertise)
-            .WithAction(globals, s =>
-                s.Get(file) is { } path
-                    ? SecretFiles.Read(s, path, text => SendJoin(s, text))
-                    : SendJoin(s, s.Get(token))
-            );
+        return token
+            .Validate(verb)
+            .With(address, token.Token, token.File, advertise)
+            .WithAction(globals, s => token.Read(s, secret => SendJoin(s, secret)));
 
         Task<int> SendJoin(Session s, string? secret) =>
             s.CatchInvalidResponse(() => Join(s, new JoinClusterRequest(s.Get(address), secret, s.Get(advertise))));

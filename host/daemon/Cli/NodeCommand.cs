@@ -91,6 +91,7 @@ public static class NodeCommand
     {
         var (configFile, data, socket) = options;
         var settings = DaemonSettings.Read(config, data, socket);
+        new EnrolmentStore(settings.Data).CompleteMerge();
         EnrolmentStore.CompleteLeave(settings);
         Directory.CreateDirectory(settings.Data);
         var identity = new IdentityChange(settings.Data, Stderr.Warn);
@@ -115,6 +116,7 @@ public static class NodeCommand
             new("the neighbour responder", new HostNeighbourResponder(node.Context.ReadModels, node.System.Log).Run)
         );
         services.Start(new SlaacService(node).Service);
+        services.Start(new LeaseFile(node.Context, settings.Socket).Service);
         services.Start(new AdoptionFile(node.Context.ReadModels, settings.Data).Service);
         var podman = new PodmanInspector(
             new(node, "podman"),

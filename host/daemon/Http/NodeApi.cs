@@ -27,6 +27,7 @@ internal static class NodeApi
             );
         app.MapGet("/v1/cluster", () => Results.Json(GetClusterStatus(daemon), ContractJson.Default.ClusterStatus))
             .WithOperation("List the cluster members as seen by this host", typeof(ClusterStatus));
+        CertificateApi.Map(app, daemon);
         app.MapPost("/v1/cluster/leave", (bool? force, CancellationToken aborted) =>
                 node.Send(new LeaveCommand(daemon.Enrolment, force == true), aborted)
                     .ToResponse(restarts => restarts ? AcceptLeave(node) : Results.NoContent())
@@ -48,8 +49,11 @@ internal static class NodeApi
             )
             .WithCommand<PromoteHostCommand>("Move the registry to this host", typeof(PromoteReply));
         app.MapPost("/v1/cluster/merge", (MergeRequest r) =>
-                node.Send(new MergeClusterCommand(r.Address, r.DryRun))
-                    .ToJson(reply => new MergeReply(r.DryRun, reply.Imported, reply.Unified, reply.Hosts))
+                (
+                    r.Token is null
+                        ? node.Send(new MergeClusterCommand(r.Address, r.DryRun))
+                        : node.Send(new MergeWithTokenCommand(daemon.Enrolment, r))
+                ).ToJson(m => new MergeReply(r.DryRun, m.Imported, m.Unified, m.Hosts, m.InvalidProfiles))
             )
             .WithCommand<MergeClusterCommand>(
                 "Merge this host's cluster into another one, or preview the merge",

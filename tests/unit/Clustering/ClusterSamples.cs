@@ -379,6 +379,10 @@ internal static partial class ClusterSamples
                 CompactedUntil = Time,
             }
         ),
+        new CertificateQuery(),
+        new CertificateReply(Time),
+        new CertificateReply(Expires: null),
+        new HostReportRequest(0) { IsDetailed = true, MergingHost = Host },
     ];
 
     private static DirectoryEntry Holder =>

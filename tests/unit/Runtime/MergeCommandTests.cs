@@ -35,6 +35,22 @@ public sealed class MergeCommandTests : MergeScenario
     }
 
     [Fact]
+    public async Task Opposite_merges_from_both_registry_hosts_leave_one_cluster_with_a_registry()
+    {
+        await Task.WhenAll(FormCluster(H1, H2), FormCluster(H3, H4));
+        await Create(H3, "db", "10.2.0.0/16");
+
+        var replies = await Task.WhenAll(Merge(H1, H3), Merge(H3, H1));
+
+        var hasMoved = replies.Select(r => r is MergedReply { Hosts.IsEmpty: false }).ToList();
+        Assert.Single(hasMoved, true);
+        await WaitForCluster(hasMoved[0] ? [H3, H4, H1, H2] : [H1, H2, H3, H4]);
+        await H2.Join("db", "a");
+        await H4.Join("web", "a");
+        await WaitForRoutes(H1, H2, H3, H4);
+    }
+
+    [Fact]
     [Trait("run", "full")]
     public async Task Hosts_that_were_down_or_restored_from_an_older_backup_join_the_merged_cluster()
     {

@@ -40,6 +40,7 @@ public sealed class RoleAuthorizationTests : IAsyncLifetime
         new(Reader, "GET /v1/removed-networks"),
         new(Reader, "GET /v1/bgp"),
         new(Reader, "GET /v1/cluster", null, Ask.Cluster),
+        new(Reader, "GET /v1/cluster/certificates"),
         new(Reader, "GET /v1/definitions"),
         new(Reader, "GET /v1/definitions/{name}"),
         new(Reader, "GET /v1/directory/endpoints", null, Ask.Directory),

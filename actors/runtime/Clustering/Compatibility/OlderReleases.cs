@@ -34,6 +34,32 @@ internal static class OlderReleases
     /// </summary>
     private const string VotingProtocol = "6-" + MemberRoles.SqliteRegistry;
 
+    /// <summary>Precedes the version, in a role of every host since version 1.1.</summary>
+    private const string VersionPrefix = "version-";
+
+    private const Capability AddedIn11 =
+        Capability.Confirmation
+        | Capability.ExtendedPolicy
+        | Capability.Detours
+        | Capability.FullNat
+        | Capability.RegistryCompaction
+        | Capability.NodeTaints
+        | Capability.History
+        | Capability.Renewal
+        | Capability.Services
+        | Capability.TokenMerge
+        | Capability.CertificateQuery;
+
+    public static string OwnVersion { get; } = typeof(OlderReleases).Assembly.GetName().Version!.ToString(3);
+
+    /// <summary>Returns the version in a host's roles, or for an older host the release that they imply.</summary>
+    public static string GetVersion(string[] roles) =>
+        Array.Find(roles, r => r.StartsWith(VersionPrefix, StringComparison.Ordinal)) is { } role
+            ? role[VersionPrefix.Length..]
+        : roles.Contains(VotingRole) ? "1.0"
+        : roles.Contains(RelayRole) ? "0.10"
+        : "0.9";
+
     /// <summary>Returns the roles to advertise, which include this version's capabilities.</summary>
     public static ImmutableArray<string> GetRoles(ImmutableArray<string> roles, bool hasVoters)
     {
@@ -46,6 +72,7 @@ internal static class OlderReleases
             VotingRole,
             PolicyRole,
             ConfirmationRole,
+            VersionPrefix + OwnVersion,
         ];
     }
 
@@ -56,11 +83,7 @@ internal static class OlderReleases
     public static Capability GetCapabilities(string[] roles) =>
         (roles.Contains(RelayRole) ? Capability.All & ~Capability.RegistryHandover : Capability.None)
         | (roles.Contains(PolicyRole) ? Capability.Policy : Capability.None)
-        | (roles.Contains(ConfirmationRole) ? Capability.Confirmation | Capability.ExtendedPolicy : Capability.None)
-        | (roles.Contains(ConfirmationRole) ? Capability.Detours | Capability.FullNat : Capability.None)
-        | (roles.Contains(ConfirmationRole) ? Capability.RegistryCompaction | Capability.NodeTaints : Capability.None)
-        | (roles.Contains(ConfirmationRole) ? Capability.History | Capability.Renewal : Capability.None)
-        | (roles.Contains(ConfirmationRole) ? Capability.Services : Capability.None)
+        | (roles.Contains(ConfirmationRole) ? AddedIn11 : Capability.None)
         | (roles.Contains(DeduplicationRole) ? Capability.Deduplication : Capability.None)
         | (roles.Contains(VotingRole) ? Capability.Voting | Capability.Credentials : Capability.None)
         | (roles.Contains(VotingRole) ? Capability.PodNetworks : Capability.None)

@@ -1,6 +1,7 @@
 using Akka.Cluster;
 using Akka.Remote;
 using IpvlanActors.Runtime.Clustering.Membership;
+using IpvlanActors.Runtime.Clustering.Merge;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering.Connection;
@@ -109,6 +110,9 @@ internal sealed class ClusterNodeActor(
                 break;
             case PrepareUpdateRequest update:
                 _host.Handle(update).PipeTo(Sender);
+                break;
+            case HostReportRequest { MergingHost: { } merging } request:
+                supervisor.Forward(new MergeAnnounced(merging, _report.GetPart(request)));
                 break;
             case HostReportRequest request:
                 SendReport(request);

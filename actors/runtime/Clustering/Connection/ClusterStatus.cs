@@ -81,6 +81,7 @@ internal sealed class ClusterStatus(NodeContext node, ILoggingAdapter log)
                 Via = detours.GetValueOrDefault(m.Address)?.HostPort(),
                 Rejection = certificates.Find(m.Address)?.Rejection,
                 Capabilities = m.Capabilities,
+                Version = m.Host is null ? "" : m.Version,
                 HasNoRole =
                     (m.Id == cluster.SelfUniqueAddress ? certificates.Local : certificates.FindHost(m.Address))?.Role
                     == CertificateRole.None,

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using IpvlanActors.Domain.Clustering;
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Recovery;
 using IpvlanActors.Runtime.Clustering.Connection;
 using IpvlanActors.Runtime.Clustering.Membership;
@@ -33,6 +32,8 @@ internal sealed class ClusterMergeCoordinator(
 
     private readonly Dictionary<string, (Guid Cluster, long At, bool RunsRegistry)> _contacts = [];
     private readonly Dictionary<Guid, MergeCandidate> _candidates = [];
+    private readonly Stopwatch _clock = Stopwatch.StartNew();
+    private MergeNotices _notices = MergeNotices.Empty;
     private StartMerge? _merge;
     private bool _isCommitted;
 
@@ -72,6 +73,10 @@ internal sealed class ClusterMergeCoordinator(
                 break;
             case StartMerge merge:
                 Start(merge, replyTo);
+                break;
+            case MergeAnnounced announced:
+                _notices = _notices.With(announced.Host, _clock.Elapsed);
+                replyTo.Tell(announced.Reply with { IsMerging = _merge is not null });
                 break;
             case SurveyCompleted surveyed:
                 OnSurveyCompleted(surveyed);
@@ -121,6 +126,7 @@ internal sealed class ClusterMergeCoordinator(
             }
         }
 
+        _notices = _notices.Prune(members.Select(m => m.Host).OfType<HostId>(), _clock.Elapsed);
         foreach (var expired in _candidates.Keys.Except(_contacts.Values.Select(c => c.Cluster)).ToList())
             _candidates.Remove(expired);
         if (_isCommitted && members.Any() && models.Compared.Current.Includes(own, 1))
@@ -142,7 +148,10 @@ internal sealed class ClusterMergeCoordinator(
             return result;
         if (MayJoin(check))
             check = await survey.AddPeerReports(check);
-        return result with { Check = check, Preview = MergePreview.Compute(node.Now(), check.Target, check.Joining) };
+        var preview = MergePreview.Compute(node.Now(), check.Target, check.Joining);
+        if (MayJoin(check) && check.Evaluate(preview).IsEmpty)
+            check = await survey.Announce(check);
+        return result with { Check = check, Preview = preview };
     }
 
     private bool MayJoin(MergeCheck check) => check.MustFollow || (autoMerge && check.IsAutomatic);
@@ -189,6 +198,12 @@ internal sealed class ClusterMergeCoordinator(
                     ? Done.Instance
                     : new Refusal(RefusalCodes.NotReady, "this host's cluster changed during the preview. Retry.")
             );
+            return;
+        }
+
+        if (!merge.Check.MustFollow && _notices.FindRival(node.Host, merge.Check.Notified, _clock.Elapsed) is not null)
+        {
+            replyTo.Tell(merge.Check.RefuseOppositeMerge());
             return;
         }
 
@@ -344,22 +359,3 @@ internal sealed class ClusterMergeCoordinator(
 
     private sealed record Committed(Refusal? Failure) : IMergeMessage;
 }
-
-/// <summary>A message that <see cref="ClusterSupervisor"/> passes to <see cref="ClusterMergeCoordinator"/>.</summary>
-internal interface IMergeMessage;
-
-/// <summary>Requests the <see cref="MergeState"/>.</summary>
-internal sealed record GetMergeState : IMergeMessage;
-
-/// <param name="Survey">Fetches host state for a merge preview. Null while the cluster connection is closed.</param>
-/// <param name="Contacts">One address for each other cluster that this host sees.</param>
-internal sealed record MergeState(MergeSurvey? Survey, ImmutableArray<string> Contacts, bool IsMerging);
-
-/// <summary>Starts an approved cluster merge. Replies once the merge is journaled or has been refused.</summary>
-internal sealed record StartMerge(MergeCheck Check, ImmutableArray<Prefix> Shared, Stamp Stamp)
-    : IMergeMessage,
-        IRequest<Done>;
-
-/// <summary>Asks the host actor to persist which cluster this host belongs to after two clusters merge.</summary>
-/// <param name="Registry">Where the registry runs from now on, or null if this host's role does not change.</param>
-internal sealed record PersistMerge(RememberCluster Cluster, Promotion? Registry) : IRequest<Done>;

@@ -240,13 +240,20 @@ public sealed record HostReportRequest(int Part) : IClusterMessage
 {
     /// <summary>Whether the caller supports <see cref="Capability.DetailedReports"/>.</summary>
     public bool IsDetailed { get; init; }
+
+    /// <summary>The host that is about to merge its cluster into the recipient's, or null. 1.0 ignores it.</summary>
+    public HostId? MergingHost { get; init; }
 }
 
 /// <param name="Part">
 /// One chunk of the state that a host sends for registry recovery: its cached cluster state, blocks and addresses. If
 /// the requested part does not exist, the host starts over and returns part 0.
 /// </param>
-public sealed record HostReportPart(HostId Host, FeedPart Part) : IClusterMessage;
+public sealed record HostReportPart(HostId Host, FeedPart Part) : IClusterMessage
+{
+    /// <summary>The reply to <see cref="HostReportRequest.MergingHost"/> from a host that is itself merging.</summary>
+    public bool IsMerging { get; init; }
+}
 
 /// <summary>
 /// The cluster's full list of networks, hosts and block owners. Used within a host and as a reply; replication between

@@ -15,6 +15,8 @@ public sealed record Peer(UniqueAddress Id, string Roles, long Order)
 
     public Capability Capabilities { get; } = OlderReleases.GetCapabilities(Roles.Split(' '));
 
+    public string Version { get; } = OlderReleases.GetVersion(Roles.Split(' '));
+
     public MemberStatus Status { get; init; } = MemberStatus.Up;
 
     public bool IsReachable { get; init; } = true;

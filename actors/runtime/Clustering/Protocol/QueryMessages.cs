@@ -39,3 +39,9 @@ public sealed record PastRegistryReply(PastRegistry State) : IClusterMessage;
 public sealed record EventsQuery(EventSearch Search) : IHostQuery<EventsReply>;
 
 public sealed record EventsReply(EventPage Page) : IClusterMessage;
+
+/// <summary>Asks a host about its current certificate, which may be newer than that of its open connections.</summary>
+public sealed record CertificateQuery : IHostQuery<CertificateReply>;
+
+/// <param name="Expires">The end of the certificate's validity, or null if the host has none.</param>
+public sealed record CertificateReply(DateTimeOffset? Expires) : IClusterMessage;

@@ -23,6 +23,7 @@ namespace IpvlanActors.Daemon.Http.Contract;
 [JsonSerializable(typeof(WhoisReport))]
 [JsonSerializable(typeof(PastListing))]
 [JsonSerializable(typeof(IReadOnlyList<RuleDetail>))]
+[JsonSerializable(typeof(IReadOnlyList<HostCertificate>))]
 [JsonSerializable(typeof(RuleChanges))]
 [JsonSerializable(typeof(DenialReport))]
 public sealed partial class ContractJson : JsonSerializerContext;

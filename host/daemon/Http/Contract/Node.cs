@@ -27,6 +27,11 @@ public sealed record ClusterStatus(string Self, string Registry, IReadOnlyList<M
     public IReadOnlyList<string> FailedVoters { get; init; } = [];
 }
 
+/// <summary>The certificate that a host currently uses.</summary>
+/// <param name="Expires">Null if the host has no certificate, or did not report it.</param>
+/// <param name="Failure">Why the host did not report it, or empty.</param>
+public sealed record HostCertificate(string Host, string HostId, DateTimeOffset? Expires, string Failure);
+
 /// <summary>This host's state, health conditions and resource counts.</summary>
 /// <param name="State">
 /// <c>starting</c>, <c>ready</c>, <c>degraded</c> or <c>fenced</c> (the host cannot allocate new addresses).
@@ -81,18 +86,25 @@ public sealed record PromoteReply(string Host, IReadOnlyList<string> WaitingFor)
 /// <summary>A request to merge this host's cluster into another one.</summary>
 /// <param name="Address">A host of the cluster to join. Defaults to the other cluster that this host sees.</param>
 /// <param name="DryRun">Only preview the merge.</param>
+/// <param name="Token">A join token of the other cluster, if both were created with <c>cluster init</c>.</param>
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
-public sealed record MergeRequest(string? Address = null, bool DryRun = false);
+public sealed record MergeRequest(
+    string? Address = null,
+    bool DryRun = false,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Token = null
+);
 
 /// <summary>The result of POST /v1/cluster/merge.</summary>
 /// <param name="Imported">Networks that the other cluster gains.</param>
 /// <param name="Unified">Networks that both clusters have, and that become one.</param>
 /// <param name="Hosts">The joining hosts. Empty if the clusters were already merged.</param>
+/// <param name="InvalidProfiles">Profiles of the joining cluster that must be issued again.</param>
 public sealed record MergeReply(
     bool DryRun,
     IReadOnlyList<string> Imported,
     IReadOnlyList<string> Unified,
-    IReadOnlyList<string> Hosts
+    IReadOnlyList<string> Hosts,
+    IReadOnlyList<string>? InvalidProfiles = null
 );
 
 /// <summary>The result of reloading the configuration.</summary>

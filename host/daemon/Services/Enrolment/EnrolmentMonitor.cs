@@ -48,6 +48,7 @@ internal sealed class EnrolmentMonitor(EnrolmentService enrolment)
         services.Start(CreateService(HealthCodes.AddressMissing, "update the cluster address", FollowAddress));
         services.Start(CreateService(HealthCodes.CaKey, "copy the CA key", CopyKey));
         services.Start(CreateService(HealthCodes.CertificateRenewal, "renew the certificate", renewal.Check));
+        services.Start(CreateService(HealthCodes.MergeFailed, "follow a merge", new MergePreparation(enrolment).Check));
         if (enrolment.Settings.Kubernetes is null) // A Kubernetes node decides itself whether the file applies.
             services.Start(CreateService(HealthCodes.JoinFailed, "join the cluster", JoinFromFile));
     }

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using IpvlanActors.Runtime.Clustering.Merge;
 
 namespace IpvlanActors.Daemon.Services.Enrolment;
 
@@ -45,6 +46,21 @@ internal sealed record PeerRequest(
     /// <summary>Requests a client certificate.</summary>
     public const string Issue = "issue";
 
+    /// <summary>Asks a peer to obtain a certificate from another cluster, with a join token.</summary>
+    public const string PrepareMerge = "prepare-merge";
+
+    /// <summary>Carries one request of a merge preview.</summary>
+    public const string Survey = "survey";
+
+    /// <summary>Asks whether <see cref="Cluster"/> has been merged into the server's cluster.</summary>
+    public const string CheckMerge = "check-merge";
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public SurveyMessage? Message { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public Guid Cluster { get; init; }
+
     /// <summary>Whether the requested certificate may start with its CA. See <see cref="HostCertificates"/>.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool AcceptsEarlyStart { get; init; }
@@ -75,6 +91,14 @@ internal sealed record PeerResponse(
     /// <summary>The response to <see cref="PeerRequest.AdmitNode"/>.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Token { get; init; }
+
+    /// <summary>The response to <see cref="PeerRequest.Survey"/>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public SurveyMessage? Message { get; init; }
+
+    /// <summary>The response to <see cref="PeerRequest.CheckMerge"/>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsMerged { get; init; }
 
     public override string ToString() => Error?.Text ?? "ok";
 }
@@ -109,4 +133,5 @@ internal static class EnrolmentProtocol
 [JsonSerializable(typeof(PeerRequest))]
 [JsonSerializable(typeof(PeerResponse))]
 [JsonSerializable(typeof(EnrolmentRecord))]
+[JsonSerializable(typeof(PreparedMerge))]
 internal sealed partial class EnrolmentJson : JsonSerializerContext;

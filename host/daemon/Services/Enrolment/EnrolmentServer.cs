@@ -67,6 +67,10 @@ internal sealed class EnrolmentServer(EnrolmentService enrolment)
             PeerRequest.DialBack
                 when peer?.Role == CertificateRole.Host && IPEndPoint.TryParse(request.Address, out var address) =>
                 await DialBack(address, cancel),
+            PeerRequest.PrepareMerge => CheckMember(peer) ?? await PrepareMerge(request, cancel),
+            PeerRequest.Survey when request.Message is { } message => CheckHost(peer)
+                ?? (await enrolment.Ask(new AnswerSurveyCommand(message))).Map(m => new PeerResponse { Message = m }),
+            PeerRequest.CheckMerge => CheckHost(peer) ?? CheckMerge(request.Cluster),
             _ => new PeerResponse(Error: new(RefusalCodes.RequestUnknown, "unsupported enrolment request.")),
         };
         if (result.Refusal is not { } refusal)
@@ -146,12 +150,32 @@ internal sealed class EnrolmentServer(EnrolmentService enrolment)
             return new PeerResponse();
         });
 
-    /// <summary>Refuses a client unless it is a registered host that has not been revoked.</summary>
-    private Refusal? CheckMember(PeerCertificate? peer) =>
+    private async Task<Result<PeerResponse>> PrepareMerge(PeerRequest request, CancellationToken cancel)
+    {
+        var preparation = new MergePreparation(enrolment);
+        var prepared = await preparation.Enrol(request.Address, request.Secret, cancel);
+        return (prepared.Refusal ?? preparation.Save(prepared.Value)) is { } refusal
+            ? refusal with
+            {
+                Text = $"{enrolment.Node.HostName} failed to obtain a certificate: {refusal.Text}",
+            }
+            : new PeerResponse();
+    }
+
+    private Result<PeerResponse> CheckMerge(Guid cluster) =>
+        new PeerResponse { IsMerged = new MergePreparation(enrolment).HasAbsorbed(cluster) };
+
+    /// <summary>Refuses a client unless it has a host certificate that has not been revoked.</summary>
+    private Refusal? CheckHost(PeerCertificate? peer) =>
         peer is { Role: CertificateRole.Host }
         && enrolment.Models.RevocationList.IsKnown
         && !enrolment.Models.IsRevoked(peer)
-        && enrolment.Models.Catalogue.Current.Hosts.Values.Any(h => peer.IsOfHost(h.Name))
+            ? null
+            : new(RefusalCodes.Forbidden, $"{peer?.Name ?? "the client"} is revoked or has no host certificate.");
+
+    /// <summary>Refuses a client unless it is a registered host that has not been revoked.</summary>
+    private Refusal? CheckMember(PeerCertificate? peer) =>
+        CheckHost(peer) is null && enrolment.Models.Catalogue.Current.Hosts.Values.Any(h => peer!.IsOfHost(h.Name))
             ? null
             : new(
                 RefusalCodes.Forbidden,

@@ -138,6 +138,23 @@ internal sealed class EnrolmentService(DaemonContext daemon)
         return JoinToken.GetPin(authority);
     }
 
+    /// <summary>Creates the request for this host's first certificate from the token's cluster.</summary>
+    public PeerRequest CreateJoinRequest(JoinToken token)
+    {
+        using var key = Store.LoadOrCreateKey();
+        return new(
+            PeerRequest.Join,
+            Node.HostName,
+            token.Secret,
+            HostCertificates.CreateRequest(key),
+            Host: Node.Host.Value,
+            HasHadPeers: Node.View.Current.Host.HasHadPeers
+        )
+        {
+            AcceptsEarlyStart = true,
+        };
+    }
+
     /// <summary>Sends a request that is authenticated by this host's certificate.</summary>
     public async Task<Result<PeerResponse>> Send(string host, PeerRequest request, CancellationToken cancel)
     {

@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Sqlite;
 
@@ -31,6 +32,8 @@ internal sealed class EnrolmentStore(string data)
 
     public string KeyPath => Path.Combine(Folder, "host.key");
 
+    public string MergePath => Path.Combine(Folder, "merge.json");
+
     public bool HasAuthorityKey => File.Exists(AuthorityKeyPath);
 
     /// <summary>Sets aside the journal of a host that has left, so that it starts with a new identity.</summary>
@@ -48,27 +51,45 @@ internal sealed class EnrolmentStore(string data)
         store.Clear();
     }
 
+    /// <summary>Finishes an interrupted <see cref="ApplyMerge"/>. Runs before the node starts.</summary>
+    public void CompleteMerge()
+    {
+        if (ReadMerge() is { } merge && File.ReadAllText(AuthorityPath).TrimEnd() == merge.Authority.TrimEnd())
+            ApplyMerge(merge);
+    }
+
+    /// <summary>Replaces the credentials and seeds with those of another cluster. The CA is the commit point.</summary>
+    public void ApplyMerge(PreparedMerge merge, Action<string>? crashPoint = null)
+    {
+        Write(AuthorityPath, merge.Authority);
+        crashPoint?.Invoke("cluster-merge.authority-written");
+        File.Delete(AuthorityKeyPath);
+        Write(CertificatePath, merge.Certificate);
+        if (Read() is { } record)
+            Save(record with { IsFounder = false, Peers = merge.Hosts, KeyHolders = [] });
+        File.Delete(MergePath);
+    }
+
+    /// <exception cref="ConfigException">The file is unreadable.</exception>
+    public PreparedMerge? ReadMerge() =>
+        File.Exists(MergePath)
+            ? ReadJson(MergePath, EnrolmentJson.Default.PreparedMerge, "Delete it, and repeat the merge on this host.")
+            : null;
+
+    public void SaveMerge(PreparedMerge merge) =>
+        Write(MergePath, JsonSerializer.Serialize(merge, EnrolmentJson.Default.PreparedMerge));
+
     /// <summary>Returns the record, or null if this host has not enrolled.</summary>
     /// <exception cref="ConfigException">The record is unreadable.</exception>
     public EnrolmentRecord? Read()
     {
+        const string Advice = "Restore it from a backup, or delete it and run 'ipvlanctl cluster join' again.";
         if (!File.Exists(RecordPath))
             return null;
-        try
-        {
-            var record = JsonSerializer.Deserialize(
-                File.ReadAllBytes(RecordPath),
-                EnrolmentJson.Default.EnrolmentRecord
-            );
-            return IPAddress.TryParse(record?.Address, out _) ? record : throw new JsonException("It has no address.");
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
-        {
-            throw new ConfigException(
-                $"{RecordPath} cannot be read: {e.Message} Restore it from a backup, or delete it and run "
-                    + "'ipvlanctl cluster join' again."
-            );
-        }
+        var record = ReadJson(RecordPath, EnrolmentJson.Default.EnrolmentRecord, Advice);
+        return IPAddress.TryParse(record?.Address, out _)
+            ? record
+            : throw new ConfigException($"{RecordPath} cannot be read: It has no address. {Advice}");
     }
 
     public void Save(EnrolmentRecord record) =>
@@ -91,7 +112,8 @@ internal sealed class EnrolmentStore(string data)
     /// <summary>Deletes everything except the host's key, by which the registry recognises a retry.</summary>
     public void Clear()
     {
-        foreach (var path in new[] { RecordPath, AuthorityKeyPath, AuthorityPath, CertificatePath }.Where(File.Exists))
+        string[] paths = [MergePath, RecordPath, AuthorityKeyPath, AuthorityPath, CertificatePath];
+        foreach (var path in paths.Where(File.Exists))
             File.Delete(path);
     }
 
@@ -119,6 +141,18 @@ internal sealed class EnrolmentStore(string data)
             throw new StoreWriteException(
                 $"failed to write {path}: {e.Message.TrimEnd('.')}. Free space or repair the disk, then retry."
             );
+        }
+    }
+
+    private static T? ReadJson<T>(string path, JsonTypeInfo<T> type, string advice)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize(File.ReadAllBytes(path), type);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException)
+        {
+            throw new ConfigException($"{path} cannot be read: {e.Message} {advice}");
         }
     }
 }

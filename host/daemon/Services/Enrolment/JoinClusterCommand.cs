@@ -42,7 +42,8 @@ internal sealed record JoinClusterCommand(EnrolmentService Enrolment, JoinCluste
         {
             return new Refusal(
                 RefusalCodes.AlreadyMember,
-                "this host belongs to another cluster than the token. Run 'ipvlanctl cluster leave' first."
+                "this host belongs to another cluster than the token. To move only this host, run 'ipvlanctl cluster "
+                    + "leave' first. To move all hosts, run 'ipvlanctl cluster merge' with this address and token."
             );
         }
 
@@ -124,19 +125,7 @@ internal sealed record JoinClusterCommand(EnrolmentService Enrolment, JoinCluste
     )
     {
         Enrolment.Progress = $"requesting a certificate from {registry}";
-        using var key = Store.LoadOrCreateKey();
-        var request = new PeerRequest(
-            PeerRequest.Join,
-            Enrolment.Node.HostName,
-            token.Secret,
-            HostCertificates.CreateRequest(key),
-            Host: Enrolment.Node.Host.Value,
-            HasHadPeers: Enrolment.Node.View.Current.Host.HasHadPeers
-        )
-        {
-            AcceptsEarlyStart = true,
-        };
-        return await client.Send(registry, request, deadline);
+        return await client.Send(registry, Enrolment.CreateJoinRequest(token), deadline);
     }
 
     private async Task<Result<Done>> JoinFromStandalone(

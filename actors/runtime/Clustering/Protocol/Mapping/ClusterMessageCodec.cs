@@ -70,6 +70,8 @@ internal sealed record ClusterMessageCodec(
         Create("DQ1", Wire.DetourQuestion.Parser, RelayMapping.ToProto, RelayMapping.ToDomain),
         Create("DA1", Wire.DetourAnswer.Parser, RelayMapping.ToProto, RelayMapping.ToDomain),
         Create("QX1", Wire.HostQueryRefused.Parser, QueryMapping.ToProto, QueryMapping.ToDomain),
+        Create("XQ1", Wire.CertificateQuery.Parser, QueryMapping.ToProto, QueryMapping.ToDomain),
+        Create("XA1", Wire.CertificateReply.Parser, QueryMapping.ToProto, QueryMapping.ToDomain),
         Create("WO1", Wire.WhoisQuery.Parser, WhoisMapping.ToProto, WhoisMapping.ToDomain),
         Create("WA1", Wire.WhoisReply.Parser, WhoisMapping.ToProto, WhoisMapping.ToDomain),
         Create("EQ1", Wire.PastEndpointsQuery.Parser, HistoryMapping.ToProto, HistoryMapping.ToDomain),
@@ -106,10 +108,20 @@ internal sealed record ClusterMessageCodec(
     }
 }
 
-/// <summary>Maps the messages that all host queries share to and from protobuf.</summary>
+/// <summary>Maps the messages of queries.proto.</summary>
 internal static class QueryMapping
 {
     public static Wire.HostQueryRefused ToProto(HostQueryRefused m) => new() { Reason = m.Reason.ToProto() };
 
     public static HostQueryRefused ToDomain(Wire.HostQueryRefused p) => new(p.Reason.ToDomain());
+
+    public static Wire.CertificateQuery ToProto(CertificateQuery _) => new();
+
+    public static CertificateQuery ToDomain(Wire.CertificateQuery _) => new();
+
+    public static Wire.CertificateReply ToProto(CertificateReply m) =>
+        m.Expires is { } expires ? new() { ExpiresUnixMs = expires.ToUnixTimeMilliseconds() } : new();
+
+    public static CertificateReply ToDomain(Wire.CertificateReply p) =>
+        new(p.HasExpiresUnixMs ? DateTimeOffset.FromUnixTimeMilliseconds(p.ExpiresUnixMs) : null);
 }

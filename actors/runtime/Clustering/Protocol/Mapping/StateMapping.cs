@@ -1,4 +1,5 @@
 using System.Runtime.Serialization;
+using Google.Protobuf;
 using static IpvlanActors.Runtime.Clustering.Protocol.Mapping.ValuesMapping;
 
 namespace IpvlanActors.Runtime.Clustering.Protocol.Mapping;
@@ -64,19 +65,30 @@ internal static class StateMapping
         );
 
     public static Wire.HostReportRequest ToProto(HostReportRequest m) =>
-        new() { Part = checked((uint)m.Part), Detailed = m.IsDetailed };
+        new()
+        {
+            Part = checked((uint)m.Part),
+            Detailed = m.IsDetailed,
+            MergingHost = m.MergingHost?.ToBytes() ?? ByteString.Empty,
+        };
 
     public static HostReportRequest ToDomain(Wire.HostReportRequest p) =>
         new(p.Part <= int.MaxValue ? (int)p.Part : throw new SerializationException($"invalid part number {p.Part}"))
         {
             IsDetailed = p.Detailed,
+            MergingHost = p.MergingHost.IsEmpty ? null : p.MergingHost.ToHostId(),
         };
 
     public static Wire.HostReportPart ToProto(HostReportPart m) =>
-        new() { Host = m.Host.ToBytes(), Part = FeedMapping.ToProto(new FeedUpdate(m.Part)) };
+        new()
+        {
+            Host = m.Host.ToBytes(),
+            Part = FeedMapping.ToProto(new FeedUpdate(m.Part)),
+            Merging = m.IsMerging,
+        };
 
     public static HostReportPart ToDomain(Wire.HostReportPart p) =>
-        new(p.Host.ToHostId(), FeedMapping.ToDomain(Require(p.Part, "part")).Part);
+        new(p.Host.ToHostId(), FeedMapping.ToDomain(Require(p.Part, "part")).Part) { IsMerging = p.Merging };
 
     public static Wire.Host ToProto(HostId id, KnownHost host) =>
         new()
