@@ -79,6 +79,41 @@ public sealed class ClusterPageTests(Browser browser) : IAsyncLifetime
     }
 
     [BrowserFact]
+    public async Task Hosts_show_their_role_version_and_certificate_and_networks_their_protection()
+    {
+        var page = await browser.Open(_cluster.Address);
+        var (hosts, soon) = (page.Locator("#reach .grid-row"), DateTime.UtcNow.AddDays(10.5));
+        var id = new Domain.Addressing.HostId(new Guid(2, 1, 1, new byte[8]));
+        await page.RouteAsync("**/v1/cluster/certificates", route =>
+            route.FulfillAsync(new() { Json = new[] { new { hostId = $"{id}", expires = soon } } })
+        );
+        await page.ReloadAsync();
+
+        await Expect(hosts.Locator(".cell:nth-child(2) .cell-text"))
+            .ToHaveTextAsync(["registry", "voter", "unreachable", "up", "voter", "up", "up", "up"]);
+        await Expect(hosts.Nth(5)).ToContainTextAsync("1.0unknown");
+        await Expect(hosts.Nth(1).Locator(".is-bad")).ToHaveTextAsync($"until {soon:yyyy-MM-dd}");
+        await Expect(page.Locator(".card", new() { HasTextString = "net-1" }).Locator(".badge"))
+            .ToHaveTextAsync(["closed", "encrypted"]);
+        await Expect(page.Locator(".card", new() { HasTextString = "net-0" }).Locator(".badge")).ToHaveCountAsync(0);
+        await hosts.Nth(1).Locator("[role=rowheader]").ClickAsync();
+        await Expect(page.Locator("#detail-body")).ToContainTextAsync("its journalVersion1.1.0Certificateexpires on");
+        await Screenshot("host.png");
+
+        await page.SetViewportSizeAsync(360, 740);
+        await Screenshot("phone-host.png");
+        await page.ClickAsync("#close");
+        await page.ClickAsync("#tab-routes");
+        await Expect(page.Locator("#list.is-stacked .grid-row").First).ToBeVisibleAsync();
+        await Screenshot("phone-cluster.png");
+        Assert.Empty(await Browser.FindClippedTexts(page, "#list .grid-row .cell:not(:last-child) .cell-text"));
+        Assert.Empty(await Browser.FindClippedTexts(page, "#reach .grid-row .cell:nth-child(-n+2) .cell-text"));
+
+        Task Screenshot(string name) =>
+            page.ScreenshotAsync(new() { Path = Path.Combine(Browser.ScreenshotDirectory, name), FullPage = true });
+    }
+
+    [BrowserFact]
     public async Task Headline_reports_no_hosts_until_the_page_has_connected()
     {
         var page = await browser.Open(_cluster.Address);

@@ -36,7 +36,7 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
         var endpoint = await _node.Join("web", _host.Container("c1"));
 
         await Expect(page.Locator("#networks h3")).ToContainTextAsync("web");
-        await Expect(page.Locator("#reach [role=columnheader]").Last).ToHaveTextAsync("web");
+        await Expect(page.Locator("#reach [role=columnheader]").Nth(2)).ToHaveTextAsync("web");
         await Expect(page.Locator("#list [role=row]").Last)
             .ToContainTextAsync(endpoint.Addresses[0].Address.ToString());
         await page.ClickAsync("#tab-changes");

@@ -63,6 +63,20 @@ public sealed class Browser : IAsyncLifetime
         return page;
     }
 
+    /// <summary>Returns the visible texts that are truncated, or that extend beyond their row or the window.</summary>
+    public static Task<string[]> FindClippedTexts(IPage page, string selector) =>
+        page.EvalOnSelectorAllAsync<string[]>(
+            selector,
+            """
+            (elements) => elements.filter((element) => {
+              const own = element.getBoundingClientRect();
+              const row = element.closest('.grid-row, .end, li').getBoundingClientRect();
+              return own.width > 0 && (element.scrollWidth > Math.ceil(own.width) + 1 || own.right > innerWidth
+                || own.top < row.top || own.bottom > row.bottom);
+            }).map((element) => element.textContent)
+            """
+        );
+
     private static string FindRepositoryRoot()
     {
         var folder = AppContext.BaseDirectory;

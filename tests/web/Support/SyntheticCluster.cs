@@ -164,6 +164,8 @@ public sealed class SyntheticCluster : IAsyncLifetime
                             {
                                 ["parent"] = "eth0",
                                 ["ipvlan_mode"] = network == Subnets.Length - 2 ? "l2" : "l3",
+                                ["encrypted"] = network == 1 ? "on" : "off",
+                                ["policy"] = network is 1 or 2 ? "closed" : "open",
                             }
                     ).ToImmutableSortedDictionary(StringComparer.Ordinal),
                 }
@@ -232,13 +234,19 @@ public sealed class SyntheticCluster : IAsyncLifetime
                     Invariant($"10.0.0.{h}:4053"),
                     "Up",
                     FailureCase(h) is not (3 or 4),
-                    h == 1,
+                    h is 1 or 2 or 5,
                     h == 1,
                     FailureCase(h) == 10 ? "10.0.0.11:4053" : null
-                )),
+                )
+                {
+                    Version = h == 6 ? "1.0" : "1.1.0",
+                }),
             ],
             "10.0.0.1:4053"
-        );
+        )
+        {
+            HasVoters = true,
+        };
         models.Writers.Peers.Current = new(hosts.ToImmutableDictionary(GetHostId, h => new PeerHealth(
                 FailureCase(h) switch
                 {

@@ -1,10 +1,13 @@
 // One thing in full: what it is, how it is reached and why not, and what its journal says.
 
+import { describeExpiry } from './certificates.js';
 import { byId, el, facts, natural, setText, sign } from './dom.js';
 import { Journal } from './journal.js';
 import { judgeHost, judgeRoute, isIsolated, LEVELS, parentOf } from './reach.js';
 
 const MAX_ROUTES = 200;
+const ROLES = { registry: 'runs here', voter: 'voter, with a copy of its journal', standby: 'may run here' };
+const POLICIES = { open: 'open: connections need no rule', audit: 'audit: connections without a rule pass and are recorded', closed: 'closed: connections need a rule' };
 
 export class Detail {
   #path = '';
@@ -62,7 +65,7 @@ const VIEWS = {
       title: host.host || host.address,
       parts: [
         row.note ? el('p', { class: 'is-bad' }, sign('doubt'), ` ${row.note}`) : null,
-        facts([['Address', host.address], ['Id', host.hostId], ['Member', host.status], ['State', host.state], ['Registry', host.registry ? 'may run here' : ''], ['Blocks', host.blocks], [row.isSelf ? 'Routes announced' : 'Routes accepted', host.routes]]),
+        facts([['Address', host.address], ['Id', host.hostId], ['Member', host.status], ['State', host.state], ['Registry', ROLES[host.role]], ['Version', host.version], ['Certificate', describeExpiry(model.certificates.get(host.hostId)).detail], ['Blocks', host.blocks], [row.isSelf ? 'Routes announced' : 'Routes accepted', host.routes]]),
         reachTable(row, networks, model),
         row.isSelf ? null : elsewhere(host),
       ],
@@ -79,7 +82,7 @@ const VIEWS = {
       title: network.name,
       parts: [
         network.reason ? el('p', { class: 'is-bad' }, sign('cut'), ` ${network.state} here: ${network.reason}`) : null,
-        facts([['Id', id], ['Name in ipvland', ownName(network)], ['Mode', network.mode], ['Parent here', isIsolated(network) ? `${network.parent} (isolated: no traffic leaves the host)` : parentOf(network)], ['Subnets', network.subnets.join(', ')], ['State here', network.state], ['Endpoints here', network.endpoints]]),
+        facts([['Id', id], ['Name in ipvland', ownName(network)], ['Mode', network.mode], ['Policy', POLICIES[network.policy]], ['Encryption', network.encrypted ? 'WireGuard between hosts' : 'none'], ['Parent here', isIsolated(network) ? `${network.parent} (isolated: no traffic leaves the host)` : parentOf(network)], ['Subnets', network.subnets.join(', ')], ['State here', network.state], ['Endpoints here', network.endpoints]]),
         el('h3', {}, 'Hosts in this network'),
         el('ul', { class: 'plain' }, rows.sort((a, b) => LEVELS[b.level].rank - LEVELS[a.level].rank || natural(a.host.host, b.host.host)).slice(0, MAX_ROUTES).map((r) => {
           const cell = r.cells.get(id);

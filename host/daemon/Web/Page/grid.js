@@ -5,11 +5,16 @@ import { el, setText, sign } from './dom.js';
 
 const MARGIN_ROWS = 6;
 const LEAST_WIDTH = 110;
+const STACKED_HEIGHT = 96;
 let grids = 0;
+
+export const PHONE = matchMedia('(max-width: 640px)');
 
 /**
  * Columns are `{title, width, cell(row), note?}`; a width is in pixels, or `'1fr'`. `cell` gives `{text, level?, says?, tone?}`:
  * `level` puts its sign before the text, `says` is what a screen reader hears instead.
+ * With the option `stacks`, a phone shows each row on several lines: a column with `isLine` has its own line, one with
+ * `isLabelled` is preceded by its title, and one with `isExtra` is omitted.
  */
 export class Grid {
   #columns = [];
@@ -39,6 +44,16 @@ export class Grid {
     root.addEventListener('mouseleave', () => this.#point());
     root.addEventListener('focus', () => this.#move(this.#active.row, this.#active.column));
     new ResizeObserver(() => this.draw()).observe(root);
+    if (options.stacks) {
+      const layOut = () => {
+        this.options.rowHeight = PHONE.matches ? STACKED_HEIGHT : options.rowHeight ?? 30;
+        root.classList.toggle('is-stacked', PHONE.matches);
+        this.setColumns(this.#columns);
+        this.setRows(this.#rows);
+      };
+      PHONE.addEventListener('change', layOut);
+      layOut();
+    }
   }
 
   get rows() {
@@ -99,7 +114,7 @@ export class Grid {
   }
 
   #element(index) {
-    const cells = this.#columns.map((c, i) => el('div', { role: i === 0 ? 'rowheader' : 'gridcell', 'aria-colindex': i + 1, id: `${this.#id}-${index}-${i}`, class: 'cell' },
+    const cells = this.#columns.map((c, i) => el('div', { role: i === 0 ? 'rowheader' : 'gridcell', 'aria-colindex': i + 1, id: `${this.#id}-${index}-${i}`, class: 'cell', 'data-line': c.isLine, 'data-extra': c.isExtra, 'data-label': c.isLabelled && c.title },
       el('i', { 'aria-hidden': 'true' }), el('span', { class: 'cell-text' }), el('span', { class: 'unseen' })));
     const row = el('div', { role: 'row', 'aria-rowindex': index + 2, class: 'grid-row' }, cells);
     row.style.transform = `translateY(${index * this.options.rowHeight}px)`;

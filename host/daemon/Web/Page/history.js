@@ -76,7 +76,7 @@ export function startTimeControl(input, note, container) {
   const grids = LISTS.map(({ key, title, columns }) => {
     const root = el('div', { id: `past-${key}` });
     container.append(el('h3', {}, title), root);
-    const grid = new Grid(root, { label: `${title} at the chosen time`, empty: 'None.' });
+    const grid = new Grid(root, { label: `${title} at the chosen time`, empty: 'None.', stacks: true });
     grid.setColumns(columns);
     return grid;
   });

@@ -1,5 +1,6 @@
 // Everything in lists, one shown at a time: endpoints of all hosts, routes, blocks, and what has changed since the page was opened.
 
+import { drawConnections } from './connections.js';
 import { byId, el, natural, setText } from './dom.js';
 import { Grid } from './grid.js';
 import { POLICY_LISTS, pollList } from './policy.js';
@@ -25,9 +26,9 @@ const LISTS = {
       { title: 'Endpoint', width: '1fr', cell: (e) => ({ text: e.name || e.id.slice(0, 12) }) },
       { title: 'Host', width: '0.7fr', cell: (e) => ({ text: e.host }) },
       { title: 'Network', width: '1fr', cell: (e) => ({ text: e.network }) },
-      { title: 'Addresses', width: '1.6fr', cell: (e) => ({ text: [...e.addresses, ...(e.serviceAddresses ?? []).map((a) => `${a} (service)`)].join(', '), tone: 'is-code' }) },
+      { title: 'Addresses', width: '1.6fr', isLine: true, cell: (e) => ({ text: [...e.addresses, ...(e.serviceAddresses ?? []).map((a) => `${a} (service)`)].join(', '), tone: 'is-code' }) },
       { title: 'State', width: '1.6fr', cell: endpointState },
-      { title: 'Sandbox', width: '1fr', cell: (e) => ({ text: e.sandbox, tone: 'is-dim' }) },
+      { title: 'Sandbox', width: '1fr', isExtra: true, cell: (e) => ({ text: e.sandbox, tone: 'is-dim' }) },
     ],
     order: (a, b) => Boolean(b.reason) - Boolean(a.reason) || natural(a.name, b.name),
     open: (row) => `endpoint/${row.key}`,
@@ -40,7 +41,7 @@ const LISTS = {
       { title: 'Prefix', width: '1fr', cell: (r) => ({ text: r.prefix, tone: 'is-code' }) },
       { title: 'Network', width: '0.8fr', cell: (r) => ({ text: r.network }) },
       { title: 'Host', width: '0.7fr', cell: (r) => ({ text: r.host }) },
-      { title: 'Next hop', width: '1fr', cell: (r) => ({ text: r.nextHop && `${r.nextHop}${r.device ? ` on ${r.device}` : ''}`, tone: 'is-code' }) },
+      { title: 'Next hop', width: '1fr', isLine: true, cell: (r) => ({ text: r.nextHop && `${r.nextHop}${r.device ? ` on ${r.device}` : ''}`, tone: 'is-code' }) },
       { title: 'State', width: 110, cell: (r) => ({ text: r.state, level: judgeRoute(r).level }) },
       { title: 'Kernel', width: 90, cell: (r) => ({ text: r.kernel, tone: r.kernel === 'conflict' || r.kernel === 'missing' ? 'is-bad' : '' }) },
       { title: 'Why', width: '2fr', cell: (r) => ({ text: r.reason, tone: 'is-dim' }) },
@@ -56,8 +57,8 @@ const LISTS = {
       { title: 'Block', width: '1fr', cell: (b) => ({ text: b.block, tone: 'is-code' }) },
       { title: 'Network', width: '1fr', cell: (b) => ({ text: b.network }) },
       { title: 'Owner', width: '1fr', cell: (b) => ({ text: b.host }) },
-      { title: 'Epoch', width: 80, cell: (b) => ({ text: String(b.epoch) }) },
-      { title: 'In use', width: '1fr', cell: (b) => (b.used === null || b.used === undefined ? { text: 'see the owning host', tone: 'is-dim' } : { text: String(b.used) }) },
+      { title: 'Epoch', width: 80, isExtra: true, cell: (b) => ({ text: String(b.epoch) }) },
+      { title: 'In use', width: '1fr', isLabelled: true, cell: (b) => (b.used === null || b.used === undefined ? { text: 'see the owning host', tone: 'is-dim' } : { text: String(b.used) }) },
     ],
     order: (a, b) => natural(a.network, b.network) || natural(a.block, b.block),
     open: (row) => `route-between/${row.hostId}/${row.networkId}`,
@@ -89,7 +90,7 @@ export class Lists {
   #polling = new AbortController();
 
   constructor(open) {
-    this.grid = new Grid(byId('list'), { label: '', rowHeight: 30, onOpen: (row) => LISTS[this.#shown].open && open(LISTS[this.#shown].open(row)) });
+    this.grid = new Grid(byId('list'), { label: '', rowHeight: 30, stacks: true, onOpen: (row) => LISTS[this.#shown].open && open(LISTS[this.#shown].open(row)) });
     this.tabs = new Map(Object.entries(LISTS).map(([key, list]) => {
       const count = el('b');
       const tab = el('button', { type: 'button', role: 'tab', id: `tab-${key}`, 'aria-controls': 'list-panel', on: { click: () => this.show(key), keydown: (e) => this.#key(e, key) } }, `${list.title} `, count);
@@ -107,6 +108,7 @@ export class Lists {
     const list = LISTS[key];
     byId('list-panel').setAttribute('aria-labelledby', `tab-${key}`);
     byId('list').setAttribute('aria-label', list.title);
+    byId('connections').hidden = key !== 'connections';
     this.grid.setColumns(list.columns);
     setText(this.grid.empty, list.empty);
     this.grid.root.scrollTop = 0;
@@ -124,8 +126,8 @@ export class Lists {
     }
     for (const [key, list] of Object.entries(LISTS)) {
       const isShown = key === this.#shown;
-      if (list.path) {
-        if (isShown) this.grid.setRows(this.#polled.rows.filter((row) => search?.matches('policy', row) ?? true));
+      if (list.paths) {
+        if (isShown) this.#drawPolled(this.#polled.rows.filter((row) => search?.matches('policy', row) ?? true));
         continue;
       }
       if (!dirty.has(list.kind) && !(isShown && this.#isStale)) continue;
@@ -148,11 +150,17 @@ export class Lists {
     return change;
   }
 
+  #drawPolled(rows) {
+    const isMap = this.#shown === 'connections';
+    this.grid.setRows(isMap ? [] : rows);
+    if (isMap) drawConnections(byId('connections'), rows);
+  }
+
   #poll(list) {
     this.#polling.abort();
     this.#polling = new AbortController();
-    this.#polled = { rows: [], notes: list.path ? ['loading.'] : [] };
-    if (!list.path) return;
+    this.#polled = { rows: [], notes: list.paths ? ['loading.'] : [] };
+    if (!list.paths) return;
     pollList(list, this.#polling.signal, (listing) => {
       this.#polled = listing;
       this.redraw();

@@ -1,5 +1,6 @@
 // Puts the parts together: the stream fills the model, each frame draws what has changed, the address bar says what is open.
 
+import { watchCertificates } from './certificates.js';
 import { batched, byId, el, printable, setText } from './dom.js';
 import { Detail } from './detail.js';
 import { NOT_LOADED, watchDirectory } from './directory.js';
@@ -19,6 +20,7 @@ const PICTURED = ['node', 'host', 'network', 'block', 'route'];
 
 let model = new Model();
 let directory = null;
+let certificates = new Map();
 let search = null;
 let said = '';
 let dirty = new Set();
@@ -44,6 +46,7 @@ const draw = batched(() => {
   dirty = new Set();
   drawNode();
   model.directory = directory ?? NOT_LOADED;
+  model.certificates = certificates;
   const isPictured = PICTURED.some((kind) => now.has(kind));
   if (isPictured) say(picture.draw(model, search));
   if (isPictured || now.has('endpoint')) networks.draw(model, search, now.has('endpoint'));
@@ -95,6 +98,11 @@ function startDirectory() {
   watchDirectory(model.node?.hostId ?? '', (latest) => {
     directory = latest;
     dirty.add('endpoint');
+    draw();
+  });
+  watchCertificates((latest) => {
+    certificates = latest;
+    dirty.add('host');
     draw();
   });
 }

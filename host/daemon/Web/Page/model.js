@@ -12,6 +12,7 @@ export class Model {
     for (const kind of KINDS) this[kind] = new Map();
     this.cells = new Map();
     this.directory = NOT_LOADED;
+    this.certificates = new Map();
     this.#hosts = null;
   }
 

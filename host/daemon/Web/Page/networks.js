@@ -2,7 +2,7 @@
 
 import { comparePrefixes, contains, parsePrefix, partInUse } from './address.js';
 import { byId, el, natural, setText, sign } from './dom.js';
-import { isIsolated, judgeCell, LEVELS, parentOf } from './reach.js';
+import { isIsolated, judgeCell, LEVELS, parentOf, protectionOf } from './reach.js';
 import { addressesOf, assignColours, countPerBlock, describeUsage, measureSubnet } from './usage.js';
 
 const STATE_SIGNS = { ready: 'reached', attaching: 'doubt', degraded: 'cut' };
@@ -54,8 +54,8 @@ export class Networks {
   }
 
   #make(network) {
-    const card = { name: el('a', { href: `#/network/${network.id}` }), what: el('span', { class: 'dim' }), state: el('p', { class: 'card-state' }), bars: el('div'), seen: '' };
-    card.root = el('li', { class: 'card' }, el('h3', {}, card.name, ' ', card.what), card.state, card.bars);
+    const card = { name: el('a', { href: `#/network/${network.id}` }), what: el('span', { class: 'dim' }), badges: el('span'), state: el('p', { class: 'card-state' }), bars: el('div'), seen: '' };
+    card.root = el('li', { class: 'card' }, el('h3', {}, card.name, ' ', card.what, card.badges), card.state, card.bars);
     return card;
   }
 
@@ -67,6 +67,7 @@ export class Networks {
     card.seen = seen;
     setText(card.name, network.name);
     setText(card.what, `${network.mode} ${isIsolated(network) ? 'isolated' : `on ${parentOf(network)}`}`);
+    card.badges.replaceChildren(...protectionOf(network).flatMap((word) => [' ', el('span', { class: 'badge is-protected' }, word)]));
     card.state.className = `card-state ${network.state === 'degraded' ? 'is-bad' : ''}`;
     card.state.replaceChildren(sign(STATE_SIGNS[network.state] ?? 'doubt'), ` ${network.state} here${network.reason ? `: ${network.reason}` : ''}; ${plural(network.endpoints, 'endpoint')} on this host`);
     card.bars.replaceChildren(...network.subnets.map((s) => this.#bar(s, network, blocks, addresses, model)));

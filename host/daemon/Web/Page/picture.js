@@ -1,9 +1,10 @@
 // The picture: a row per host, a column per network, and in each cell whether this host's containers reach that host's.
 
 import { contains, parsePrefix } from './address.js';
+import { describeExpiry } from './certificates.js';
 import { byId, el, natural, setText, sign } from './dom.js';
-import { Grid } from './grid.js';
-import { headline, isIsolated, isNoMember, judgeCell, judgeHost, LEGEND, LEVELS, parentOf } from './reach.js';
+import { Grid, PHONE } from './grid.js';
+import { headline, isIsolated, isNoMember, judgeCell, judgeHost, LEGEND, LEVELS, parentOf, protectionOf } from './reach.js';
 
 /** From so many hosts on, a map of them all stands above the rows. */
 const MAP_FROM = 25;
@@ -21,7 +22,7 @@ export class Picture {
       label: 'Reachability: a row for each host, a column for each network',
       rowHeight: 32,
       empty: 'No host matches.',
-      onOpen: (row, column) => open(column >= 2 ? `route-between/${row.key}/${this.networks[column - 2].id}` : `host/${row.key}`),
+      onOpen: (row, column) => open(this.networks[column - 2] ? `route-between/${row.key}/${this.networks[column - 2].id}` : `host/${row.key}`),
       onPoint: (row, column) => this.#explain(row, column),
     });
     byId('legend').append(...LEGEND.map(([level, text]) => el('li', {}, sign(level), el('span', {}, el('b', {}, LEVELS[level].word), ` ${text}`))));
@@ -31,6 +32,7 @@ export class Picture {
   draw(model, search) {
     const networks = [...model.network.values()].sort((a, b) => natural(a.name, b.name));
     const all = model.hosts().map((h) => judgeHost(model, h, networks)).sort((a, b) => b.isSelf - a.isSelf || natural(a.host.host, b.host.host));
+    this.certificates = model.certificates;
     this.#setNetworks(networks);
     this.#rows = all;
     const said = headline(model.node, all);
@@ -49,19 +51,22 @@ export class Picture {
 
   #setNetworks(networks) {
     const all = byId('reach').clientWidth || 900;
-    const width = Math.max(NARROW, Math.min(190, Math.floor((all - 350) / Math.max(1, networks.length))));
-    const seen = `${width}|${networks.map((n) => `${n.id}/${n.name}/${n.mode}/${n.state}/${n.reason}`).join('|')}`;
+    const fit = (others) => Math.floor((all - others) / Math.max(1, networks.length));
+    const width = Math.max(NARROW, Math.min(190, PHONE.matches ? fit(215) : fit(580) > NARROW + 30 ? fit(580) : fit(350)));
+    const seen = `${width}|${PHONE.matches}|${networks.map((n) => `${n.id}/${n.name}/${n.mode}/${n.state}/${n.reason}/${protectionOf(n)}`).join('|')}`;
     this.networks = networks;
     if (seen === this.#networks) return;
     this.#networks = seen;
     this.grid.setColumns([
-      { title: 'Host', width: 200, cell: (r) => ({ text: r.host.host || r.host.address, says: `${r.host.host || r.host.address}${r.isSelf ? ', this host' : ''}${r.note ? `, ${r.note}` : ''}`, tone: r.isSelf ? 'is-self' : '' }) },
-      { title: 'Member', width: 124, cell: memberCell },
+      { title: 'Host', width: PHONE.matches ? 100 : 200, cell: (r) => ({ text: r.host.host || r.host.address, says: `${r.host.host || r.host.address}${r.isSelf ? ', this host' : ''}${r.note ? `, ${r.note}` : ''}`, tone: r.isSelf ? 'is-self' : '' }) },
+      { title: 'Member', width: PHONE.matches ? 112 : 124, cell: memberCell },
       ...networks.map((n) => ({
-        title: n.name, width, note: `${n.name}: ${n.mode}${isIsolated(n) ? ', isolated' : ` on ${parentOf(n)}`}, ${n.state} here${n.reason ? `: ${n.reason}` : ''}`,
+        title: protectionOf(n).length > 0 ? `${n.name} (${protectionOf(n).join(', ')})` : n.name, width: Math.max(width, n.encrypted ? 104 : n.policy === 'audit' ? 92 : 0), note: `${n.name}: ${n.mode}${isIsolated(n) ? ', isolated' : ` on ${parentOf(n)}`}, ${n.state} here${n.reason ? `: ${n.reason}` : ''}`,
         level: n.state === 'degraded' ? 'cut' : n.state === 'attaching' ? 'doubt' : null,
         cell: (r) => networkCell(r, n, width > NARROW + 30),
       })),
+      { title: 'Version', width: 90, cell: (r) => ({ text: r.host.version ?? '', tone: 'is-dim' }) },
+      { title: 'Certificate', width: 160, cell: (r) => certificateCell(this.certificates.get(r.host.hostId)) },
     ]);
   }
 
@@ -125,8 +130,13 @@ function memberCell(row) {
     : !host.reachable ? 'unreachable'
     : host.why ? host.state
     : host.status !== 'Up' ? host.status.toLowerCase()
-    : host.registry ? 'registry' : 'up';
-  return { text, says: row.note || `${text}${host.registry ? ', may run the registry' : ''}`, tone: row.note ? 'is-bad' : 'is-dim' };
+    : host.role || 'up';
+  return { text, says: row.note || text, tone: row.note ? 'is-bad' : 'is-dim' };
+}
+
+function certificateCell(certificate) {
+  const { text, isDue } = describeExpiry(certificate);
+  return { text, level: isDue ? 'doubt' : '', tone: isDue ? 'is-bad' : 'is-dim' };
 }
 
 function networkCell(row, network, isWide) {

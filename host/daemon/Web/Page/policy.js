@@ -1,5 +1,7 @@
 // Lists the policy rules and recent denials. They are read only while shown, because denials involve every host.
 
+import { getConnections } from './connections.js';
+
 /** @typedef {{from: string, to: string, port: string, as: string, rule: string, note: string}} Rule */
 /**
  * @typedef {object} Denial
@@ -12,10 +14,15 @@
  * @property {number} packets
  * @property {string} last
  * @property {boolean} allowed
+ * @property {string} note
+ * @property {boolean} unsafe
  */
 /** @typedef {{verdict: string, from: string, as: string, packets: number, last: string}} SourceDenial */
 /** @typedef {{rows: {key: string}[], notes: string[]}} Listing */
+/** @typedef {{paths: string[], parse: (...bodies: never[]) => Listing}} PolledList */
 
+const RULES = '/v1/policy/rules';
+const DENIALS = '/v1/policy/denials';
 const INTERVAL_MS = 5000;
 const TIMEOUT_MS = 30_000;
 
@@ -25,13 +32,13 @@ const TIMEOUT_MS = 30_000;
  * @param {(row: Rule & Denial) => string} getText
  */
 const column = (title, width, getText) =>
-  ({ title, width, cell: (/** @type {Rule & Denial} */ row) => ({ text: getText(row) }) });
+  ({ title, width, isLabelled: true, cell: (/** @type {Rule & Denial} */ row) => ({ text: getText(row) }) });
 
 export const POLICY_LISTS = {
   rules: {
     title: 'Rules',
     empty: 'No policy rule matches.',
-    path: '/v1/policy/rules',
+    paths: [RULES],
     columns: [
       column('From', '1fr', (r) => r.from),
       column('To', '1fr', (r) => r.to || `may send as ${r.as}`),
@@ -44,7 +51,7 @@ export const POLICY_LISTS = {
   denials: {
     title: 'Denied',
     empty: 'No denied connection matches.',
-    path: '/v1/policy/denials',
+    paths: [DENIALS],
     columns: [
       column('From', '1fr', (d) => d.from),
       column('To', '1fr', (d) => d.to),
@@ -62,11 +69,19 @@ export const POLICY_LISTS = {
       notes: report.gaps,
     }),
   },
+  connections: {
+    title: 'Connection map',
+    empty: '',
+    paths: [RULES, DENIALS],
+    columns: [],
+    /** @type {(rules: Rule[], report: {denials: Denial[], gaps: string[]}) => Listing} */
+    parse: (rules, report) => ({ rows: getConnections(rules, report.denials), notes: report.gaps }),
+  },
 };
 
 /**
  * Polls a list until the signal aborts. A hidden page does not poll.
- * @param {{path: string, parse: (body: never) => Listing}} list
+ * @param {PolledList} list
  * @param {AbortSignal} signal
  * @param {(listing: Listing) => void} onRead
  */
@@ -79,12 +94,14 @@ export async function pollList(list, signal, onRead) {
 }
 
 /**
- * @param {{path: string, parse: (body: never) => Listing}} list
+ * @param {PolledList} list
  * @returns {Promise<Listing>}
  */
 async function read(list) {
-  const response = await fetch(list.path, { signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(() => null);
-  const body = response?.ok ? await response.json().catch(() => null) : null;
-  if (body === null) return { rows: [], notes: ['ipvland did not return this list.'] };
-  return list.parse(/** @type {never} */ (body));
+  const bodies = await Promise.all(list.paths.map(async (path) => {
+    const response = await fetch(path, { signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(() => null);
+    return response?.ok ? response.json().catch(() => null) : null;
+  }));
+  if (bodies.includes(null)) return { rows: [], notes: ['ipvland did not return this list.'] };
+  return list.parse(.../** @type {never[]} */ (bodies));
 }

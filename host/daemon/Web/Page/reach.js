@@ -145,3 +145,7 @@ export function headline(node, rows) {
   if (counts.cut) parts.push(`${counts.cut} unreachable in some network`);
   return { text: `${parts.join('; ')}.`, counts };
 }
+
+/** Returns the words that distinguish a network from an open, unencrypted one. */
+export const protectionOf = (network) =>
+  [{ closed: 'closed', audit: 'audited' }[network.policy], network.encrypted && 'encrypted'].filter(Boolean);
