@@ -26,7 +26,7 @@ wait_for_all() {
 # boot_lab_kernels COUNT LOGS [ARGUMENT...]: the kernels divide the test classes among themselves.
 boot_lab_kernels() {
   local count=$1 logs=$2 number name pids=() environment=(-e "IPVLAND_LAB_RESULTS=$2" -e "PATH=$LAB_PATH")
-  for name in IPVLAND_{SEED,HOSTS,SCHEDULE,MINUTES,WITHOUT,SHRINK,KNOWN,BIN,OLD_BIN}; do
+  for name in IPVLAND_{SEED,HOSTS,SCHEDULE,MINUTES,WITHOUT,SHRINK,BIN,OLD_BIN}; do
     [ -z "${!name:-}" ] || environment+=(-e "$name=${!name}")
   done
   say "Starting lab kernels: $count"

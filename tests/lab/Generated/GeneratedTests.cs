@@ -46,13 +46,12 @@ public class GeneratedTests
     }
 
     internal static string Describe(Schedule schedule, ScheduleRun run) =>
-        (ReadText("IPVLAND_KNOWN") is { } known ? $"IPVLAND_KNOWN={known} " : "")
-        + $"IPVLAND_SCHEDULE='{schedule with { Rounds = schedule.Rounds[..(run.FailedRound ?? run.Rounds)] }}'"
+        $"IPVLAND_SCHEDULE='{schedule with { Rounds = schedule.Rounds[..(run.FailedRound ?? run.Rounds)] }}'"
         + string.Concat(run.Violations.Take(ShownViolations).Select(v => $"\n    {v}"));
 
     private static async Task Search(Limits limits, int shortRunSeed)
     {
-        var options = new RunOptions { ToleratesKnown = ReadText("IPVLAND_KNOWN") != "fail" };
+        var options = new RunOptions();
         var failures = new List<string>();
         foreach (var (name, schedule) in GetSchedules(limits, shortRunSeed))
         {
@@ -63,10 +62,7 @@ public class GeneratedTests
             var run = await Run(schedule, name, options);
             Assert.True(run.Counts.ContainsKey("claims") || run.Violations.Count > 0, $"{name} checked nothing.");
             var counts = string.Join(", ", run.Counts.Where(c => c.Value > 0).Select(c => $"{c.Value} {c.Key}"));
-            Log(
-                $"{name}: {run.Rounds} rounds, {counts}"
-                    + string.Concat(run.Tolerated.Select(known => $"; known: {known}"))
-            );
+            Log($"{name}: {run.Rounds} rounds, {counts}");
             if (run.Violations.Count == 0)
             {
                 Assert.True(

@@ -50,7 +50,6 @@ public class MutationTests
         var options = new RunOptions
         {
             Bugs = host => host == "h4" ? "skip-fence" : null,
-            ToleratesKnown = false,
             Bound = TimeSpan.FromSeconds(15),
         };
 

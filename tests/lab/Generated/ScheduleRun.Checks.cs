@@ -315,6 +315,7 @@ internal sealed partial class ScheduleRun
         _model.Ended.Clear();
         _model.Containers.ForEach(c => c.IsSettled = true);
         await Task.WhenAll(members.Select(host => Require(() => FindFalseAlarms(host))));
+        await CheckOverview();
         await CheckHistory();
         await CheckRoutes();
         await _watch.Start(confirmed);
@@ -447,7 +448,7 @@ internal sealed partial class ScheduleRun
         return complaints
             .Concat(
                 from finding in findings
-                where finding is { Level: not "ok", Check: not "kernel", Code: not "default-route" }
+                where finding is { Level: not "ok", Check: not ("kernel" or "local-mtu"), Code: not "default-route" }
                 where !IsTrueVacancy($"{finding.Code}: {finding.Text}")
                 where finding.Code != expected && !finding.Text.Contains("This kernel has no", StringComparison.Ordinal)
                 where

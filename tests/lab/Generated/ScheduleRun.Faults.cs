@@ -31,7 +31,7 @@ internal sealed partial class ScheduleRun
                 Act.Heal => Heal(),
                 Act.Start => StartAll(hosts),
                 Act.PowerOff => PowerOff(hosts),
-                Act.Add => Add(hasRunStandalone: step.Number % 2 == 1),
+                Act.Add => Add(hasRunStandalone: step.Number % 2 == 1, hasOwnCluster: step.Number % 4 == 3),
                 Act.FailOver => FailOver(step.Number),
                 Act.Check => CheckDuringFaults(),
                 Act.Wait => Task.Delay(TimeSpan.FromSeconds(step.Number)),
@@ -196,6 +196,8 @@ internal sealed partial class ScheduleRun
         await (isKilled ? host.Kill() : host.Stop());
         host.Daemon.Programs = programs ?? host.Daemon.Programs;
         await host.Launch();
+        if (programs is not null)
+            _model.OldHosts.Remove(host.Name);
         if (peers.Count > 0)
             await Reconcile(host);
         var lost = ping is null ? [] : await ping.Stop();

@@ -99,7 +99,7 @@ internal sealed partial class ScheduleRun
     }
 
     /// <summary>During faults the join may fail. The machine is then erased and forgotten.</summary>
-    private async Task Add(bool hasRunStandalone)
+    private async Task Add(bool hasRunStandalone, bool hasOwnCluster)
     {
         var sponsor = Members.Find(_conditions.MustWork);
         if (
@@ -116,13 +116,20 @@ internal sealed partial class ScheduleRun
         (host.IsMember, _newest) = (true, host);
         try
         {
-            await Enrol(host, sponsor, "token create");
+            await (hasOwnCluster && IsEnrolled ? MergeCluster(host, sponsor) : Enrol(host, sponsor, "token create"));
         }
         catch (LabException failure) when (!IsCalm)
         {
             Log(Summarize(failure));
             await Destroy(host);
         }
+    }
+
+    private static async Task MergeCluster(FaultyHost host, FaultyHost sponsor)
+    {
+        await host.Lab.GetJoinCommand("init");
+        var join = await sponsor.Lab.GetJoinCommand();
+        await LabCluster.Enrol(join.Replace("cluster join", "cluster merge", StringComparison.Ordinal), host.Lab);
     }
 
     private async Task Enrol(FaultyHost host, FaultyHost sponsor, string command)

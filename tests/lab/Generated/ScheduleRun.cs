@@ -21,9 +21,6 @@ internal sealed record RunOptions
     /// <summary>How long a property may take to hold.</summary>
     public TimeSpan Bound { get; init; } = TimeSpan.FromSeconds(Math.Max(45, Machine.ScaleTimeout(15).TotalSeconds));
 
-    /// <summary>Whether the violations in <see cref="KnownFailures"/> are tolerated.</summary>
-    public bool ToleratesKnown { get; init; } = true;
-
     /// <summary>Damages the cluster after each repair, in a way that the checks must detect.</summary>
     public Func<IReadOnlyList<FaultyHost>, Task> Sabotage { get; init; } = _ => Task.CompletedTask;
 
@@ -55,9 +52,6 @@ internal sealed partial class ScheduleRun : IAsyncDisposable
     /// <summary>The steps of this round so far.</summary>
     private readonly List<Step> _steps = [];
 
-    /// <summary>The steps of earlier rounds whose known failures last.</summary>
-    private readonly List<Step> _composeSteps = [];
-
     /// <summary>The hosts in the order of their roles.</summary>
     private List<FaultyHost> _roles = [];
 
@@ -85,9 +79,6 @@ internal sealed partial class ScheduleRun : IAsyncDisposable
         Environment.GetEnvironmentVariable("IPVLAND_OLD_BIN") is { Length: > 0 } path ? path : null;
 
     public List<Violation> Violations { get; } = [];
-
-    /// <summary>The names of the known failures that were tolerated.</summary>
-    public SortedSet<string> Tolerated { get; } = [];
 
     /// <summary>How many connections, names and claims were checked, and how many registry requests.</summary>
     public Dictionary<string, int> Counts { get; } = [];
@@ -151,7 +142,6 @@ internal sealed partial class ScheduleRun : IAsyncDisposable
         foreach (var round in _schedule.Rounds)
         {
             Log($"-- round {++Rounds}");
-            _composeSteps.AddRange(_steps.Where(s => s.Act is Act.RunOnce or Act.Redeploy));
             _steps.Clear();
             await AssignRoles();
             await using (var monitor = await StartBackgroundWork(round))
@@ -195,7 +185,11 @@ internal sealed partial class ScheduleRun : IAsyncDisposable
             lab.Daemon.InjectedBugs = $"{lab.Daemon.InjectedBugs},{_options.Bugs(host.Name)}".Trim(',');
             lab.Daemon.Preload.SetClockOffset(TimeSpan.Zero);
             if (_schedule.Has(Traits.Old) && _cluster.Hosts.Contains(lab))
+            {
                 lab.Daemon.Programs = OldPrograms ?? throw new InvalidOperationException("IPVLAND_OLD_BIN is not set.");
+                _model.OldHosts.Add(host.Name);
+            }
+
             if (!HasTraffic)
                 await host.InstallDisk();
             await Configure(host);
@@ -367,7 +361,7 @@ internal sealed partial class ScheduleRun : IAsyncDisposable
             var violations = (await check()).Where(v => !_reported.ContainsKey(v)).ToList();
             if (violations.Count == 0)
                 return true;
-            if (isLast || violations.TrueForAll(v => FindKnown(v) is { IsImmediate: true }))
+            if (isLast)
             {
                 violations.ForEach(Report);
                 return false;
@@ -397,25 +391,15 @@ internal sealed partial class ScheduleRun : IAsyncDisposable
     private static string Summarize(Exception failure) =>
         failure.Message.Split("\n--- last lines")[0].ReplaceLineEndings(" ");
 
-    private KnownFailure? FindKnown(Violation violation) =>
-        _options.ToleratesKnown ? KnownFailures.Find(violation, _schedule, [.. _composeSteps, .. _steps]) : null;
-
     private void Report(Violation violation)
     {
         lock (Violations)
         {
             if (violation.Invariant is "passed" or "blocked" or "wrong name" or "missing name" or "false alarm")
                 _reported[violation] = true;
-            if (FindKnown(violation) is not { } known)
-            {
-                Violations.Add(violation);
-                FailedRound ??= Rounds;
-                Log($"VIOLATION {violation}");
-            }
-            else if (Tolerated.Add(known.Name))
-            {
-                Log($"known ({known.Name}) {violation}");
-            }
+            Violations.Add(violation);
+            FailedRound ??= Rounds;
+            Log($"VIOLATION {violation}");
         }
     }
 

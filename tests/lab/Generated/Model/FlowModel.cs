@@ -16,14 +16,11 @@ internal sealed record Flow(End From, End To, string Port, IPEndPoint Dialled, i
 {
     public bool IsUdp => Port.EndsWith("udp", StringComparison.Ordinal);
 
-    /// <summary>Whether one end's network has the option mtu, and the payload is larger.</summary>
-    public bool ExceedsMtu { get; init; }
-
     /// <summary>Whether the client connects to a service address, whose holder may change.</summary>
     public bool IsToService { get; init; }
 
     public override string ToString() =>
-        $"{Size} bytes{(ExceedsMtu ? " above the MTU" : "")} from {From} to {To} port {Port}"
+        $"{Size} bytes from {From} to {To} port {Port}"
         + (Dialled.Address.Equals(To.Address) ? "" : $" through {Dialled}");
 }
 
@@ -60,11 +57,13 @@ internal sealed class FlowModel(ProductModel model, IConditions conditions)
             {
                 var flow = new Flow(from, to, $"{port}/{protocol}", via ?? new(to.Address, port), size)
                 {
-                    ExceedsMtu = size > SmallSize && (HasMtu(from) || HasMtu(to)),
                     IsToService = holders?.Keys.Any(s => s.Address.Equals(via?.Address)) == true,
                 };
                 var isAllowed = hasRoute && IsAllowed(flow);
-                if (!isAllowed || ProductModel.MustKnow(from.Party, to.Party, conditions))
+                var isCertain = isAllowed
+                    ? ProductModel.MustKnow(from.Party, to.Party, conditions) && !ExceedsLocalMtu(flow)
+                    : IsContainer(to) || !model.OldHosts.Contains(to.Party.Name);
+                if (isCertain)
                     predictions[flow] = isAllowed;
             }
         }
@@ -75,7 +74,11 @@ internal sealed class FlowModel(ProductModel model, IConditions conditions)
     private static IEnumerable<End> GetEnds(Party party) =>
         party.Addresses.Select(a => new End(party, a.Network, a.Address));
 
-    private bool HasMtu(End end) => model.Find(end.Network)?.Options.ContainsKey("mtu") == true;
+    private string? GetMtu(End end) => model.Find(end.Network)?.Options.GetValueOrDefault("mtu");
+
+    /// <summary>ipvlan drops a packet from the same host that exceeds the receiver's MTU, as doctor reports.</summary>
+    private bool ExceedsLocalMtu(Flow flow) =>
+        flow.Size > SmallSize && flow.From.Party.Host == flow.To.Party.Host && GetMtu(flow.From) != GetMtu(flow.To);
 
     /// <summary>A service address is reached like its holder, with NAT through a published port.</summary>
     private IEnumerable<FlowPath> GetPaths(ServicePlan service, Party holder, List<FlowPath> paths) =>

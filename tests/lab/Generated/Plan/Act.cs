@@ -55,7 +55,10 @@ public enum Act
     Reload,
     Promote,
 
-    /// <summary>Adds a spare machine. If N is odd, it has run containers standalone.</summary>
+    /// <summary>
+    /// Adds a spare machine. If N is odd, it has run containers standalone. If N is 3 modulo 4, it has also run
+    /// <c>cluster init</c>, and merges with a token.
+    /// </summary>
     Add,
     Leave,
 

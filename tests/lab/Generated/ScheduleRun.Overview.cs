@@ -1,0 +1,43 @@
+using System.Text.RegularExpressions;
+using IpvlanActors.Tests.Lab.Generated.Hosts;
+using IpvlanActors.Tests.Lab.Support;
+
+namespace IpvlanActors.Tests.Lab.Generated;
+
+// The checks of what the page and the support bundle show about a cluster without faults.
+internal sealed partial class ScheduleRun
+{
+    private async Task CheckOverview()
+    {
+        if (_model.OldHosts.Count > 0)
+            return;
+        var host = Members[Rounds % Members.Count];
+        await Require("overview", () => FindWrongHost(host));
+        await Require("overview", () => FindWrongBundle(host));
+    }
+
+    private async Task<string?> FindWrongHost(FaultyHost host)
+    {
+        var cluster = await host.Ctl.Cluster();
+        var certificates = await Get<IReadOnlyList<HostCertificate>>(host, "v1/cluster/certificates");
+        var wrong = Members.Find(m =>
+            cluster.Members.SingleOrDefault(row => row.Host == m.Name) is not { Version.Length: > 0 } row
+            || (row.Role == "registry") != (row.Address == cluster.Registry)
+            || (cluster.Voters.Count > 1 && (row.Role.Length > 0) != cluster.Voters.Contains(m.Name))
+            || certificates.SingleOrDefault(c => c.Host == m.Name)?.Expires is null
+        );
+        return wrong is null ? null : $"{host.Name} lacks the role, version or certificate of {wrong.Name}";
+    }
+
+    private static async Task<string?> FindWrongBundle(FaultyHost host)
+    {
+        var (daemon, file) = (host.Daemon, $"{host.Daemon.ConfigFile}.{Guid.NewGuid():N}.tar.gz");
+        string[] command = ["support-bundle", "--out", file, "--data", daemon.Data, "--config", daemon.ConfigFile];
+        (await host.Lab.Namespace.Run([host.Ctl.Program, "--socket", daemon.Socket, .. command])).EnsureSuccess();
+        var text = (await Shell.Run("tar", ["-xOzf", file])).EnsureSuccess().Out;
+        File.Delete(file);
+        return Regex.IsMatch(text, "PRIVATE KEY-+\n|ipvl1-[0-9a-f]{64}") ? $"the bundle of {host.Name} has a secret"
+            : text.Contains((await host.Ctl.Status()).HostId, StringComparison.Ordinal) ? null
+            : $"the bundle of {host.Name} lacks its host ID";
+    }
+}
