@@ -19,9 +19,13 @@ public sealed class DiskMonitor(TimeProvider clock, Func<Task> writeProbe)
     private long _endedAt = clock.GetTimestamp();
     private long? _startedAt;
     private TimeSpan _latency;
+    private long _commits;
 
     /// <summary>The median duration of the last five commits, which ignores a single slow one.</summary>
     public TimeSpan Latency => Locked(() => _latency);
+
+    /// <summary>Whether there have been enough commits for <see cref="Latency"/> to show a slow disk.</summary>
+    public bool IsMeasured => Interlocked.Read(ref _commits) > SampleCount / 2;
 
     public TimeSpan LastLatency => Locked(_samples.Last);
 
@@ -55,6 +59,7 @@ public sealed class DiskMonitor(TimeProvider clock, Func<Task> writeProbe)
                 _samples.Dequeue();
                 _samples.Enqueue(Pending);
                 _latency = _samples.Order().ElementAt(SampleCount / 2);
+                Interlocked.Increment(ref _commits);
             }
 
             (_startedAt, _endedAt) = (null, clock.GetTimestamp());

@@ -243,7 +243,10 @@ public sealed record VoterPolicy(VoterStatus Own, ImmutableArray<VoterStatus> Ot
     /// <summary>Every change waits for the leader's disk, but for only one follower's.</summary>
     private VoterStep.HandOver? LeaveSlowDisk() =>
         Own.HasSlowDisk
-            ? HandOverIf(s => !s.HasSlowDisk && (s.UnixTime is null || CountSameClocks(s) >= CountSameClocks(Own)))
+            ? HandOverIf(s =>
+                s is { HasSlowDisk: false, IsDiskUnmeasured: false }
+                && (s.UnixTime is null || CountSameClocks(s) >= CountSameClocks(Own))
+            )
             : null;
 
     private VoterStep.HandOver? HandOverIf(Func<VoterStatus, bool> isBetter) =>

@@ -106,6 +106,9 @@ public sealed record VoterStatus(HostId Host, ReplicaState Replica)
 
     public bool HasSlowDisk { get; init; }
 
+    /// <summary>The host has just started, so <see cref="HasSlowDisk"/> is false even if its disk is slow.</summary>
+    public bool IsDiskUnmeasured { get; init; }
+
     /// <summary>The host's clock in seconds, or null if its version does not report it.</summary>
     public long? UnixTime { get; init; }
 

@@ -268,6 +268,9 @@ public sealed record ReadModels(HostViewStore View)
     /// <summary>The leases in the copy outside the data directory, by endpoint ID.</summary>
     public ILatest<ImmutableDictionary<EndpointId, Lease>> LeaseCopies => Writers.LeaseCopies;
 
+    /// <summary>Whether <see cref="Reported"/> would show a slow disk by now. False just after the start.</summary>
+    public bool IsDiskMeasured { get; set; }
+
     public AdoptedEndpoints Adopted { get; } = new();
 
     /// <summary>The MAC address that last responded for each of this host's addresses found in use elsewhere.</summary>

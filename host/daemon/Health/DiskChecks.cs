@@ -18,10 +18,13 @@ internal static class DiskChecks
     public static void Refresh(ReadModels models, DiskMonitor disk, string path)
     {
         var wasSlow = models.Reported.Get(Source).Any(c => c.Code == HealthCodes.DiskSlow);
+        var isMeasured = disk.IsMeasured; // Read first, so that the latency is at least as recent.
         var condition = Evaluate(path, disk.IsHung, disk.Latency, wasSlow);
         models.Reported.Set(Source, condition is null ? [] : [condition]);
+        models.IsDiskMeasured = isMeasured;
         var host = models.View.Current.Host;
-        if (disk.Idle >= GetProbeInterval(condition is not null, host.Voters.Any(v => v == host.Id)))
+        var isVoter = host.Voters.Any(v => v == host.Id);
+        if (disk.Idle >= (isVoter && !isMeasured ? Interval : GetProbeInterval(condition is not null, isVoter)))
             _ = Probe(disk);
     }
 

@@ -58,6 +58,18 @@ public sealed class DiskCheckTests
     }
 
     [Fact]
+    public void Disk_counts_as_measured_once_its_commits_could_show_that_it_is_slow()
+    {
+        for (var count = 0; count < DiskMonitor.SampleCount; count++)
+        {
+            Assert.Equal(Refresh() == HealthCodes.DiskSlow, _models.IsDiskMeasured);
+            Commit(1_000);
+        }
+
+        Assert.True(_models.IsDiskMeasured);
+    }
+
+    [Fact]
     public void Idle_host_writes_once_in_five_minutes()
     {
         Idle(TimeSpan.FromMinutes(61));

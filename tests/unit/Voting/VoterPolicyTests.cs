@@ -11,7 +11,8 @@ namespace IpvlanActors.Tests.Unit.Voting;
 /// <summary>
 /// Hosts are digits, and host 1 decides. An answer is a host followed by flags: v holds its seat, L wants to lead,
 /// Q wants to leave, F has a failed disk, X is not eligible, S keeps one voter, N has a newer catalogue or log,
-/// E is excluded, T has another time, l has a seat but no entries yet, and a, b and c are racks.
+/// D has a slow disk, U has not measured it, E is excluded, T has another time, l has a seat but no entries yet, and
+/// a, b and c are racks.
 /// </summary>
 public sealed class VoterPolicyTests
 {
@@ -82,6 +83,7 @@ public sealed class VoterPolicyTests
     [InlineData("123", "123", "1vD 2vD 3v", "HandOver 3")]
     [InlineData("123", "123", "1vD 2vD 3vD", "")]
     [InlineData("123", "123", "1vD 2vD 3vF", "")]
+    [InlineData("123", "123", "1vD 2vD 3vU", "")]
     [InlineData("123", "123", "1v 2vD 3v", "")]
     [InlineData("123", "123", "1vT 2v 3v", "HandOver 2")]
     [InlineData("123", "123", "1vT 2vD 3vD", "HandOver 2")]
@@ -229,6 +231,7 @@ public sealed class VoterPolicyTests
                 KeepsOneVoter = text.Contains('S'),
                 IsExcluded = text.Contains('E'),
                 HasSlowDisk = text.Contains('D'),
+                IsDiskUnmeasured = text.Contains('U'),
                 UnixTime = text.Contains('T') ? 86_400 : text[0],
                 Rack = text.Intersect("abcxyz").Select(GetRack).FirstOrDefault(),
                 CatalogueVersion = text.Contains('N') ? 2 : 1,

@@ -193,6 +193,7 @@ internal sealed class VoterActor(
                 isCurrent && catalogue.Hosts.ContainsKey(node.Host) && !models.IsFenced && state.Failure.Length == 0,
             KeepsOneVoter = settings.KeepsOneVoter,
             IsExcluded = node.IsExcludedFromVoting,
+            IsDiskUnmeasured = !models.IsDiskMeasured,
             HasSlowDisk = DiskConditions.GetOwnState(models.Reported) != DiskState.Normal,
             UnixTime = node.Clock.GetUtcNow().ToUnixTimeSeconds(),
             Rack = Rack.Create(node.Rack, _survey.FindSegment()),
