@@ -54,7 +54,10 @@ public sealed class PodmanInspectorTests : DockerPluginTestBase
     [Fact]
     public async Task Label_makes_a_member_of_a_service_address_which_is_not_ready_while_it_is_paused()
     {
-        await Join(new() { Runtime = EndpointNames.Podman, ContainerId = ContainerId }, "10.1.0.80@role=dns");
+        await Join(
+            new() { Runtime = EndpointNames.Podman, ContainerId = ContainerId },
+            ("service_address", "10.1.0.80@role=dns")
+        );
 
         await Inspect();
         Assert.Equal<string>(["role=dns"], Joined.Names.Labels);
@@ -62,6 +65,18 @@ public sealed class PodmanInspectorTests : DockerPluginTestBase
 
         await Inspect(status: "paused");
         Assert.False(((EndpointSummary)Assert.Single(EndpointListBuilder.Build(Node.Context.ReadModels)).Row).Ready);
+    }
+
+    [Fact]
+    public async Task Container_that_discovery_lists_is_polled_so_that_a_pause_is_noticed()
+    {
+        await Join(new() { Runtime = EndpointNames.Podman, ContainerId = ContainerId }, ("discovery", "on"));
+
+        await Inspect();
+        Assert.Equal("", Node.Context.ReadModels.PodmanHealth.Current[Joined.Endpoint]);
+
+        await Inspect(status: "paused");
+        Assert.Equal("unhealthy", Node.Context.ReadModels.Discovery.Containers.Current[Joined.Endpoint].Health);
     }
 
     [Fact]
@@ -83,9 +98,9 @@ public sealed class PodmanInspectorTests : DockerPluginTestBase
         Assert.Contains("shop-web-1 (10.1.0.", warning.Text, StringComparison.Ordinal);
     }
 
-    private async Task<EndpointState> Join(EndpointNames names, string? service = null)
+    private async Task<EndpointState> Join(EndpointNames names, (string, string)? setting = null)
     {
-        var option = service is null ? ("nat", "full") : ("service_address", service);
+        var option = setting ?? ("nat", "full");
         await Node.AssertSuccess<NetworkReply>(TestNode.BuildCreate("shop", "10.1.0.0/24", ("parent", "eth0"), option));
         await Node.AssertSuccess<EndpointReply>(
             TestNode.BuildJoin("shop", Machine.Container("c1")) with
@@ -101,7 +116,7 @@ public sealed class PodmanInspectorTests : DockerPluginTestBase
         var container = $$"""
             {"Id":"{{ContainerId}}","Name":"/shop-web-1",
              "State":{"Status":"{{status}}","Health":{"Status":"{{health}}"} },
-             "Config":{"Labels":{"role":"dns","tier":"x",
+             "Config":{"Labels":{"role":"dns","tier":"x","traefik.enable":"true",
                "com.docker.compose.project":"shop","com.docker.compose.service":"web"} },
              "NetworkSettings":{"SandboxKey":"{{Joined.Sandbox!.Path}}",
                "Networks":{"shop":{"Aliases":["web"],"IPAddress":"{{Joined.Addresses[0].Address}}"} } } }

@@ -57,8 +57,13 @@ internal sealed class PodmanInspector(
         IEnumerable<EndpointId> due = view.Endpoints.ChangedSince(_inspected.Endpoints);
         foreach (var network in view.Networks.ChangedSince(_inspected.Networks))
         {
-            if (!GetServices(view, network).SequenceEqual(GetServices(_inspected, network)))
+            if (
+                !GetServices(view, network).SequenceEqual(GetServices(_inspected, network))
+                || HasDiscovery(view, network) != HasDiscovery(_inspected, network)
+            )
+            {
                 due = due.Union(view.GetEndpoints(network).Select(e => e.Endpoint));
+            }
         }
 
         foreach (var id in includesHealth ? due.Union(health.Current.Keys) : due)
@@ -78,6 +83,9 @@ internal sealed class PodmanInspector(
 
     private static ImmutableArray<ServiceAddress> GetServices(HostView view, NetworkId network) =>
         ServiceAddressOption.GetAll(view.Networks.GetValueOrDefault(network)?.Spec);
+
+    private static bool HasDiscovery(HostView view, NetworkId network) =>
+        view.Networks.GetValueOrDefault(network)?.Spec is { HasDiscovery: true };
 
     /// <summary>
     /// Adds the Compose project and service, and the labels that select members of a service address. Other labels are
@@ -119,10 +127,13 @@ internal sealed class PodmanInspector(
             return;
         }
 
-        models.Discovery.Set(id, ContainerFacts.Discover(container), models.View.Current);
+        var discovered = ContainerFacts.Discover(container);
+        models.Discovery.Set(id, discovered, models.View.Current);
         var (names, result) = (Complete(endpoint, container, view), DockerInspector.GetHealth(container));
-        // A member is polled even without a health check, so that a pause is noticed.
-        if (GetServices(view, endpoint.Network).Any(s => ServiceRole.IsMember(endpoint with { Names = names }, s)))
+        // A listed container or a member is polled even without a health check, so that a pause is noticed.
+        var isListed = discovered is not null && HasDiscovery(view, endpoint.Network);
+        var services = GetServices(view, endpoint.Network);
+        if (isListed || services.Any(s => ServiceRole.IsMember(endpoint with { Names = names }, s)))
             SetHealth(id, container.State?.Status == DirectoryEntry.Paused ? DirectoryEntry.Paused : result);
         else
             SetHealth(id, result.Length > 0 ? result : null);
