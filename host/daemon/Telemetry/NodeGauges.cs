@@ -9,17 +9,15 @@ using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Telemetry;
 using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Sqlite;
+using static IpvlanActors.Daemon.Telemetry.Tags;
 
 namespace IpvlanActors.Daemon.Telemetry;
 
 /// <summary>Gauges computed from the read models and the machine each time metrics are collected.</summary>
 internal sealed class NodeGauges : IDisposable
 {
-    private const string NetworkTag = "ipvland.network";
-    private const string StateTag = "ipvland.state";
     private const string PathTag = "ipvland.path";
     private const string ReasonTag = "ipvland.reason";
-    private const string HostTag = "ipvland.host";
     private const string ProfileTag = "ipvland.profile";
     private const string CodeTag = "ipvland.code";
     private const string SeverityTag = "ipvland.severity";

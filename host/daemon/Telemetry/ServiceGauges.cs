@@ -28,7 +28,7 @@ internal static class ServiceGauges
         from service in ServiceConditions.GetAll(models)
         select new Measurement<int>(
             models.Directory.Current.FindMembers(service.Service.Address).Count(predicate),
-            new("ipvland.network", service.Spec.Name),
+            Tags.Network(service.Spec.Name),
             new("ipvland.address", service.Service.Address.ToString())
         );
 }
