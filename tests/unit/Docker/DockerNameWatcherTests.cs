@@ -63,6 +63,25 @@ public sealed class DockerNameWatcherTests : DockerPluginTestBase
         await Eventually.True(() => Node.View.Endpoints.Values.Any(e => e.Names.Labels.Contains("tier=x")), "labelled");
     }
 
+    [Fact]
+    public async Task Network_that_is_bound_without_an_event_gets_its_name()
+    {
+        await using var dockerd = await FakeNode.Start();
+        dockerd.On("GET /networks", $$"""[{"Id":"{{Id('a')}}","Name":"shop"}]""");
+        await using var services = Watch(dockerd, "");
+        await Eventually.True(
+            () => dockerd.Requests.Any(r => r.Request.Contains("/containers/json", StringComparison.Ordinal)),
+            "the watcher has listed the networks and moved on"
+        );
+
+        await CreateNetwork('a', "10.1.0.0/24", ("parent", "eth0"));
+
+        await Eventually.True(
+            () => Node.Context.ReadModels.DockerNetworkNames.Current.Values.Contains("shop"),
+            "named"
+        );
+    }
+
     [Theory]
     [InlineData("False", "db", "db", "shop")]
     [InlineData("True", "job", "", "shop")]

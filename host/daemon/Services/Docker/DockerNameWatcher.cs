@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
 using IpvlanActors.Daemon.Services.Docker.Engine;
 using IpvlanActors.Domain.Endpoints;
@@ -29,11 +30,15 @@ internal sealed class DockerNameWatcher(
     /// <summary>A container that outlasts its stop signal for this long counts as running again.</summary>
     private static readonly TimeSpan StopPeriod = TimeSpan.FromSeconds(15);
 
+    /// <summary>Limits the wake-ups on a busy host.</summary>
+    private static readonly TimeSpan BindingsPause = TimeSpan.FromSeconds(1);
+
     private static readonly TimeSpan MinRetryDelay = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(60);
 
     /// <summary>The names of Docker's networks, by Docker's ID.</summary>
-    private readonly Dictionary<string, string> _networks = [];
+    private readonly ConcurrentDictionary<string, string> _networks = [];
+    private readonly Lock _publishing = new();
     private readonly SidecarFinder _sidecars = new(api, models.Discovery);
     private volatile TaskCompletionSource _pluginCalled = new();
     private TimeSpan _retryDelay = MinRetryDelay;
@@ -84,6 +89,7 @@ internal sealed class DockerNameWatcher(
             _networks[network.Id!] = network.Name;
         PublishNetworkNames();
         using var subscription = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        _ = Attempt(() => FollowBindings(subscription.Token), subscription.Token);
         _ = Retry(() => files.Locate(api), subscription.Token);
         _ = Retry(_sidecars.Refresh, subscription.Token);
         foreach (var binding in models.View.Current.Networks.Values.Select(n => n.Binding?.Key).OfType<string>())
@@ -111,6 +117,18 @@ internal sealed class DockerNameWatcher(
         (_pluginCalled, _retryDelay) = (new(TaskCreationOptions.RunContinuationsAsynchronously), MaxRetryDelay);
     }
 
+    /// <summary>A binding that is restored after a loss of data causes no event in Docker.</summary>
+    private async Task FollowBindings(CancellationToken subscription)
+    {
+        while (true)
+        {
+            var change = models.View.NextChange;
+            PublishNetworkNames();
+            await change.WaitAsync(subscription);
+            await Task.Delay(BindingsPause, subscription);
+        }
+    }
+
     private void OnEvent(JsonNode? @event, CancellationToken subscription)
     {
         var (id, attributes) = (GetString(@event?["Actor"], "ID"), @event?["Actor"]?["Attributes"]);
@@ -131,7 +149,7 @@ internal sealed class DockerNameWatcher(
                 PublishNetworkNames();
                 break;
             case ("network", "destroy"):
-                _networks.Remove(id);
+                _networks.TryRemove(id, out _);
                 inspector.Forget(id);
                 PublishNetworkNames();
                 break;
@@ -164,12 +182,17 @@ internal sealed class DockerNameWatcher(
 
     private static string GetString(JsonNode? node, string key) => node?[key]?.GetValue<string>() ?? "";
 
-    private void PublishNetworkNames() =>
-        SetNetworkNames(
-            models.View.Current.Networks.Select(n =>
-                (n.Key, _networks.GetValueOrDefault(n.Value.Binding?.Key ?? "", ""))
-            )
-        );
+    private void PublishNetworkNames()
+    {
+        lock (_publishing)
+        {
+            SetNetworkNames(
+                models.View.Current.Networks.Select(n =>
+                    (n.Key, _networks.GetValueOrDefault(n.Value.Binding?.Key ?? "", ""))
+                )
+            );
+        }
+    }
 
     private void SetNetworkNames(IEnumerable<(NetworkId Network, string Name)> names)
     {
