@@ -34,7 +34,7 @@ internal static partial class BundleArchive
 
     /// <summary>
     /// No source is meant to contain a key, token or password, but the log can quote what a user has typed. Listings
-    /// contain those discovery labels that are also policy labels.
+    /// contain containers' labels, including those discovery labels that are also policy labels.
     /// </summary>
     private static string Redact(string text) => Secret().Replace(text, Removed);
 
@@ -42,7 +42,8 @@ internal static partial class BundleArchive
         """
             -----BEGIN[A-Z ]*PRIVATE\ KEY-----[^-]*(-----END[A-Z ]*-----)?
             | \bipvl1-[0-9a-z]+-[0-9a-z]+
-            | (?<=\b(password|pwd)\ *=)[^;\s"\\]+
+            | (?<=(passw|pwd|secret|token|credential|api[_-]?key)[\w.-]{0,40}(\ ?=|\\u003D|":\ ?"))[^;\s"\\]+
+            | (?<=\?)(?<=://[^\s"?]{1,200}\?)[^\s"]+
             | (?<=://)[^/@\s":]+:[^/@\s"]+(?=@)
             | \b(traefik\.|prometheus\.|caddy[._]|caddy(?==))[\w.\-\[\]]*(=|\\u003D)[^\s",\\]*
             """,

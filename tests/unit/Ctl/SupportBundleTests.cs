@@ -15,6 +15,9 @@ public sealed class SupportBundleTests
     [InlineData("Host=db;Password=hunter2;Port=1", "Host=db;Password=[removed];Port=1")]
     [InlineData("https://user:hunter2@example.org/v1", "https://[removed]@example.org/v1")]
     [InlineData("""["Traefik.http.x.users=admin","tier=db","caddy=a"]""", """["[removed]","tier=db","[removed]"]""")]
+    [InlineData("at http://example.org/?key=hunter2.", "at http://example.org/?[removed]")]
+    [InlineData("""["secret=a","API_TOKEN=b","tier=db"]""", """["secret=[removed]","API_TOKEN=[removed]","tier=db"]""")]
+    [InlineData("""{"db.password": "a","owner":"b"}""", """{"db.password": "[removed]","owner":"b"}""")]
     [InlineData("akka.tcp://ipvland@h1:4053 and prometheus.example.org", null)]
     public void Secret_is_removed_from_any_file(string text, string? expected)
     {
