@@ -116,7 +116,6 @@ public static class NodeCommand
             new("the neighbour responder", new HostNeighbourResponder(node.Context.ReadModels, node.System.Log).Run)
         );
         services.Start(new SlaacService(node).Service);
-        services.Start(new LeaseFile(node.Context, settings.Socket).Service);
         services.Start(new AdoptionFile(node.Context.ReadModels, settings.Data).Service);
         var podman = new PodmanInspector(
             new(node, "podman"),
@@ -134,6 +133,7 @@ public static class NodeCommand
         daemon.Kubernetes = settings.Kubernetes is null ? null : new(daemon, services);
         services.Start(new DiscoveryService(node.Context, settings).Service);
         await OpenApis(daemon, docker, services);
+        services.Start(new LeaseFile(node.Context, settings.Socket).Service); // The socket's directory now exists.
         using var telemetry = new NodeTelemetry(daemon, enableScraping: settings.ServesMetrics);
         await using var web = await WebServer.Start(daemon, telemetry);
         await using var metrics = await MetricsServer.Start(daemon, telemetry);
