@@ -96,7 +96,10 @@ public sealed class TraceDiagnosis
         && step is { Status: StepStatus.Broken, Name: StepNames.HostRoute or StepNames.NextHop or StepNames.Probe }
             ? step with
             {
-                Fix = $"{target.Host} does not respond, so first check that it is running. {step.Fix}".TrimEnd(),
+                Fix = (
+                    $"{target.Host} does not respond, so first check that it is running. "
+                    + step.Fix.Replace($"Check that {target.Host} is up. ", "", StringComparison.Ordinal)
+                ).TrimEnd(),
             }
             : step;
 
