@@ -35,6 +35,9 @@ public sealed record HostReport(HostId Host, Catalogue Catalogue, SortedMap<Netw
     /// <summary>The addresses of the hosts in the sender's cluster.</summary>
     public ImmutableArray<KnownMember> Members { get; init; } = [];
 
+    /// <summary>Docker's names for the networks with generated ones, by which rules can select them.</summary>
+    public SortedMap<NetworkId, string> DockerNames { get; init; } = SortedMap<NetworkId, string>.Empty;
+
     /// <param name="unjournaled">See <see cref="Holding.Unjournaled"/>.</param>
     public static HostReport Create(HostView view, Catalogue catalogue, ILookup<NetworkId, Ip> unjournaled)
     {

@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Recovery;
@@ -16,6 +17,12 @@ public sealed record MergePreview(
     ImmutableArray<Prefix> Shared
 )
 {
+    /// <summary>The joining cluster's policy rules that are lost, because they name none of its networks.</summary>
+    public ImmutableArray<string> DroppedRules { get; init; } = [];
+
+    /// <summary>The other cluster's policy rules that will also match containers of the joining one.</summary>
+    public ImmutableArray<string> ExtendedRules { get; init; } = [];
+
     /// <param name="target">Reports from the reachable hosts of the cluster to join.</param>
     /// <param name="joining">Reports from the reachable hosts of the joining cluster.</param>
     public static MergePreview Compute(
@@ -36,7 +43,7 @@ public sealed record MergePreview(
             .Where(c => !ResolvesAutomatically(c, after.State, all));
         var networks = own
             .State.Networks.Where(n => after.State.Networks.ContainsKey(after.State.Tombstones.Resolve(n.Key)))
-            .ToLookup(n => before.State.Networks.ContainsKey(after.State.Tombstones.Resolve(n.Key)), n => n.Value.Name);
+            .ToLookup(n => before.State.Networks.ContainsKey(after.State.Tombstones.Resolve(n.Key)), GetName);
         var shared =
             from subnet in own.State.Networks.Values.SelectMany(n => n.Subnets).Select(s => s.Prefix)
             where before.State.FindOverlappingSubnet(subnet) is not null
@@ -49,7 +56,15 @@ public sealed record MergePreview(
             [.. own.State.Hosts.Values.Select(h => h.Name).Order(StringComparer.Ordinal)],
             [.. conflicts.Select(c => ToClusterConflict(c, own.State)), .. FindHostConflicts(after.State, all)],
             [.. shared]
-        );
+        )
+        {
+            DroppedRules = [.. PolicyMerge.FindDropped(target, joining).Select(r => r.Arguments)],
+            ExtendedRules = [.. PolicyMerge.FindExtended(target, joining).Select(r => r.Arguments)],
+        };
+
+        string GetName(KeyValuePair<NetworkId, NetworkSpec> network) =>
+            joining.Select(r => r.DockerNames.GetValueOrDefault(network.Key)).FirstOrDefault(name => name is not null)
+            ?? network.Value.Name;
     }
 
     /// <summary>

@@ -132,17 +132,22 @@ internal static class NetworkMerge
     }
 
     /// <summary>
-    /// Finds the network of the same name. A generated name identifies nothing, so its subnet counts.
+    /// Finds the network of the same name. A generated name identifies nothing, so its subnet counts, or without one
+    /// the parent on which it leases addresses.
     /// </summary>
-    private static NetworkId? FindCounterpart(RegistryState state, NetworkSpec spec) =>
-        state.FindByName(spec.Name)
-        ?? (
-            DockerOrigin.IsGenerated(spec.Name)
-            && spec.Subnets is [var first, ..]
-            && state.FindOverlappingSubnet(first.Prefix) is { } overlap
-                ? state.FindByName(overlap.Network.Name)
-                : null
-        );
+    private static NetworkId? FindCounterpart(RegistryState state, NetworkSpec spec)
+    {
+        var namesake = state.FindByName(spec.Name);
+        if (namesake is not null || !DockerOrigin.IsGenerated(spec.Name))
+            return namesake;
+        if (spec.Subnets is [var first, ..] && state.FindOverlappingSubnet(first.Prefix) is { } overlap)
+            return state.FindByName(overlap.Network.Name);
+        return state
+            .Networks.Where(n => NetworkEquivalence.IsIdentifiedByParent(n.Value))
+            .Where(n => !NetworkDifferences.Between(spec, n.Value).Any())
+            .Select(n => (NetworkId?)n.Key)
+            .Min();
+    }
 
     /// <summary>
     /// Returns whether two networks can be combined into one that has both IDs. Each host keeps the

@@ -29,6 +29,12 @@ public sealed record MergedReply(
 {
     /// <summary>The profiles that stop working, because the joining cluster gives up its CA.</summary>
     public ImmutableArray<string> InvalidProfiles { get; init; } = [];
+
+    /// <inheritdoc cref="MergePreview.DroppedRules"/>
+    public ImmutableArray<string> DroppedRules { get; init; } = [];
+
+    /// <inheritdoc cref="MergePreview.ExtendedRules"/>
+    public ImmutableArray<string> ExtendedRules { get; init; } = [];
 }
 
 /// <summary>Previews a merge into another cluster, starts it, and waits until all reachable hosts have moved.</summary>
@@ -117,6 +123,8 @@ internal sealed class MergeHandler(NodeContext node, IActorRef cluster, IForeign
         )
         {
             InvalidProfiles = foreign is null ? [] : GetProfiles(stamp.At),
+            DroppedRules = preview.DroppedRules,
+            ExtendedRules = preview.ExtendedRules,
         };
         if (isDryRun)
             return reply;
@@ -130,11 +138,8 @@ internal sealed class MergeHandler(NodeContext node, IActorRef cluster, IForeign
         check = await survey.Announce(check);
         if (check.Evaluate(preview) is { IsEmpty: false } opposed)
             return new Refused(opposed);
-        if (await cluster.Request(new StartMerge(check, preview.Shared, stamp), Timeout) is { Refusal: { } refusal })
+        if (await cluster.Request(new StartMerge(check, preview, stamp, foreign), Timeout) is { Refusal: { } refusal })
             return refusal;
-        node.CrashPoint("cluster-merge.journaled");
-        if (foreign is not null)
-            await foreign.Enter();
         return await WaitForMerge(reply, new(peers), clock);
     }
 

@@ -139,6 +139,10 @@ internal static class ClusterCommands
         page.Out.WriteLine($"Unified networks:  {FormatNames(reply.Unified)}");
         if (reply.InvalidProfiles is { Count: > 0 } profiles)
             page.Out.WriteLine($"Profiles to issue again, because the CA changes: {FormatNames(profiles)}");
+        if (reply.DroppedRules is { Count: > 0 } dropped)
+            page.Out.WriteLine($"Dropped rules, which name no network of this cluster: {FormatNames(dropped)}");
+        if (reply.ExtendedRules is { Count: > 0 } extended)
+            page.Out.WriteLine($"Rules of the other cluster that also match these containers: {FormatNames(extended)}");
         page.Out.WriteLine(reply.DryRun ? "No conflicts. Nothing was changed (dry run)." : "Merged.");
 
         static string FormatNames(IReadOnlyList<string> names) =>

@@ -53,7 +53,15 @@ internal static class NodeApi
                     r.Token is null
                         ? node.Send(new MergeClusterCommand(r.Address, r.DryRun))
                         : node.Send(new MergeWithTokenCommand(daemon.Enrolment, r))
-                ).ToJson(m => new MergeReply(r.DryRun, m.Imported, m.Unified, m.Hosts, m.InvalidProfiles))
+                ).ToJson(m => new MergeReply(
+                    r.DryRun,
+                    m.Imported,
+                    m.Unified,
+                    m.Hosts,
+                    m.InvalidProfiles,
+                    m.DroppedRules,
+                    m.ExtendedRules
+                ))
             )
             .WithCommand<MergeClusterCommand>(
                 "Merge this host's cluster into another one, or preview the merge",

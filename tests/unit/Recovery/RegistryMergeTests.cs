@@ -68,6 +68,26 @@ public class RegistryMergeTests
     }
 
     [Fact]
+    public void Rule_for_a_Docker_name_survives_a_merge_and_the_preview_lists_lost_and_extended_rules()
+    {
+        string[] rules = ["any@outside shop/web 80/tcp", "192.0.2.1 any 90/tcp"];
+        var catalogue = CatalogueOf(WithWeb.Apply(new PolicyChanged(At(), 1, 9, [.. rules], [])));
+        var joining = Report(HostB, catalogue with { Cluster = Host('d').Value }) with
+        {
+            DockerNames = SortedMap<NetworkId, string>.Empty.SetItem(Web, "shop"),
+        };
+        string[] others = ["any db 1/tcp", "db db 2/tcp", "shop shop 3/tcp"];
+        var target = Initialized.Apply(new PolicyChanged(At(), 1, 1, [.. others], []));
+
+        var preview = MergePreview.Compute(At(), [Report(HostA, CatalogueOf(target))], [joining]);
+
+        Assert.Contains(rules[0], Merge(target, joining).After.State.Policy.Rules);
+        Assert.Equal<string>(["shop"], preview.Imported);
+        Assert.Equal<string>([rules[1]], preview.DroppedRules);
+        Assert.Equal<string>([others[0], others[2]], preview.ExtendedRules);
+    }
+
+    [Fact]
     public void Merged_cluster_contributes_only_the_rules_that_name_its_networks()
     {
         var own = $"any {Spec("10.1.0.0/24").Name} 80/tcp";

@@ -1,3 +1,6 @@
+using System.Collections.Immutable;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Listings;
 using IpvlanActors.Tests.Unit.Clustering;
 using Xunit;
 
@@ -32,6 +35,30 @@ public sealed class MergeCommandTests : MergeScenario
         await H1.Join("db", "b");
         await H3.Join("web", "b");
         await WaitForRoutes(all);
+    }
+
+    [Fact]
+    public async Task Merge_keeps_a_rule_for_a_peers_Docker_network_and_unifies_equal_DHCP_networks()
+    {
+        await Task.WhenAll(FormCluster(H1), FormCluster(H3, H4));
+        await Create(H4, "docker-0123456789ab", "10.2.0.0/16");
+        var shop = H4.ReadModels.FindNetworksByName("docker-0123456789ab")[0];
+        H4.ReadModels.Writers.DockerNetworkNames.Current = SortedMap<NetworkId, string>.Empty.SetItem(shop, "shop");
+        await Eventually.True(() => H3.ReadModels.Directory.Current.FindNetworkName(shop, default) == "shop", "named");
+        AssertSuccess<RuleChanges>(await H3.Ask(new ChangePolicyCommand([new("192.0.2.1", "shop", ["80"])], [])));
+        foreach (var (host, name) in new[] { (H1, "docker-00000000000a"), (H3, "docker-00000000000b") })
+        {
+            var options = ImmutableSortedDictionary<string, string>
+                .Empty.Add("parent", "eth0.7")
+                .Add("addresses", "dhcp");
+            AssertSuccess<NetworkReply>(
+                await host.Ask(new CreateNetworkCommand(new() { Name = name, Options = options }))
+            );
+        }
+
+        Assert.Equal("h3 h4|shop|docker-00000000000b web", Summary(await Merge(H3, H1)));
+
+        Assert.Equal(["192.0.2.1 shop 80/tcp"], H1.ReadModels.Catalogue.Current.Policy.Rules);
     }
 
     [Fact]

@@ -13,7 +13,12 @@ internal sealed class HostReportProvider(NodeContext node)
     {
         // Read this host's endpoints (View) last, so that they are at least as recent as the cluster and kernel state.
         var (catalogue, orphans) = (models.Catalogue.Current, models.Kernel.Current.Orphans);
-        return HostReport.Create(models.View.Current, catalogue, orphans.ByNetwork);
+        var names = catalogue
+            .Networks.Select(n => (n.Key, n.Value.Spec.Name))
+            .Select(n => (n.Key, n.Name, Docker: NetworkNames.GetDisplayName(n.Key, n.Name, models)))
+            .Where(n => n.Docker != n.Name)
+            .ToSortedMap(n => n.Key, n => n.Docker);
+        return HostReport.Create(models.View.Current, catalogue, orphans.ByNetwork) with { DockerNames = names };
     }
 
     /// <summary>

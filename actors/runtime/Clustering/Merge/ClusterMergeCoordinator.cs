@@ -173,7 +173,7 @@ internal sealed class ClusterMergeCoordinator(
             : [];
         if (check is not null && MayJoin(check) && refusals.IsEmpty)
         {
-            Start(new(check, shared, node.Now()), ActorRefs.Nobody);
+            Start(new(check, result.Preview! with { Shared = shared }, node.Now()), ActorRefs.Nobody);
             return;
         }
 
@@ -207,8 +207,16 @@ internal sealed class ClusterMergeCoordinator(
             return;
         }
 
+        if (merge is { Check.MustFollow: false, Preview.DroppedRules: { IsEmpty: false } dropped })
+            log.Warning("the merge drops policy rules that name no network: {Rules}", string.Join(", ", dropped));
         (_merge, _isCommitted) = (merge, false);
-        connection.RunWhileClosed(async () => supervisor.Tell(new Committed(await Commit(merge)), replyTo));
+        connection.RunWhileClosed(async () =>
+        {
+            var failure = await Commit(merge);
+            if (failure is null)
+                merge.Foreign?.Enter();
+            supervisor.Tell(new Committed(failure), replyTo);
+        });
         connection.Close($"this host is merging into the cluster at {merge.Check.Address}.", resetBackoff: true);
     }
 
@@ -321,7 +329,7 @@ internal sealed class ClusterMergeCoordinator(
 
     private Conflict DescribeMerging(StartMerge merge) =>
         CreateConflict(
-            merge.Shared,
+            merge.Preview.Shared,
             $"{node.HostName} and the cluster at {merge.Check.Address} are still merging",
             "Retry shortly. If this persists, run 'ipvlanctl status' on both hosts."
         ) with

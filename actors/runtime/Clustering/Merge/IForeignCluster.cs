@@ -14,8 +14,11 @@ public interface IForeignCluster
     /// <returns>Null on success.</returns>
     Task<Refusal?> Prepare(ImmutableArray<string> peers);
 
-    /// <summary>Changes this host to the stored certificate, once its journal has recorded the merge.</summary>
-    Task Enter();
+    /// <summary>
+    /// Changes this host to the stored certificate. Called after its journal has recorded the merge, while the cluster
+    /// connection is closed. A failure is reported and retried in the background.
+    /// </summary>
+    void Enter();
 }
 
 /// <summary>A cluster message in its wire format, for a connection without Akka.</summary>

@@ -17,7 +17,8 @@ internal sealed record GetMergeState : IMergeMessage;
 internal sealed record MergeState(MergeSurvey? Survey, ImmutableArray<string> Contacts, bool IsMerging);
 
 /// <summary>Starts an approved cluster merge. Replies once the merge is journaled or has been refused.</summary>
-internal sealed record StartMerge(MergeCheck Check, ImmutableArray<Prefix> Shared, Stamp Stamp)
+/// <param name="Foreign">The other cluster if it has another CA, or null.</param>
+internal sealed record StartMerge(MergeCheck Check, MergePreview Preview, Stamp Stamp, IForeignCluster? Foreign = null)
     : IMergeMessage,
         IRequest<Done>;
 

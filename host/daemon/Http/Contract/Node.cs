@@ -99,12 +99,16 @@ public sealed record MergeRequest(
 /// <param name="Unified">Networks that both clusters have, and that become one.</param>
 /// <param name="Hosts">The joining hosts. Empty if the clusters were already merged.</param>
 /// <param name="InvalidProfiles">Profiles of the joining cluster that must be issued again.</param>
+/// <param name="DroppedRules">Its policy rules that are lost, because they name none of its networks.</param>
+/// <param name="ExtendedRules">Rules of the other cluster that will also match the joining containers.</param>
 public sealed record MergeReply(
     bool DryRun,
     IReadOnlyList<string> Imported,
     IReadOnlyList<string> Unified,
     IReadOnlyList<string> Hosts,
-    IReadOnlyList<string>? InvalidProfiles = null
+    IReadOnlyList<string>? InvalidProfiles = null,
+    IReadOnlyList<string>? DroppedRules = null,
+    IReadOnlyList<string>? ExtendedRules = null
 );
 
 /// <summary>The result of reloading the configuration.</summary>

@@ -11,6 +11,9 @@ internal sealed class EnrolmentServer(EnrolmentService enrolment)
 {
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(10);
 
+    /// <summary>Lets the cause of a failure reach the client before its own timeout.</summary>
+    private static readonly TimeSpan PreparationTimeout = TimeSpan.FromSeconds(15);
+
     private readonly EnrolmentRateLimit _limit = new(enrolment.Node.Clock);
 
     /// <param name="peer">The client's validated certificate, or null if it has none.</param>
@@ -152,8 +155,10 @@ internal sealed class EnrolmentServer(EnrolmentService enrolment)
 
     private async Task<Result<PeerResponse>> PrepareMerge(PeerRequest request, CancellationToken cancel)
     {
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        deadline.CancelAfter(PreparationTimeout);
         var preparation = new MergePreparation(enrolment);
-        var prepared = await preparation.Enrol(request.Address, request.Secret, cancel);
+        var prepared = await preparation.Enrol(request.Address, request.Secret, deadline.Token);
         return (prepared.Refusal ?? preparation.Save(prepared.Value)) is { } refusal
             ? refusal with
             {

@@ -97,21 +97,22 @@ internal sealed class MergePreparation(EnrolmentService enrolment)
         return await client.Send(host, request, cancel);
     }
 
-    /// <summary>Must run within <see cref="EnrolmentService.RunExclusive"/>.</summary>
-    public Task Enter(PreparedMerge merge) =>
-        enrolment.Reconnect($"this host is changing to the CA of the cluster at {merge.Hosts[0]}.", () =>
-            Store.ApplyMerge(merge, enrolment.Node.CrashPoint)
-        );
-
     /// <summary>Follows a merge that has been recorded, and discards the certificate of an abandoned one.</summary>
     public async Task<Result<TaskReport>> Check(CancellationToken cancel)
     {
         if (enrolment.Settings.Enrolment is null || Store.ReadMerge() is not { } merge)
             return TaskReport.Healthy;
         if (enrolment.ClusterId == merge.Cluster || (!IsClusterComplete && await IsRecorded(merge, cancel)))
-            await Enter(merge);
+        {
+            await enrolment.Reconnect($"this host is changing to the CA of the cluster at {merge.Hosts[0]}.", () =>
+                Store.ApplyMerge(merge)
+            );
+        }
         else if (IsAbandoned(merge))
+        {
             File.Delete(Store.MergePath);
+        }
+
         return TaskReport.Healthy;
     }
 

@@ -34,16 +34,33 @@ internal sealed record MergeWithTokenCommand(EnrolmentService Enrolment, MergeRe
             return invalid;
         if (token.Value.Pin == Enrolment.GetPin())
             return await Repeat(address, deadline);
+        var (cluster, result) = (Enrolment.ClusterId, await MergeInto(address, token.Value, deadline));
+
+        // The other cluster may have merged into this one instead, before or during this command.
+        var isUnmoved = result.Refused is not null && Enrolment.ClusterId == cluster;
+        return isUnmoved && await Greet(address, deadline) is { Refused: null } own && own.Value.Cluster == cluster
+            ? new MergedReply([], [], [])
+            : result;
+    }
+
+    private async Task<Result<MergedReply>> MergeInto(string address, JoinToken token, CancellationToken deadline)
+    {
         if (KnownMembers.GetNamesLacking(Capability.TokenMerge, Enrolment.Models) is { IsEmpty: false } outdated)
             return new Refusal(RefusalCodes.MergeConflict, UpgradeAdvice.TokenMerge(outdated));
-
-        var prepared = await new MergePreparation(Enrolment).Enrol(address, token.Value.Text, deadline);
+        var prepared = await new MergePreparation(Enrolment).Enrol(address, token.Text, deadline);
         if (prepared.Refused is { } refused)
             return refused;
-        var target = new Target(Enrolment, prepared.Value, token.Value, deadline);
-        var merge = new MergeClusterCommand(prepared.Value.Hosts[0], Request.DryRun) { Foreign = target };
-        var result = await Run(merge);
+        var target = new Target(Enrolment, prepared.Value, token, deadline);
+        var result = await Run(new(prepared.Value.Hosts[0], Request.DryRun) { Foreign = target });
         return target.CheckVersions() ?? result;
+    }
+
+    /// <summary>Returns the greeting of a host that has this host's CA.</summary>
+    private async Task<Result<Greeting>> Greet(string address, CancellationToken deadline)
+    {
+        var contact = EnrolmentChecks.ParseContact(address);
+        var client = new EnrolmentClient(Enrolment.Node, Enrolment.GetPin());
+        return contact.Refused ?? (await client.Greet(contact.Value, deadline)).Map(reply => reply.Greeting);
     }
 
     private Refusal? CheckEnrolled() =>
@@ -54,12 +71,10 @@ internal sealed record MergeWithTokenCommand(EnrolmentService Enrolment, MergeRe
     /// <summary>Waits for a merge that has already changed this host's CA.</summary>
     private async Task<Result<MergedReply>> Repeat(string address, CancellationToken deadline)
     {
-        var contact = EnrolmentChecks.ParseContact(address);
-        var client = new EnrolmentClient(Enrolment.Node, Enrolment.GetPin());
-        var greeted = contact.Refused ?? await client.Greet(contact.Value, deadline);
+        var greeted = await Greet(address, deadline);
         if (greeted.Refused is { } refused)
             return refused;
-        var greeting = greeted.Value.Greeting;
+        var greeting = greeted.Value;
         var other = (greeting.Others ?? []).Prepend(greeting.Registry).FirstOrDefault(h => h != Enrolment.Self);
         return await Run(new(other, Request.DryRun));
     }
@@ -111,6 +126,11 @@ internal sealed record MergeWithTokenCommand(EnrolmentService Enrolment, MergeRe
             return null;
         }
 
-        public Task Enter() => _preparation.Enter(merge);
+        public void Enter()
+        {
+            enrolment.Node.CrashPoint("cluster-merge.journaled");
+            if (enrolment.Update(() => enrolment.Store.ApplyMerge(merge, enrolment.Node.CrashPoint)) is { } failure)
+                enrolment.Log.Error("failed to change to the other cluster's CA: {Cause}", failure.Text);
+        }
     }
 }

@@ -30,12 +30,17 @@ internal static class RecoveryMapping
                     Address = m.Address,
                 }),
             },
+            DockerNames =
+            {
+                report.DockerNames.Select(n => new Wire.DockerName { Network = n.Key.ToBytes(), Name = n.Value }),
+            },
         };
 
     public static HostReport ToDomain(this Wire.Holdings p, HostId host, Catalogue catalogue) =>
         new(host, catalogue, p.Networks.ToSortedMap(n => n.Network.ToNetworkId(), ToDomain))
         {
             Members = [.. p.Members.Select(m => new KnownMember(m.Host.ToHostId(), m.Name, m.Address))],
+            DockerNames = p.DockerNames.ToSortedMap(n => n.Network.ToNetworkId(), n => n.Name),
         };
 
     public static Wire.Tombstone ToProto(this Tombstone tombstone) =>
