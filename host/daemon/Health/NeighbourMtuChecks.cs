@@ -4,27 +4,49 @@ using IpvlanActors.Domain.Kernel;
 namespace IpvlanActors.Daemon.Health;
 
 /// <summary>
-/// Finds networks whose option <c>mtu</c> is below that of another network on their parent. ipvlan drops a packet from
-/// the same host that exceeds the receiver's MTU, without an error. TCP is not affected, so only doctor reports this.
+/// Finds networks whose option <c>mtu</c> is below that of a sender. ipvlan drops a packet that exceeds the receiver's
+/// MTU without an error, if it comes from the same host or through its NAT. TCP is not affected, so only doctor reports
+/// this.
 /// </summary>
 internal static class NeighbourMtuChecks
 {
-    public const string Check = "local-mtu";
+    private const string Check = "local-mtu";
 
-    public static IEnumerable<HealthCondition> Run(HostView view, ObservedKernel kernel) =>
-        from network in view.Networks.Values
-        where network is { Spec: { IsRouted: true, Settings.Mtu: not null }, Holders.IsEmpty: false }
-        let parent = network.Parent is { } link ? kernel.Link(link.Name) : null
-        where parent is not null
-        let mtu = network.Spec!.Settings.Mtu
-        from other in view.GetNetworksOnParent(network)
-        let otherMtu = other.Spec!.Settings.Mtu ?? other.Spec.GetDefaultMtu(parent.Mtu)
-        where otherMtu > mtu && !other.Holders.IsEmpty
-        select CheckResult.Warning(
-            Check,
-            $"network {network.Spec!.Name} has MTU {mtu}, so the kernel drops larger datagrams that it receives from "
-                + $"this host's containers in network {other.Spec!.Name}, which has MTU {otherMtu}",
-            $"If these containers exchange large UDP datagrams, run 'ipvlanctl network update -o mtu={mtu} "
-                + $"{other.Spec!.Name}'."
-        );
+    public static IEnumerable<HealthCondition> Run(HostView view, ObservedKernel kernel)
+    {
+        foreach (var network in view.Networks.Values.Where(n => !n.Holders.IsEmpty))
+        {
+            if (
+                network is not { Spec: { IsRouted: true, Settings.Mtu: { } mtu } spec, Parent: { } link }
+                || kernel.Link(link.Name) is not { } parent
+            )
+            {
+                continue;
+            }
+
+            var loss = $"network {spec.Name} has MTU {mtu}, so the kernel drops larger datagrams that it receives";
+            if (spec.HasNat && parent.Mtu > mtu)
+            {
+                yield return CheckResult.Warning(
+                    Check,
+                    $"{loss} through NAT from {parent.Name}, which has MTU {parent.Mtu}",
+                    $"If its containers receive large UDP datagrams, run 'ipvlanctl network update -o mtu={parent.Mtu} "
+                        + $"{spec.Name}'."
+                );
+            }
+
+            foreach (var other in view.GetNetworksOnParent(network).Where(n => !n.Holders.IsEmpty).Select(n => n.Spec!))
+            {
+                if ((other.Settings.Mtu ?? other.GetDefaultMtu(parent.Mtu)) is var otherMtu && otherMtu > mtu)
+                {
+                    yield return CheckResult.Warning(
+                        Check,
+                        $"{loss} from this host's containers in network {other.Name}, which has MTU {otherMtu}",
+                        $"If these containers exchange large UDP datagrams, run 'ipvlanctl network update -o mtu={mtu} "
+                            + $"{other.Name}'."
+                    );
+                }
+            }
+        }
+    }
 }

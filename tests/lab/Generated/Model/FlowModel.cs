@@ -76,9 +76,14 @@ internal sealed class FlowModel(ProductModel model, IConditions conditions)
 
     private string? GetMtu(End end) => model.Find(end.Network)?.Options.GetValueOrDefault("mtu");
 
-    /// <summary>ipvlan drops a packet from the same host that exceeds the receiver's MTU, as doctor reports.</summary>
+    /// <summary>
+    /// ipvlan drops a packet that exceeds the receiver's MTU if it comes from the same host or through its NAT, as
+    /// doctor reports.
+    /// </summary>
     private bool ExceedsLocalMtu(Flow flow) =>
-        flow.Size > SmallSize && flow.From.Party.Host == flow.To.Party.Host && GetMtu(flow.From) != GetMtu(flow.To);
+        flow.Size > SmallSize
+        && GetMtu(flow.From) != GetMtu(flow.To)
+        && (flow.From.Party.Host == flow.To.Party.Host || !IsContainer(flow.From) || !IsContainer(flow.To));
 
     /// <summary>A service address is reached like its holder, with NAT through a published port.</summary>
     private IEnumerable<FlowPath> GetPaths(ServicePlan service, Party holder, List<FlowPath> paths) =>
