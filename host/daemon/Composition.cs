@@ -78,6 +78,7 @@ public static class Composition
                 ended.Task.IsCompleted
                     ? RetiredFence
                     : parts.Fence(state, cluster, registration) ?? EnrolmentMonitor.GetFence(current()),
+            OwnName = settings.HostName,
             Reported = { Log = system.Log },
         };
         StderrLogger.Models = models;
@@ -211,8 +212,12 @@ public static class Composition
         HostCredentials initial,
         DaemonSettings settings,
         Func<DaemonContext?> daemon
-    ) =>
-        settings.Enrolment is null
+    )
+    {
+        // A wrong clock at startup leaves the daemon without credentials, although the files become valid again.
+        if (daemon() is { Credentials: null } running)
+            running.Credentials = initial;
+        return settings.Enrolment is null
             ? initial.ForRemoting()
             : new(() => (daemon()?.Credentials ?? initial).Mesh)
             {
@@ -221,6 +226,7 @@ public static class Composition
                 Http = (stream, remote, cancel) =>
                     daemon()?.ClusterPort.Serve(stream, remote, cancel) ?? Task.CompletedTask,
             };
+    }
 
     private static string FormatUriHost(string address) =>
         address.Contains(':', StringComparison.Ordinal) ? $"[{address}]" : address;

@@ -37,9 +37,10 @@ public static class KnownMembers
 
     /// <summary>Returns a host's name from the registry's host list, falling back to the local journal.</summary>
     public static string GetName(HostId host, ReadModels models) =>
-        !models.Catalogue.Current.Hosts.ContainsKey(host) && FindJournaled(host, models) is { Name.Length: > 0 } known
-            ? known.Name
-            : models.Catalogue.Current.HostName(host);
+        models.Catalogue.Current.Hosts.GetValueOrDefault(host)?.Name
+        ?? (FindJournaled(host, models) is { Name.Length: > 0 } known ? known.Name : null)
+        ?? (host == models.View.Current.Host.Id ? models.OwnName : null)
+        ?? host.ToString();
 
     /// <summary>Returns the names of the known hosts that are not reachable members.</summary>
     public static ImmutableArray<string> GetMissingNames(ReadModels models)

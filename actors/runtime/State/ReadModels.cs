@@ -271,6 +271,9 @@ public sealed record ReadModels(HostViewStore View)
     /// <summary>Whether <see cref="Reported"/> would show a slow disk by now. False just after the start.</summary>
     public bool IsDiskMeasured { get; set; }
 
+    /// <summary>This host's name, for the time before any list of hosts has it. Null if it is not set.</summary>
+    public string? OwnName { get; init; }
+
     public AdoptedEndpoints Adopted { get; } = new();
 
     /// <summary>The MAC address that last responded for each of this host's addresses found in use elsewhere.</summary>

@@ -144,7 +144,8 @@ public class SimulatedHost(string name, string address, int port, params int[] s
     protected virtual NodeContext CreateContext(HostView view)
     {
         var host = view.Host.Id ?? new HostId(Guid.NewGuid());
-        return new(host, name, BootId, Clock, new(new HostViewStore(view)), TimeSpan.Zero, static _ => { })
+        var models = new ReadModels(new HostViewStore(view)) { OwnName = name };
+        return new(host, name, BootId, Clock, models, TimeSpan.Zero, static _ => { })
         {
             Journal = $"{Journal} copy {SqliteJournalFile.GetBackupId(Journal)}",
             Machine = Machine,

@@ -27,7 +27,7 @@ internal sealed class DaemonContext(Node node, DaemonSettings settings, long sta
 
     public Task NextSettingsChange => _settings.NextChange;
 
-    /// <summary>The host's TLS credentials, or null if TLS is off or the files were unreadable at startup.</summary>
+    /// <summary>The host's TLS credentials, or null if TLS is off or the files have not been usable yet.</summary>
     public HostCredentials? Credentials { get; set; } = HostCredentials.TryLoad(settings.Tls);
 
     /// <summary>The reload handler, or null if reloading is unavailable.</summary>
