@@ -45,16 +45,16 @@ public sealed class LeaseRecoveryTests(SingleHostFixture fixture) : DhcpTestBase
         await Host.Daemon.RestoreJournal(backup);
         await Host.Daemon.Start();
 
-        await Eventually.Holds(
-            async () => Assert.Equal(lease.ClientId, (await GetLease(container)).ClientId),
-            20,
-            Host
-        );
-        await WaitForRenewal(container);
+        await Eventually.Holds(async () => Assert.Equal(lease.ClientId, (await GetAdoptedLease()).ClientId), 20, Host);
+        var adopted = await GetAdoptedLease();
+        await Eventually.Holds(async () => Assert.True((await GetAdoptedLease()).Expires > adopted.Expires), 40, Host);
         await AssertConnected(container, $"{address}/24");
         await Host.WaitForHealthyLeases();
         await Host.RemoveContainer(container);
         await Eventually.IsTrue(() => Server.Log.Contains("DHCPRELEASE", StringComparison.Ordinal), "no release", 10);
+
+        // An adopted endpoint keeps its ID, but takes the name of its namespace.
+        async Task<EndpointLease> GetAdoptedLease() => (await Host.Ctl.Endpoint(container.Id)).Lease!;
     }
 
     [DhcpFact]
