@@ -63,7 +63,10 @@ public sealed record MergePreview(
         };
 
         string GetName(KeyValuePair<NetworkId, NetworkSpec> network) =>
-            joining.Select(r => r.DockerNames.GetValueOrDefault(network.Key)).FirstOrDefault(name => name is not null)
+            joining
+                .SelectMany(r => r.DockerNames)
+                .FirstOrDefault(name => own.State.Tombstones.Resolve(name.Key) == network.Key)
+                .Value
             ?? network.Value.Name;
     }
 

@@ -50,7 +50,8 @@ public sealed class LeaseRecoveryTests(SingleHostFixture fixture) : DhcpTestBase
         await Eventually.Holds(async () => Assert.True((await GetAdoptedLease()).Expires > adopted.Expires), 40, Host);
         await AssertConnected(container, $"{address}/24");
         await Host.WaitForHealthyLeases();
-        await Host.RemoveContainer(container);
+        await Host.Ctl.RunChecked($"endpoint rm {container.Id}");
+        await Host.DeleteNamespace(container);
         await Eventually.IsTrue(() => Server.Log.Contains("DHCPRELEASE", StringComparison.Ordinal), "no release", 10);
 
         // An adopted endpoint keeps its ID, but takes the name of its namespace.

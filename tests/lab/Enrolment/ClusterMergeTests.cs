@@ -88,6 +88,28 @@ public sealed class ClusterMergeTests : EnrolmentTestBase
         await AssertMerged();
     }
 
+    [DockerFact]
+    [Trait("run", "full")]
+    public async Task Rule_for_a_peers_Docker_network_survives_a_merge_from_a_host_without_Docker()
+    {
+        await StartCluster(
+            new(3)
+            {
+                Formation = Formation.None,
+                Docker = new() { Hosts = 1 },
+            }
+        );
+        await Enrol(await H2.GetJoinCommand("init"), H1);
+        var merge = ToMerge(await H3.GetJoinCommand("init"));
+        await H1.Docker!.RunChecked("network create -d ipvland --subnet 10.5.0.0/24 -o parent=eth0 shop");
+        await H2.WaitForOutput("network ls", " shop ");
+        await H2.Ctl.RunChecked("policy allow any@outside shop/web 80");
+
+        await H2.Ctl.RunChecked(merge);
+
+        Assert.Contains("shop/web", await H3.Ctl.RunChecked("policy ls"), StringComparison.Ordinal);
+    }
+
     private static string ToMerge(string join) =>
         join.Replace("cluster join", "cluster merge", StringComparison.Ordinal);
 

@@ -27,6 +27,7 @@ internal sealed class DirectoryActor(NodeContext node, Latest<Feed> ownFeed) : U
     private readonly DuplicateAudit _audit = new();
     private readonly long _start = node.Clock.GetTimestamp();
     private Catalogue _catalogue = Catalogue.Empty;
+    private HashSet<HostId> _departed = [];
     private bool _isWatchingCluster;
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -68,7 +69,8 @@ internal sealed class DirectoryActor(NodeContext node, Latest<Feed> ownFeed) : U
                 directory = directory.With(peer.Host, peer.Feed);
                 break;
             case RetainHosts retain:
-                directory = Drop(directory, host => host != node.Host && !retain.Hosts.Contains(host));
+                _departed = [.. directory.Hosts.Where(host => host != node.Host && !retain.Hosts.Contains(host))];
+                directory = DropDeparted(directory);
                 break;
             case Signal.ClusterChanged:
                 _isWatchingCluster = false;
@@ -115,6 +117,7 @@ internal sealed class DirectoryActor(NodeContext node, Latest<Feed> ownFeed) : U
     {
         var (previous, catalogue) = (_catalogue, _models.Catalogue.Current);
         _catalogue = catalogue;
+        directory = DropDeparted(directory);
         if (!ReferenceEquals(previous.Hosts, catalogue.Hosts))
             directory = Drop(directory, host => IsFromBeforeDowngrade(host, directory.FindFeed(host)!));
         var aliases = catalogue.Tombstones.Aliases;
@@ -123,6 +126,19 @@ internal sealed class DirectoryActor(NodeContext node, Latest<Feed> ownFeed) : U
         return directory.WithNetworkKeys(
             aliases.Keys.Union(aliases.Values).ToImmutableDictionary(id => id, catalogue.GetKey)
         );
+    }
+
+    /// <summary>
+    /// Keeps a host until the accepted catalogue lacks it too. During a merge, the other cluster's catalogue lacks this
+    /// host's peers at first, but this host's report and rules still need their names.
+    /// </summary>
+    private EndpointDirectory DropDeparted(EndpointDirectory directory)
+    {
+        if (_departed.Count == 0)
+            return directory;
+        var gone = _departed.Except(_models.Catalogue.Current.Hosts.Keys).ToHashSet();
+        _departed.ExceptWith(gone);
+        return Drop(directory, gone.Contains);
     }
 
     private static EndpointDirectory Drop(EndpointDirectory directory, Func<HostId, bool> predicate) =>
