@@ -189,6 +189,10 @@ internal sealed class DeadLetterReplyActor(bool isClusterSystem) : UntypedActor
     {
         if (message is not DeadLetter letter || letter.Recipient.Path.Name == SupervisingActor.InstanceName)
             return;
+
+        // A finished Ask passes every further reply to the dead letters, with itself as the sender.
+        if (letter.Message is Status.Failure)
+            return;
         if (!isClusterSystem)
             FailureReplies.Tell(letter.Sender, FailureReplies.ToLocalReply(FailureReplies.Interrupted));
         else if (letter.Message is IRegistryRequest && letter.Recipient.Equals(Context.System.DeadLetters))
