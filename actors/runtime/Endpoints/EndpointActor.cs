@@ -51,12 +51,26 @@ internal sealed class EndpointActor(NodeContext node, EndpointId endpoint, IActo
     protected override void OnRecover(object message)
     {
         base.OnRecover(message);
-        if (message is not RecoveryCompleted || !(State.Exists || node.View.Current.Endpoints.ContainsKey(endpoint)))
+        if (message is not RecoveryCompleted)
             return;
-        node.View.Update(view => view.With(endpoint, State, events: 0));
-        _hasEnded = !State.Exists;
+        var isKnown = State.Exists || node.View.Current.Endpoints.ContainsKey(endpoint);
+        if (isKnown)
+            node.View.Update(view => view.With(endpoint, State, events: 0));
+        var wasUncertain = node.View.UncertainEndpoints.TryRemove(endpoint, out _);
+        if (wasUncertain && isKnown)
+            OnFault();
+        _hasEnded = isKnown && !State.Exists;
         if (_hasEnded)
             Context.Parent.Tell(new EndpointEnded(endpoint, State), ActorRefs.NoSender);
+        else if (wasUncertain && !isKnown)
+            Context.Parent.Tell(new Passivate(endpoint)); // The network then releases the addresses.
+    }
+
+    protected override void PostStop()
+    {
+        if (!ReferenceEquals(State, PendingState))
+            node.View.UncertainEndpoints[endpoint] = true;
+        base.PostStop();
     }
 
     /// <summary>Has the link reconciled with the journal, because its state is unknown.</summary>

@@ -27,6 +27,9 @@ internal sealed class HostNetworkActor
     /// <summary>The usual time to journal an endpoint's names. A later one is found by the next lease check.</summary>
     private static readonly TimeSpan NamingDelay = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>The pause before a failed endpoint actor recovers. The journal may fail again at once.</summary>
+    private static readonly TimeSpan RecoveryDelay = TimeSpan.FromSeconds(1);
+
     private readonly NodeContext _node;
     private readonly NetworkServices _services;
     private readonly NetworkLifecycle _lifecycle;
@@ -91,7 +94,7 @@ internal sealed class HostNetworkActor
             return;
         _node.View.Update(view => view.With(Id, State, events: 0));
         _leases.OnRecovered();
-        ReleaseOrphans();
+        CheckHolders();
         _blocks.FenceEndpoints();
     }
 
@@ -397,17 +400,25 @@ internal sealed class HostNetworkActor
         return refusal ?? ended.Result;
     }
 
+    /// <summary>Recovers the endpoints whose last write has an unknown outcome, and releases orphans.</summary>
+    private void CheckHolders()
+    {
+        foreach (var endpoint in State.Holders.Keys.Where(_node.View.UncertainEndpoints.ContainsKey))
+            StartEndpoint(endpoint);
+        ReleaseOrphans(State.Holders.Keys);
+    }
+
     /// <summary>
     /// Releases addresses that have no endpoint, left by a failure between journaling the allocation and journaling the
     /// endpoint. Skips allocations in progress, recognized by their endpoint actor or reservation timer.
     /// </summary>
-    private void ReleaseOrphans()
+    private void ReleaseOrphans(IEnumerable<EndpointId> candidates)
     {
         if (!ReferenceEquals(State, PendingState))
             return;
-        var known = _node.View.Current.Endpoints;
-        foreach (var (endpoint, holder) in State.Holders.Where(h => IsOrphan(h.Key)).ToList())
+        foreach (var endpoint in candidates.Where(IsOrphan).ToList())
         {
+            var holder = State.Holders[endpoint];
             Log.Warning(
                 "releasing orphaned addresses {Addresses}: endpoint {Name} does not exist",
                 string.Join(", ", holder.Addresses),
@@ -416,8 +427,13 @@ internal sealed class HostNetworkActor
             _ = Execute(new ReleaseAddresses(_node.Now(), endpoint));
         }
 
+        // The actor is looked up first, because it updates the view before it stops.
         bool IsOrphan(EndpointId endpoint) =>
-            !known.ContainsKey(endpoint) && Context.Child(endpoint.Value).IsNobody() && !Timers.IsTimerActive(endpoint);
+            State.Holders.ContainsKey(endpoint)
+            && Context.Child(endpoint.Value).IsNobody()
+            && !_node.View.UncertainEndpoints.ContainsKey(endpoint)
+            && !_node.View.Current.Endpoints.ContainsKey(endpoint)
+            && !Timers.IsTimerActive(endpoint);
     }
 
     /// <summary>
@@ -480,13 +496,8 @@ internal sealed class HostNetworkActor
 
     private void OnEndpointStopped(EndpointId endpoint)
     {
-        if (!_stopping.Remove(endpoint, out var buffered))
-        {
-            ReleaseOrphans(); // The endpoint actor failed, possibly after a removal.
-            return;
-        }
-
-        foreach (var (message, sender) in buffered)
+        _stopping.Remove(endpoint, out var buffered);
+        foreach (var (message, sender) in buffered ?? [])
         {
             // Reject a buffered request if its endpoint has been removed: its addresses are no longer held.
             if (EndpointActor.NeedsAddresses(message) && !PendingState.Holders.ContainsKey(endpoint))
@@ -494,6 +505,10 @@ internal sealed class HostNetworkActor
             else
                 TellEndpoint(endpoint, message, sender);
         }
+
+        if (_node.View.UncertainEndpoints.ContainsKey(endpoint))
+            Timers.StartSingleTimer(nameof(RecoveryDelay), new PeriodicCheck(), RecoveryDelay);
+        ReleaseOrphans([endpoint]);
     }
 
     private async ActorTask<Refusal?> Bind(Bind bind)
@@ -512,7 +527,7 @@ internal sealed class HostNetworkActor
     {
         _blocks.Compare();
         _blocks.ReleaseIdle();
-        ReleaseOrphans();
+        CheckHolders();
         _ = _hostAccess.Sync();
         _probe.Reprobe();
         _lan.Refresh();

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using IpvlanActors.Domain.Hosts;
 
 namespace IpvlanActors.Runtime.State;
@@ -15,6 +16,12 @@ public sealed class HostViewStore(HostView loaded)
 
     /// <inheritdoc cref="ChangeSignal.Next"/>
     public Task NextChange => _changed.Next;
+
+    /// <summary>
+    /// The endpoints whose actors stopped during a write. The journal may have events that the view lacks, until the
+    /// actor has recovered.
+    /// </summary>
+    internal ConcurrentDictionary<EndpointId, bool> UncertainEndpoints { get; } = [];
 
     public void Update(Func<HostView, HostView> change)
     {

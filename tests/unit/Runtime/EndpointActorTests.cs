@@ -170,6 +170,8 @@ public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
         Assert.DoesNotContain(Endpoint('1'), node.View.Current.Endpoints.Keys);
 
         Start(kernel, node).Tell(BuildJoin(), replyTo);
+        await kernel.ExpectMsgAsync<CancelUnplug>(WaitTimeout);
+        Assert.True((await kernel.ExpectMsgAsync<Reconcile>(WaitTimeout)).WithSandboxes);
         await Handle<RestoreLink>(kernel);
         Assert.True((await replyTo.ExpectMsgAsync<EndpointState>(WaitTimeout)).IsJoined);
         Assert.True(node.View.Current.Endpoints[Endpoint('1')].IsJoined);

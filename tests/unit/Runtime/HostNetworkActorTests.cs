@@ -64,6 +64,29 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
         );
     }
 
+    /// <summary>A write that times out on a stalled disk is reported as failed, but can still be stored.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Address_of_an_endpoint_whose_write_failed_is_released_only_if_the_journal_lacks_it(bool isStored)
+    {
+        var (node, gate) = (Node(), Gate.Of(Sys));
+        var block = new BlockReceived(At(), P("10.1.0.0/26"), 1);
+        var network = await Start(node, CreateTestProbe(), Attached, block);
+        gate.FailAfterWrite = isStored ? typeof(EndpointCreated) : null;
+        gate.FailBeforeWrite = isStored ? null : typeof(EndpointCreated);
+
+        var create = new Create(Network('1'), Endpoint('1'), I("10.1.0.2"), null, null);
+        Assert.Equal(RefusalCodes.OutcomeUnknown, (await network.Ask<Refusal>(create, WaitTimeout)).Code);
+
+        await Eventually.True(() => IsListed() || !IsHeld(), "the outcome is known");
+        Assert.Equal((isStored, isStored), (IsListed(), IsHeld()));
+
+        bool IsListed() => node.View.Current.Endpoints.ContainsKey(Endpoint('1'));
+
+        bool IsHeld() => node.View.Current.Networks[Network('1')].Holders.ContainsKey(Endpoint('1'));
+    }
+
     [Fact]
     public async Task Request_waiting_for_a_block_fails_when_the_network_actor_stops()
     {
