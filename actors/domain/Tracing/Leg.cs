@@ -236,7 +236,9 @@ internal sealed class Leg(TraceEnd from, EndState state, TraceEnd to, bool isRet
             ? Verdict.Skipped($"{text}, because its own link is broken")
             : Verdict.Broken(
                 text,
-                (to.State is null ? $"Check that {(to.IsContainer ? to.Host : hop)} is up. " : "") + DescribeSegment()
+                to is { State: null, IsHostUnreachable: false }
+                    ? $"Check that {(to.IsContainer ? to.Host : hop)} is up. {DescribeSegment()}"
+                    : DescribeSegment()
             );
     }
 

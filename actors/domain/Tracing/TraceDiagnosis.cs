@@ -96,10 +96,7 @@ public sealed class TraceDiagnosis
         && step is { Status: StepStatus.Broken, Name: StepNames.HostRoute or StepNames.NextHop or StepNames.Probe }
             ? step with
             {
-                Fix = (
-                    $"{target.Host} does not respond, so first check that it is running. "
-                    + step.Fix.Replace($"Check that {target.Host} is up. ", "", StringComparison.Ordinal)
-                ).TrimEnd(),
+                Fix = $"{target.Host} does not respond, so first check that it is running. {step.Fix}".TrimEnd(),
             }
             : step;
 
@@ -226,8 +223,9 @@ public sealed class TraceDiagnosis
     {
         if (_target.IsContainer)
         {
-            return _target.State is null
-                ? $"The steps on {_target.Host} are unverified. Check that host and run 'ipvlanctl doctor' on it."
+            return _target.IsHostUnreachable ? "Then run 'ipvlanctl doctor' on it."
+                : _target.State is null
+                    ? $"The steps on {_target.Host} are unverified. Check that host and run 'ipvlanctl doctor' on it."
                 : $"Run 'ipvlanctl doctor' on {_source.Host} and {_target.Host}.";
         }
 

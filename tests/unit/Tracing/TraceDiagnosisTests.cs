@@ -219,6 +219,17 @@ public sealed class TraceDiagnosisTests
     }
 
     [Fact]
+    public void Advice_for_an_unreachable_host_asks_once_to_check_it()
+    {
+        var target = Db with { Failure = "host h2 is unreachable.", IsHostUnreachable = true };
+
+        Assert.Equal(
+            "h2 does not respond, so first check that it is running. Then run 'ipvlanctl doctor' on it.",
+            TraceDiagnosis.Diagnose(Web with { State = Sent }, target).FirstBroken?.Fix
+        );
+    }
+
+    [Fact]
     public void Outcome_is_unverified_when_the_source_host_cannot_be_queried()
     {
         var trace = TraceDiagnosis.Diagnose(Web with { Failure = "timeout" }, Db with { State = Unreached });
