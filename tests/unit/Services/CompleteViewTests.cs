@@ -118,11 +118,16 @@ public sealed class CompleteViewTests : IAsyncLifetime
         await AssertViewEqualsListings();
         Assert.False(reading.IsCompleted);
 
-        // The view counts only the endpoints of the host that the client is connected to.
+        // The view counts only the connected host's endpoints. A contact may refer the client to any host.
+        await Join(_hosts[0], "web", "");
         await using var other = IpvlanClient.Connect(new() { Contacts = [_contacts[0]] });
+        var local = (await other.Endpoints()).Count;
         var counted = await other.GetClusterState();
-        Assert.Equal((0, 0), (Assert.Single(counted.Networks).Endpoints, counted.Blocks.Sum(b => b.Used)));
-        Assert.NotEmpty(counted.Endpoints);
+        Assert.Equal((local, local), (Assert.Single(counted.Networks).Endpoints, counted.Blocks.Sum(b => b.Used)));
+        await Eventually.True(
+            async () => (await other.GetClusterState()).Endpoints.Count > local,
+            "the view lists the endpoints of other hosts"
+        );
 
         Task AssertViewEqualsListings() =>
             Eventually.True(
