@@ -23,6 +23,9 @@ public sealed record MergePreview(
     /// <summary>The other cluster's policy rules that will also match containers of the joining one.</summary>
     public ImmutableArray<string> ExtendedRules { get; init; } = [];
 
+    /// <summary>Docker's names for the joining cluster's networks, by the networks' own names.</summary>
+    public ImmutableDictionary<string, string> DockerNames { get; init; } = ImmutableDictionary<string, string>.Empty;
+
     /// <param name="target">Reports from the reachable hosts of the cluster to join.</param>
     /// <param name="joining">Reports from the reachable hosts of the joining cluster.</param>
     public static MergePreview Compute(
@@ -43,13 +46,18 @@ public sealed record MergePreview(
             .Where(c => !ResolvesAutomatically(c, after.State, all));
         var networks = own
             .State.Networks.Where(n => after.State.Networks.ContainsKey(after.State.Tombstones.Resolve(n.Key)))
-            .ToLookup(n => before.State.Networks.ContainsKey(after.State.Tombstones.Resolve(n.Key)), GetName);
+            .ToLookup(n => before.State.Networks.ContainsKey(after.State.Tombstones.Resolve(n.Key)), n => n.Value.Name);
         var shared =
             from subnet in own.State.Networks.Values.SelectMany(n => n.Subnets).Select(s => s.Prefix)
             where before.State.FindOverlappingSubnet(subnet) is not null
             from other in before.State.Networks.Values.SelectMany(n => n.Subnets).Select(s => s.Prefix)
             where other.Overlaps(subnet)
             select other.Contains(subnet) ? subnet : other;
+        var dockerNames =
+            from name in joining.SelectMany(r => r.DockerNames)
+            let network = own.State.Networks.GetValueOrDefault(own.State.Tombstones.Resolve(name.Key))
+            where network is not null
+            select KeyValuePair.Create(network.Name, name.Value);
         return new(
             [.. networks[false].Order(StringComparer.Ordinal)],
             [.. networks[true].Order(StringComparer.Ordinal)],
@@ -60,14 +68,8 @@ public sealed record MergePreview(
         {
             DroppedRules = [.. PolicyMerge.FindDropped(target, joining).Select(r => r.Arguments)],
             ExtendedRules = [.. PolicyMerge.FindExtended(target, joining).Select(r => r.Arguments)],
+            DockerNames = dockerNames.DistinctBy(name => name.Key).ToImmutableDictionary(),
         };
-
-        string GetName(KeyValuePair<NetworkId, NetworkSpec> network) =>
-            joining
-                .SelectMany(r => r.DockerNames)
-                .FirstOrDefault(name => own.State.Tombstones.Resolve(name.Key) == network.Key)
-                .Value
-            ?? network.Value.Name;
     }
 
     /// <summary>

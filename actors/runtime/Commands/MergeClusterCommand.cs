@@ -35,6 +35,9 @@ public sealed record MergedReply(
 
     /// <inheritdoc cref="MergePreview.ExtendedRules"/>
     public ImmutableArray<string> ExtendedRules { get; init; } = [];
+
+    /// <inheritdoc cref="MergePreview.DockerNames"/>
+    public ImmutableDictionary<string, string> DockerNames { get; init; } = ImmutableDictionary<string, string>.Empty;
 }
 
 /// <summary>Previews a merge into another cluster, starts it, and waits until all reachable hosts have moved.</summary>
@@ -125,6 +128,7 @@ internal sealed class MergeHandler(NodeContext node, IActorRef cluster, IForeign
             InvalidProfiles = foreign is null ? [] : GetProfiles(stamp.At),
             DroppedRules = preview.DroppedRules,
             ExtendedRules = preview.ExtendedRules,
+            DockerNames = preview.DockerNames,
         };
         if (isDryRun)
             return reply;

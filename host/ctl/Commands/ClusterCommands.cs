@@ -135,8 +135,8 @@ internal static class ClusterCommands
         }
 
         page.Out.WriteLine($"Joining hosts:     {FormatNames(reply.Hosts)}");
-        page.Out.WriteLine($"Imported networks: {FormatNames(reply.Imported)}");
-        page.Out.WriteLine($"Unified networks:  {FormatNames(reply.Unified)}");
+        page.Out.WriteLine($"Imported networks: {FormatNetworks(reply.Imported)}");
+        page.Out.WriteLine($"Unified networks:  {FormatNetworks(reply.Unified)}");
         if (reply.InvalidProfiles is { Count: > 0 } profiles)
             page.Out.WriteLine($"Profiles to issue again, because the CA changes: {FormatNames(profiles)}");
         if (reply.DroppedRules is { Count: > 0 } dropped)
@@ -144,6 +144,9 @@ internal static class ClusterCommands
         if (reply.ExtendedRules is { Count: > 0 } extended)
             page.Out.WriteLine($"Rules of the other cluster that also match these containers: {FormatNames(extended)}");
         page.Out.WriteLine(reply.DryRun ? "No conflicts. Nothing was changed (dry run)." : "Merged.");
+
+        string FormatNetworks(IReadOnlyList<string> names) =>
+            FormatNames([.. names.Select(n => reply.DockerNames?.GetValueOrDefault(n) is { } d ? $"{n} ({d})" : n)]);
 
         static string FormatNames(IReadOnlyList<string> names) =>
             names.Count == 0 ? "none" : string.Join(", ", names.Select(n => Table.Sanitize(n)));

@@ -60,7 +60,8 @@ internal static class NodeApi
                     m.Hosts,
                     m.InvalidProfiles,
                     m.DroppedRules,
-                    m.ExtendedRules
+                    m.ExtendedRules,
+                    m.DockerNames
                 ))
             )
             .WithCommand<MergeClusterCommand>(

@@ -269,12 +269,17 @@ public class CommandOutputTests
     public async Task Cluster_merge_lists_hosts_and_networks()
     {
         await using var node = await FakeNode.Start();
-        node.On("POST /v1/cluster/merge", new(DryRun: true, [], ["web"], ["h3", "h4"]), c => c.MergeReply);
+        var names = new Dictionary<string, string> { ["docker-0123456789ab"] = "shop" };
+        node.On(
+            "POST /v1/cluster/merge",
+            new(DryRun: true, [], ["docker-0123456789ab", "web"], ["h3", "h4"], DockerNames: names),
+            c => c.MergeReply
+        );
         Assert.Equal(
             """
             Joining hosts:     h3, h4
             Imported networks: none
-            Unified networks:  web
+            Unified networks:  docker-0123456789ab (shop), web
             No conflicts. Nothing was changed (dry run).
 
             """,

@@ -82,7 +82,9 @@ public class RegistryMergeTests
         var preview = MergePreview.Compute(At(), [Report(HostA, CatalogueOf(target))], [joining]);
 
         Assert.Contains(rules[0], Merge(target, joining).After.State.Policy.Rules);
-        Assert.Equal<string>(["shop"], preview.Imported);
+        var name = Spec("10.1.0.0/24").Name;
+        Assert.Equal<string>([name], preview.Imported);
+        Assert.Equal(KeyValuePair.Create(name, "shop"), Assert.Single(preview.DockerNames));
         Assert.Equal<string>([rules[1]], preview.DroppedRules);
         Assert.Equal<string>([others[0], others[2]], preview.ExtendedRules);
     }

@@ -56,8 +56,10 @@ public sealed class MergeCommandTests : MergeScenario
             );
         }
 
-        Assert.Equal("h3 h4|shop|docker-00000000000b web", Summary(await Merge(H3, H1)));
+        var reply = await Merge(H3, H1);
 
+        Assert.Equal("h3 h4|docker-0123456789ab|docker-00000000000b web", Summary(reply));
+        Assert.Equal("shop", AssertSuccess<MergedReply>(reply).DockerNames["docker-0123456789ab"]);
         Assert.Equal(["192.0.2.1 shop 80/tcp"], H1.ReadModels.Catalogue.Current.Policy.Rules);
     }
 

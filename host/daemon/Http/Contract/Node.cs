@@ -101,6 +101,7 @@ public sealed record MergeRequest(
 /// <param name="InvalidProfiles">Profiles of the joining cluster that must be issued again.</param>
 /// <param name="DroppedRules">Its policy rules that are lost, because they name none of its networks.</param>
 /// <param name="ExtendedRules">Rules of the other cluster that will also match the joining containers.</param>
+/// <param name="DockerNames">Docker's names for the imported and unified networks that have one.</param>
 public sealed record MergeReply(
     bool DryRun,
     IReadOnlyList<string> Imported,
@@ -108,7 +109,8 @@ public sealed record MergeReply(
     IReadOnlyList<string> Hosts,
     IReadOnlyList<string>? InvalidProfiles = null,
     IReadOnlyList<string>? DroppedRules = null,
-    IReadOnlyList<string>? ExtendedRules = null
+    IReadOnlyList<string>? ExtendedRules = null,
+    IReadOnlyDictionary<string, string>? DockerNames = null
 );
 
 /// <summary>The result of reloading the configuration.</summary>
