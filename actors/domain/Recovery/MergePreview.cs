@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Recovery;
@@ -24,7 +23,7 @@ public sealed record MergePreview(
     public ImmutableArray<string> ExtendedRules { get; init; } = [];
 
     /// <summary>Docker's names for the joining cluster's networks, by the networks' own names.</summary>
-    public ImmutableDictionary<string, string> DockerNames { get; init; } = ImmutableDictionary<string, string>.Empty;
+    public ImmutableDictionary<string, string> DockerNames { get; init; } = [];
 
     /// <param name="target">Reports from the reachable hosts of the cluster to join.</param>
     /// <param name="joining">Reports from the reachable hosts of the joining cluster.</param>

@@ -37,7 +37,7 @@ public sealed record MergedReply(
     public ImmutableArray<string> ExtendedRules { get; init; } = [];
 
     /// <inheritdoc cref="MergePreview.DockerNames"/>
-    public ImmutableDictionary<string, string> DockerNames { get; init; } = ImmutableDictionary<string, string>.Empty;
+    public ImmutableDictionary<string, string> DockerNames { get; init; } = [];
 }
 
 /// <summary>Previews a merge into another cluster, starts it, and waits until all reachable hosts have moved.</summary>
