@@ -4,7 +4,7 @@ using IpvlanActors.Runtime.Directory;
 namespace IpvlanActors.Runtime.Health;
 
 /// <summary>Lists the other hosts whose feeds report a slow or unwritable disk.</summary>
-internal static class DiskConditions
+public static class DiskConditions
 {
     public static IEnumerable<HealthCondition> Evaluate(ReadModels models) =>
         from host in models.Directory.Current.Hosts

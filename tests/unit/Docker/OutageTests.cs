@@ -6,6 +6,7 @@ using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Journal.Mapping;
+using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.State;
 using IpvlanActors.Tests.Unit.Ctl;
@@ -172,6 +173,27 @@ public sealed class OutageTests : DockerPluginTestBase
         Assert.DoesNotContain(engine.Requests, r => r.Request == "POST /containers/c1/start");
 
         Models.Writers.Registration.Current = new(null, 0);
+        Assert.True(reconciler.IsDue);
+        Assert.True(await reconciler.Poll(CancellationToken.None));
+        Assert.Single(engine.Requests, r => r.Request == "POST /containers/c1/start");
+    }
+
+    [Theory]
+    [InlineData(RefusalCodes.OutcomeUnknown, HealthCodes.DiskHung)]
+    [InlineData(RefusalCodes.JournalFailed, HealthCodes.JournalUnwritable)]
+    public async Task Container_whose_restart_met_a_failed_disk_is_started_when_it_works(string code, string condition)
+    {
+        await CreateNetwork('a', Subnet, Routed);
+        Models.Reported.Set("test", [HealthCondition.Error(condition, "the disk has failed", "Repair it.")]);
+        await using var engine = await StartEngine($"remote: {DockerJson.Failure([new(code, "no write")])["Err"]}");
+        using var api = new DockerApi(engine.Socket);
+        var reconciler = CreateReconciler(api);
+
+        Assert.True(await reconciler.Poll(CancellationToken.None));
+        Assert.DoesNotContain(engine.Requests, r => r.Request == "POST /containers/c1/start");
+        Assert.Contains(NodeHealth.Evaluate(Models), c => c.Code == HealthCodes.ContainerStopped);
+
+        Models.Reported.Set("test", []);
         Assert.True(reconciler.IsDue);
         Assert.True(await reconciler.Poll(CancellationToken.None));
         Assert.Single(engine.Requests, r => r.Request == "POST /containers/c1/start");

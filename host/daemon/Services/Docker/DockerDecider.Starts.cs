@@ -17,15 +17,18 @@ internal sealed partial class DockerDecider
     /// <summary>The refusals after which a start is retried. Their errors for Docker include the code.</summary>
     public static readonly ImmutableArray<string> ResumableCodes =
     [
+        RefusalCodes.Busy,
         RefusalCodes.Fenced,
+        RefusalCodes.JournalFailed,
         RefusalCodes.NetworkUnknown,
+        RefusalCodes.OutcomeUnknown,
         RefusalCodes.RegistryUnreachable,
     ];
 
     /// <summary>
     /// dockerd applies a restart policy when a container exits and once at boot, and never retries a start that failed.
-    /// It stores the error with the container until the next start. That record identifies the containers, so none is
-    /// started that a user has stopped, and a restart of ipvland loses nothing.
+    /// It stores the error with the container until the next start. That record identifies the containers, so a restart
+    /// of ipvland loses nothing. dockerd does not record a <c>docker stop</c> that follows the failed start.
     /// </summary>
     public IEnumerable<FailedStart> GetFailedStarts() =>
         docker
@@ -40,8 +43,11 @@ internal sealed partial class DockerDecider
             return new(id, name, !facts.WithoutLeases.Contains(network.Network), DescribeMissingLease(name));
         if (ResumableCodes.FirstOrDefault(code => HasFailedWith(container, $"[{code}]")) is { } cause)
         {
-            var lasts = facts.IsFenced || (cause == RefusalCodes.RegistryUnreachable && facts.IsRegistryDown);
-            return new(id, name, !lasts, null);
+            var lasts =
+                facts.IsFenced
+                || facts.HasDiskFailed
+                || (cause == RefusalCodes.RegistryUnreachable && facts.IsRegistryDown);
+            return new(id, name, !lasts, facts.HasDiskFailed ? DescribeFailedDisk(name) : null);
         }
 
         return HasFailedWith(container, PluginError)
@@ -62,6 +68,13 @@ internal sealed partial class DockerDecider
             HealthCodes.ContainerStopped,
             $"container {name} is stopped despite its restart policy: {error.Split(PluginError, 2)[1].TrimEnd('.')}",
             $"Fix the cause and run 'docker start {name}', or run 'docker update --restart=no {name}'."
+        );
+
+    private static HealthCondition DescribeFailedDisk(string name) =>
+        HealthCondition.Warning(
+            HealthCodes.ContainerStopped,
+            $"container {name} is stopped because the journal cannot be written",
+            $"ipvland starts it when the disk works. To prevent that, run 'docker update --restart=no {name}'."
         );
 
     private static HealthCondition DescribeMissingLease(string name) =>

@@ -22,6 +22,9 @@ internal sealed record DockerFacts(HostView View, Catalogue Catalogue)
 
     public bool IsRegistryDown { get; init; }
 
+    /// <summary>Whether the journal's disk hangs or cannot be written.</summary>
+    public bool HasDiskFailed { get; init; }
+
     /// <summary>The bound networks whose DHCP server does not respond.</summary>
     public ImmutableHashSet<NetworkId> WithoutLeases { get; init; } = [];
 
@@ -46,6 +49,7 @@ internal sealed record DockerFacts(HostView View, Catalogue Catalogue)
             IsCatalogueKnown = ReferenceResolver.CheckCatalogueAvailable("", models) is null,
             IsFenced = models.IsFenced,
             IsRegistryDown = models.IsRegistryDown,
+            HasDiskFailed = DiskConditions.GetOwnState(models.Reported) is DiskState.Hung or DiskState.Unwritable,
             WithoutLeases = [.. facts.Bound.Select(n => n.Network).Where(n => LeaseConditions.IsFailing(n, models))],
             Adopted =
             [
@@ -62,7 +66,10 @@ internal sealed record DockerFacts(HostView View, Catalogue Catalogue)
     /// <param name="hasWarnings">Whether that poll found a network without its protection.</param>
     public bool NeedsPoll(DockerFacts polled, bool hasWarnings) =>
         !WithoutLeases.SetEquals(polled.WithoutLeases)
-        || ((IsFenced, IsRegistryDown) != (polled.IsFenced, polled.IsRegistryDown) && Bound.Any())
+        || (
+            (IsFenced, IsRegistryDown, HasDiskFailed) != (polled.IsFenced, polled.IsRegistryDown, polled.HasDiskFailed)
+            && Bound.Any()
+        )
         || !polled.Adopted.IsSupersetOf(Adopted)
         || !GetPublishedUnbound().SequenceEqual(polled.GetPublishedUnbound())
         || View.Networks.ChangedSince(polled.View.Networks)
