@@ -34,7 +34,7 @@ internal sealed class CrossChecks
         $"{_attached.Values.Sum(n => n.Holders.Values.Sum(h => h.Addresses.Length))} addresses, {_endpoints.Count} "
         + "endpoints, "
         + $"{_attached.Values.Sum(n => n.Blocks.Count)} blocks held here, "
-        + $"{_networks.Values.Sum(n => n.Blocks.Count)} owned in the cluster";
+        + $"{_networks.Values.Sum(n => n.Blocks.Count)} in this copy of the registry";
 
     public IEnumerable<string> FindProblems() =>
         [.. CheckAddresses(), .. CheckEndpoints(), .. CheckBlocks(), .. CheckNames()];

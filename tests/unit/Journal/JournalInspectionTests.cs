@@ -26,7 +26,7 @@ public class JournalInspectionTests
         Assert.Empty(report.Checks.SelectMany(c => c.Problems));
         Assert.Empty(report.Notes);
         Assert.Contains(report.Checks, c =>
-            c.Found == "70 addresses, 70 endpoints, 2 blocks held here, 2 owned in the cluster"
+            c.Found == "70 addresses, 70 endpoints, 2 blocks held here, 2 in this copy of the registry"
         );
     }
 
