@@ -195,7 +195,7 @@ public class SimulatedHost(string name, string address, int port, params int[] s
                     $$"""
                     akka.remote.dot-netty.tcp.hostname = "127.0.0.1"
                     akka.remote.dot-netty.tcp.port = {{Port}}
-                    akka.cluster.seed-node-timeout = 500 ms
+                    akka.cluster.retry-unsuccessful-join-after = 500 ms
                     akka.cluster.allow-weakly-up-members = 200 ms
                     akka.cluster.gossip-interval = {{GossipInterval}}
                     akka.cluster.leader-actions-interval = 100 ms

@@ -34,7 +34,7 @@ internal sealed class MembershipActor(
     /// <summary>Replaces that limit for a peer that has received the queries, and is only slow to reply.</summary>
     private static readonly TimeSpan MaxSlowQueryDelay = TimeSpan.FromSeconds(12);
 
-    /// <summary>Akka retries a join only for a limited time.</summary>
+    /// <summary>How often a pending join starts over, and its cluster is recorded again.</summary>
     private static readonly TimeSpan JoinRetryInterval = TimeSpan.FromSeconds(5);
 
     private readonly Cluster _cluster = Cluster.Get(Context.System);
@@ -292,7 +292,9 @@ internal sealed class MembershipActor(
         if (_joinAttempt is { } attempt && attempt.Address == address && Now - attempt.At < JoinRetryInterval)
             return false;
         _joinAttempt = (address, Now);
-        _cluster.JoinSeedNodes([Address.Parse(address)]);
+
+        // JoinSeedNodes needs a second round trip, and drops a welcome that takes longer than its retry interval.
+        _cluster.Join(Address.Parse(address));
         return true;
     }
 
