@@ -5,17 +5,17 @@ using Akka.Dispatch;
 namespace IpvlanActors.Runtime;
 
 /// <summary>
-/// An Akka scheduler based on .NET timers. It wakes only when work is due, and runs periodic work on the
-/// <see cref="WakeupGrid"/>. Akka's default scheduler wakes on every tick, even when idle, and can be one tick late.
+/// An Akka scheduler that wakes only when work is due, and runs periodic work on the <see cref="WakeupGrid"/>. Akka's
+/// default scheduler wakes on every tick, even when idle, and can be one tick late.
 /// </summary>
 public sealed class SleepingScheduler(Config config, ILoggingAdapter log)
     : SchedulerBase(config, log),
         IDateTimeOffsetNowTimeProvider,
         IDisposable
 {
-    private static readonly TimeSpan MaxDelay = TimeSpan.FromDays(40); // Within the limit of .NET timers.
+    private static readonly TimeSpan MaxDelay = TimeSpan.FromDays(3650); // Far from overflowing a sum.
 
-    private volatile bool _isStopped;
+    private readonly CancellationTokenSource _stop = new();
 
     public override TimeSpan MonotonicClock => HighResMonotonicClock;
 
@@ -24,7 +24,7 @@ public sealed class SleepingScheduler(Config config, ILoggingAdapter log)
     protected override DateTimeOffset TimeNow => DateTimeOffset.Now;
 
     /// <summary>Stops the scheduler and discards pending work.</summary>
-    public void Dispose() => _isStopped = true;
+    public void Dispose() => _stop.Cancel();
 
     protected override void InternalScheduleTellOnce(
         TimeSpan delay,
@@ -66,81 +66,74 @@ public sealed class SleepingScheduler(Config config, ILoggingAdapter log)
     /// <param name="interval">The repeat interval, or null to run once.</param>
     private void Schedule(TimeSpan delay, TimeSpan? interval, Action action, ICancelable? cancelable)
     {
-        if (_isStopped)
+        if (_stop.IsCancellationRequested)
             throw new SchedulerException("Cannot schedule work after the actor system has terminated.");
         if (cancelable is not { IsCancellationRequested: true })
-        {
-            new Entry(this, action, interval, cancelable).Start(delay);
-        }
+            AlarmThread.Set(new Entry(this, action, interval, cancelable), Clamp(delay));
     }
 
     private static TimeSpan Clamp(TimeSpan time) => time < MaxDelay ? time : MaxDelay;
 
-    /// <summary>A scheduled action. The timer queue keeps it alive while it is pending.</summary>
-    private sealed class Entry
+    private sealed class Entry : Alarm
     {
-        private readonly SleepingScheduler _scheduler;
+        private readonly ILoggingAdapter _log;
         private readonly Action _action;
         private readonly TimeSpan? _interval;
-        private readonly ITimer _timer;
         private readonly CancellationTokenRegistration _cancellation;
-        private TimeSpan? _dueAt;
-        private int _isRunning;
+        private readonly CancellationTokenRegistration _shutdown;
+        private TimeSpan? _gridTime;
+        private bool _isRunning;
 
         public Entry(SleepingScheduler scheduler, Action action, TimeSpan? interval, ICancelable? cancelable)
         {
-            (_scheduler, _action, _interval) = (scheduler, action, interval);
-            _timer = TimeProvider.System.CreateTimer(
-                static entry => ((Entry)entry!).OnTimer(),
-                this,
-                Timeout.InfiniteTimeSpan,
-                Timeout.InfiniteTimeSpan
-            );
-            _cancellation = cancelable?.Token.UnsafeRegister(static entry => ((Entry)entry!)._timer.Dispose(), this)
-                ?? default;
+            (_log, _action, _interval) = (scheduler.Log, action, interval);
+            _cancellation = cancelable?.Token.UnsafeRegister(static entry => ((Entry)entry!).Stop(), this) ?? default;
+            _shutdown = scheduler._stop.Token.UnsafeRegister(static entry => ((Entry)entry!).Stop(), this);
+            if (cancelable is { IsCancellationRequested: true })
+                Stop(); // The first callback may have run before the second was registered.
         }
 
-        public void Start(TimeSpan delay) => _timer.Change(Clamp(delay), Timeout.InfiniteTimeSpan);
-
-        /// <summary>Runs the action, unless its previous invocation is still running.</summary>
-        private void OnTimer()
+        /// <summary>Skips a run while the previous one is still queued or running.</summary>
+        public override bool OnDue()
         {
-            if (_interval is { } interval && !_scheduler._isStopped)
-                Repeat(Clamp(interval));
-            else
-                Stop();
-            if (
-                _scheduler._isStopped
-                || _cancellation.Token.IsCancellationRequested
-                || Interlocked.Exchange(ref _isRunning, 1) == 1
-            )
+            if (_interval is { } interval)
             {
-                return;
+                var now = WakeupGrid.Now;
+                (_gridTime, var delay) = WakeupGrid.GetNext(_gridTime ?? now, Clamp(interval), now);
+                AlarmThread.Set(this, delay);
             }
 
+            return !Interlocked.Exchange(ref _isRunning, true);
+        }
+
+        public override void Run()
+        {
+            if (_interval is null)
+                Unregister();
+            if (_cancellation.Token.IsCancellationRequested || IsCancelled)
+                return;
             try
             {
                 _action();
             }
             catch (Exception e)
             {
-                _scheduler.Log.Error(e, "A scheduled action failed.");
+                _log.Error(e, "A scheduled action failed.");
             }
 
-            Volatile.Write(ref _isRunning, 0);
-        }
-
-        private void Repeat(TimeSpan interval)
-        {
-            var now = WakeupGrid.Now;
-            (_dueAt, var delay) = WakeupGrid.GetNext(_dueAt ?? now, interval, now);
-            Start(delay);
+            Volatile.Write(ref _isRunning, false);
         }
 
         private void Stop()
         {
-            _timer.Dispose();
+            AlarmThread.Cancel(this);
+            Unregister();
+        }
+
+        private void Unregister()
+        {
             _cancellation.Unregister();
+            _shutdown.Unregister();
         }
     }
 }

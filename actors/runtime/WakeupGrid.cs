@@ -1,3 +1,5 @@
+using System.Diagnostics;
+
 namespace IpvlanActors.Runtime;
 
 /// <summary>
@@ -10,10 +12,10 @@ public static class WakeupGrid
     private const long StepMilliseconds = 400;
 
     /// <summary>Differs between processes, so that they do not wake together.</summary>
-    private static readonly long Origin = Environment.TickCount64;
+    private static readonly long Origin = Stopwatch.GetTimestamp();
 
     /// <summary>The time on the grid's clock.</summary>
-    public static TimeSpan Now => TimeSpan.FromMilliseconds(Environment.TickCount64 - Origin);
+    public static TimeSpan Now => Stopwatch.GetElapsedTime(Origin);
 
     /// <summary>Changes a pause by at most 200 ms, so that it ends at a shared wakeup. Keeps a short one.</summary>
     public static TimeSpan Align(TimeSpan pause) => GetNext(Now, pause, Now).Delay;

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.TestKit.Xunit2;
@@ -27,6 +28,30 @@ public class SleepingSchedulerTests()
 
         ExpectMsg("soon");
         ExpectMsg("later");
+        ExpectNoMsg(Later);
+    }
+
+    [Fact]
+    public void Alarms_set_and_cancelled_from_many_threads_run_once_and_never_early()
+    {
+        var started = Stopwatch.GetTimestamp();
+        Sys.Scheduler.ScheduleTellOnce(TimeSpan.MaxValue, TestActor, "never", TestActor);
+
+        Parallel.For(0, 2000, n =>
+        {
+            var (delay, cancelable) = (TimeSpan.FromMilliseconds(n % 100), new Cancelable(Sys.Scheduler));
+            var isCancelled = n % 4 == 0;
+            Sys.Scheduler.Advanced.ScheduleOnce(
+                isCancelled ? TimeSpan.FromHours(1) : delay,
+                () => TestActor.Tell(Stopwatch.GetElapsedTime(started) >= delay ? n : -1),
+                cancelable
+            );
+            if (isCancelled)
+                cancelable.Cancel();
+        });
+
+        var received = ReceiveN(1500, TimeSpan.FromSeconds(30)).Cast<int>().Order();
+        Assert.Equal(Enumerable.Range(0, 2000).Where(n => n % 4 != 0), received);
         ExpectNoMsg(Later);
     }
 
