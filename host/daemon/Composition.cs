@@ -47,7 +47,7 @@ public static class Composition
     {
         StderrLogger.MinLevel = LogLine.ParseLevel(settings.LogLevel);
         Directory.CreateDirectory(settings.Data);
-        var system = ActorSystem.Create("host", HostConfig(settings));
+        var system = ActorSystem.Create("host", HostConfig(settings).Flatten());
         try
         {
             return await Start(system, settings, daemon ?? (() => null));

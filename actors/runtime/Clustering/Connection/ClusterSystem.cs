@@ -53,7 +53,7 @@ internal sealed record ClusterSystem(
         settings = node.Rack.Length > 0 ? settings.WithRoles(MemberRoles.RackRole(node.Rack)) : settings;
         var hasVoters = !node.View.Current.Host.Voters.IsEmpty && !settings.KeepsOneVoter;
         var roles = string.Join(", ", OlderReleases.GetRoles(settings.Roles, hasVoters).Select(r => $"\"{r}\""));
-        config = ConfigurationFactory.ParseString($"akka.cluster.roles = [{roles}]").WithFallback(config);
+        config = ConfigurationFactory.ParseString($"akka.cluster.roles = [{roles}]").WithFallback(config).Flatten();
         settings = settings with
         {
             HasResolver = config.GetString("akka.cluster.downing-provider-class") is { Length: > 0 },
