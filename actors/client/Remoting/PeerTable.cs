@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
 using IpvlanActors.Client.Messages;
 using IpvlanActors.Client.Security;
@@ -13,12 +14,16 @@ internal sealed class PeerTable(TlsSetup? tls) : IExtension
 
     private readonly ConcurrentDictionary<(string System, string Endpoint), RemotePeer> _peers = new();
     private int _rejectionCount;
+    private Tuple<X509Certificate2, PeerCertificate>? _local;
 
     /// <summary>The number of handshakes in which the peer's certificate was rejected.</summary>
     public int RejectionCount => Volatile.Read(ref _rejectionCount);
 
     /// <summary>The current certificate of this actor system, or null without TLS.</summary>
-    public PeerCertificate? Local => tls is null ? null : PeerCertificate.Of(tls.Credentials.Certificate);
+    public PeerCertificate? Local =>
+        tls?.Credentials.Certificate is not { } current ? null
+        : _local is { } parsed && ReferenceEquals(parsed.Item1, current) ? parsed.Item2
+        : (_local = new(current, PeerCertificate.Of(current))).Item2;
 
     /// <summary>Set when the transport starts.</summary>
     public DetourProtocol Detours { get; set; } = null!;
