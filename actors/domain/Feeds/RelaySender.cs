@@ -21,7 +21,8 @@ public sealed record RelayBatch(long Sequence, long Previous, ImmutableArray<Fee
 /// the difference to what was sent before. A slow receiver therefore gets fewer, larger batches, and no backlog forms.
 /// </summary>
 /// <param name="sequence">A random positive start, so that acknowledgements for an earlier sender do not match.</param>
-public sealed class RelaySender(long sequence)
+/// <param name="differences">Shared by the senders of one relay, or null if this is the only one.</param>
+public sealed class RelaySender(long sequence, FeedDifferences? differences = null)
 {
     /// <summary>The approximate size of a part's name and digest.</summary>
     private const int PartOverheadBytes = 100;
@@ -90,14 +91,7 @@ public sealed class RelaySender(long sequence)
             _queued = feeds.ContainsKey(id) ? _queued.SetItem(id, feed) : _queued.Remove(id);
             if (old.Digest == feed.Digest)
                 continue;
-            var basis = old.Mark.Incarnation == feed.Mark.Incarnation && old.Mark.Version > 0 ? old : Feed.Empty;
-            var delta = new FeedDelta(
-                feed.Mark.Incarnation,
-                basis.Mark.Version,
-                feed.Mark.Version,
-                basis.Content.DiffTo(feed.Content)
-            );
-            foreach (var part in FeedPart.Split(id, feed.Digest, delta))
+            foreach (var part in differences?.Get(id, old, feed) ?? FeedDifferences.Compute(id, old, feed))
             {
                 _unsent.Enqueue(part);
                 bytes += GetSize(part);

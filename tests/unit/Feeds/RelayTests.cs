@@ -14,7 +14,8 @@ public sealed class RelayTests
         for (var seed = 0; seed < 100; seed++)
         {
             var random = new Random(seed);
-            var (sender, receiver, feeds) = (new RelaySender(0), new RelayReceiver(1000), None);
+            var differences = seed % 2 == 0 ? new FeedDifferences() : null;
+            var (sender, receiver, feeds) = (new RelaySender(0, differences), new RelayReceiver(1000), None);
             var (requests, batches) = (new Queue<long>(), new Queue<RelayBatch>());
             var written = new HashSet<FeedDigest>();
             for (var step = 1; step < 600; step++)
@@ -23,7 +24,7 @@ public sealed class RelayTests
                 switch (step < 300 ? random.Next(30) : 30)
                 {
                     case 0:
-                        sender = new(step * 1000);
+                        sender = new(step * 1000, differences);
                         break;
                     case 1:
                         receiver = new(1000);

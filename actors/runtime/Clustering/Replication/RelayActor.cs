@@ -25,6 +25,7 @@ internal sealed class RelayActor(
     private readonly RecentNotices _notices = new(node.Clock);
     private readonly AgentTable _table = new();
     private readonly RelayPacing _pacing = new();
+    private readonly FeedDifferences _differences = new();
     private readonly PeerFeed _rosterFeed = new();
     private readonly PeerFeed _agentsFeed = new();
     private ImmutableArray<Peer> _listedByOthers = [];
@@ -210,7 +211,7 @@ internal sealed class RelayActor(
         var isNew = session?.Caller != request.Caller;
         if (session is null || isNew)
         {
-            var sender = new RelaySender(Random.Shared.NextInt64(long.MaxValue / 2));
+            var sender = new RelaySender(Random.Shared.NextInt64(long.MaxValue / 2), _differences);
             session = new(request.Caller, sender, _timing.StartDetector(request.Caller.Address));
             _sessions[request.Caller.Address] = session;
         }
@@ -243,6 +244,7 @@ internal sealed class RelayActor(
     /// <summary>Drops the callers that have timed out, and sends a heartbeat to the others.</summary>
     private void OnHeartbeatDue()
     {
+        _differences.Clear();
         foreach (var (address, session) in _sessions)
         {
             if (session.Detector.IsAvailable)
