@@ -8,7 +8,7 @@ namespace IpvlanActors.Runtime.Directory;
 /// </summary>
 internal sealed class DirectoryCacheActor(NodeContext node, DirectoryCache cache) : UntypedActor, IWithTimers
 {
-    /// <summary>Limits the rate of writing, in endpoints per second. Each file has all endpoints of its host.</summary>
+    /// <summary>Limits the rate of writing, in endpoints per second. A change rewrites all of its host's.</summary>
     private const double ItemsPerSecond = 1_000;
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(30);

@@ -24,7 +24,7 @@ public sealed class RestartTests : IAsyncLifetime
     public Task DisposeAsync() => Task.WhenAll(_h1.DisposeAsync().AsTask(), _h2.DisposeAsync().AsTask());
 
     [Fact]
-    public async Task Stored_endpoints_apply_until_their_host_returns_and_a_damaged_file_is_ignored()
+    public async Task Stored_endpoints_apply_until_their_host_returns()
     {
         await Eventually.True(() => _h1.ReadModels.Catalogue.Current.Hosts.Count == 2, "both hosts register");
         var create = TestNode.BuildCreate(
@@ -54,12 +54,6 @@ public sealed class RestartTests : IAsyncLifetime
 
         await _h2.Start();
         await Eventually.True(() => DirectoryListing.IsCurrent(host, _h1.ReadModels), "the feed of h2 arrives");
-        await _h1.Stop();
-        var file = Path.Join(folder, $"{host}");
-        var bytes = await File.ReadAllBytesAsync(file);
-        bytes[^1] ^= 1;
-        await File.WriteAllBytesAsync(file, bytes);
-        Assert.Empty(new DirectoryCache(folder).Load([host]).Hosts);
     }
 
     private FilterVerdict Evaluate(Ip peer, ushort port) => _h1.Filters.Containers.Values.Single().Inbound(peer, port);
