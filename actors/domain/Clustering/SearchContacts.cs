@@ -14,6 +14,9 @@ public static class SearchContacts
     /// <summary>How long only the seeds are queried. Usually one of them is a member.</summary>
     private static readonly TimeSpan SeedsOnlyTime = TimeSpan.FromSeconds(2);
 
+    /// <summary>Extends that time for a seed that may be an overloaded member, because more queries add load.</summary>
+    private static readonly TimeSpan SlowSeedTimePerHost = TimeSpan.FromMilliseconds(100);
+
     /// <summary>Returns the addresses that peers of the same cluster have recently referred this host to.</summary>
     public static IEnumerable<string> GetReferrals(ClusterSearch search, MembershipReport own, TimeSpan now) =>
         search
@@ -44,7 +47,9 @@ public static class SearchContacts
     )
     {
         var contacts = seeds.Take(MaxSeeds).Where(input.Peers.Contains).ToList();
-        if (contacts.Count > 0 && now - search.StartedAt < SeedsOnlyTime)
+        var elapsed = now - search.StartedAt;
+        var awaitsSlowSeed = elapsed < SlowSeedTimePerHost * input.Peers.Length && elapsed < ClusterSearch.HungTimeout;
+        if (contacts.Exists(seed => elapsed < SeedsOnlyTime || (awaitsSlowSeed && MayAdmit(seed))))
             return contacts;
 
         // After a blackout, the voters may be the only hosts that return.
@@ -67,5 +72,12 @@ public static class SearchContacts
                 )
                 .Select(r => r.Key)
         );
+
+        bool MayAdmit(string seed) =>
+            !search.IsDown(seed, input, now)
+            && (
+                search.Reports.GetValueOrDefault(seed)?.Report is not { } report
+                || (report.IsMember && ClusterSearch.CanJoin(input.Own, report))
+            );
     }
 }

@@ -134,6 +134,30 @@ public sealed class BoundedMeshTests
         Assert.Contains("h7", SearchContacts.Select(search, input with { VoterAddresses = ["h7"] }, ["h50"], Delay));
     }
 
+    [Theory]
+    [InlineData(150, "silent", 14, true)]
+    [InlineData(150, "member", 14, true)]
+    [InlineData(150, "searching", 3, false)]
+    [InlineData(150, "down", 3, false)]
+    [InlineData(1000, "silent", 15, false)]
+    [InlineData(20, "silent", 3, false)]
+    public void Search_in_a_large_cluster_waits_for_a_slow_seed(int hosts, string seed, int seconds, bool waits)
+    {
+        var (search, now) = (new ClusterSearch(TimeSpan.Zero), TimeSpan.FromSeconds(seconds));
+        var input = new SearchInput(new(Host(0), default, 1, 1), [.. Enumerable.Range(1, hosts).Select(Name)], true);
+        if (seed == "down")
+            input = input with { AcceptingSince = input.AcceptingSince.Add(Name(9), null) };
+        if (seed is "member" or "searching")
+        {
+            var report = new MembershipReport(Host(9), default, 1, 1) { ReachableCount = seed == "member" ? 3 : 0 };
+            search = search.RecordReport(Name(9), report, TimeSpan.Zero, TimeSpan.FromSeconds(1));
+        }
+
+        Assert.Equal(waits, SearchContacts.Select(search, input, [Name(9)], now).SequenceEqual([Name(9)]));
+
+        static string Name(int host) => $"h{host}";
+    }
+
     [Fact]
     public async Task Agent_uses_the_roster_of_one_of_two_uplinks_and_keeps_it_while_it_replaces_both()
     {
@@ -164,6 +188,8 @@ public sealed class BoundedMeshTests
         var roster = CreateRoster([.. members[..2], .. agents]);
         sets.ForEach(links => links.Attach(members[0].Id));
         Assert.Equal(2, CountUsedMembers());
+        clock.Advance(TimeSpan.FromSeconds(5)); // All agents open their second link.
+        Assert.Equal(2, CountUsedMembers());
 
         roster.Write([.. members, .. agents]);
         Assert.Equal(2, CountUsedMembers());
@@ -178,6 +204,44 @@ public sealed class BoundedMeshTests
         {
             sets.ForEach(links => Exchange(links, roster));
             return sets.SelectMany(links => links.All).DistinctBy(link => link.Member).Count();
+        }
+    }
+
+    [Theory]
+    [InlineData(25, 0, 0)]
+    [InlineData(65, 0, 20)]
+    [InlineData(500, 0, 60)]
+    [InlineData(500, 4, 0)]
+    public async Task Second_link_waits_in_a_large_cluster_unless_the_first_leads_to_a_minority(
+        int hosts,
+        int unreachableMembers,
+        int maxSeconds
+    )
+    {
+        var (timing, clock) = (await CreateTiming(), new FakeTimeProvider());
+        var members = Enumerable.Range(1, 7).Select(n => Member(n) with { IsReachable = n <= 7 - unreachableMembers });
+        var roster = CreateRoster([.. members, .. Enumerable.Range(8, hosts - 7).Select(Agent)]);
+        var links = new UplinkSet(Agent(8).Id, m => new(m, new(), timing), _ => { }, clock);
+        links.Attach(Member(1).Id);
+        AssertSecondLinkOpensInTime();
+
+        links.All.First().IsGone = true;
+        AssertSecondLinkOpensInTime();
+
+        void AssertSecondLinkOpensInTime()
+        {
+            Assert.Equal(hosts, Exchange(links, roster).Count);
+            if (maxSeconds > 0)
+            {
+                clock.Advance(TimeSpan.FromSeconds(0.49 * maxSeconds));
+                Exchange(links, roster);
+                Assert.Single(links.All, link => link.IsHealthy);
+                clock.Advance(TimeSpan.FromSeconds(0.51 * maxSeconds));
+                Assert.True(links.IsSpareDue);
+                Exchange(links, roster);
+            }
+
+            Assert.Equal(2, links.All.Count(link => link.IsHealthy));
         }
     }
 

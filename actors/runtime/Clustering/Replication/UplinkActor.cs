@@ -84,7 +84,7 @@ internal sealed class UplinkActor(
             case AgentsPresent:
                 Start();
                 break;
-            case Tick when _links.IsBridging || _links.IsMoveDue:
+            case Tick when _links.IsBridging || _links.IsMoveDue || _links.IsSpareDue:
             case Tick when _roster.Current.IsSelfMember || !_healthy.SequenceEqual(_links.All.Where(l => l.IsHealthy)):
                 Update();
                 break;

@@ -15,10 +15,22 @@ internal sealed class UplinkSet(
     /// <summary>Both members send everything, so the failure of one delays nothing.</summary>
     private const int UplinksPerAgent = 2;
 
+    /// <summary>Up to this size, members can serve all agents' second links at once.</summary>
+    private const int SmallCluster = 25;
+
+    private static readonly TimeSpan SpareDelayPerHost = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan MaxSpareDelay = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan MoveDelayPerHost = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxMoveDelay = TimeSpan.FromMinutes(10);
 
     private readonly Dictionary<Address, Uplink> _links = [];
+
+    /// <summary>This agent's share of each delay, which spreads the agents' new links.</summary>
+    private readonly double _spread = 0.5 + (Random.Shared.NextDouble() / 2);
+
+    /// <summary>Since when this agent has postponed its second link, or null if it does not.</summary>
+    private long? _postponedAt = clock.GetTimestamp();
+    private bool _hadSpare;
 
     /// <summary>The links in use. While they work, they outrank the members that this agent prefers.</summary>
     private List<Uplink> _settled = [];
@@ -38,6 +50,12 @@ internal sealed class UplinkSet(
 
     public bool IsMoveDue => _move is var (since, delay) && clock.GetElapsedTime(since) >= delay;
 
+    /// <summary>Whether the wait for a second link has ended.</summary>
+    public bool IsSpareDue =>
+        _postponedAt is { } since
+        && _source is { Peers.Count: var hosts }
+        && clock.GetElapsedTime(since) >= GetDelay(SpareDelayPerHost, hosts - SmallCluster, MaxSpareDelay);
+
     public Uplink? Find(Address member) => _links.GetValueOrDefault(member);
 
     /// <summary>Returns the link to a member, replacing any link to another instance at its address.</summary>
@@ -54,7 +72,7 @@ internal sealed class UplinkSet(
     /// <summary>Links a member to all other members.</summary>
     public void UpdateAsMember(Roster roster)
     {
-        (_settled, _move) = ([], null);
+        (_settled, _move, _postponedAt) = ([], null, null);
         CloseAllExcept([.. roster.Members.Where(m => IsRelay(m) && m.IsReachable).Select(m => Open(m.Id))]);
     }
 
@@ -78,19 +96,38 @@ internal sealed class UplinkSet(
             ];
         }
 
+        var wanted = CountWantedLinks(working.Count);
         if (IsMoveDue)
             (_settled, _move) = ([], null);
         var kept = _settled.Intersect(working).Select(l => l.Member).ToList();
         var ranked = _candidates.OrderBy(m => !(m.IsReachable && kept.Contains(m.Id)));
         var chosen = new List<Uplink>();
-        foreach (var member in ranked.TakeWhile(_ => chosen.Count(l => l.IsHealthy) < UplinksPerAgent))
+        foreach (var member in ranked.TakeWhile(_ => chosen.Count(l => l.IsHealthy) < wanted))
             chosen.Add(Open(member.Id));
         if (chosen.Exists(working.Contains) && chosen.TrueForAll(l => !l.IsHealthy || working.Contains(l)))
             Settle(chosen);
         SelectSource(working.Intersect(All)); // a closed link's roster would never be updated
+        _hadSpare = working.Intersect(All).Count() >= UplinksPerAgent;
         _last = _source?.Peers ?? (All.Any(l => l.IsOpening) ? _last : []);
         return _last;
     }
+
+    /// <summary>
+    /// In a large cluster, many agents start or lose a member together, when the members are busiest. One link is
+    /// enough to work, so the second one waits, unless the first may lead to the minority of a partition.
+    /// </summary>
+    private int CountWantedLinks(int working)
+    {
+        if (_hadSpare && working < UplinksPerAgent)
+            _postponedAt = clock.GetTimestamp();
+        if (IsSpareDue)
+            _postponedAt = null;
+        var reachesMost = 2 * _candidates.Count(m => m.IsReachable) > _candidates.Count;
+        return _postponedAt is not null && _source is not null && reachesMost ? 1 : UplinksPerAgent;
+    }
+
+    private TimeSpan GetDelay(TimeSpan perHost, int hosts, TimeSpan limit) =>
+        TimeSpan.FromTicks(Math.Min(perHost.Ticks * hosts, limit.Ticks)) * _spread;
 
     /// <summary>
     /// A new link costs two handshakes and a copy of all feeds. When a member joins or returns, its agents therefore
@@ -100,10 +137,9 @@ internal sealed class UplinkSet(
     {
         CloseAllExcept(chosen);
         _settled = chosen;
-        var limit = TimeSpan.FromTicks(Math.Min(MoveDelayPerHost.Ticks * _last.Count, MaxMoveDelay.Ticks));
         _move = _candidates.Take(UplinksPerAgent).All(m => chosen.Exists(l => l.Member == m.Id))
             ? null
-            : _move ?? (clock.GetTimestamp(), limit * (0.5 + (Random.Shared.NextDouble() / 2)));
+            : _move ?? (clock.GetTimestamp(), GetDelay(MoveDelayPerHost, _last.Count, MaxMoveDelay));
     }
 
     /// <summary>Picks the link whose roster to use. If the members are partitioned, it is on the larger side.</summary>
