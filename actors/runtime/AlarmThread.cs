@@ -75,9 +75,8 @@ internal static class AlarmThread
                     return due;
                 }
 
-                _wakesAt = Pending.Min is { } next && next.DueAt < now + MaxSleep
-                    ? next.DueAt + next.Slack
-                    : now + MaxSleep;
+                _wakesAt =
+                    Pending.Min is { } next && next.DueAt < now + MaxSleep ? next.DueAt + next.Slack : now + MaxSleep;
                 Monitor.Wait(Gate, (int)Math.Ceiling((_wakesAt - now).TotalMilliseconds));
             }
         }

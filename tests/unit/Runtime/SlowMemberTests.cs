@@ -26,10 +26,11 @@ public sealed class SlowMemberTests
         // The member handles only the first request of the joining host, after that host has repeated it.
         var requests = new List<Envelope>();
         await Eventually.True(() => TakeRequests() >= 3, "h2 repeats its request", seconds: 60);
-        cell.Invoke(requests[0]);
+        cell.UseThreadContext(() => cell.Invoke(requests[0]));
 
         var cluster = Akka.Cluster.Cluster.Get(KillSwitch.Systems[second.Port]);
         await Eventually.True(() => cluster.State.Members.Count == 2, "h2 is a member");
+        Assert.Same(cell.System, KillSwitch.Systems[first.Port]);
         coordinator.Resume();
 
         int TakeRequests()
