@@ -70,6 +70,24 @@ public sealed class PolicyPageTests(Browser browser) : IAsyncLifetime
     }
 
     [BrowserFact]
+    public async Task Map_draws_sixty_connections_with_denials_first_and_the_search_selects_others()
+    {
+        var rules = Enumerable
+            .Range(0, 60)
+            .Select(n => new Domain.Policy.RuleRequest($"shop/job{n}", "shop/db", ["80"]));
+        await _node.AssertSuccess<RuleChanges>(new ChangePolicyCommand([.. rules], []));
+        var page = await browser.Open(_listener.Address);
+        await page.ClickAsync("#tab-connections");
+
+        await Expect(page.Locator(".connections .is-denied")).ToHaveCountAsync(2);
+        await Expect(page.Locator(".connections .is-allowed")).ToHaveCountAsync(58);
+        await Expect(page.Locator("#connections .note")).ToContainTextAsync("5 more are not drawn");
+
+        await page.FillAsync("#search", "shop/job");
+        await Expect(page.Locator(".connections .is-allowed")).ToHaveCountAsync(60);
+    }
+
+    [BrowserFact]
     public async Task Phone_shows_addresses_and_states_in_full_without_scrolling_sideways()
     {
         var page = await browser.Open(_listener.Address);

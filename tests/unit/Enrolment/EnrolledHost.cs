@@ -19,7 +19,7 @@ internal sealed class EnrolledHost : IAsyncDisposable
     private WebApplication? _api;
     private volatile DaemonContext? _daemon;
 
-    public EnrolledHost(X509Certificate2 authority, int number, EnrolledHost? first = null)
+    public EnrolledHost(X509Certificate2 authority, int number, EnrolledHost? first = null, bool isPod = false)
     {
         var (name, port) = ($"h{number}", FreePort.Next());
         Host = new(name, $"10.0.0.{number}", port, first?.Host.Port ?? port)
@@ -35,6 +35,8 @@ internal sealed class EnrolledHost : IAsyncDisposable
         Store.Write(Store.CertificatePath, HostCertificates.Issue(authority, new(key), name, DateTimeOffset.UtcNow));
         Store.Save(new(name, "127.0.0.1", "lo", IsFounder: first is null, [], []));
         var config = SettingValues.Defaults.With(ClusterKeys.Port, $"{port}", "test");
+        if (isPod)
+            config = config.With(KubernetesKeys.Credentials, Host.Folder, "test");
         _settings = DaemonSettings.Read(config, Host.Folder, Path.Combine(Host.Folder, "api.sock"));
     }
 
