@@ -91,6 +91,7 @@ public static class NodeCommand
     {
         var (configFile, data, socket) = options;
         var settings = DaemonSettings.Read(config, data, socket);
+        StartReserve.Release(settings.Data);
         new EnrolmentStore(settings.Data).CompleteMerge();
         EnrolmentStore.CompleteLeave(settings);
         Directory.CreateDirectory(settings.Data);
@@ -141,6 +142,7 @@ public static class NodeCommand
         node.System.ActorOf(Props.Create<TunnelEchoActor>(node.Context), "tunnel-echo");
         Systemd.NotifyReady();
         reloads.Start(daemon.Reload);
+        services.Start(StartReserve.CreateService(settings.Data));
         new HealthMonitor(daemon, Doctor.ProbeKernel).Start(services);
         if (settings.JournalKeep is { } keep)
             services.Start(daemon.Retention.CreateService(keep));

@@ -1,0 +1,44 @@
+using IpvlanActors.Tests.Lab.Dhcp;
+using IpvlanActors.Tests.Lab.Support;
+using Xunit;
+
+namespace IpvlanActors.Tests.Lab.Recovery;
+
+public class FullDiskTests(SingleHostFixture fixture) : SingleHostTestBase(fixture)
+{
+    [LabFact]
+    public async Task Daemon_starts_on_a_full_disk_repairs_the_kernel_and_reports_the_disk()
+    {
+        var data = Host.Daemon.Data;
+        await Host.Daemon.Stop();
+        (await Shell.Run("mount", ["-t", "tmpfs", "-o", "size=32m", "lab-disk", data])).EnsureSuccess();
+        try
+        {
+            await Host.Daemon.Start();
+            await Host.CreateNetwork("--subnet=192.168.20.0/24 -o parent=eth0.20 web");
+            await Eventually.IsTrue(() => File.Exists($"{data}/start-reserve"), "There is no reserve.", 10, Host);
+
+            for (var restart = 0; restart < 2; restart++)
+            {
+                await Host.Daemon.Stop();
+                await Shell.Run("sh", ["-c", $"cat /dev/zero >> {data}/filler"]);
+                Assert.Equal(0, new DriveInfo(data).TotalFreeSpace);
+                await Host.Namespace.Ip("link del eth0.20");
+                await Host.Daemon.Start();
+
+                await KernelConsistency.AssertEventually(Host);
+                await Host.WaitForStatus("has 0 MiB left");
+            }
+
+            File.Delete($"{data}/filler");
+            await Host.Ctl.RunChecked("network rm web");
+            await Host.Daemon.Stop();
+        }
+        finally
+        {
+            await Shell.Run("umount", ["--lazy", data]);
+        }
+
+        await Host.Daemon.Start();
+    }
+}
