@@ -39,9 +39,10 @@ public sealed class CoexistenceTests(ThreeHostCluster cluster) : IClassFixture<T
             await h1.Daemon.SetSuspended(false);
             await Load($"flush ruleset\n{saved}");
 
-            var stored = Path.Join(h1.Daemon.Data, "endpoints", (await cluster.H2.Ctl.Status()).HostId);
+            // The name follows its length.
+            var stored = Path.Join(h1.Daemon.Data, "endpoints", "feeds");
             await Eventually.IsTrue(
-                () => File.Exists(stored) && File.ReadAllText(stored).Contains("db", StringComparison.Ordinal),
+                () => File.Exists(stored) && File.ReadAllBytes(stored).AsSpan().IndexOf("\u0002db"u8) >= 0,
                 "h1 has not stored db",
                 30,
                 h1
