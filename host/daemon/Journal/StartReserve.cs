@@ -14,7 +14,7 @@ internal static class StartReserve
     /// <summary>Frees the space for one start if the disk is full.</summary>
     public static void Release(string data) => Try(data, (file, free) =>
         {
-            if (file.Exists && free < BytesPerStart)
+            if (file.Exists && free < BytesPerStart && !CanAllocate($"{file.FullName}.probe"))
             {
                 using var handle = File.OpenHandle(file.FullName, FileMode.Open, FileAccess.Write);
                 RandomAccess.SetLength(handle, Math.Max(0, file.Length - BytesPerStart));
@@ -42,11 +42,29 @@ internal static class StartReserve
             }
         });
 
+    /// <summary>The free space does not show this: root can use only some of the blocks that ext4 reserves.</summary>
+    private static bool CanAllocate(string path)
+    {
+        try
+        {
+            File.WriteAllBytes(path, new byte[BytesPerStart]);
+            return true;
+        }
+        catch (IOException)
+        {
+            return false;
+        }
+        finally
+        {
+            File.Delete(path);
+        }
+    }
+
     private static void Try(string data, Action<FileInfo, long> change)
     {
         try
         {
-            change(new(Path.Join(data, "start-reserve")), new DriveInfo(data).TotalFreeSpace);
+            change(new(Path.Join(data, "start-reserve")), new DriveInfo(data).AvailableFreeSpace);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
