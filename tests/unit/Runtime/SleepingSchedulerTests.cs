@@ -32,15 +32,14 @@ public class SleepingSchedulerTests()
     }
 
     [Fact]
-    public void Alarms_set_and_cancelled_from_many_threads_run_once_and_never_early()
+    public void Alarms_from_many_threads_run_once_and_never_early_while_others_are_cancelled()
     {
-        var started = Stopwatch.GetTimestamp();
         Sys.Scheduler.ScheduleTellOnce(TimeSpan.MaxValue, TestActor, "never", TestActor);
 
         Parallel.For(0, 2000, n =>
         {
             var (delay, cancelable) = (TimeSpan.FromMilliseconds(n % 100), new Cancelable(Sys.Scheduler));
-            var isCancelled = n % 4 == 0;
+            var (isCancelled, started) = (n % 4 == 0, Stopwatch.GetTimestamp());
             Sys.Scheduler.Advanced.ScheduleOnce(
                 isCancelled ? TimeSpan.FromHours(1) : delay,
                 () => TestActor.Tell(Stopwatch.GetElapsedTime(started) >= delay ? n : -1),
