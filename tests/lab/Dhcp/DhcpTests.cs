@@ -1,17 +1,16 @@
-using System.Text.RegularExpressions;
 using IpvlanActors.Tests.Lab.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Dhcp;
 
 /// <summary>Tests the main path of <c>addresses=dhcp</c> against dnsmasq.</summary>
-public sealed partial class DhcpTests(SingleHostFixture fixture) : DhcpTestBase(fixture)
+public sealed class DhcpTests(SingleHostFixture fixture) : DhcpTestBase(fixture)
 {
     [DhcpFact]
     public async Task Manual_example_leases_and_releases_an_address()
     {
         await Server.StartDnsmasq("--dhcp-host=web,192.168.1.50");
-        await TypeManual(0);
+        await TypeManual("ipvlanctl network create");
         Assert.Matches("192.168.1.50 web ff:00:00:00:01:00:04:", Server.Leases);
         Assert.Contains("192.168.1.50/24", await Host.Ctl.RunChecked("endpoint ls"), StringComparison.Ordinal);
         Assert.Contains("web", await Host.Ctl.RunChecked("whois 192.168.1.50"), StringComparison.Ordinal);
@@ -22,7 +21,7 @@ public sealed partial class DhcpTests(SingleHostFixture fixture) : DhcpTestBase(
         await Host.WaitForMetric("leases.*current", "1");
         Assert.Equal(Support.Ctl.Refused, (await Host.Ctl.Run("network rm lan")).ExitCode);
 
-        await TypeManual(1);
+        await TypeManual("network rm");
         await Eventually.IsTrue(() => Server.Leases.Length == 0, "the lease was not released", 10, Host);
     }
 
@@ -73,17 +72,13 @@ public sealed partial class DhcpTests(SingleHostFixture fixture) : DhcpTestBase(
         ).EnsureSuccess();
     }
 
-    private async Task TypeManual(int block)
+    private async Task TypeManual(string text)
     {
-        var page = await File.ReadAllTextAsync(Path.Combine(Machine.Repository, "host", "manual", "dhcp.md"));
         var script = $"""
             export PATH="{Machine.BinDirectory}:$PATH" IPVLAND_SOCKET="{Host.Daemon.Socket}"
-            {CodeBlock().Matches(page)[block].Groups[1].Value}
+            {Manual.GetCommands("dhcp.md", text)}
             """;
         var result = await Shell.Run("nsenter", [$"--net={Host.Namespace.Path}", "bash", "-exc", script], seconds: 60);
         Assert.True(result.ExitCode == 0, $"{result}\n{Host.Daemon.LogTail()}\n{Server.Log}");
     }
-
-    [GeneratedRegex("^```sh\n(.*?)\n```", RegexOptions.Multiline | RegexOptions.Singleline)]
-    private static partial Regex CodeBlock();
 }

@@ -48,7 +48,7 @@ public sealed partial class BridgeBehaviourTests(NatHostFixture fixture) : IClas
     [DnsCaptureFact(Dockerd.Program)]
     public async Task Full_NAT_needs_no_manual_step_and_obeys_bans()
     {
-        await fixture.TypeManual(1);
+        await fixture.TypeManual("docker run");
         var container = await GetNamespace("shop");
         Assert.Contains("-P FORWARD DROP", await OnHost("iptables -S FORWARD"), StringComparison.Ordinal);
         await AssertSeenAs(Lan, container, "192.168.1.1:80");

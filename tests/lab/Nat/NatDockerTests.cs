@@ -15,7 +15,9 @@ public sealed class NatDockerTests(NatHostFixture fixture) : IClassFixture<NatHo
     public async Task Manual_example_publishes_a_port_that_a_second_container_cannot_take()
     {
         var docker = fixture.Docker;
-        await fixture.TypeManual(1, script => script.Replace("nat=full", "nat=on", StringComparison.Ordinal));
+        await fixture.TypeManual("docker run", script =>
+            script.Replace("nat=full", "nat=on", StringComparison.Ordinal)
+        );
         var container = $"/proc/{await docker.GetPid("shop")}/ns/net";
         await AssertSeenAs("192.168.1.250", container, "192.168.1.1:80");
         using (new AddressEcho(container))

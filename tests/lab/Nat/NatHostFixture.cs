@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using IpvlanActors.Tests.Lab.Docker;
 using IpvlanActors.Tests.Lab.Support;
 using Xunit;
@@ -6,7 +5,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Nat;
 
 /// <summary>A host with strict reverse path filtering, behind a router that has no routes to containers.</summary>
-public sealed partial class NatHostFixture : IAsyncLifetime
+public sealed class NatHostFixture : IAsyncLifetime
 {
     private Underlay? _underlay;
     private AddressEcho? _server;
@@ -35,13 +34,12 @@ public sealed partial class NatHostFixture : IAsyncLifetime
     }
 
     /// <summary>Runs the commands of a code block in the manual's NAT page on the host.</summary>
-    public async Task TypeManual(int block, Func<string, string>? edit = null)
+    public async Task TypeManual(string text, Func<string, string>? edit = null)
     {
-        var page = await File.ReadAllTextAsync(Path.Combine(Machine.Repository, "host", "manual", "nat.md"));
         var script = $"""
             export PATH="{Machine.BinDirectory}:$PATH"
             export IPVLAND_SOCKET="{Host.Daemon.Socket}" DOCKER_HOST="unix://{Docker.Socket}"
-            {CodeBlock().Matches(page)[block].Groups[1].Value}
+            {Manual.GetCommands("nat.md", text)}
             """;
         var result = await Shell.Run(
             "nsenter",
@@ -60,7 +58,4 @@ public sealed partial class NatHostFixture : IAsyncLifetime
         await Host.DisposeAsync();
         await _underlay.DisposeAsync();
     }
-
-    [GeneratedRegex("^```sh\n(.*?)\n```", RegexOptions.Multiline | RegexOptions.Singleline)]
-    private static partial Regex CodeBlock();
 }

@@ -23,7 +23,7 @@ public sealed class NatTests(NatHostFixture fixture) : IClassFixture<NatHostFixt
     public async Task Manual_example_reaches_the_outside_and_serves_ports_until_it_is_uninstalled()
     {
         await OnHost(DockerRules);
-        await fixture.TypeManual(0);
+        await fixture.TypeManual("endpoint join");
         var sibling = await Host.RunContainer("web_net --ip 10.9.0.20 --ip6 fd09::20");
         using (new AddressEcho(Web))
         {
@@ -77,7 +77,7 @@ public sealed class NatTests(NatHostFixture fixture) : IClassFixture<NatHostFixt
         await Eventually.Holds(async () => Assert.Matches(Dropped, (await Host.Ctl.Run("status")).Out), 20, Host);
         await OnHost("iptables -P FORWARD ACCEPT");
         Assert.DoesNotMatch(Dropped, (await Host.Ctl.Run("doctor")).Out);
-        await fixture.TypeManual(2);
+        await fixture.TypeManual("ip_forward=1");
         using (new AddressEcho(container.Namespace.Path))
             await AssertOutsideTraffic(container.Namespace.Path, 8020);
 

@@ -11,7 +11,7 @@ public sealed class SlaacDockerTests(DockerHostFixture fixture) : DockerHostTest
     public async Task Manual_example_keeps_its_address_when_the_container_is_re_created()
     {
         using var advertiser = await Router.StartAdvertising(Host);
-        await Host.TypeManual(2, $"export DOCKER_HOST=unix://{Docker.Socket}");
+        await Host.TypeManual("docker run", $"export DOCKER_HOST=unix://{Docker.Socket}");
         var address = await WaitForAddress();
         Assert.True(await Router.CanReach(address));
 

@@ -15,7 +15,7 @@ public sealed class SlaacPodmanTests(SingleHostFixture fixture) : SingleHostTest
         using var advertiser = await Router.StartAdvertising(Host);
         await using var podman = new NetavarkPodman(Host);
         await podman.Install();
-        await Host.TypeManual(2, $"docker() {{ {podman.BinDirectory}/podman \"$@\"; }}");
+        await Host.TypeManual("docker run", $"docker() {{ {podman.BinDirectory}/podman \"$@\"; }}");
         var address = await WaitForAddress();
         Assert.True(await Router.CanReach(address));
 

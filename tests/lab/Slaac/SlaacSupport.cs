@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using IpvlanActors.Tests.Lab.Dns;
 using IpvlanActors.Tests.Lab.Support;
 using Xunit;
@@ -6,7 +5,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Slaac;
 
 /// <summary>Runs a real router advertisement daemon, and reads the addresses that result.</summary>
-internal static partial class SlaacSupport
+internal static class SlaacSupport
 {
     public const string Prefix = "fd09:";
     public const string RouterAddress = "fd09::1";
@@ -52,19 +51,15 @@ internal static partial class SlaacSupport
 
     /// <summary>Runs a code block of the manual's SLAAC page on a host, and returns its output.</summary>
     /// <param name="setup">Shell commands to run first.</param>
-    public static async Task<string> TypeManual(this LabHost host, int block, string setup = "")
+    public static async Task<string> TypeManual(this LabHost host, string text, string setup = "")
     {
-        var page = await File.ReadAllTextAsync(Path.Combine(Machine.Repository, "host", "manual", "slaac.md"));
         var script = $"""
             export PATH="{Machine.BinDirectory}:$PATH"
             export IPVLAND_SOCKET="{host.Daemon.Socket}"
             {setup}
-            {CodeBlock().Matches(page)[block].Groups[1].Value}
+            {Manual.GetCommands("slaac.md", text)}
             """;
         var result = await Shell.Run("nsenter", [$"--net={host.Namespace.Path}", "bash", "-exc", script], seconds: 60);
         return result.EnsureSuccess().Out;
     }
-
-    [GeneratedRegex("^```sh\n(.*?)\n```", RegexOptions.Multiline | RegexOptions.Singleline)]
-    private static partial Regex CodeBlock();
 }

@@ -15,7 +15,7 @@ public sealed class SlaacTests(SingleHostFixture fixture) : SingleHostTestBase(f
     public async Task Manual_example_gets_an_address_that_is_reachable_listed_and_resolved()
     {
         using var advertiser = await Router.StartAdvertising(Host);
-        await Host.TypeManual(0);
+        await Host.TypeManual("endpoint join");
         var address = await Host.WaitForAddress("web");
         var linkLocal = await Host.WaitForAddress("web", "fe80:");
         Assert.True(await Router.CanReach(address));
@@ -23,7 +23,7 @@ public sealed class SlaacTests(SingleHostFixture fixture) : SingleHostTestBase(f
             async () =>
                 Assert.Matches(
                     $"(?s){address}/64, ?{linkLocal}/64 .*{address},{linkLocal} +h1 +lan +active .*\n{address}\n$",
-                    await Host.TypeManual(1)
+                    await Host.TypeManual("whois")
                 ),
             10,
             Host
