@@ -199,7 +199,10 @@ public abstract class TwoHostKillTestBase<T>(T cluster) : ClusterTestBase<T>(clu
     {
         var blocks = (await host.Ctl.Network("net")).Blocks;
         var own = blocks.First(b => b.Host == host.Name && b.Block.EndsWith("/28", StringComparison.Ordinal));
-        var address = Domain.Addressing.Prefix.Parse(own.Block).First.Offset(number).ToString();
+        var first = Domain.Addressing.Prefix.Parse(own.Block).First;
+        var address = first.Offset(number).ToString();
+        if ((await host.Ctl.Endpoints()).Any(e => e.Addresses.Contains($"{address}/24")))
+            address = first.Offset(number - 1).ToString(); // The host's one container got it automatically.
         if (blocks.Any(b => b.Block == $"{address}/32"))
             await RunWithRetry(host, $"endpoint rm {(await JoinContainer(host, $"net --ip={address}")).Id}");
         return address;

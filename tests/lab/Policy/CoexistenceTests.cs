@@ -99,7 +99,7 @@ public sealed class CoexistenceTests(ThreeHostCluster cluster) : IClassFixture<T
     {
         await using var lab = await PolicyLab.Create(cluster, "-o nat=on", "-o policy=closed shop");
         var (h1, web) = (cluster.H1, await lab.Run(0, "shop", "web"));
-        await lab.SetRules(0, [new("shop/web", $"{lab.Machine.Addresses[0]}", "7001")]);
+        await h1.Ctl.RunChecked($"policy allow shop/web {lab.Machine.Addresses[0]} 7001"); // Unlike SetRules, it waits.
         using var listener = lab.Matrix[lab.Machine].Enter(() => new TcpListener(lab.Machine.Addresses[0], 7001));
         listener.Start();
         using var client = lab.Matrix[web].Enter(() => new TcpClient(AddressFamily.InterNetwork));
