@@ -135,13 +135,19 @@ internal sealed class ServiceAddressActor(
                 : default;
     }
 
-    /// <summary>Requests a reconciliation when a holder changes here, or on any host of a routed network.</summary>
+    /// <summary>
+    /// Requests a reconciliation when a holder changes here, or on any host of a routed network. A holder's SLAAC
+    /// address is the target of its UDP redirect, and may be recorded after the move.
+    /// </summary>
     private void FollowHolders()
     {
         var directory = _models.Directory.Current;
         List<object> inputs =
         [
-            .. _candidates.Values.SelectMany(e => e.Held ?? [], object (e, held) => (e.Endpoint, held.Address)),
+            .. _candidates.Values.SelectMany(
+                e => e.Held ?? [],
+                object (e, held) => (e.Endpoint, held.Address, e.Slaac)
+            ),
             .. from service in _services.Values
             where ServiceAddressOption.IsRouted(service.Spec)
             from member in directory.FindMembers(service.Service.Address)

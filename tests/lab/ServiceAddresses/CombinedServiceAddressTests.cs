@@ -30,6 +30,23 @@ public sealed class CombinedServiceAddressTests : ServiceTestBase
     }
 
     [LabFact]
+    public async Task Holder_serves_UDP_when_its_SLAAC_address_is_recorded_after_the_move()
+    {
+        await StartCluster(new(2) { Subnet = "192.168.1" });
+        var router = await AddRouter("192.168.1.254/24");
+        await using var server = new DhcpLan(router);
+        await server.StartDnsmasq();
+        await CreateNetwork($"{Option} -o addresses=dhcp -o addresses6=slaac lan");
+        var member = await StartMember(H1, Join);
+        await member.Container.Namespace.Ip("address add fd77::1/64 dev eth0 nodad");
+        await WaitForHolder(H1, member, Addresses);
+
+        using var advertiser = await router.StartAdvertising(H1, H2);
+
+        await member.WaitUntilServes(router, Addresses);
+    }
+
+    [LabFact]
     public async Task Address_moves_in_a_network_with_full_NAT()
     {
         var router = await StartOnLan();
