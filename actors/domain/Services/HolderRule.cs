@@ -19,6 +19,9 @@ public sealed record ServiceSituation(HostId Self, bool IsRouted, ImmutableArray
 
     /// <summary>Whether the daemon has just started, and may lack the latest claims.</summary>
     public bool IsStarting { get; init; }
+
+    /// <summary>Whether the parent link is missing, down or has no carrier.</summary>
+    public bool IsLinkDown { get; init; }
 }
 
 /// <summary>The replies to one round of probes.</summary>
@@ -90,6 +93,9 @@ public sealed record HolderState
     /// <summary>The number of rounds that remain in which the claims, and not the probes, end a rivalry.</summary>
     public int ArbitratedRounds { get; init; }
 
+    /// <summary>The number of rounds that remain for the daemons to reconnect after this host was cut off.</summary>
+    public int ReconnectingRounds { get; init; }
+
     /// <summary>The number of rounds since clients last had a reason to learn another MAC address.</summary>
     public int Age { get; init; }
 
@@ -115,6 +121,7 @@ public static class HolderRule
     private const int MaxFastRounds = 10;
     private const int MaxDeferringRounds = 10;
     private const int MaxArbitratedRounds = 25;
+    private const int MaxReconnectingRounds = 50;
     private const int AnnouncementInterval = 150;
 
     /// <summary>The rounds for which a holder tolerates a rival. Each reason to stay adds to them.</summary>
@@ -200,11 +207,13 @@ public static class HolderRule
     private static HolderState Count(HolderState state, ServiceSituation situation, ProbeOutcome round)
     {
         var isProbing = situation.Claim > 0 ? IsOutbid(state, situation) : situation.HasStandby;
+        var isCutOff = situation.IsLinkDown || (state.Misses > 0 && round is { Responder: null, HasWitness: false });
+        // Without a probe, only an unreachable daemon suggests a failed holder, unless this host is the cause.
+        var isEvidence =
+            round.HasTarget || state is { Watched: null } or { IsWatchedCurrent: false, ReconnectingRounds: 0 };
         var misses =
             round.Responder is not null || !isProbing ? 0
-            // Without a probe, only an unreachable daemon suggests that the holder has failed.
-            : IsWitnessed(situation, round) && (round.HasTarget || !state.IsWatchedCurrent)
-                ? Math.Min(state.Misses, int.MaxValue - 1) + 1
+            : IsWitnessed(situation, round) && isEvidence ? Math.Min(state.Misses, int.MaxValue - 1) + 1
             : 1;
         return state with
         {
@@ -214,6 +223,7 @@ public static class HolderRule
             Replies = round.Responder is null ? 0 : Math.Min(state.Replies, int.MaxValue - 1) + 1,
             FastRounds = Math.Max(state.FastRounds - 1, 0),
             ArbitratedRounds = Math.Max(state.ArbitratedRounds - 1, 0),
+            ReconnectingRounds = isCutOff ? MaxReconnectingRounds : Math.Max(state.ReconnectingRounds - 1, 0),
             DeferringRounds = Math.Max(state.DeferringRounds - (round.Responder is null ? 0 : 1), 0),
             Age =
                 round.Responder is not null ? 0

@@ -82,6 +82,7 @@ internal sealed class ServiceSession(NodeContext node, LocalService local, IServ
             Claim = Holder?.Claim ?? 0,
             IsHolderReady = Holder is { Problem: null },
             HasStandby = _members.Exists(m => m is { Claim: 0, Problem: null }),
+            IsLinkDown = _models.Kernel.Current.Observed.Link(local.Parent) is not { Up: true, Running: true },
             IsStarting =
                 node.Clock.GetElapsedTime(node.StartedAt) < StartPeriod && !DirectoryListing.IsComplete(_models),
         };

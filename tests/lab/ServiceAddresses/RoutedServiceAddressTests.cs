@@ -37,6 +37,7 @@ public sealed class RoutedServiceAddressTests : ServiceTestBase
 
         await H2.Namespace.Ip("link set eth0 down");
         await WaitForReadyMembers(H2, 0);
+        await H2.WaitForUnreachablePeer(seconds: 20);
         await H2.Namespace.Ip("link set eth0 up", "route add default via 10.0.0.254");
         await WaitForWarning(H2, "does not reply to this host");
         Assert.DoesNotContain("ServiceAddressTaken", await H2.Ctl.RunChecked("events"), StringComparison.Ordinal);

@@ -211,6 +211,37 @@ public sealed class HolderRuleTests
         Assert.Equal(last, move);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Standby_that_was_cut_off_lets_the_daemons_reconnect_before_it_takes_over(bool wasLinkDown)
+    {
+        var situation = new ServiceSituation(Self, IsRouted: true, [new(Other, 7, IsReady: true, IsCurrent: false)])
+        {
+            HasStandby = true,
+        };
+        var state = HolderRule.Step(HolderState.Initial, situation, null).State;
+
+        Assert.Equal(
+            [HolderMove.None],
+            Run(situation with { IsLinkDown = wasLinkDown, HasStandby = !wasLinkDown }, 60, false)
+        );
+        Assert.Equal([HolderMove.None], Run(situation, 50, hasWitness: true));
+        Assert.Contains(HolderMove.TakeOver, Run(situation, HolderRule.MissLimit, hasWitness: true));
+
+        HolderMove[] Run(ServiceSituation current, int rounds, bool hasWitness)
+        {
+            HashSet<HolderMove> moves = [];
+            for (var round = 0; round < rounds; round++)
+            {
+                (state, var move) = HolderRule.Step(state, current, new(null, hasWitness, "01") { HasTarget = false });
+                moves.Add(move);
+            }
+
+            return [.. moves];
+        }
+    }
+
     private static string[] StandbyFaults => ["power", "cable", "readiness"];
 
     private static HolderSimulation Settle(int seed, bool isRouted)
