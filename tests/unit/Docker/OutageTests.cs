@@ -216,6 +216,23 @@ public sealed class OutageTests : DockerPluginTestBase
     }
 
     [Theory]
+    [InlineData("failed to add endpoint: plugin \"ipvland\" not found", true)]
+    [InlineData("dial unix /run/docker/plugins/ipvland.sock: connect: connection refused", true)]
+    [InlineData("legacy plugin: Plugin.Activate: ipvland failed to start. [busy]", true)]
+    [InlineData("error looking up volume plugin nfs: plugin \"nfs\" not found", false)]
+    [InlineData("dial unix /run/docker/plugins/nfs.sock: connect: connection refused", false)]
+    public async Task Container_that_failed_while_the_daemon_was_down_is_started(string error, bool isStarted)
+    {
+        await CreateNetwork('a', Subnet, Routed);
+        await using var engine = await StartEngine(error);
+        using var api = new DockerApi(engine.Socket);
+
+        Assert.True(await CreateReconciler(api).Poll(CancellationToken.None));
+
+        Assert.Equal(isStarted, engine.Requests.Any(r => r.Request == "POST /containers/c1/start"));
+    }
+
+    [Theory]
     [InlineData("remote: Address already in use.", true)]
     [InlineData("remote: the host is fenced [fenced]", false)]
     [InlineData("exec: no such file", false)]

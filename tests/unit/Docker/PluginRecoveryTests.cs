@@ -48,8 +48,10 @@ public sealed class PluginRecoveryTests : DockerPluginTestBase
         Assert.Single(Node.View.Endpoints);
     }
 
-    [Fact]
-    public async Task A_call_that_comes_before_the_node_is_ready_waits_for_it()
+    [Theory]
+    [InlineData(true, 200, "NetworkDriver")]
+    [InlineData(false, 503, "failed to start. Its log has the cause. [busy]")]
+    public async Task A_call_that_comes_before_the_node_is_ready_waits_for_it(bool starts, int status, string text)
     {
         var settings = new DockerSettings(
             "on",
@@ -74,13 +76,13 @@ public sealed class PluginRecoveryTests : DockerPluginTestBase
         var response = http.PostAsync("http://plugin/Plugin.Activate", null);
         await request;
         Assert.False(response.IsCompleted);
-        ready.SetResult(
-            new(
-                new(new(Node.DaemonNode), Node.Context.ReadModels, new(null), starting: null, static () => { }),
-                Node.System.Log
-            )
-        );
-        Assert.Contains("NetworkDriver", await (await response).Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        DockerPlugin plugin = new(new(Node.DaemonNode), Node.Context.ReadModels, new(null), null, static () => { });
+        if (starts)
+            ready.SetResult(new(plugin, Node.System.Log));
+        else
+            ready.SetCanceled();
+        Assert.Equal(status, (int)(await response).StatusCode);
+        Assert.Contains(text, await (await response).Content.ReadAsStringAsync(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -133,7 +135,11 @@ public sealed class PluginRecoveryTests : DockerPluginTestBase
 
     [Fact]
     public async Task Retry_with_an_empty_body_is_refused_so_that_dockerd_rolls_back() =>
-        Assert.Contains("Retry the command", await CallForError("NetworkDriver.Join", ""), StringComparison.Ordinal);
+        Assert.Contains(
+            "Retry the command. [busy]",
+            await CallForError("NetworkDriver.Join", ""),
+            StringComparison.Ordinal
+        );
 
     [Theory]
     [InlineData("endpoint-join.allocated", "NetworkDriver.CreateEndpoint")]

@@ -41,7 +41,8 @@ internal sealed partial class DockerDecider
         var name = container.Name.TrimStart('/');
         if (networks.FirstOrDefault(n => IsWaiting(container, n)) is { } network)
             return new(id, name, !facts.WithoutLeases.Contains(network.Network), DescribeMissingLease(name));
-        if (ResumableCodes.FirstOrDefault(code => HasFailedWith(container, $"[{code}]")) is { } cause)
+        var cause = ResumableCodes.FirstOrDefault(code => HasFailedWith(container, $"[{code}]"));
+        if (cause is not null || HasMissedPlugin(container))
         {
             var lasts =
                 facts.IsFenced
@@ -57,6 +58,10 @@ internal sealed partial class DockerDecider
 
     internal static bool IsWaiting(DockerContainer container, HostNetworkState network) =>
         HasFailedWith(container, LeaseConditions.GetFailurePrefix(network));
+
+    /// <summary>Matches dockerd's errors for a plugin that it could not discover, or could not connect to.</summary>
+    private bool HasMissedPlugin(DockerContainer container) =>
+        HasFailedWith(container, $"plugin \"{driver}\" not found") || HasFailedWith(container, $"/{driver}.sock: ");
 
     private static bool HasFailedWith(DockerContainer container, string cause) =>
         container.HostConfig.RestartPolicy?.Name is not (null or "" or "no")

@@ -56,9 +56,8 @@ internal sealed class DockerPlugin
         OnCall?.Invoke();
         if (body.Length == 0 && !MethodsWithoutBody.Contains(method.Split('.')[^1]))
         {
-            return DockerJson.Failure(
-                $"ipvland restarted during {method}, and Docker resent the request without its body. Retry the command."
-            );
+            var text = $"ipvland restarted during {method}, and Docker resent the request without its body.";
+            return DockerJson.Failure([new Refusal(RefusalCodes.Busy, $"{text} Retry the command.")]);
         }
 
         try

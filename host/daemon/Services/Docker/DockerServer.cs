@@ -22,7 +22,7 @@ internal static class DockerServer
     /// <summary>dockerd sends about 110 bytes for each port of a published range.</summary>
     private const long MaxBody = BodyBudget.MaxTotalForLarge;
 
-    /// <param name="service">Completes when the node is ready. Earlier requests wait for it.</param>
+    /// <param name="service">Requests wait for it. It is cancelled if the node fails to start.</param>
     public static async Task<WebApplication> Start(DockerSettings settings, TaskCompletionSource<DockerService> service)
     {
         SocketPath.Prepare(settings.Socket);
@@ -37,7 +37,16 @@ internal static class DockerServer
         var bodies = app.Services.GetRequiredService<BodyBudget>();
         app.Run(async context =>
         {
-            var (plugin, log) = await service.Task.WaitAsync(context.RequestAborted);
+            await Task.WhenAny(service.Task).WaitAsync(context.RequestAborted);
+            if (service.Task.IsCanceled)
+            {
+                // dockerd ignores an error in the reply to Plugin.Activate unless the status is one too.
+                var refusal = new Refusal(RefusalCodes.Busy, "ipvland failed to start. Its log has the cause.");
+                await Respond(context, StatusCodes.Status503ServiceUnavailable, DockerJson.Failure([refusal]));
+                return;
+            }
+
+            var (plugin, log) = await service.Task;
             await HandleRequest(context, bodies, plugin, log);
         });
         await app.StartAsync();
@@ -71,9 +80,14 @@ internal static class DockerServer
             );
         }
 
-        context.Response.StatusCode = response is null ? StatusCodes.Status404NotFound : StatusCodes.Status200OK;
+        var status = response is null ? StatusCodes.Status404NotFound : StatusCodes.Status200OK;
+        await Respond(context, status, response ?? DockerJson.Failure($"ipvland does not implement {method}."));
+    }
+
+    private static async Task Respond(HttpContext context, int status, JsonObject response)
+    {
+        context.Response.StatusCode = status;
         context.Response.ContentType = ContentType;
-        response ??= DockerJson.Failure($"ipvland does not implement {method}.");
         var body = Encoding.UTF8.GetBytes(response.ToJsonString());
         context.Response.ContentLength = body.Length; // A chunked response would need a second write.
         await context.Response.Body.WriteAsync(body, CancellationToken.None);
