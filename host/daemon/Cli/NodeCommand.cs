@@ -42,12 +42,13 @@ public static class NodeCommand
     )
     {
         var started = Stopwatch.GetTimestamp();
+        DaemonSettings? settings = null;
         try
         {
             using var reloads = new ReloadSignal();
             configFile ??= FindConfigFile();
             var config = HoconFiles.Load(configFile, Environment.GetEnvironmentVariables());
-            var settings = DaemonSettings.Read(config, data, socket);
+            settings = DaemonSettings.Read(config, data, socket);
             SystemTrustStore.HideIfUnused(settings);
             foreach (var message in PrivateFiles.Protect(configFile, settings.JournalPath))
                 Stderr.Warn(message);
@@ -70,8 +71,9 @@ public static class NodeCommand
         }
         catch (Exception e)
         {
-            Stderr.Fail($"cannot start: {GetErrorMessage(e)}");
-            await NetworkCondition.ReportFailedStart(GetErrorMessage(e), cancellationToken);
+            var message = GetErrorMessage(e) + DescribeFullDisk(settings);
+            Stderr.Fail($"cannot start: {message}");
+            await NetworkCondition.ReportFailedStart(message, cancellationToken);
             return 1;
         }
     }
@@ -186,6 +188,14 @@ public static class NodeCommand
 
     private static string GetErrorMessage(Exception e) =>
         e is AggregateException { InnerException: { } inner } ? GetErrorMessage(inner) : e.Message;
+
+    /// <summary>On a full disk, SQLite may report only an I/O error or a file that it cannot open.</summary>
+    private static string DescribeFullDisk(DaemonSettings? settings) =>
+        settings is not null && Directory.Exists(settings.Data)
+            ? string.Concat(
+                HealthChecks.CheckDisk(settings).Where(c => c.IsError).Select(c => $" {c.Text}. {c.Advice}")
+            )
+            : "";
 
     /// <summary>Returns true if the process must stop, or false if the host's identity ended first.</summary>
     private static async Task<bool> WaitForShutdown(Task left, CancellationToken cancellationToken)

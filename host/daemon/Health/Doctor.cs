@@ -7,6 +7,7 @@ using IpvlanActors.Journal;
 using IpvlanActors.Netlink;
 using IpvlanActors.Runtime.Health;
 using Microsoft.Data.Sqlite;
+using SQLitePCL;
 
 namespace IpvlanActors.Daemon.Health;
 
@@ -110,18 +111,19 @@ internal static class Doctor
         catch (Exception e)
             when (e is UnreadableEventException or SqliteException or IOException or UnauthorizedAccessException)
         {
-            return (
-                HostView.Empty,
-                [
-                    CheckResult.Error(
-                        "journal",
-                        $"{path} cannot be read: {e.Message}",
-                        "Run 'ipvlanctl journal verify' for details. Restore a backup if you have one."
-                    ),
-                ]
-            );
+            return (HostView.Empty, [DescribeUnreadableJournal(path, e)]);
         }
     }
+
+    /// <summary>Even reading needs disk space, and a needless restore would lose the latest changes.</summary>
+    internal static HealthCondition DescribeUnreadableJournal(string path, Exception e) =>
+        CheckResult.Error(
+            "journal",
+            $"{path} cannot be read: {e.Message}",
+            e is SqliteException { SqliteErrorCode: raw.SQLITE_IOERR or raw.SQLITE_FULL or raw.SQLITE_CANTOPEN }
+                ? "The journal may be intact. Fix its disk or permissions first, then run 'ipvlanctl journal verify'."
+                : "Run 'ipvlanctl journal verify' for details. Restore a backup if you have one."
+        );
 
     /// <summary>Suggests retention. This is not a health condition, because keeping all history is valid.</summary>
     public static IEnumerable<HealthCondition> CheckJournalSize(string path, TimeSpan? keep)

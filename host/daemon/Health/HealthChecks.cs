@@ -1,5 +1,6 @@
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Http;
+using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Runtime.Health;
@@ -85,7 +86,11 @@ internal static class HealthChecks
     }
 
     public static IEnumerable<HealthCondition> CheckDisk(DaemonSettings settings) =>
-        MachineChecks.CheckDisk(settings.Data, new DriveInfo(settings.Data).AvailableFreeSpace);
+        MachineChecks.CheckDisk(
+            settings.Data,
+            new DriveInfo(settings.Data).AvailableFreeSpace,
+            Inodes.CountFree(settings.Data)
+        );
 
     public static IEnumerable<HealthCondition> CheckMachine(
         DaemonSettings settings,

@@ -9,6 +9,7 @@ namespace IpvlanActors.Daemon.Health;
 internal static class MachineChecks
 {
     private const long MinFreeBytes = 100L << 20;
+    private const ulong MinFreeInodes = 32;
 
     /// <summary>
     /// Warning threshold for route.max_size, which limits IPv6 routes, including cached ones, up to Linux 6.2.
@@ -46,8 +47,19 @@ internal static class MachineChecks
     ];
 
     /// <param name="free">The free space in bytes.</param>
-    public static IEnumerable<HealthCondition> CheckDisk(string data, long free)
+    /// <param name="inodes">The free inodes, if their number is limited.</param>
+    public static IEnumerable<HealthCondition> CheckDisk(string data, long free, ulong? inodes = null)
     {
+        if (inodes < MinFreeInodes && free >= MinFreeBytes)
+        {
+            yield return CheckResult.Error(
+                "disk",
+                $"{data} has {inodes} inodes left",
+                "Delete files on that file system. Without free inodes, ipvland cannot start."
+            );
+            yield break;
+        }
+
         yield return free < MinFreeBytes
             ? CheckResult.Error(
                 "disk",

@@ -73,9 +73,10 @@ internal sealed partial class ScheduleRun
             Act.LoseParent when Disturb(host, act) => DeleteParent(host),
             Act.Lose => Lose(host),
             _ when host.HasHungDisk
-                    || host.Faults.Overlaps([Act.Pause, Act.Fill, Act.LoseParent])
+                    || host.Faults.Overlaps([Act.Pause, Act.LoseParent])
                     || host.SyncDelay.TotalSeconds > 1 => Impossible,
             Act.Restart => Restart(host, isKilled: number % 2 == 0),
+            _ when host.Faults.Contains(Act.Fill) => Impossible,
             Act.Upgrade => Restart(host, isKilled: false, Machine.BinDirectory),
             Act.Reboot => Reboot(host, savesFirewall: number % 2 == 1),
             Act.Flap => Flap(host),

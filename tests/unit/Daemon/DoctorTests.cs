@@ -2,6 +2,7 @@ using IpvlanActors.Daemon.Cli;
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime;
+using Microsoft.Data.Sqlite;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Daemon;
@@ -171,6 +172,18 @@ public sealed class DoctorTests : DoctorTestBase
         Assert.Empty(MachineChecks.CheckKernelLimits(Machine));
     }
 
+    [Theory]
+    [InlineData(10, "may be intact")]
+    [InlineData(14, "may be intact")]
+    [InlineData(11, "Restore a backup")]
+    public void A_restore_is_not_advised_for_an_error_of_the_disk(int code, string advice) =>
+        AssertFinding(
+            [Doctor.DescribeUnreadableJournal("j.db", new SqliteException("", code))],
+            "journal",
+            "error",
+            advice
+        );
+
     [Fact]
     public void A_disk_that_is_nearly_full_is_an_error()
     {
@@ -182,6 +195,7 @@ public sealed class DoctorTests : DoctorTestBase
             "all changes are rejected"
         );
         AssertFinding(MachineChecks.CheckDisk("/var/lib/ipvland", 200L << 20), "disk", "ok", "200 MiB");
+        AssertFinding(MachineChecks.CheckDisk("/var/lib/ipvland", 200L << 20, 3), "disk", "error", "3 inodes left");
     }
 
     [Fact]

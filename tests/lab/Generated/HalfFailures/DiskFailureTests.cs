@@ -17,5 +17,8 @@ public sealed class DiskFailureTests : HalfFailureTestBase
     public Task Leader_with_a_slow_disk_hands_over() => Run("slow leader", "3: Slow L 4000; Check");
 
     [KernelFact]
+    public Task Voter_restarts_on_a_full_disk() => Run("full disk", "3: Fill F1; Restart F1 1; Restart F1 2; Check");
+
+    [KernelFact]
     public Task Disk_of_the_leader_hangs_in_a_cluster_with_agents() => Run("hung leader", "8: Stall L; Check");
 }
