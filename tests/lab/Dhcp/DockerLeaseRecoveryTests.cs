@@ -82,7 +82,7 @@ public sealed class DockerLeaseRecoveryTests(DockerHostFixture fixture) : Docker
 
         await Host.WaitForStatus("(?s)^(?!.*cannot get a DHCP lease).*container web is stopped");
         await server.StartDnsmasq(DhcpRuntimeExamples.ServerOptions);
-        await Host.WaitForHealthyLeases();
+        await Host.WaitForStatus("(?s)^(?!.*(lease-|web is stopped))");
         Assert.Equal("web", await Docker.RunChecked("ps --format {{.Names}}"));
     }
 

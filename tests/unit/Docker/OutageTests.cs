@@ -221,15 +221,17 @@ public sealed class OutageTests : DockerPluginTestBase
     [InlineData("legacy plugin: Plugin.Activate: ipvland failed to start. [busy]", true)]
     [InlineData("error looking up volume plugin nfs: plugin \"nfs\" not found", false)]
     [InlineData("dial unix /run/docker/plugins/nfs.sock: connect: connection refused", false)]
-    public async Task Container_that_failed_while_the_daemon_was_down_is_started(string error, bool isStarted)
+    public async Task Container_that_failed_while_the_daemon_was_down_is_retried(string error, bool isStarted)
     {
         await CreateNetwork('a', Subnet, Routed);
         await using var engine = await StartEngine(error);
+        engine.On("POST /containers/c1/start", """{"message":"failed"}""", status: 500);
         using var api = new DockerApi(engine.Socket);
 
         Assert.True(await CreateReconciler(api).Poll(CancellationToken.None));
 
         Assert.Equal(isStarted, engine.Requests.Any(r => r.Request == "POST /containers/c1/start"));
+        Assert.Equal(isStarted, NodeHealth.Evaluate(Models).Any(c => c.Code == HealthCodes.ContainerStopped));
     }
 
     [Theory]

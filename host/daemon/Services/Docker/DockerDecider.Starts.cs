@@ -48,7 +48,11 @@ internal sealed partial class DockerDecider
                 facts.IsFenced
                 || facts.HasDiskFailed
                 || (cause == RefusalCodes.RegistryUnreachable && facts.IsRegistryDown);
-            return new(id, name, !lasts, facts.HasDiskFailed ? DescribeFailedDisk(name) : null);
+            var warning =
+                facts.HasDiskFailed ? DescribeFailedDisk(name)
+                : cause is null or RefusalCodes.Busy ? DescribeOutage(name)
+                : null;
+            return new(id, name, !lasts, warning);
         }
 
         return HasFailedWith(container, PluginError)
@@ -80,6 +84,13 @@ internal sealed partial class DockerDecider
             HealthCodes.ContainerStopped,
             $"container {name} is stopped because the journal cannot be written",
             $"ipvland starts it when the disk works. To prevent that, run 'docker update --restart=no {name}'."
+        );
+
+    private static HealthCondition DescribeOutage(string name) =>
+        HealthCondition.Warning(
+            HealthCodes.ContainerStopped,
+            $"container {name} is stopped because ipvland was unavailable during its start",
+            $"ipvland starts it again. To prevent that, run 'docker update --restart=no {name}'."
         );
 
     private static HealthCondition DescribeMissingLease(string name) =>
