@@ -223,7 +223,7 @@ public static class HolderRule
             Replies = round.Responder is null ? 0 : Math.Min(state.Replies, int.MaxValue - 1) + 1,
             FastRounds = Math.Max(state.FastRounds - 1, 0),
             ArbitratedRounds = Math.Max(state.ArbitratedRounds - 1, 0),
-            ReconnectingRounds = isCutOff ? MaxReconnectingRounds : Math.Max(state.ReconnectingRounds - 1, 0),
+            ReconnectingRounds = Math.Clamp(state.ReconnectingRounds + (isCutOff ? 2 : -1), 0, MaxReconnectingRounds),
             DeferringRounds = Math.Max(state.DeferringRounds - (round.Responder is null ? 0 : 1), 0),
             Age =
                 round.Responder is not null ? 0
