@@ -10,10 +10,8 @@ internal sealed class ExpectedNetworks(NodeContext node, CreateNetworkHandler cr
 {
     private static readonly TimeSpan AttachTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>Network creations in progress, by name. Concurrent callers share the result.</summary>
-    private readonly ConcurrentDictionary<string, TaskCompletionSource<Refused?>> _creating = new(
-        StringComparer.Ordinal
-    );
+    /// <summary>Network creations in progress, by name.</summary>
+    private readonly ConcurrentDictionary<string, Creation> _creating = new(StringComparer.Ordinal);
 
     /// <returns>A refusal, or null if the network is attached to this host and matches the description.</returns>
     public async Task<Refused?> Ensure(string name, ExpectedNetwork expected)
@@ -38,7 +36,7 @@ internal sealed class ExpectedNetworks(NodeContext node, CreateNetworkHandler cr
     {
         var models = node.ReadModels;
         if (_creating.TryGetValue(name, out var creating))
-            await creating.Task;
+            await creating.Result;
         else if (models.FindNetworksByName(name).Any(models.View.Current.Networks.ContainsKey))
             return false;
         else
@@ -66,12 +64,24 @@ internal sealed class ExpectedNetworks(NodeContext node, CreateNetworkHandler cr
                 )
         );
 
-    /// <summary>The first caller creates the network, and the others receive the same result.</summary>
+    private static bool AreEqual(NetworkRequest a, NetworkRequest b) =>
+        (a.Internal, a.Ipv4, a.Ipv6) == (b.Internal, b.Ipv4, b.Ipv6)
+        && a.Subnets.SequenceEqual(b.Subnets)
+        && a.Gateways.SequenceEqual(b.Gateways)
+        && a.Ranges.SequenceEqual(b.Ranges)
+        && a.AuxAddresses.SequenceEqual(b.AuxAddresses)
+        && a.Options.SequenceEqual(b.Options)
+        && a.Labels.SequenceEqual(b.Labels);
+
+    /// <summary>
+    /// The first caller creates the network, and the others wait for it. They share a refusal only if they made the
+    /// same request, because its reason may not apply to another one.
+    /// </summary>
     private async Task<Refused?> CreateOnce(NetworkRequest request)
     {
         var completion = new TaskCompletionSource<Refused?>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var first = _creating.GetOrAdd(request.Name, completion);
-        if (first == completion)
+        var first = _creating.GetOrAdd(request.Name, new Creation(request, completion.Task));
+        if (first.Result == completion.Task)
         {
             try
             {
@@ -83,7 +93,8 @@ internal sealed class ExpectedNetworks(NodeContext node, CreateNetworkHandler cr
             }
         }
 
-        return await first.Task;
+        var refused = await first.Result;
+        return refused is null || AreEqual(first.Request, request) ? refused : await CreateOnce(request);
     }
 
     private async Task<Refused?> Create(NetworkRequest request)
@@ -112,4 +123,6 @@ internal sealed class ExpectedNetworks(NodeContext node, CreateNetworkHandler cr
         bool IsAttachedLocally() => models.FindNetworksByName(name).Any(models.View.Current.Networks.ContainsKey);
         bool IsRefused() => models.FindNetworksByName(name).Any(models.AttachFailures.Current.ContainsKey);
     }
+
+    private sealed record Creation(NetworkRequest Request, Task<Refused?> Result);
 }

@@ -158,6 +158,7 @@ public sealed class SharedNetworkTests : IAsyncLifetime
     [Fact]
     public async Task Of_two_first_pods_with_one_subnet_on_different_parents_one_joins_its_own_and_one_is_refused()
     {
+        _cni.Host.Kernel.AddLink("eth1");
         string[] parents = ["eth0", "eth1"];
         var configurations = parents.Select(parent => _cni.Conf(keys: [("master", parent)])).ToList();
         for (var round = 0; round < 10; round++)
@@ -167,6 +168,21 @@ public sealed class SharedNetworkTests : IAsyncLifetime
             var (winner, _) = Assert.Single(results.Index(), r => r.Item.Exit == 0);
             Assert.Equal(parents[winner], $"{Assert.Single(_cni.Node.View.Networks).Value.Parent!.Name}");
             Assert.Equal(Success, await _cni.Delete(configurations[winner], $"c{winner + 1}"));
+        }
+    }
+
+    [Fact]
+    public async Task First_pod_joins_although_a_concurrent_definition_of_its_network_has_a_missing_parent()
+    {
+        for (var round = 0; round < 30; round++)
+        {
+            var (invalid, valid) = (_cni.Conf(keys: ("master", "eth9")), _cni.Conf());
+
+            var results = await Task.WhenAll(_cni.Add(invalid, "c1"), _cni.Add(valid, "c2"));
+
+            Assert.True(results is [{ Exit: 1 }, { Exit: 0 }], string.Join('\n', results.AsEnumerable()));
+            Assert.Equal(Success, await _cni.Delete(valid, "c2"));
+            await _cni.Node.AssertSuccess<NetworkReply>(new RemoveNetworkCommand("pods"));
         }
     }
 
@@ -268,6 +284,17 @@ public sealed class SharedNetworkTests : IAsyncLifetime
 
         Assert.Equal(expected, result["routes"]!.ToJsonString());
         Assert.Equal(Success, await _cni.Check(conf, result, "c1", "net1"));
+    }
+
+    [Fact]
+    public async Task IPv6_route_of_a_second_network_gets_the_next_free_metric()
+    {
+        const string Route = """{"dst":"2001:db8:9::/64"}""";
+        await _cni.AddOrThrow(Fixed("one", "2001:db8:1::5/64", Route), "c1");
+
+        var result = await _cni.AddOrThrow(Fixed("two", "2001:db8:2::5/64", Route), "c1", ifName: "net1");
+
+        Assert.Equal(1025, (int?)Assert.Single(result["routes"]!.AsArray())!["priority"]);
     }
 
     [Fact]
