@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Diagnostics;
 using IpvlanActors.Daemon.Config;
+using IpvlanActors.Daemon.Health;
 using IpvlanActors.Journal;
 using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Journal.Retention;
@@ -26,6 +27,7 @@ internal sealed class JournalCommand(TextWriter output, TextWriter error, Progre
 
     private readonly Option<string> _format = CommandSupport.CreateFormatOption(isRecursive: true);
     private readonly JournalSyntax _syntax = new("ipvland");
+    private string? _directory;
 
     /// <param name="args">The arguments after <c>ipvland journal</c>.</param>
     /// <param name="terminal">The terminal for progress output, or null if there is none.</param>
@@ -131,7 +133,11 @@ internal sealed class JournalCommand(TextWriter output, TextWriter error, Progre
     {
         var report = JournalCheck.Run(GetJournalPath(parsed), progress);
         CreatePrinter(parsed).Print(report);
-        return report.IsSound ? 0 : FailureExitCode;
+        if (report.IsSound)
+            return 0;
+        return HealthChecks.DescribeFullDisk(_directory) is { } disk
+            ? Fail($"{disk} Then verify again, because even reading the journal needs space.")
+            : FailureExitCode;
     }
 
     private int Backup(ParseResult parsed)
@@ -269,8 +275,11 @@ internal sealed class JournalCommand(TextWriter output, TextWriter error, Progre
         return new(output, parsed.GetRequiredValue(_format) == "json");
     }
 
-    private string GetJournalPath(ParseResult parsed) =>
-        Path.Combine(parsed.GetValue(_data) ?? DaemonSettings.GetConfiguredDataDirectory(), FileName);
+    private string GetJournalPath(ParseResult parsed)
+    {
+        _directory ??= parsed.GetValue(_data) ?? DaemonSettings.GetConfiguredDataDirectory();
+        return Path.Combine(_directory, FileName);
+    }
 
     /// <summary>Reports expected file and journal errors as messages instead of stack traces.</summary>
     private int RunWithErrorHandling(Func<int> action)
@@ -297,7 +306,8 @@ internal sealed class JournalCommand(TextWriter output, TextWriter error, Progre
         }
         catch (SqliteException e)
         {
-            return Fail($"the journal cannot be read: {e.Message} Run 'ipvland journal verify'.");
+            var advice = HealthChecks.DescribeFullDisk(_directory) ?? "Run 'ipvland journal verify'.";
+            return Fail($"the journal cannot be read: {e.Message} {advice}");
         }
     }
 

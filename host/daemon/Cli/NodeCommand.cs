@@ -71,7 +71,7 @@ public static class NodeCommand
         }
         catch (Exception e)
         {
-            var message = GetErrorMessage(e) + DescribeFullDisk(settings);
+            var message = $"{GetErrorMessage(e)} {HealthChecks.DescribeFullDisk(settings?.Data)}".TrimEnd();
             Stderr.Fail($"cannot start: {message}");
             await NetworkCondition.ReportFailedStart(message, cancellationToken);
             return 1;
@@ -188,14 +188,6 @@ public static class NodeCommand
 
     private static string GetErrorMessage(Exception e) =>
         e is AggregateException { InnerException: { } inner } ? GetErrorMessage(inner) : e.Message;
-
-    /// <summary>On a full disk, SQLite may report only an I/O error or a file that it cannot open.</summary>
-    private static string DescribeFullDisk(DaemonSettings? settings) =>
-        settings is not null && Directory.Exists(settings.Data)
-            ? string.Concat(
-                HealthChecks.CheckDisk(settings).Where(c => c.IsError).Select(c => $" {c.Text}. {c.Advice}")
-            )
-            : "";
 
     /// <summary>Returns true if the process must stop, or false if the host's identity ended first.</summary>
     private static async Task<bool> WaitForShutdown(Task left, CancellationToken cancellationToken)

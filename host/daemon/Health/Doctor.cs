@@ -92,7 +92,7 @@ internal static class Doctor
             .. CheckJournalSize(settings.JournalPath, settings.JournalKeep),
             .. CheckKernel(features),
             .. HealthChecks.CheckPacketSocket(features),
-            .. Directory.Exists(settings.Data) ? HealthChecks.CheckDisk(settings) : [],
+            .. Directory.Exists(settings.Data) ? HealthChecks.CheckDisk(settings.Data) : [],
             .. HealthChecks.CheckMachine(settings, view),
             .. LinkChecks.Check(view, observed, new("/"), FindObstacles),
             .. await FirewallChecks.Run(view, FirewallChecks.ListRuleset),

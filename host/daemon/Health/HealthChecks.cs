@@ -14,7 +14,7 @@ internal static class HealthChecks
 
     /// <returns>All results, including the checks that passed.</returns>
     public static IReadOnlyList<HealthCondition> RefreshDisk(DaemonContext daemon) =>
-        Record(daemon.Node.Context.ReadModels, HealthCodes.Disk, () => CheckDisk(daemon.Settings));
+        Record(daemon.Node.Context.ReadModels, HealthCodes.Disk, () => CheckDisk(daemon.Settings.Data));
 
     /// <inheritdoc cref="RefreshDisk"/>
     public static IReadOnlyList<HealthCondition> RefreshMachine(DaemonContext daemon)
@@ -85,12 +85,15 @@ internal static class HealthChecks
         );
     }
 
-    public static IEnumerable<HealthCondition> CheckDisk(DaemonSettings settings) =>
-        MachineChecks.CheckDisk(
-            settings.Data,
-            new DriveInfo(settings.Data).AvailableFreeSpace,
-            Inodes.CountFree(settings.Data)
-        );
+    public static IEnumerable<HealthCondition> CheckDisk(string data) =>
+        MachineChecks.CheckDisk(data, new DriveInfo(data).AvailableFreeSpace, Inodes.CountFree(data));
+
+    /// <summary>On a full disk, SQLite may report only an I/O error or a file that it cannot open.</summary>
+    /// <returns>Sentences to add to such an error, or null if the disk has space.</returns>
+    public static string? DescribeFullDisk(string? data) =>
+        Directory.Exists(data) && CheckDisk(data).FirstOrDefault(c => c.IsError) is { } full
+            ? $"{full.Text}. {full.Advice}"
+            : null;
 
     public static IEnumerable<HealthCondition> CheckMachine(
         DaemonSettings settings,

@@ -47,6 +47,30 @@ public class FullDiskTests(SingleHostFixture fixture) : SingleHostTestBase(fixtu
         await Host.Daemon.Start();
     }
 
+    [LabFact]
+    public async Task Journal_commands_name_the_full_disk()
+    {
+        var data = Host.Daemon.Data;
+        await Host.Daemon.Stop();
+        var journal = await File.ReadAllBytesAsync($"{data}/journal.db");
+        (await Shell.Run("mount", ["-t", "tmpfs", "-o", "size=8m", "lab-disk", data])).EnsureSuccess();
+        try
+        {
+            await File.WriteAllBytesAsync($"{data}/journal.db", journal);
+            await Shell.Run("sh", ["-c", $"cat /dev/zero > {data}/filler"]);
+
+            ShellResult[] results = [await Host.Ctl.Journal("verify"), await Host.Ctl.Journal("ls")];
+
+            Assert.All(results, r => Assert.Contains($"{data} has 0 MiB left", r.Err, StringComparison.Ordinal));
+        }
+        finally
+        {
+            await Shell.Run("umount", ["--lazy", data]);
+        }
+
+        await Host.Daemon.Start();
+    }
+
     [LabTheory]
     [InlineData("size=1m", "cat /dev/zero > filler", "has 0 MiB left. Free some disk space")]
     [InlineData("size=200m,nr_inodes=8", "touch 1 2 3 4 5 6 7 8", "has 0 inodes left. Delete files")]
