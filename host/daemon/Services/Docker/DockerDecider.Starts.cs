@@ -89,7 +89,7 @@ internal sealed partial class DockerDecider
     private static HealthCondition DescribeOutage(string name) =>
         HealthCondition.Warning(
             HealthCodes.ContainerStopped,
-            $"container {name} is stopped because ipvland was unavailable during its start",
+            $"container {name} is stopped because ipvland was down or busy during its start",
             $"ipvland starts it again. To prevent that, run 'docker update --restart=no {name}'."
         );
 
