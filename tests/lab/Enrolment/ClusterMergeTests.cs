@@ -88,6 +88,27 @@ public sealed class ClusterMergeTests : EnrolmentTestBase
         await AssertMerged();
     }
 
+    [KernelFact]
+    [Trait("run", "full")]
+    public async Task Unreadable_merge_file_is_reported_and_that_of_an_abandoned_merge_is_deleted()
+    {
+        await StartStandalone(2);
+        await Enrol(await H1.GetJoinCommand("init"), H2);
+        await WaitUntilSettled(Hosts);
+        var (path, authority) = (GetPath(H2, "merge.json"), await ReadAuthority(H2));
+
+        await File.WriteAllTextAsync(path, "{");
+        await H2.WaitForOutput("status", "failed to follow a merge");
+
+        var issued = DateTimeOffset.UtcNow.AddMinutes(-3);
+        await File.WriteAllTextAsync(
+            path,
+            $$"""{"cluster":"{{Guid.NewGuid()}}","authority":"","certificate":"","hosts":[],"issued":"{{issued:O}}"}"""
+        );
+        await Eventually.IsTrue(() => !File.Exists(path), "merge.json remains", 30);
+        Assert.Equal(authority, await ReadAuthority(H2));
+    }
+
     [DockerFact]
     [Trait("run", "full")]
     public async Task Rule_for_a_peers_Docker_network_survives_a_merge_from_a_host_without_Docker()
