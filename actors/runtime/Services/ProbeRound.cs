@@ -11,6 +11,12 @@ internal sealed record ProbeRound(ProbeTarget? Target, ImmutableArray<Ip> Witnes
 
     public static ProbeRound None { get; } = new(null, []);
 
+    /// <summary>Machines to ping outside the parent, which are witnesses too.</summary>
+    public ImmutableArray<Ip> DistantWitnesses { get; private init; } = [];
+
+    /// <summary>The cluster address of the holder's host. If it replies, the distant witnesses do not count.</summary>
+    private Ip? HolderHost { get; init; }
+
     /// <summary>Returns the next hop or tunnel endpoint of a holder's host, or null if this host knows none.</summary>
     public static ProbeTarget? FindHost(DirectoryEntry holder, IpFamily family, ReadModels models)
     {
@@ -56,6 +62,27 @@ internal sealed record ProbeRound(ProbeTarget? Target, ImmutableArray<Ip> Witnes
         return [.. all.Distinct()];
     }
 
+    /// <summary>
+    /// Adds distant witnesses if the parent has no address of its own. Such a VLAN has no gateway and may have no other
+    /// host, but tunnels replace it when it fails, so a host is cut off only if it cannot reach the cluster.
+    /// </summary>
+    /// <param name="routers">The gateways on the link that has this host's cluster address.</param>
+    public ProbeRound WithDistantWitnesses(LinkName parent, IEnumerable<Ip> routers, HostId? holder, ReadModels models)
+    {
+        var kernel = models.Kernel.Current.Observed;
+        if (kernel.Addresses.Any(a => a.LinkIndex == kernel.Link(parent)?.Index && !a.Address.Address.IsLinkLocal))
+            return this;
+        var hosts = models
+            .Cluster.Current.Members.Where(m => m is { IsSelf: false, Host: not null, Ip: not null })
+            .OrderByDescending(m => m.Reachable)
+            .ToLookup(m => m.Host == holder, m => m.Ip!.Value);
+        return this with
+        {
+            DistantWitnesses = [.. routers.Where(r => !r.IsLinkLocal), .. hosts[false].Take(MaxWitnessesOfAKind)],
+            HolderHost = hosts[true].Cast<Ip?>().FirstOrDefault(),
+        };
+    }
+
     public void Send(IServiceProbe probe)
     {
         probe.Collect(); // Late replies belong to the previous round.
@@ -63,14 +90,20 @@ internal sealed record ProbeRound(ProbeTarget? Target, ImmutableArray<Ip> Witnes
             probe.Send(target);
         foreach (var witness in Witnesses)
             probe.Send(new(witness));
+        foreach (var witness in DistantWitnesses)
+            probe.Send(new(witness, IsOnLink: false));
+        if (HolderHost is { } host && host != Target?.Address)
+            probe.Send(new(host, IsOnLink: false));
     }
 
     public ProbeOutcome End(IServiceProbe probe, string ownMac)
     {
         var replies = probe.Collect();
+        var hasDistantWitness =
+            replies.Any(r => DistantWitnesses.Contains(r.Address)) && !replies.Any(r => r.Address == HolderHost);
         return new(
             replies.FirstOrDefault(r => r.Address == Target?.Address)?.Mac,
-            replies.Any(r => Witnesses.Contains(r.Address)),
+            hasDistantWitness || replies.Any(r => Witnesses.Contains(r.Address)),
             ownMac
         )
         {

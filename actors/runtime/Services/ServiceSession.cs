@@ -128,6 +128,13 @@ internal sealed class ServiceSession(NodeContext node, LocalService local, IServ
             target is { } found ? found with { Mac = known } : null,
             _state.NeedsWitness ? ProbeRound.FindWitnesses(_spec, local.Parent, FindGateways(), peers, _models) : []
         );
+        if (_state.NeedsWitness && _situation.IsRouted && node.Fabric.GetVtep(_spec) is { } self)
+            _round = _round.WithDistantWitnesses(
+                local.Parent,
+                FindRouters(self.Address),
+                _state.Watched?.Host,
+                _models
+            );
         _round.Send(probe);
         return HolderRule.GetRoundDuration(_state);
     }
@@ -224,6 +231,17 @@ internal sealed class ServiceSession(NodeContext node, LocalService local, IServ
             .Select(GetBinding)
             .Prepend(new(local.Address, null, local.Parent.Value))
             .SelectMany(binding => probe.FindGateways(binding));
+
+    /// <summary>Returns the gateways on the link that has this address of the host.</summary>
+    private IEnumerable<Ip> FindRouters(Ip own)
+    {
+        var kernel = _models.Kernel.Current.Observed;
+        return kernel
+            .Addresses.Where(a => a.Address.Address == own)
+            .Select(a => kernel.Link(a.LinkIndex))
+            .OfType<ObservedLink>()
+            .SelectMany(link => probe.FindGateways(new(local.Address, null, link.Name.Value)));
+    }
 
     private ServiceBinding GetBinding(Member member) =>
         new(local.Address, member.Link!.Sandbox, Ownership.SlaveAlias(local.Network, member.Endpoint.Endpoint));

@@ -24,8 +24,11 @@ public sealed class ServiceProbe(LinkName parent, IpFamily family) : IServicePro
 
     private readonly NetlinkConnection _connection = new();
     private readonly Dictionary<IpFamily, PacketSocket> _sockets = [];
+    private readonly Dictionary<Ip, EchoSocket> _pings = [];
+
+    /// <summary>The hosts that were pinged since the last <see cref="Collect"/>.</summary>
+    private readonly HashSet<Ip> _pinged = [];
     private readonly ushort _pingId = Pinger.CreateId();
-    private (Ip Peer, EchoSocket Socket)? _ping;
     private ushort _pingSequence;
     private ObservedLink? _link;
 
@@ -83,8 +86,15 @@ public sealed class ServiceProbe(LinkName parent, IpFamily family) : IServicePro
             CloseSockets();
         }
 
-        if (_ping is var (peer, echo) && echo.Drain(_pingId).ToList().Exists(r => r.Error is null))
-            replies.Add(new(peer, ""));
+        foreach (var (peer, echo) in _pings)
+        {
+            if (echo.Drain(_pingId).ToList().Exists(r => r.Error is null))
+                replies.Add(new(peer, ""));
+        }
+
+        if (_pinged.Count > 0)
+            _pings.Keys.Except(_pinged).ToList().ForEach(ClosePing);
+        _pinged.Clear();
         return [.. replies];
     }
 
@@ -204,16 +214,30 @@ public sealed class ServiceProbe(LinkName parent, IpFamily family) : IServicePro
         socket.Send(frame);
     }
 
+    /// <summary>A failure affects only this peer, so that the replies of the others still count.</summary>
     private void Ping(Ip peer)
     {
-        if (_ping?.Peer != peer)
+        _pinged.Add(peer);
+        try
         {
-            _ping?.Socket.Dispose();
-            _ping = (peer, _connection.RunInHost(() => new EchoSocket(peer.Family)));
-            _ping.Value.Socket.Connect(peer);
-        }
+            if (!_pings.TryGetValue(peer, out var socket))
+            {
+                socket = _pings[peer] = _connection.RunInHost(() => new EchoSocket(peer.Family));
+                socket.Connect(peer);
+            }
 
-        _ping.Value.Socket.Send(peer, _pingId, _pingSequence++, PingSize);
+            socket.Send(peer, _pingId, _pingSequence++, PingSize);
+        }
+        catch (SocketException)
+        {
+            ClosePing(peer);
+        }
+    }
+
+    private void ClosePing(Ip peer)
+    {
+        if (_pings.Remove(peer, out var socket))
+            socket.Dispose();
     }
 
     private void CloseSockets()
@@ -221,7 +245,6 @@ public sealed class ServiceProbe(LinkName parent, IpFamily family) : IServicePro
         foreach (var socket in _sockets.Values)
             socket.CloseInBackground();
         _sockets.Clear();
-        _ping?.Socket.Dispose();
-        _ping = null;
+        _pings.Keys.ToList().ForEach(ClosePing);
     }
 }

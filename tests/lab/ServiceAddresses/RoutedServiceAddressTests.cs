@@ -43,6 +43,36 @@ public sealed class RoutedServiceAddressTests : ServiceTestBase
         Assert.DoesNotContain("ServiceAddressTaken", await H2.Ctl.RunChecked("events"), StringComparison.Ordinal);
     }
 
+    /// <summary>No machine except the holder's host replies on the VLAN.</summary>
+    [LabTheory]
+    [Trait("run", "full")]
+    [InlineData(2)]
+    [InlineData(3)]
+    public async Task Address_moves_on_a_VLAN_without_addresses_if_a_router_or_another_rack_replies(int hosts)
+    {
+        await StartCluster(new(hosts) { HasTwoRacks = hosts == 3 });
+        await CreateNetwork($"{Network.Replace("eth0", "eth0.10", StringComparison.Ordinal)} -o ipvlan_mode=l3 web");
+        if (hosts == 2)
+        {
+            await AddRouter("10.0.0.254/24");
+            await H2.Namespace.Ip("route add default via 10.0.0.254");
+        }
+        else
+        {
+            await H2.Namespace.Ip("route del default", "route add 10.2.0.0/24 via 10.1.0.254");
+        }
+
+        var client = await H2.RunContainer("web");
+        var first = await StartMember(H1, Join);
+        await first.WaitUntilServes(client.Namespace, Addresses, seconds: 15);
+        var second = await StartStandby(H2, Join, ready: 2);
+        await WaitForHolder(H2, first, Addresses);
+
+        await PowerOff(H1);
+
+        await second.WaitUntilServes(client.Namespace, Addresses, seconds: 2);
+    }
+
     private async Task AssertMoves(string options)
     {
         await StartCluster(new(3) { HasTwoRacks = true });
