@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
 
@@ -49,6 +50,19 @@ public static class RouteOrigin
     /// </summary>
     public static bool ShouldAdvertise(HostNetworkState network) =>
         network.Spec is { IsRouted: true } spec && (!network.Holders.IsEmpty || spec.IsAlwaysAdvertised);
+
+    /// <summary>
+    /// Whether an advertisement gives the hosts in other racks a tunnel to this one. That takes a route: to a container
+    /// or a block, or with NAT to the host's own address on the parent.
+    /// </summary>
+    public static bool CreatesTunnel(HopAdvertisement ad, HostView view) =>
+        ad.Tunnel is not null
+        && view.Networks.GetValueOrDefault(ad.Network) is { } network
+        && (
+            !network.Holders.IsEmpty
+            || network.Blocks.Keys.Any(block => block.Family == ad.Family)
+            || (network.Spec is { HasNat: true } && !ad.NextHop.IsLinkLocal)
+        );
 
     /// <summary>
     /// Returns the host's address on the network's parent link. Addresses on other links do not work, because ipvlan

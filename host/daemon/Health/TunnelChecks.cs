@@ -1,5 +1,6 @@
 using IpvlanActors.Daemon.Health.Probes;
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Routes;
 using IpvlanActors.Netlink.Tunnels;
 using IpvlanActors.Runtime.Health;
 
@@ -26,7 +27,7 @@ internal static class TunnelChecks
             return [];
 
         // A peer accepts tunnelled packets only from hosts that it has a route to.
-        if (models.Routes.Current.Own.Count == 0)
+        if (!models.Routes.Current.Own.Any(ad => RouteOrigin.CreatesTunnel(ad, models.View.Current)))
             return [CheckResult.Passed(Check, "no tunnel was tested, because this host has no L3 or L3S endpoint")];
         if (!TunnelInnerAddress.IsAssigned(self))
         {
