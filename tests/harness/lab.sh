@@ -91,7 +91,7 @@ run_traffic() {
   local old=""
   [ -z "$1" ] || old=$(tests/upgrade/previous)
   IPVLAND_MINUTES=$1 IPVLAND_OLD_BIN=$old IPVLAND_LAB_SECONDS=$((${1:-0} * 60 + 3600)) IPVLAND_LAB_KERNELS=1 \
-    run_lab traffic GeneratedTests.Traffic
+    run_lab traffic GeneratedTests.Selected_traffic
 }
 
 # run_guards [GUARD...]

@@ -25,17 +25,22 @@ public class GeneratedTests
     [Trait("run", "first")]
     public Task Traffic_matches_the_model() => Search(new(HasTraffic: true), shortRunSeed: 145);
 
+    /// <summary>Not part of the default run, so that the time limit for a test does not end it.</summary>
+    [EncryptionFact]
+    [Trait("run", "by name")]
+    public Task Selected_traffic_matches_the_model() => Traffic_matches_the_model();
+
     /// <summary>A host advertises an encrypted NAT network before it has a block, but is not yet a peer.</summary>
     [EncryptionFact]
     [Trait("run", "full")]
-    public async Task Host_without_encrypted_containers_reports_no_missing_handshake()
-    {
-        var schedule = Schedule.Parse("2 Traffic: Create L 875; Create L 789; Join F1 999; Wait 20");
+    public Task Host_without_encrypted_containers_reports_no_missing_handshake() =>
+        AssertPasses("handshake", "2 Traffic: Create L 875; Create L 789; Join F1 999; Wait 20");
 
-        var run = await Run(schedule, "handshake", new());
-
-        Assert.True(run.Violations.Count == 0, Describe(schedule, run));
-    }
+    /// <summary>A host advertises a NAT network on a VLAN without addresses, so no route leads to it.</summary>
+    [EncryptionFact]
+    [Trait("run", "full")]
+    public Task Host_without_routed_containers_reports_no_broken_tunnel() =>
+        AssertPasses("tunnel", "3 Traffic Racks: Create L 424; Create L 222; Create F1 590; Join L 82; Join F2 923");
 
     /// <summary>Runs a schedule, and saves its steps next to the daemons' logs.</summary>
     internal static async Task<ScheduleRun> Run(Schedule schedule, string name, RunOptions options)
@@ -48,6 +53,13 @@ public class GeneratedTests
     internal static string Describe(Schedule schedule, ScheduleRun run) =>
         $"IPVLAND_SCHEDULE='{schedule with { Rounds = schedule.Rounds[..(run.FailedRound ?? run.Rounds)] }}'"
         + string.Concat(run.Violations.Take(ShownViolations).Select(v => $"\n    {v}"));
+
+    private static async Task AssertPasses(string name, string text)
+    {
+        var schedule = Schedule.Parse(text);
+        var run = await Run(schedule, name, new());
+        Assert.True(run.Violations.Count == 0, Describe(schedule, run));
+    }
 
     private static async Task Search(Limits limits, int shortRunSeed)
     {

@@ -302,7 +302,10 @@ internal sealed partial class ScheduleRun
             return false;
         await Task.WhenAll(members.Select(host => Require("lost", () => FindLostContainer(host))));
         FindDuplicates().ToList().ForEach(Report);
-        await Require("replay", FindReplayDifference);
+        // The previous release cannot replay, and has false alarms that have since been fixed.
+        var upgraded = members.FindAll(m => !_model.OldHosts.Contains(m.Name));
+        if (upgraded is [.., var last])
+            await Require("replay", () => FindReplayDifference(last));
         foreach (var host in adopters)
             await RemoveEndpoints(host, _ => true); // An adopted container lacks its names until it restarts.
 
@@ -314,7 +317,7 @@ internal sealed partial class ScheduleRun
             await Require("service", CheckRedirects);
         _model.Ended.Clear();
         _model.Containers.ForEach(c => c.IsSettled = true);
-        await Task.WhenAll(members.Select(host => Require(() => FindFalseAlarms(host))));
+        await Task.WhenAll(upgraded.Select(host => Require(() => FindFalseAlarms(host))));
         await CheckOverview();
         await CheckHistory();
         await CheckRoutes();
@@ -410,9 +413,9 @@ internal sealed partial class ScheduleRun
     }
 
     /// <summary>A replay to the present must equal the listings, or report why it may not.</summary>
-    private async Task<string?> FindReplayDifference()
+    private async Task<string?> FindReplayDifference(FaultyHost asked)
     {
-        var past = await Get<PastListing>(Members[^1], "v1/history/state?at=0s");
+        var past = await Get<PastListing>(asked, "v1/history/state?at=0s");
         if (past.Gaps.FirstOrDefault(gap => gap.Reason != "forgotten") is { } missing)
         {
             var isExpected = missing.Reason == "old-version" || (missing.Reason == "clock" && HasRun(Act.StepClock));
@@ -449,7 +452,7 @@ internal sealed partial class ScheduleRun
             .Concat(
                 from finding in findings
                 where finding is { Level: not "ok", Check: not ("kernel" or "local-mtu"), Code: not "default-route" }
-                where !IsTrueVacancy($"{finding.Code}: {finding.Text}")
+                where !IsTrueVacancy($"{finding.Code}: {finding.Text}") && !IsTrueMissingReturnRoute(finding.Text)
                 where finding.Code != expected && !finding.Text.Contains("This kernel has no", StringComparison.Ordinal)
                 where
                     !(
@@ -462,6 +465,14 @@ internal sealed partial class ScheduleRun
             )
             .Select(text => new Violation("false alarm", text));
     }
+
+    /// <summary>The lab's routers have no routes to containers.</summary>
+    private bool IsTrueMissingReturnRoute(string text) =>
+        _model.Networks.Any(n =>
+            n.IsRouted
+            && !n.IsOn("nat")
+            && text.Contains($"no route back to network {n.Name},", StringComparison.Ordinal)
+        );
 
     private bool HasRun(Act act) => _schedule.Rounds[..Rounds].Any(round => round.Any(step => step.Act == act));
 

@@ -13,7 +13,7 @@ internal sealed class Prober : IDisposable
 {
     private static readonly TimeSpan MaxDelay = Machine.ScaleTimeout(0.5);
 
-    private readonly Dictionary<Party, CancellationTokenSource> _servers = [];
+    private readonly Dictionary<Party, (CancellationTokenSource End, Socket[] Listeners)> _servers = [];
 
     /// <summary>The server that received each datagram, by the number at its start.</summary>
     private readonly ConcurrentDictionary<long, Party> _arrivals = [];
@@ -21,10 +21,11 @@ internal sealed class Prober : IDisposable
 
     public void Serve(Party party)
     {
-        var end = _servers[party] = new();
+        var end = new CancellationTokenSource();
         var sockets = KernelHost.RunInNamespace(party.Space, () =>
             new[] { Listen(SocketType.Stream, 80), Listen(SocketType.Stream, 5432), Listen(SocketType.Dgram, 80) }
         );
+        _servers[party] = (end, sockets);
         foreach (var socket in sockets)
         {
             Run(
@@ -35,13 +36,14 @@ internal sealed class Prober : IDisposable
         }
     }
 
-    /// <summary>Closes a party's sockets, which would keep its namespace alive.</summary>
+    /// <summary>Closes a party's sockets, which would keep its namespace alive. Its ports are free at once.</summary>
     public void Close(Party party)
     {
-        if (!_servers.Remove(party, out var end))
+        if (!_servers.Remove(party, out var server))
             return;
-        end.Cancel();
-        end.Dispose();
+        server.End.Cancel();
+        server.End.Dispose();
+        Array.ForEach(server.Listeners, listener => listener.Dispose());
     }
 
     /// <summary>Tries all flows at once. A forbidden flow must not even deliver its first datagram.</summary>
@@ -139,7 +141,8 @@ internal sealed class Prober : IDisposable
 
     private static Socket Listen(SocketType type, int port)
     {
-        var socket = new Socket(type, ProtocolType.Unspecified);
+        // .NET sets SO_REUSEADDR only for an explicit TCP. Without it, a former server's connections block the port.
+        var socket = new Socket(type, type == SocketType.Stream ? ProtocolType.Tcp : ProtocolType.Udp);
         socket.Bind(new IPEndPoint(IPAddress.IPv6Any, port));
         if (type == SocketType.Stream)
             socket.Listen();
