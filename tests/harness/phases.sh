@@ -115,7 +115,7 @@ phase_compose() {
 
 phase_docker-20() {
   if [[ $(/usr/sbin/dockerd --version 2>&1) = *" 20.10."* ]]; then
-    LAB_PATH=$SYSTEM_PATH run_lab docker-20 --without Docker.Long Docker
+    LAB_PATH=/usr/sbin:/usr/bin:$SYSTEM_PATH run_lab docker-20 --without Docker.Long Docker
   else
     skip_suite docker-20 "Docker 20.10 is available only on Debian 12"
   fi

@@ -72,7 +72,9 @@ public sealed class DockerDnsTests() : DockerClusterTestBase(autoCreate: true, h
         await Dockers[1].RunChecked($"exec {replicas[1]} busybox touch /sick");
         await AssertAnswers("db", 2);
 
-        // Docker's own answer comes first, from the container's first instruction on.
+        // Docker's own answer comes first, from the container's first instruction on. Between two of its own, the
+        // choice depends on its version.
+        await Dockers[1].RunChecked($"rm -f {replicas[1]}");
         await Dockers[1].RunChecked("network create own");
         await Dockers[1].RunChecked($"run -d --net own --network-alias db --hostname mine alpine {Serve}");
         await Dockers[1].RunChecked("create --name app --net shop alpine busybox wget -qO- db/hostname");

@@ -132,13 +132,18 @@ public sealed class ComposeDifferentialTests()
         var pages = new Dictionary<(GeneratedService, string), string[]>();
         foreach (var client in projects.Services)
         {
-            string[] exec =
+            var docker = getHost(client).Docker!;
+            string[] labels =
             [
-                "-H",
-                $"unix://{getHost(client).Docker!.Socket}",
-                "exec",
-                $"{client.Project}-{client.Name}-1",
+                $"project={client.Project}",
+                $"service={client.Name}",
+                "container-number=1",
+                "oneoff=False",
             ];
+            var container = await docker.RunChecked(
+                $"ps -q {string.Join(' ', labels.Select(label => $"-f label=com.docker.compose.{label}"))}"
+            );
+            string[] exec = ["-H", $"unix://{docker.Socket}", "exec", container];
             var result = await Shell.Run(
                 Dockerd.Client,
                 [.. exec, "sh", "-c", Probe, "probe", .. GeneratedProjects.Names],

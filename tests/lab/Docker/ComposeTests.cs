@@ -48,8 +48,8 @@ public sealed partial class ComposeTests() : DockerClusterTestBase(autoCreate: t
             await docker.RunCompose("up -d");
         }
 
-        Assert.Equal("shop-db-1", await Dockers[0].RunChecked("ps --format {{.Names}}"));
-        Assert.Equal("shop-web-1", await Dockers[1].RunChecked("ps --format {{.Names}}"));
+        Assert.Matches("^shop.db.1$", await Dockers[0].RunChecked("ps --format {{.Names}}"));
+        Assert.Matches("^shop.web.1$", await Dockers[1].RunChecked("ps --format {{.Names}}"));
         await Task.WhenAll(Dockers.Select(docker => docker.RunCompose("down --timeout 0")));
     }
 
