@@ -128,13 +128,8 @@ internal sealed class ServiceSession(NodeContext node, LocalService local, IServ
             target is { } found ? found with { Mac = known } : null,
             _state.NeedsWitness ? ProbeRound.FindWitnesses(_spec, local.Parent, FindGateways(), peers, _models) : []
         );
-        if (_state.NeedsWitness && _situation.IsRouted && node.Fabric.GetVtep(_spec) is { } self)
-            _round = _round.WithDistantWitnesses(
-                local.Parent,
-                FindRouters(self.Address),
-                _state.Watched?.Host,
-                _models
-            );
+        if (_state.NeedsWitness && _situation.IsRouted && node.Fabric.GetVtep(_spec) is { Address: var own })
+            _round = _round.WithDistantWitnesses(local.Parent, FindRouters(own), _state.Watched?.Host, _models);
         _round.Send(probe);
         return HolderRule.GetRoundDuration(_state);
     }
