@@ -11,6 +11,11 @@ namespace IpvlanActors.Tests.Lab.Generated.Traffic;
 /// <summary>Runs echo servers in the parties' namespaces, and compares real packets with predictions.</summary>
 internal sealed class Prober : IDisposable
 {
+    private const int SolIp = 0;
+    private const int FreeBind = 15;
+    private const int SolSocket = 1;
+    private const int ReuseAddress = 2;
+
     private static readonly TimeSpan MaxDelay = Machine.ScaleTimeout(0.5);
 
     private readonly Dictionary<Party, (CancellationTokenSource End, Socket[] Listeners)> _servers = [];
@@ -22,8 +27,14 @@ internal sealed class Prober : IDisposable
     public void Serve(Party party)
     {
         var end = new CancellationTokenSource();
-        var sockets = KernelHost.RunInNamespace(party.Space, () =>
-            new[] { Listen(SocketType.Stream, 80), Listen(SocketType.Stream, 5432), Listen(SocketType.Dgram, 80) }
+        // A machine has several addresses, and must reply from the one that a datagram was sent to.
+        var uplink = party.Addresses.Where(a => a.Network.Length == 0).Select(a => a.Address);
+        var sockets = KernelHost.RunInNamespace<Socket[]>(party.Space, () =>
+            [
+                Listen(SocketType.Stream, new(IPAddress.IPv6Any, 80)),
+                Listen(SocketType.Stream, new(IPAddress.IPv6Any, 5432)),
+                .. uplink.Prepend(IPAddress.IPv6Any).Select(address => Listen(SocketType.Dgram, new(address, 80))),
+            ]
         );
         _servers[party] = (end, sockets);
         foreach (var socket in sockets)
@@ -92,8 +103,7 @@ internal sealed class Prober : IDisposable
             flow.IsUdp ? SocketType.Dgram : SocketType.Stream,
             ProtocolType.Unspecified
         );
-        const int SolIp = 0,
-            FreeBind = 15; // The address may be missing, which the result then shows.
+        // The address may be missing, which the result then shows.
         socket.SetRawSocketOption(SolIp, FreeBind, BitConverter.GetBytes(1));
         socket.Bind(new IPEndPoint(flow.From.Address, 0));
         return socket;
@@ -139,11 +149,12 @@ internal sealed class Prober : IDisposable
         }
     }
 
-    private static Socket Listen(SocketType type, int port)
+    private static Socket Listen(SocketType type, IPEndPoint local)
     {
-        // .NET sets SO_REUSEADDR only for an explicit TCP. Without it, a former server's connections block the port.
-        var socket = new Socket(type, type == SocketType.Stream ? ProtocolType.Tcp : ProtocolType.Udp);
-        socket.Bind(new IPEndPoint(IPAddress.IPv6Any, port));
+        var socket = new Socket(type, ProtocolType.Unspecified);
+        socket.SetRawSocketOption(SolSocket, ReuseAddress, BitConverter.GetBytes(1));
+        socket.SetRawSocketOption(SolIp, FreeBind, BitConverter.GetBytes(1));
+        socket.Bind(local);
         if (type == SocketType.Stream)
             socket.Listen();
         return socket;
