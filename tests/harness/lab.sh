@@ -66,7 +66,7 @@ run_nat() {
   rm -rf "$logs"
   mkdir -p "$logs"
   need_docker_programs
-  run_suite nat 1 tests/lab/vm/vmlab.sh -t "${IPVLAND_LAB_SECONDS:-3600}" -b "$logs" -e "IPVLAND_LAB_RESULTS=$logs" \
+  run_suite nat 1 tests/lab/vm/vmlab.sh -t "${IPVLAND_LAB_SECONDS:-7200}" -b "$logs" -e "IPVLAND_LAB_RESULTS=$logs" \
     -e "PATH=$LAB_PATH" -- dotnet $LAB_PROGRAM "$@"
 }
 
