@@ -138,6 +138,9 @@ internal sealed class FlowModel(ProductModel model, IConditions conditions)
         var (source, target) = (model.Find(from.Network)!, model.Find(to.Network)!);
         if (source == target)
             return source.IsRouted || conditions.GetRack(from.Party.Host) == conditions.GetRack(to.Party.Host);
+        // NAT gives a connection the host's address, so it reaches what the host reaches unless policy forbids that.
+        if (source.IsOn("nat") && target.IsOn("host_access") && source.Parent != target.Parent && !target.IsClosed)
+            return null;
         return HasOneNetwork(from) && HasOneNetwork(to) ? source.Parent == target.Parent && source.IsRouted : null;
     }
 
