@@ -1,5 +1,6 @@
 using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Policy;
+using IpvlanActors.Domain.Recovery;
 
 namespace IpvlanActors.Runtime.State;
 
@@ -47,6 +48,7 @@ public sealed class ReadModelWriters
     public Latest<ClusterReadModel> Cluster { get; } = new(ClusterReadModel.Empty);
     public Latest<RegistryClock> Clock { get; } = new(RegistryClock.Unknown);
     public Latest<ImmutableList<Conflict>> ClusterConflicts { get; } = new([]);
+    public Latest<MergePreview?> LastMerge { get; } = new(null);
     public Latest<Task> RegistryShutdown { get; } = new(Task.CompletedTask);
     public Latest<ImmutableList<HostId>> RecoveringHosts { get; } = new([]);
 

@@ -297,6 +297,9 @@ public sealed record ReadModels(HostViewStore View)
     /// <summary>Conflicts with another cluster that this host has met but not merged with.</summary>
     public ILatest<ImmutableList<Conflict>> ClusterConflicts => Writers.ClusterConflicts;
 
+    /// <summary>The preview of the latest merge that this host has begun since the daemon started, or null.</summary>
+    public MergePreview? LastMerge => Writers.LastMerge.Current;
+
     /// <summary>
     /// All unresolved conflicts, such as overlapping subnets. No address is allocated in the affected prefixes.
     /// </summary>

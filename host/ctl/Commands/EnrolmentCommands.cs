@@ -150,6 +150,14 @@ internal static class EnrolmentCommands
         page.Out.WriteLine(Table.Sanitize($"This host is in the cluster as {status.Host} at {status.Address}."));
         if (status.CaKeyHolders.Count > 0)
             page.Out.WriteLine("It holds a copy of the cluster's CA key.");
+        WriteRules("Dropped rules, which name no network of this host", status.DroppedRules);
+        WriteRules("Rules of the cluster that now match this host's containers", status.ExtendedRules);
+
+        void WriteRules(string title, IReadOnlyList<string>? rules)
+        {
+            if (rules is { Count: > 0 })
+                page.Out.WriteLine(Table.Sanitize($"{title}: {string.Join(", ", rules)}"));
+        }
     }
 
     private static Option<string?> CreateAdvertiseOption() =>

@@ -22,7 +22,7 @@ internal static class EnrolmentApi
             )
             .WithCommand<InitClusterCommand>("Create a cluster and a join token", typeof(TokenCreatedReply));
         app.MapPost("/v1/cluster/join", (JoinClusterRequest request, CancellationToken aborted) =>
-                node.Send(new JoinClusterCommand(enrolment, request), aborted).ToJson(_ => enrolment.GetStatus())
+                node.Send(new JoinClusterCommand(enrolment, request), aborted).ToJson(_ => DescribeJoin(enrolment))
             )
             .WithCommand<JoinClusterCommand>("Join a cluster with a token", typeof(EnrolmentStatus));
         app.MapGet(TokensPath, () => tokens.List().ToJson())
@@ -77,4 +77,11 @@ internal static class EnrolmentApi
 
     private static IResult GetStatus(EnrolmentService enrolment) =>
         Results.Json(enrolment.GetStatus(), ContractJson.Default.EnrolmentStatus);
+
+    private static EnrolmentStatus DescribeJoin(EnrolmentService enrolment) =>
+        enrolment.GetStatus() with
+        {
+            DroppedRules = enrolment.Models.LastMerge?.DroppedRules ?? [],
+            ExtendedRules = enrolment.Models.LastMerge?.ExtendedRules ?? [],
+        };
 }

@@ -13,7 +13,12 @@ public sealed class JoinTests : EnrolmentTestBase
         var join = await H1.GetJoinCommand("init");
         await CreateNetwork(H1, "web");
         await CreateNetwork(H2, "db", 8);
-        await H2.Ctl.RunChecked(join);
+        await H1.Ctl.RunChecked("policy allow 192.0.2.1 any 22");
+        await H2.Ctl.RunChecked("policy allow 192.0.2.2 any 80");
+        await H2.Ctl.RunChecked("policy allow 192.0.2.3 db 80");
+        var joined = await H2.Ctl.RunChecked(join);
+        Assert.Matches(@"(?m)^Dropped rules.*: 192\.0\.2\.2\S* any 80\S*$", joined);
+        Assert.Matches(@"(?m)^Rules of the cluster that now match.*: 192\.0\.2\.1\S* any 22\S*$", joined);
         await H2.Ctl.RunChecked(join);
         Assert.DoesNotContain("failed to connect to 127.0.0.1", H2.Daemon.Log, StringComparison.Ordinal);
         var container = await H2.RunContainer("web");

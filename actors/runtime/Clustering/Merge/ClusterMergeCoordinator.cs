@@ -210,6 +210,7 @@ internal sealed class ClusterMergeCoordinator(
         if (merge is { Check.MustFollow: false, Preview.DroppedRules: { IsEmpty: false } dropped })
             log.Warning("the merge drops policy rules that name no network: {Rules}", string.Join(", ", dropped));
         (_merge, _isCommitted) = (merge, false);
+        node.Writers.LastMerge.Current = merge.Preview;
         connection.RunWhileClosed(async () =>
         {
             var failure = await Commit(merge);
