@@ -14,8 +14,11 @@ public sealed class LocalDiscovery
 
     public ILatest<SortedMap<EndpointId, DiscoveredContainer>> Containers => _containers;
 
-    /// <summary>The running containers that have such labels but no network of their own.</summary>
+    /// <summary>Docker's running containers that have such labels but no network of their own.</summary>
     public Latest<ImmutableArray<Sidecar>> Sidecars { get; } = new([]);
+
+    /// <summary>The same for Podman, where they include the containers of pods.</summary>
+    public Latest<ImmutableArray<Sidecar>> PodmanSidecars { get; } = new([]);
 
     /// <summary>Records an inspection, and forgets the endpoints that have been removed.</summary>
     /// <param name="container">The container, or null if it has no such labels.</param>

@@ -128,6 +128,7 @@ public static class NodeCommand
         );
         node.Context.ReadModels.Dns.Policy.AwaitsPodman = podman.IsPending;
         services.Start(podman.Service);
+        services.Start(new PodmanSidecarFinder(node.Context.ReadModels, PodmanInspector.DefaultSocket).Service);
         services.OnShutdown(async () =>
         {
             await node.Stop();

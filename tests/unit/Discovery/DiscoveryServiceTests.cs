@@ -12,6 +12,7 @@ using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.State;
 using IpvlanActors.Tests.Unit.Ctl;
 using IpvlanActors.Tests.Unit.Runtime;
+using Microsoft.AspNetCore.Http;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 
@@ -85,9 +86,29 @@ public sealed class DiscoveryServiceTests : IAsyncLifetime
 
         await _node.AssertSuccess<EndpointReply>(new RemoveEndpointCommand("up"));
         await Eventually.True(() => !FindOmissions().Any(), "the warning clears");
+    }
 
-        IEnumerable<HealthCondition> FindOmissions() =>
-            NodeHealth.Evaluate(Models).Where(c => c.Code == HealthCodes.DiscoveryOmitted);
+    [Fact]
+    public async Task Labelled_Podman_container_in_the_network_of_another_is_reported_while_it_runs()
+    {
+        await Run("app", "web", Enable);
+        await WaitForNames("app");
+        var finder = new PodmanSidecarFinder(Models, _podman.Socket);
+        var running = """[{"Id": "side", "Names": ["/side"], "Labels": {"traefik.enable": "true"} }]""";
+        _podman.On("GET /containers/side/json", """{"Id": "side", "HostConfig": {"NetworkMode": "container:app"} }""");
+        _podman.Fallback = (http, _) => http.Response.WriteAsync(running);
+
+        await finder.Refresh(CancellationToken.None);
+        await Eventually.True(() => FindOmissions().Any(), "the sidecar is reported");
+        Assert.StartsWith(
+            "container side is not listed for discovery, because it shares the network of ",
+            Assert.Single(FindOmissions()).Text,
+            StringComparison.Ordinal
+        );
+
+        running = "[]";
+        await finder.Refresh(CancellationToken.None);
+        await Eventually.True(() => !FindOmissions().Any(), "the warning clears");
     }
 
     [Fact]
@@ -192,6 +213,9 @@ public sealed class DiscoveryServiceTests : IAsyncLifetime
 
     private Task WaitForNames(string names) =>
         Eventually.True(async () => await _client.ListNames() == names, $"the socket lists {names}");
+
+    private IEnumerable<HealthCondition> FindOmissions() =>
+        NodeHealth.Evaluate(Models).Where(c => c.Code == HealthCodes.DiscoveryOmitted);
 
     private Task<NetworkUpdatedReply> SetDiscovery(string network, string value) =>
         _node.AssertSuccess<NetworkUpdatedReply>(

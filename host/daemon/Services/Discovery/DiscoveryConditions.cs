@@ -19,8 +19,8 @@ internal static class DiscoveryConditions
         );
 
     public static IEnumerable<HealthCondition> FindSidecars(ReadModels models) =>
-        from sidecar in models.Discovery.Sidecars.Current
-        from id in models.DockerContainers.Current?.ById.GetValueOrDefault(sidecar.Owner)?.Endpoints ?? []
+        from sidecar in models.Discovery.Sidecars.Current.Concat(models.Discovery.PodmanSidecars.Current)
+        from id in FindEndpoints(sidecar.Owner, models)
         let endpoint = models.View.Current.Endpoints.GetValueOrDefault(id)
         where endpoint is { IsJoined: true } && models.DiscoveryNetworks.Current.Contains(endpoint.Network)
         group endpoint.Names.GetDisplayName(endpoint.Name) by sidecar.Name into owners
@@ -46,6 +46,11 @@ internal static class DiscoveryConditions
                 + $"labels, but proxies treat both as replicas of {replicas.Key}",
             "Give them the same labels, or rename one of them or its Compose project."
         );
+
+    private static IEnumerable<EndpointId> FindEndpoints(string container, ReadModels models) =>
+        models.DockerContainers.Current?.ById.GetValueOrDefault(container) is { } docker
+            ? docker.Endpoints
+            : models.View.Current.Endpoints.Values.Where(e => e.Names.ContainerId == container).Select(e => e.Endpoint);
 
     private static string GetService(DiscoveredContainer container) =>
         container.Labels.TryGetValue(DiscoveredContainer.ProjectLabel, out var project)

@@ -82,6 +82,7 @@ internal sealed class DiscoveryService(NodeContext node, DaemonSettings settings
                 _models.DiscoveryNetworks.NextChange,
                 _models.Discovery.Containers.NextChange,
                 _models.Discovery.Sidecars.NextChange,
+                _models.Discovery.PodmanSidecars.NextChange,
                 _models.Peers.NextChange,
                 _models.Hops.NextChange,
                 _models.Cluster.NextChange,

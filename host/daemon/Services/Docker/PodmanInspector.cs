@@ -78,7 +78,7 @@ internal sealed class PodmanInspector(
         }
     }
 
-    private static bool IsOfPodman(EndpointState endpoint) =>
+    public static bool IsOfPodman(EndpointState endpoint) =>
         endpoint is { IsJoined: true, Names: { Runtime: EndpointNames.Podman, ContainerId.Length: > 0 } };
 
     private static ImmutableArray<ServiceAddress> GetServices(HostView view, NetworkId network) =>

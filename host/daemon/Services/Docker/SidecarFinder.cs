@@ -6,7 +6,8 @@ namespace IpvlanActors.Daemon.Services.Docker;
 /// <summary>Finds the labelled containers that discovery cannot list, because they have no endpoint.</summary>
 internal sealed class SidecarFinder(DockerApi api, LocalDiscovery discovery)
 {
-    private const string SharedMode = "container:";
+    /// <summary>The start of the network mode of a container that uses another's network.</summary>
+    public const string SharedMode = "container:";
 
     private object? _latest;
 
