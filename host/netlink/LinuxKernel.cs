@@ -144,7 +144,7 @@ public sealed class LinuxKernel : IKernel
         _scanner.Run(excludedInodes);
 
     public ForeignLink? FindModeConflict(LinkName parent, IpvlanMode mode, IpvlanFlag flag) =>
-        Find(parent) is { } link ? _guard.FindConflict(link.Index, mode, flag) : null;
+        !_creator.AsMacvlan && Find(parent) is { } link ? _guard.FindConflict(link.Index, mode, flag) : null;
 
     public ImmutableArray<ParentObstacle> FindObstacles(IReadOnlyCollection<LinkName> parents)
     {
