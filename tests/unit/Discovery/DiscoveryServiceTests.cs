@@ -95,7 +95,11 @@ public sealed class DiscoveryServiceTests : IAsyncLifetime
         await WaitForNames("app");
         var finder = new PodmanSidecarFinder(Models, _podman.Socket);
         var running = """[{"Id": "side", "Names": ["/side"], "Labels": {"traefik.enable": "true"} }]""";
-        _podman.On("GET /containers/side/json", """{"Id": "side", "HostConfig": {"NetworkMode": "container:app"} }""");
+        // The network mode has the full ID, of which the endpoint records the start.
+        _podman.On(
+            "GET /containers/side/json",
+            """{"Id": "side", "HostConfig": {"NetworkMode": "container:app01"} }"""
+        );
         _podman.Fallback = (http, _) => http.Response.WriteAsync(running);
 
         await finder.Refresh(CancellationToken.None);

@@ -47,10 +47,14 @@ internal static class DiscoveryConditions
             "Give them the same labels, or rename one of them or its Compose project."
         );
 
+    /// <summary>The endpoints of Podman record only the short form of their container's ID.</summary>
     private static IEnumerable<EndpointId> FindEndpoints(string container, ReadModels models) =>
         models.DockerContainers.Current?.ById.GetValueOrDefault(container) is { } docker
             ? docker.Endpoints
-            : models.View.Current.Endpoints.Values.Where(e => e.Names.ContainerId == container).Select(e => e.Endpoint);
+            : from endpoint in models.View.Current.Endpoints.Values
+            let id = endpoint.Names.ContainerId
+            where id.Length > 0 && container.StartsWith(id, StringComparison.Ordinal)
+            select endpoint.Endpoint;
 
     private static string GetService(DiscoveredContainer container) =>
         container.Labels.TryGetValue(DiscoveredContainer.ProjectLabel, out var project)
