@@ -438,12 +438,10 @@ internal sealed partial class ScheduleRun
             $"endpoint {e.Id} on {e.Host} with {string.Join(',', e.Addresses)}";
     }
 
-    /// <summary>A host rightly keeps reporting that its filters were missing during a firewall reload.</summary>
     private async Task<IEnumerable<Violation>> FindFalseAlarms(FaultyHost host)
     {
-        var expected = HasRun(Act.Reload) ? "policy-restored" : null;
         var complaints = GetComplaints(await host.Ctl.Status())
-            .Where(text => text.Split(':')[0] != expected)
+            .Where(text => !IsTrueFilterGap(text))
             .Select(text => $"status of {host.Name}: {text}")
             .ToList();
         var formerHosts = _machines.Where(m => !m.IsMember).Select(m => m.Lab.Address).ToList(); // still in the files
@@ -453,7 +451,8 @@ internal sealed partial class ScheduleRun
                 from finding in findings
                 where finding is { Level: not "ok", Check: not ("kernel" or "local-mtu"), Code: not "default-route" }
                 where !IsTrueVacancy($"{finding.Code}: {finding.Text}") && !IsTrueMissingReturnRoute(finding.Text)
-                where finding.Code != expected && !finding.Text.Contains("This kernel has no", StringComparison.Ordinal)
+                where !IsTrueFilterGap($"{finding.Code}: {finding.Text}")
+                where !finding.Text.Contains("This kernel has no", StringComparison.Ordinal)
                 where
                     !(
                         finding.Check == "seeds"
@@ -465,6 +464,11 @@ internal sealed partial class ScheduleRun
             )
             .Select(text => new Violation("false alarm", text));
     }
+
+    /// <summary>A host keeps reporting that filters were missing during a firewall reload, or under 1.0.</summary>
+    private bool IsTrueFilterGap(string text) =>
+        text.StartsWith("policy-restored:", StringComparison.Ordinal)
+        && (HasRun(Act.Reload) || (HasRun(Act.Upgrade) && text.Contains("upgrade from 1.0", StringComparison.Ordinal)));
 
     /// <summary>The lab's routers have no routes to containers.</summary>
     private bool IsTrueMissingReturnRoute(string text) =>
