@@ -30,7 +30,7 @@ public sealed record TokenSummary(string Id, DateTimeOffset Expires, string Crea
 /// <param name="Mode">standalone, enrolled or manual.</param>
 /// <param name="CaKeyHolders">The hosts known to have the CA key. Empty unless this host has it.</param>
 /// <param name="Progress">The current step of a running init or join, or empty.</param>
-/// <param name="DroppedRules">After a join, the host's policy rules that are lost, because they name no network.</param>
+/// <param name="DroppedRules">After a join, the policy rules that are lost, because they name no network.</param>
 /// <param name="ExtendedRules">After a join, the cluster's policy rules that now match this host's containers.</param>
 public sealed record EnrolmentStatus(
     string Host,
