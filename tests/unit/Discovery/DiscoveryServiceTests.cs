@@ -109,6 +109,7 @@ public sealed class DiscoveryServiceTests : IAsyncLifetime
             Assert.Single(FindOmissions()).Text,
             StringComparison.Ordinal
         );
+        Assert.Contains("'podman pod create'", Assert.Single(FindOmissions()).Advice, StringComparison.Ordinal);
 
         running = "[]";
         await finder.Refresh(CancellationToken.None);

@@ -23,11 +23,15 @@ internal static class DiscoveryConditions
         from id in FindEndpoints(sidecar.Owner, models)
         let endpoint = models.View.Current.Endpoints.GetValueOrDefault(id)
         where endpoint is { IsJoined: true } && models.DiscoveryNetworks.Current.Contains(endpoint.Network)
-        group endpoint.Names.GetDisplayName(endpoint.Name) by sidecar.Name into owners
+        group endpoint by sidecar.Name into owners
+        let owner = owners.First()
+        let name = owner.Names.GetDisplayName(owner.Name)
         select HealthCondition.Warning(
             HealthCodes.DiscoveryOmitted,
-            $"container {owners.Key} is not listed for discovery, because it shares the network of {owners.First()}",
-            $"Move its labels to {owners.First()}."
+            $"container {owners.Key} is not listed for discovery, because it shares the network of {name}",
+            owner.Names.Runtime == EndpointNames.Podman
+                ? $"Move its labels to {name}, or to 'podman pod create' if it is in a pod."
+                : $"Move its labels to {name}."
         );
 
     /// <summary>A proxy takes containers with one name or Compose service for replicas, whatever their hosts.</summary>
