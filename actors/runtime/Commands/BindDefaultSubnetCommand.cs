@@ -87,7 +87,7 @@ public sealed record BindDefaultSubnetCommand(NetworkRequest Request, NetworkId 
                 return gap.ToRefusal(RefusalCodes.NetworkDiffers);
             if (DockerOrigin.IsUpdated(existing) && DockerOrigin.IsFrom(existing, Name!, context.Node.HostName))
                 return RefuseToDiscardUpdate(id, differences);
-            if (IsUsedByOwnProject(existing, context.Node.HostName))
+            if (IsUsedByOwnProject(existing, context.Node.HostName) || HasProjectOnOtherHosts(id, context))
                 return RefuseToSplit(existing, spec, differences);
             context.Log.Warning(
                 "Docker network {Name} gets a separate network, because the cluster's network of that name {Cause}",
@@ -172,6 +172,19 @@ public sealed record BindDefaultSubnetCommand(NetworkRequest Request, NetworkId 
         Project is not null
         && DockerOrigin.GetProject(existing) == Project
         && (NetworkUsers.HasAny(existing) || !DockerOrigin.IsFrom(existing, Name!, host));
+
+    /// <summary>
+    /// A network records only the project that created it. Compose reuses an existing Docker network without calling
+    /// the plugin, so other projects are known only by their containers.
+    /// </summary>
+    private bool HasProjectOnOtherHosts(NetworkId id, CommandContext context)
+    {
+        var key = context.Models.Catalogue.Current.GetKey(id);
+        return Project is not null
+            && context.Models.Directory.Current.All.Any(e =>
+                e.Host != context.Node.Host && e.Network == key && e.Names.Project == Project
+            );
+    }
 
     private Refusal RefuseToSplit(NetworkSpec existing, NetworkSpec spec, List<string> differences)
     {

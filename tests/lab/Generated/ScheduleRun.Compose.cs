@@ -14,6 +14,7 @@ internal sealed partial class ScheduleRun
 
     private string _editedOptions = "";
     private string? _sharedId;
+    private (string Project, string Options) _sharedOrigin = ("", "");
 
     private async Task<string> Compose(FaultyHost host, Act act, int number)
     {
@@ -25,20 +26,34 @@ internal sealed partial class ScheduleRun
         {
             _editedOptions = number % 2 == 1 ? ", address_probe: \"off\"" : _editedOptions;
             _model.Containers.FindAll(c => (c.Host, c.Project) == (host.Name, project)).ForEach(EndContainer);
-            await RunCompose(host, project, "down --remove-orphans");
+            await RunCompose(host, project, _editedOptions, "down --remove-orphans");
         }
 
+        var options = WouldSplit(host, project) ? _sharedOrigin.Options : _editedOptions;
         var result = await RunCompose(
             host,
             project,
+            options,
             act == Act.RunOnce ? $"run -d --name job{++_lastName} {services}" : $"up -d --no-recreate {services}"
         );
-        await ReadDocker(host);
+        await ReadDocker(host, (project, options));
         return $"{project} {services}: {result.ExitCode} "
             + (result.ExitCode == 0 ? "" : result.Err.ReplaceLineEndings(" "));
     }
 
-    private async Task<ShellResult> RunCompose(FaultyHost host, string project, string arguments)
+    /// <summary>
+    /// Returns whether other options could give the project a separate network, as the manual describes for unrelated
+    /// projects. The model has no such networks.
+    /// </summary>
+    private bool WouldSplit(FaultyHost host, string project)
+    {
+        var users = _model.Containers.FindAll(c => c.Addresses.Exists(a => a.Network == Shared));
+        return _sharedId is not null
+            && !users.Exists(c => c.Project == project && c.Host != host.Name)
+            && (users.Count > 0 || project != _sharedOrigin.Project);
+    }
+
+    private async Task<ShellResult> RunCompose(FaultyHost host, string project, string options, string arguments)
     {
         const string Service = "image: alpine, command: sleep 1d, stop_signal: KILL";
         const string Labels = $"labels: [{DiscoveryLabel}=true]";
@@ -54,7 +69,7 @@ internal sealed partial class ScheduleRun
                 name: {{Shared}}
                 driver: {{driver}}
                 ipam: { driver: {{driver}} }
-                driver_opts: { parent: eth0, nat: full, dns: "on", discovery: "on"{{_editedOptions}} }
+                driver_opts: { parent: eth0, nat: full, dns: "on", discovery: "on"{{options}} }
             """
         );
         string[] command =
@@ -73,11 +88,12 @@ internal sealed partial class ScheduleRun
     /// <summary>
     /// Adds the containers that Docker has started. A network that Compose has re-created has the file's options.
     /// </summary>
-    private async Task ReadDocker(FaultyHost host)
+    private async Task ReadDocker(FaultyHost host, (string Project, string Options) file)
     {
         var id = (await host.Ctl.Networks()).FirstOrDefault(n => n.Name == Shared)?.Id;
         if (id != _sharedId)
         {
+            _sharedOrigin = file;
             _model.Networks.RemoveAll(n => n.Name == Shared);
             if ((_sharedId = id) is not null)
             {

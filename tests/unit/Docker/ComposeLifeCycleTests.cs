@@ -112,6 +112,28 @@ public sealed class ComposeLifeCycleTests : MergeScenario
     }
 
     [Fact]
+    public async Task Edited_project_is_also_refused_if_another_project_created_the_network()
+    {
+        await StartCluster(H1, H2);
+        await using var first = await ComposeHost.Start(H1);
+        await using var second = await ComposeHost.Start(H2);
+        var shop = await second.Up(Shop with { Project = "blog" });
+        H2.Kernel.AddSandbox("/run/netns/web");
+        var join = TestNode.BuildJoin("shop", "web") with { Names = new() { Project = Shop.Project } };
+        Assert.IsType<EndpointReply>(await H2.Ask(join));
+        await Eventually.True(
+            () => H1.View.Networks.ContainsKey(shop) && H1.ReadModels.Directory.Current.Count == 1,
+            "the network and its container are known"
+        );
+        var edited = Shop with { Options = "mtu=1300" };
+
+        await AssertRefused(first.Up(edited), "'ipvlanctl network update -o mtu=1300 shop'");
+
+        await first.Down();
+        Assert.NotEqual(shop, await first.Up(edited with { Project = "unrelated" }));
+    }
+
+    [Fact]
     public async Task Network_that_cannot_join_its_namesake_raises_a_warning_until_it_is_removed()
     {
         await StartCluster(H1);
