@@ -20,10 +20,11 @@ internal sealed class ConnectionDialer(Address local, TransportContext context)
         using var timeout = context.StartHandshakeTimeout();
         var hasConnectedInbound = peer.WatchInbound();
         Stream? stream = null;
+        OpenedSocket? opened = null;
         try
         {
             var (tcp, via) = await Connect(remote, peer, timeout.Token).ConfigureAwait(false);
-            peer.OnConnected(tcp.Socket, via);
+            opened = peer.OnConnected(tcp.Socket, via);
             stream = via is null
                 ? tcp
                 : await context.Detours.Extend(tcp, via, remote, timeout.Token).ConfigureAwait(false);
@@ -52,9 +53,11 @@ internal sealed class ConnectionDialer(Address local, TransportContext context)
                 context.ReportRejection(name, peer.Rejection = e.Message);
             else if (e is AuthenticationException)
                 context.ReportTlsFailure(name, e);
-            throw new InvalidAssociationException(
-                $"failed to connect to {name}: {(e is OperationCanceledException ? "timed out" : e.Message)}"
-            );
+            var cause =
+                opened is { IsReplaced: true } ? "replaced by a new attempt"
+                : e is OperationCanceledException ? "timed out"
+                : e.Message;
+            throw new InvalidAssociationException($"failed to connect to {name}: {cause}");
         }
     }
 

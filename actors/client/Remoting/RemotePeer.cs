@@ -6,7 +6,17 @@ namespace IpvlanActors.Client.Remoting;
 
 /// <param name="OpenedAt">The system timestamp of the TCP handshake.</param>
 /// <param name="Via">The host that forwards the connection, or null if the socket leads to the peer itself.</param>
-internal sealed record OpenedSocket(Socket Socket, long OpenedAt, Address? Via);
+internal sealed record OpenedSocket(Socket Socket, long OpenedAt, Address? Via)
+{
+    /// <summary>Whether this host has closed the socket to open another.</summary>
+    public bool IsReplaced { get; private set; }
+
+    public void Replace()
+    {
+        IsReplaced = true;
+        Socket.Dispose();
+    }
+}
 
 /// <summary>The connections to and from one remote actor system address.</summary>
 internal sealed class RemotePeer
@@ -75,10 +85,11 @@ internal sealed class RemotePeer
         Volatile.Write(ref _connectingAt, TimeProvider.System.GetTimestamp());
     }
 
-    public void OnConnected(Socket socket, Address? via)
+    public OpenedSocket OnConnected(Socket socket, Address? via)
     {
-        OutboundSocket = new(socket, TimeProvider.System.GetTimestamp(), via);
+        var opened = OutboundSocket = new(socket, TimeProvider.System.GetTimestamp(), via);
         Volatile.Write(ref _connectingAt, 0);
+        return opened;
     }
 
     /// <summary>Replaces the outbound connection. Messages in flight may be lost, as on any disconnect.</summary>
@@ -89,7 +100,7 @@ internal sealed class RemotePeer
         if (_outbound is { IsOpen: true } working && !IsStalled)
             working.Close();
         else
-            OutboundSocket?.Socket.Dispose();
+            OutboundSocket?.Replace();
         Backoff.Reset();
     }
 

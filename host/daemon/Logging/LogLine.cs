@@ -83,7 +83,10 @@ public static partial class LogLine
         : e.LogSource.Contains("/system/cluster/", StringComparison.Ordinal)
             && FormatMessage(e).Contains("Marking node(s) as UNREACHABLE", StringComparison.Ordinal);
 
-    /// <summary>Returns an event's level. A refused connection is no warning, because any restart causes one.</summary>
+    /// <summary>
+    /// Returns an event's level. A connection attempt that is refused, reset or replaced is no warning, because any
+    /// restart can cause that.
+    /// </summary>
     internal static LogLevel GetLevel(LogEvent e) =>
         e.LogLevel() == LogLevel.WarningLevel && IsRemotingEvent(e) && StoppedPeer().IsMatch(GetMessage(e))
             ? LogLevel.InfoLevel
@@ -107,7 +110,7 @@ public static partial class LogLine
     )]
     private static partial Regex RedundantWarning();
 
-    [GeneratedRegex(@"^failed to connect to \S+: Connection (refused|reset)")]
+    [GeneratedRegex(@"^failed to connect to \S+: (.*Connection (refused|reset)|replaced by a new attempt)")]
     private static partial Regex StoppedPeer();
 
     [GeneratedRegex(@"(?<=\bhost )(?<id>[0-9a-f]{32})\b|(?<=connect to |path to |detour to |through )\S+:\d+")]

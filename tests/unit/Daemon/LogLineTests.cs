@@ -41,6 +41,18 @@ public class LogLineTests()
         string? GetField(string name) => json.GetProperty(name).GetString();
     }
 
+    [Theory]
+    [InlineData("Connection refused", LogLevel.InfoLevel)]
+    [InlineData("Unable to read data from the transport connection: Connection reset by peer.", LogLevel.InfoLevel)]
+    [InlineData("replaced by a new attempt", LogLevel.InfoLevel)]
+    [InlineData("timed out", LogLevel.WarningLevel)]
+    [InlineData("No route to host", LogLevel.WarningLevel)]
+    public void Failed_connection_is_a_warning_unless_a_restart_can_cause_it(string cause, LogLevel level)
+    {
+        var text = $"Tried to associate with [x]. Reason: [failed to connect to 10.0.0.3:4053: {cause}]";
+        Assert.Equal(level, LogLine.GetLevel(new Warning("remoting", typeof(LogLineTests), text)));
+    }
+
     [Fact]
     public void Message_without_arguments_is_logged_verbatim_without_a_template()
     {

@@ -40,6 +40,23 @@ public sealed class DetourTests
     }
 
     [Fact]
+    public async Task Handshake_that_a_new_route_ends_is_logged_as_replaced()
+    {
+        await using var caller = new RemoteSystem(Ca.Host("h1").ForRemoting());
+        using var silent = new TcpListener(IPAddress.Loopback, 0);
+        silent.Start();
+        var address = caller.Address.WithPort(((IPEndPoint)silent.LocalEndpoint).Port);
+        var peer = caller.Peers.GetOrAdd(address);
+        caller.EchoAt(address).Tell("ping");
+        await Eventually.True(() => peer.IsInHandshake, "the handshake has begun");
+        var logged = caller.WaitForLog($"{address.Port}: replaced by a new attempt");
+
+        peer.Reroute(null);
+
+        await logged;
+    }
+
+    [Fact]
     public async Task Host_forwards_only_to_hosts_that_it_is_connected_to()
     {
         await using var via = new RemoteSystem();
