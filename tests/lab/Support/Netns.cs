@@ -16,6 +16,12 @@ public sealed class Netns : IAsyncDisposable
 
     public string Path => $"/run/netns/{Name}";
 
+    /// <summary>
+    /// The link that is deleted with the namespace, or null. A closing socket keeps a deleted namespace alive, where it
+    /// would answer for its successor's address.
+    /// </summary>
+    public string? Uplink { get; set; }
+
     /// <summary>Creates namespaces whose names include their purpose and the PID of this test run.</summary>
     public static async Task<Netns[]> Create(params string[] purposes)
     {
@@ -97,6 +103,8 @@ public sealed class Netns : IAsyncDisposable
         if (_disposed)
             return;
         _disposed = true;
+        if (Uplink is not null)
+            await Run("ip", "link", "del", Uplink); // Fails if a test has already removed it.
         await _ip.DisposeAsync();
         await RootIp.Run($"netns del {Name}");
     }

@@ -47,7 +47,8 @@ public sealed class Underlay : IAsyncDisposable
     {
         var router = (await Netns.Create("router"))[0];
         _all.Add(router);
-        var port = $"router{_all.Count}"; // Unique, because a deleted router's port may still exist.
+        router.Uplink = "eth0";
+        var port = $"router{_all.Count}";
         await Netns.Batch($"link add eth0 netns {router.Name} type veth peer name {port} netns {_switch.Name}");
         await _switch.Ip($"link set {port} master br0 up");
         var vlans = addresses.Select(a => a.Vlan).OfType<int>().Distinct();
