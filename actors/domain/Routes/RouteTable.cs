@@ -157,20 +157,23 @@ public sealed class RouteTable(RouteBasis basis)
         var update = new TableUpdate(Verdicts);
         foreach (var hop in dead.Where(h => h is { IsTunnelled: false, Address: { IsV6: true, IsLinkLocal: true } }))
         {
-            foreach (var (host, hops) in _hops)
-            {
-                if (hops.Values.FirstOrDefault(a => a.NextHop == hop.Address) is { Tunnel: { } tunnel })
-                    SwitchToTunnel(host, (hop.Link, tunnel), update);
-            }
+            // A reinstalled machine has the addresses of its predecessor, so several hosts can match.
+            var switched = (
+                from peer in _hops
+                let tunnel = peer.Value.Values.FirstOrDefault(a => a.NextHop == hop.Address).Tunnel
+                where tunnel is not null && !_offSegment.Contains((hop.Link, tunnel.Value))
+                select (Host: peer.Key, Tunnel: tunnel.Value)
+            ).ToList();
+            _offSegment.UnionWith(switched.Select(peer => (hop.Link, peer.Tunnel)));
+            foreach (var (host, _) in switched)
+                RevalidateHost(host, update);
         }
 
         return Commit(update);
     }
 
-    private void SwitchToTunnel(HostId host, (LinkName, Ip) tunnel, TableUpdate update)
+    private void RevalidateHost(HostId host, TableUpdate update)
     {
-        if (!_offSegment.Add(tunnel))
-            return;
         foreach (var key in _hops[host].Keys)
             _hopVerdicts.Remove((host, key));
         foreach (var (block, before) in Verdicts.GetValueOrDefault(host, HashMap<Prefix, RouteVerdict>.Empty))

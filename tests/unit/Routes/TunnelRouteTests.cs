@@ -113,6 +113,20 @@ public class TunnelRouteTests
     }
 
     [Fact]
+    public void Reinstalled_peer_switches_to_a_tunnel_although_its_predecessor_had_the_same_addresses()
+    {
+        var (scene, ad) = (new RouteScene(), RouteScene.Hop("fe80::3", IpFamily.V4) with { Tunnel = I("10.2.0.3") });
+        var table = new RouteTable(scene.Basis);
+        table.Rebase(scene.Basis);
+        table.ApplyPeerUpdate(Host('c'), isFullUpdate: true, [ad], []);
+        table.ApplyPeerUpdate(HostB, isFullUpdate: true, [ad], []);
+
+        table.OnHopsDown(new HashSet<Hop> { Hop.FromRoute(table.Desired[RouteScene.PeerBlock])!.Value });
+
+        Assert.Equal(I("10.2.0.3"), table.Desired[RouteScene.PeerBlock].Tunnel);
+    }
+
+    [Fact]
     public void Peer_on_another_segment_with_the_same_link_local_address_as_this_host_is_reached_by_tunnel() =>
         Assert.Equal(
             I("10.2.0.3"),
