@@ -42,6 +42,9 @@ public sealed record AddressFilter(
     /// <summary>Whether a rule lets the endpoint use the prefix, which ipvland has not assigned to it.</summary>
     public bool IsDelegated { get; init; }
 
+    /// <summary>Whether it is a service address that the endpoint may take, and that another can hold now.</summary>
+    public bool IsStandby { get; init; }
+
     /// <summary>The addresses whose records are kept apart from those of other machines.</summary>
     public PeerSet ClusterAddresses { get; init; } = PeerSet.Empty;
 

@@ -125,6 +125,7 @@ public sealed partial class PolicyCompiler(PolicyInput input, PeerIndex index)
             )
             {
                 IsDelegated = isDelegated,
+                IsStandby = services[false].Contains(local),
                 ClusterAddresses = cluster,
             };
         }

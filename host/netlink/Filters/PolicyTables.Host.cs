@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Text;
 using IpvlanActors.Domain.Feeds;
 using static IpvlanActors.Netlink.Filters.RuleBuilder;
 using static IpvlanActors.Netlink.Uapi.NfFilters;
@@ -102,6 +103,9 @@ internal sealed partial class PolicyTables
             var from = AddMap(table, "from", family, addresses, a => a.From);
             input.Add(_rule.Dispatch(family, isSource: false, to));
             output.Add(_rule.Dispatch(family, isSource: true, from));
+            var fromOtherHolders = AcceptOtherHolders(family, addresses);
+            input.AddRange(fromOtherHolders);
+            forward.AddRange(fromOtherHolders);
 
             // The link of host_access is a sibling, so its packets skip the output hook. Those on lo have passed it.
             input.Add(_rule.MetaNot(NFT_META_IIF, LoopbackIndex).Dispatch(family, isSource: true, from));
@@ -117,6 +121,24 @@ internal sealed partial class PolicyTables
         table.Chains["output"] = new(output, new(NF_INET_LOCAL_OUT, 0));
         table.Chains["forward"] = new(forward, new(NF_INET_FORWARD, 0));
     }
+
+    /// <summary>
+    /// Keeps a standby's rules from applying to the holder on another host, whose rules may differ. The standby's own
+    /// packets reach these hooks only through the link of <c>host_access</c>.
+    /// </summary>
+    private List<NftRule> AcceptOtherHolders(IpFamily family, List<HostAddress> addresses) =>
+        [
+            .. addresses
+                .Where(a => a is { Filter.IsStandby: true, From: not null } && a.Filter.Local.Family == family)
+                .Select(a => a.Filter.Local)
+                .Distinct()
+                .Select(address =>
+                    _rule
+                        .Address(address, isSource: true)
+                        .MetaNot(NFT_META_IIFNAME, Encoding.ASCII.GetBytes(Ownership.HostPrefix))
+                        .Accept()
+                ),
+        ];
 
     /// <summary>Maps each address of a family to its chain, and returns the map's name.</summary>
     private static string AddMap(

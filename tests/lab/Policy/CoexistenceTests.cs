@@ -124,6 +124,25 @@ public sealed class CoexistenceTests(ThreeHostCluster cluster) : IClassFixture<T
 
     [NatFact]
     [Trait("run", "full")]
+    public async Task Rules_of_a_standby_do_not_apply_to_the_holder_on_another_host()
+    {
+        const string Network = "-o policy=closed -o service_address=10.1.0.250@db shop";
+        await using var lab = await PolicyLab.Create(cluster, "-o ipvlan_mode=l3s", Network);
+        var service = new Party("service", null, [IPAddress.Parse("10.1.0.250")]);
+        await lab.Run(0, new Party("primary", "shop", []) { Aliases = ["db"] });
+        var web = await lab.Run(1, "shop", "web");
+        await lab.SetRules(0, [new("shop/web", "shop/primary", "80")]);
+        Flow[] allowed = [Tcp(web, service), Udp(web, service, 81)];
+        await lab.Matrix.AssertEventually([allowed[0]], [allowed[1]], lab.Hosts);
+
+        var standby = await lab.Run(1, new Party("standby", "shop", []) { Aliases = ["db"] });
+        await cluster.H2.Ctl.RunChecked("policy allow shop/web shop/primary 81/udp");
+
+        await lab.Matrix.AssertEventually(allowed, [Tcp(web, standby)], lab.Hosts);
+    }
+
+    [NatFact]
+    [Trait("run", "full")]
     public async Task Doctor_and_trace_name_a_full_conntrack_table()
     {
         await using var lab = await PolicyLab.Create(cluster, "-o ipvlan_mode=l3", "-o policy=closed shop");
