@@ -145,10 +145,11 @@ public sealed class PostgresServer(string? netns = null, string address = "") : 
         string[] command = [File.Exists(path) ? path : program, .. arguments];
         string[] nsenter = netns is null ? [] : ["nsenter", $"--net={netns}", "--"];
         string[] user = IsRoot ? ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups", "--"] : [];
+        var output = Path.Combine(_folder, $"{program}.log");
         using var process = Process.Start(
             new ProcessStartInfo(
                 "sh",
-                ["-c", "exec \"$@\" > /dev/null 2>&1 < /dev/null", "sh", .. nsenter, .. user, .. command]
+                ["-c", "exec \"$@\" > \"$0\" 2>&1 < /dev/null", output, .. nsenter, .. user, .. command]
             )
             {
                 WorkingDirectory = "/",
@@ -156,6 +157,10 @@ public sealed class PostgresServer(string? netns = null, string address = "") : 
         )!;
         await process.WaitForExitAsync();
         if (process.ExitCode != 0)
-            throw new InvalidOperationException($"'{string.Join(' ', command)}' exited with code {process.ExitCode}.");
+        {
+            throw new InvalidOperationException(
+                $"'{string.Join(' ', command)}' exited with code {process.ExitCode}: {File.ReadAllText(output)}"
+            );
+        }
     }
 }
