@@ -82,22 +82,45 @@ internal static class ProbeFrames
         return frame;
     }
 
-    public static byte[] Solicit(ReadOnlySpan<byte> mac, Ip target)
+    /// <summary>Builds an ordinary ARP request, which unlike a probe does not contest the address.</summary>
+    public static byte[] Resolve(ReadOnlySpan<byte> mac, Ip source, Ip target)
     {
-        const int Length = 24;
+        var frame = Arp(mac, target);
+        source.WriteNetworkBytes(frame.AsSpan(EthernetHeader + 14));
+        return frame;
+    }
+
+    /// <summary>
+    /// Builds an ordinary solicitation, which does not contest the address either. Its source is the link-local address
+    /// that is derived from the MAC address, so the reply arrives even if the link has no IPv6.
+    /// </summary>
+    public static byte[] Resolve6(ReadOnlySpan<byte> mac, Ip target)
+    {
+        const byte SourceMacOption = 1;
+        byte[] source = [0xfe, 0x80, 0, 0, 0, 0, 0, 0, (byte)(mac[0] ^ 2), .. mac[1..3], 0xff, 0xfe, .. mac[3..]];
+        return Solicit(mac, target, source, [SourceMacOption, 1, .. mac]);
+    }
+
+    public static byte[] Solicit(ReadOnlySpan<byte> mac, Ip target) => Solicit(mac, target, new byte[16], []);
+
+    private static byte[] Solicit(ReadOnlySpan<byte> mac, Ip target, byte[] source, ReadOnlySpan<byte> options)
+    {
+        const int OptionsOffset = 24;
+        var length = OptionsOffset + options.Length;
         Span<byte> address = stackalloc byte[16];
         target.WriteNetworkBytes(address);
         byte[] group = [0xff, 2, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0xff, .. address[13..]];
         var frame = CreateFrame(
-            EthernetHeader + Ipv6Header + Length,
+            EthernetHeader + Ipv6Header + length,
             mac,
             [0x33, 0x33, .. group[12..]],
             Packets.ETH_P_IPV6
         );
-        WriteIpv6(frame, Length, new byte[16], group);
+        WriteIpv6(frame, length, source, group);
         var icmp = frame.AsSpan(EthernetHeader + Ipv6Header);
         icmp[0] = Solicitation;
         address.CopyTo(icmp[8..]);
+        options.CopyTo(icmp[OptionsOffset..]);
         WriteChecksum6(frame);
         return frame;
     }

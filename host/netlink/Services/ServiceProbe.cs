@@ -32,6 +32,9 @@ public sealed class ServiceProbe(LinkName parent, IpFamily family) : IServicePro
     private ushort _pingSequence;
     private ObservedLink? _link;
 
+    /// <summary>The parent's addresses, which are read at most once per round.</summary>
+    private List<ObservedAddress>? _addresses;
+
     public ImmutableArray<Ip> FindGateways(ServiceBinding binding)
     {
         try
@@ -95,6 +98,7 @@ public sealed class ServiceProbe(LinkName parent, IpFamily family) : IServicePro
         if (_pinged.Count > 0)
             _pings.Keys.Except(_pinged).ToList().ForEach(ClosePing);
         _pinged.Clear();
+        _addresses = null;
         return [.. replies];
     }
 
@@ -208,11 +212,22 @@ public sealed class ServiceProbe(LinkName parent, IpFamily family) : IServicePro
         var (address, mac) = (target.Address, ProbeFrames.MacOf(link.Mac));
         if (!_sockets.TryGetValue(address.Family, out var socket))
             socket = _sockets[address.Family] = _connection.RunInHost(() => OpenSocket(link.Index, address.Family));
-        var frame = address.IsV4 ? ProbeFrames.Arp(mac, address) : ProbeFrames.Solicit(mac, address);
+
+        // A machine that is configuring the address would take a probe without a source for a duplicate.
+        var frame =
+            address.IsV6 ? ProbeFrames.Resolve6(mac, address)
+            : FindSource(link, address) is { } source ? ProbeFrames.Resolve(mac, source, address)
+            : ProbeFrames.Arp(mac, address);
         if (address.IsV4 && target.Mac is { Length: > 0 } known)
             ProbeFrames.MacOf(known).CopyTo(frame, 0);
         socket.Send(frame);
     }
+
+    /// <summary>Returns the parent's address in the target's subnet, or null. Other sources may get no reply.</summary>
+    private Ip? FindSource(ObservedLink link, Ip target) =>
+        (_addresses ??= KernelTables.Addresses(_connection.Host, link.Index))
+            .Find(a => !a.IsService && a.Address.Address != target && a.Address.Prefix.Contains(target))
+            ?.Address.Address;
 
     /// <summary>A failure affects only this peer, so that the replies of the others still count.</summary>
     private void Ping(Ip peer)
