@@ -25,8 +25,7 @@ internal sealed partial class ScheduleRun
         if (act == Act.Redeploy)
         {
             _editedOptions = number % 2 == 1 ? ", address_probe: \"off\"" : _editedOptions;
-            _model.Containers.FindAll(c => (c.Host, c.Project) == (host.Name, project)).ForEach(EndContainer);
-            await RunCompose(host, project, _editedOptions, "down --remove-orphans");
+            await Down();
         }
 
         var options = WouldSplit(host, project) ? _sharedOrigin.Options : _editedOptions;
@@ -36,9 +35,17 @@ internal sealed partial class ScheduleRun
             options,
             act == Act.RunOnce ? $"run -d --name job{++_lastName} {services}" : $"up -d --no-recreate {services}"
         );
+        if (result.Err.Contains("shares network", StringComparison.Ordinal))
+            await Down(); // Otherwise status would report the unusable Docker network.
         await ReadDocker(host, (project, options));
         return $"{project} {services}: {result.ExitCode} "
             + (result.ExitCode == 0 ? "" : result.Err.ReplaceLineEndings(" "));
+
+        Task Down()
+        {
+            _model.Containers.FindAll(c => (c.Host, c.Project) == (host.Name, project)).ForEach(EndContainer);
+            return RunCompose(host, project, _editedOptions, "down --remove-orphans");
+        }
     }
 
     /// <summary>

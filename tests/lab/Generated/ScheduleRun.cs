@@ -405,7 +405,7 @@ internal sealed partial class ScheduleRun : IAsyncDisposable
 
     private async Task LogKernels()
     {
-        const string Script = "ip -br address; ip route; ip -6 route; wg; nft list ruleset";
+        const string Script = "ip -br link; ip -o address; ip route; ip -6 route; wg; nft list ruleset";
         foreach (var host in Members)
             Log($"-- kernel of {host.Name}\n{(await host.Lab.Namespace.Run("sh", "-c", Script)).Out}");
     }
