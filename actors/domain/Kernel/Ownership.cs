@@ -40,6 +40,9 @@ public static class Ownership
     /// <summary>The metric that marks a service address on a link, and the routes to one on another host.</summary>
     public const uint ServiceMetric = 4218;
 
+    /// <summary>The metric of routes to addresses that a host behind the router has borrowed from this rack.</summary>
+    public const uint LoanMetric = 4219;
+
     /// <summary>The routing table of <see cref="TunnelFragmenter"/>. The parents' tables follow it.</summary>
     public const uint FragmentTable = 2_130_000_000;
 

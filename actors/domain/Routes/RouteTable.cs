@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Routes;
@@ -13,6 +14,9 @@ public sealed record RouteChanges(
 )
 {
     public bool AffectKernel => !Adds.IsEmpty || !Removes.IsEmpty;
+
+    /// <summary>Whether a <see cref="RoutedLoan"/> may have changed. The reconciler finds their routes.</summary>
+    public bool AffectRoutedLoans { get; init; }
 }
 
 /// <summary>
@@ -187,6 +191,7 @@ public sealed class RouteTable(RouteBasis basis)
     {
         foreach (var (network, entry) in Basis.Catalogue.Networks)
         {
+            update.AffectsRoutedLoans |= UsesRouter(entry);
             foreach (var (block, owner) in entry.Blocks)
             {
                 if (IsOwnedByPeer(entry, owner))
@@ -215,6 +220,7 @@ public sealed class RouteTable(RouteBasis basis)
             ];
         foreach (var prefix in blocks)
         {
+            update.AffectsRoutedLoans |= prefix.IsSingle && (UsesRouter(oldEntry) || UsesRouter(newEntry));
             var owner =
                 newEntry is not null
                 && newEntry.Blocks.TryGetValue(prefix, out var found)
@@ -237,11 +243,15 @@ public sealed class RouteTable(RouteBasis basis)
     private bool IsOwnedByPeer(CatalogueEntry entry, BlockOwner owner) =>
         entry.Spec.IsRouted && !owner.IsOffered && owner.Host != Basis.View.Host.Id;
 
+    private bool UsesRouter(CatalogueEntry? entry) =>
+        entry is { Spec.IsRouted: true } && Basis.Fabric.GetMode(entry.Spec) == BetweenRacks.Routed;
+
     private void UpdateBlock(HostId owner, NetworkId network, Prefix block, TableUpdate update)
     {
         var verdict = Validate(owner, network, block);
         update.SetVerdict(owner, block, verdict);
         update.SetRoute(block, verdict.Route);
+        update.AffectsRoutedLoans |= block.IsSingle && verdict.IsViaRouter;
         if (verdict is not { Rejection: { } rejection, IsAdvertised: true, IsViaRouter: false })
             return;
         var before =
@@ -346,7 +356,10 @@ public sealed class RouteTable(RouteBasis basis)
         }
 
         Verdicts = update.BuildVerdicts();
-        return new(adds.DrainToImmutable(), removes.DrainToImmutable(), update.Rejected.DrainToImmutable());
+        return new(adds.DrainToImmutable(), removes.DrainToImmutable(), update.Rejected.DrainToImmutable())
+        {
+            AffectRoutedLoans = update.AffectsRoutedLoans,
+        };
     }
 
     /// <summary>Accumulates one update to the table.</summary>
@@ -356,6 +369,8 @@ public sealed class RouteTable(RouteBasis basis)
 
         /// <summary>The prefixes being revalidated and the route computed for each, if any.</summary>
         public Dictionary<Prefix, Route?> PendingRoutes { get; } = [];
+
+        public bool AffectsRoutedLoans { get; set; }
 
         public ImmutableArray<(HostId Owner, Prefix Block, RouteRejection Why)>.Builder Rejected { get; } =
             ImmutableArray.CreateBuilder<(HostId Owner, Prefix Block, RouteRejection Why)>();

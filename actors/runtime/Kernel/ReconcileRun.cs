@@ -56,10 +56,13 @@ internal sealed class ReconcileRun(
         };
         var installed = observed.Routes.Where(r => r.Metric == Ownership.PeerMetric);
         var services = new ServiceScanner(netlink, node, view);
-        var toServices = await services.FindRoutes(peerRoutes.ActiveRoutes ?? installed, observed);
+        var toLoans = await netlink.FindLoanRoutes(node.ReadModels.Routes.Current, observed);
+        var toServices = await services.FindRoutes((peerRoutes.ActiveRoutes ?? installed).Concat(toLoans), observed);
         var desired = DesiredKernel.From(
             view,
-            (peerRoutes.ActiveRoutes ?? installed).Concat(toServices.Select(s => s.Route).OfType<Route>()),
+            (peerRoutes.ActiveRoutes ?? installed)
+                .Concat(toLoans)
+                .Concat(toServices.Select(s => s.Route).OfType<Route>()),
             node.Fabric
         );
         var toBlocklessHosts = RemoteHostRoutes.SelectWithoutBlocks(

@@ -23,7 +23,7 @@ internal sealed class ServiceScanner(NetlinkWorkerPool netlink, NodeContext node
         {
             routes[address] = ServiceRoutes.FindRoute(address, peerRoutes);
             if (routes[address] is null && node.Fabric.GetMode(spec) == BetweenRacks.Routed)
-                routes[address] = await FindRouter(address, parent);
+                routes[address] = await netlink.FindRouter(address, parent);
         }
 
         var installed = observed.Routes.Where(r =>
@@ -66,12 +66,4 @@ internal sealed class ServiceScanner(NetlinkWorkerPool netlink, NodeContext node
                 ? places[sandbox.Inode] = await netlink.ReadServices(sandbox)
                 : places[sandbox.Inode];
     }
-
-    /// <summary>Returns another program's route to a container in another rack, such as the default route.</summary>
-    private async Task<Route?> FindRouter(Ip address, LinkName parent) =>
-        await netlink.FindShadowedRoutes([Route.ToPeer(Prefix.Single(address), address, parent)])
-            is [{ ShadowedBy: { NextHop: not null } route }]
-        && route.Device == parent
-            ? route
-            : null;
 }

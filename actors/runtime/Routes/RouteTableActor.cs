@@ -159,6 +159,8 @@ public sealed class RouteTableActor : UntypedActor, IWithTimers
         }
 
         UpdateReadModel();
+        if (changes.AffectRoutedLoans)
+            _reconciler.Tell(new RunRequested(WithSandboxes: false));
     }
 
     private void RefreshHostAddresses()
@@ -187,6 +189,7 @@ public sealed class RouteTableActor : UntypedActor, IWithTimers
         var (knownHosts, hosts) = (_node.ReadModels.Routes.Current.EncryptedHosts, GetEncryptedHosts());
         _node.Writers.Routes.Current = new(_table.Verdicts, _advertisement?.All ?? [], _rejections.Counts)
         {
+            Basis = _table.Basis,
             Retained = _table.RetainedRoutes,
             HostRoutes = after,
             EncryptedHosts = hosts,

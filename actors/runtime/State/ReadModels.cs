@@ -330,6 +330,9 @@ public sealed record RouteReadModel(
             ImmutableSortedDictionary<string, long>.Empty.WithComparers(StringComparer.Ordinal)
         );
 
+    /// <summary>The state against which <see cref="Peers"/> were validated, or null until it is known.</summary>
+    public RouteBasis? Basis { get; init; }
+
     /// <summary>Kernel routes from the previous run, kept until their owners send an update.</summary>
     public IReadOnlyList<Route> Retained { get; init; } = [];
 
