@@ -11,6 +11,9 @@ public readonly record struct RouteVerdict(NetworkId Network, Route? Route, Rout
     /// <summary>The owner's own address if containers can reach it through the route's tunnel, or null.</summary>
     public Ip? HostAddress { get; init; }
 
+    /// <inheritdoc cref="HopVerdict.HasTunnelFallback"/>
+    public bool HasTunnelFallback { get; init; }
+
     public bool IsAccepted => Route is not null;
 
     /// <summary>Whether the owner has advertised a next hop.</summary>
@@ -61,6 +64,9 @@ public sealed record HopVerdict(LinkName? Device, ImmutableArray<Prefix> Connect
 
     /// <summary>Whether <see cref="Tunnel"/> is in a subnet of <see cref="Device"/>.</summary>
     public bool IsTunnelOnLink { get; init; }
+
+    /// <summary>Whether a tunnel replaces the hop if it does not respond, because it may be in another rack.</summary>
+    public bool HasTunnelFallback { get; init; }
 }
 
 /// <summary>
@@ -92,7 +98,8 @@ public static class RouteVerifier
             return RejectForNow(ad, RejectCodes.NextHop, $"the network has within_rack=tunnel, but {cause}");
         }
 
-        var tunnel = canTunnel && (spec.AlwaysTunnels || NeedsTunnel(ad, link, basis, offSegment)) ? ad.Tunnel : null;
+        var isSilent = canTunnel && offSegment.Contains((link.Name, ad.Tunnel!.Value));
+        var tunnel = canTunnel && (spec.AlwaysTunnels || NeedsTunnel(ad, link, basis, isSilent)) ? ad.Tunnel : null;
         if (
             tunnel is null
             && CheckOnLink(ad, link, basis.Kernel) is { IsElsewhere: var isOffSegment, Reason: var reason }
@@ -114,6 +121,7 @@ public static class RouteVerifier
         )
         {
             Tunnel = tunnel,
+            HasTunnelFallback = canTunnel && tunnel is null && NeedsTunnel(ad, link, basis, isSilent: true),
             IsTunnelOnLink =
                 tunnel is { } host
                 && basis.Kernel.Addresses.Any(a => a.LinkIndex == link.Index && a.Address.Prefix.Contains(host)),
@@ -155,6 +163,7 @@ public static class RouteVerifier
             )
             {
                 HostAddress = GetHostAddress(ad, hop),
+                HasTunnelFallback = hop.HasTunnelFallback,
             };
     }
 
@@ -184,12 +193,8 @@ public static class RouteVerifier
         && host != self;
 
     /// <summary>Whether the advertising host, which accepts tunnels, is on another segment.</summary>
-    private static bool NeedsTunnel(
-        HopAdvertisement ad,
-        ObservedLink link,
-        RouteBasis basis,
-        IReadOnlySet<(LinkName, Ip)> offSegment
-    )
+    /// <param name="isSilent">Whether its link-local next hop has failed to respond.</param>
+    private static bool NeedsTunnel(HopAdvertisement ad, ObservedLink link, RouteBasis basis, bool isSilent)
     {
         var (self, host) = (basis.Fabric.LocalVtep!.Address, ad.Tunnel!.Value);
         var linkAddresses = basis
@@ -214,7 +219,7 @@ public static class RouteVerifier
         // A link-local next hop does not identify a segment. The peer is local if its tunnel endpoint is in a connected
         // subnet. Otherwise, tunnel if the next hop does not respond or is also one of our own addresses.
         return !basis.Kernel.Addresses.Any(a => a.Address.Prefix.Contains(host))
-            && (offSegment.Contains((link.Name, host)) || linkAddresses.Exists(a => a.Address == ad.NextHop));
+            && (isSilent || linkAddresses.Exists(a => a.Address == ad.NextHop));
     }
 
     /// <returns>

@@ -155,16 +155,26 @@ internal sealed class PeerWatchActor(NodeContext node, NetlinkWorkerPool workers
         var current = new PeerReadModel(_tracker.Peers, _tracker.DeadHops, _echo.Problem);
         if (current == previous)
             return;
+        var routes = node.ReadModels.Routes.Current; // The event below changes them.
         node.Writers.Peers.Current = current;
         Context.System.EventStream.Publish(new PeersChanged(current));
         UpdateSchedule();
-        LogChanges(previous, current);
+        LogChanges(previous, current, routes);
     }
 
-    private void LogChanges(PeerReadModel previous, PeerReadModel current)
+    private void LogChanges(PeerReadModel previous, PeerReadModel current, RouteReadModel routes)
     {
         foreach (var hop in current.Dead.Except(previous.Dead))
         {
+            if (
+                hop.Address.IsLinkLocal
+                && routes.Advertised.Any(r => r.Verdict.HasTunnelFallback && Hop.FromRoute(r.Verdict.Route) == hop)
+            )
+            {
+                _log.Info("next hop {Hop} does not respond on this segment. Switching to a tunnel", hop);
+                continue;
+            }
+
             _log.Warning(
                 "next hop {Hop} is dead: neither its daemon nor its kernel responds. Withdrawing its routes",
                 hop

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Akka.Actor;
+using Akka.Event;
 using Akka.TestKit.Xunit2;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Hosts;
@@ -10,6 +11,7 @@ using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.Routes;
 using IpvlanActors.Runtime.State;
+using IpvlanActors.Tests.Unit.Routes;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
@@ -62,6 +64,33 @@ public sealed class PeerWatchActorTests : TestKit
         await WaitForPeers(b => b.Dead.SetEquals([Hop]), "the hop is marked dead again");
         _echo.IsResponding = true;
         await WaitForPeers(b => b.Dead.IsEmpty, "a probe reply revives the hop");
+    }
+
+    [Theory]
+    [InlineData("10.2.0.3", false)]
+    [InlineData("10.0.0.3", true)]
+    public async Task Silent_link_local_hop_is_a_warning_only_if_no_tunnel_replaces_it(string tunnel, bool isWarning)
+    {
+        var table = new RouteScene().CreateTable(
+            RouteScene.Hop("fe80::3", IpFamily.V4) with
+            {
+                Tunnel = Ip.Parse(tunnel),
+            }
+        );
+        var hop = Hop.FromRoute(table.Desired[RouteScene.PeerBlock])!.Value;
+        _node.Writers.Routes.Current = RouteReadModel.Empty with { Peers = table.Verdicts };
+        _echo.IsResponding = false;
+        _kernel.SetNeighbour(hop, NeighbourState.Failed);
+        Sys.EventStream.SetLogLevel(LogLevel.InfoLevel);
+        Sys.EventStream.Subscribe(TestActor, typeof(LogEvent));
+
+        Start(_echo.Open, [hop]);
+
+        var line = await FishForMessageAsync<LogEvent>(
+            e => $"{e.Message}".Contains("next hop", StringComparison.Ordinal),
+            TimeSpan.FromSeconds(20)
+        );
+        Assert.Equal(isWarning, line is Warning);
     }
 
     [Fact]
