@@ -31,6 +31,9 @@ public readonly record struct ProbeTarget(Ip Address, bool IsOnLink = true)
 {
     /// <summary>The MAC address to send to instead of broadcasting, or null.</summary>
     public string? Mac { get; init; }
+
+    /// <summary>A container's link that sends the ARP request if the parent has no address for it, or null.</summary>
+    public ServiceBinding? Sender { get; init; }
 }
 
 /// <summary>A socket that waits for clients. Its address is unspecified if it accepts all.</summary>

@@ -11,6 +11,9 @@ internal sealed record ProbeRound(ProbeTarget? Target, ImmutableArray<Ip> Witnes
 
     public static ProbeRound None { get; } = new(null, []);
 
+    /// <summary>A member's link on the witnesses' LAN, or null.</summary>
+    public ServiceBinding? Sender { get; init; }
+
     /// <summary>Machines to ping outside the parent, which are witnesses too.</summary>
     public ImmutableArray<Ip> DistantWitnesses { get; private init; } = [];
 
@@ -89,7 +92,7 @@ internal sealed record ProbeRound(ProbeTarget? Target, ImmutableArray<Ip> Witnes
         if (Target is { } target)
             probe.Send(target);
         foreach (var witness in Witnesses)
-            probe.Send(new(witness));
+            probe.Send(new(witness) { Sender = Sender });
         foreach (var witness in DistantWitnesses)
             probe.Send(new(witness, IsOnLink: false));
         if (HolderHost is { } host && host != Target?.Address)

@@ -127,7 +127,10 @@ internal sealed class ServiceSession(NodeContext node, LocalService local, IServ
         _round = new(
             target is { } found ? found with { Mac = known } : null,
             _state.NeedsWitness ? ProbeRound.FindWitnesses(_spec, local.Parent, FindGateways(), peers, _models) : []
-        );
+        )
+        {
+            Sender = _state.NeedsWitness ? FindLanLink() : null,
+        };
         if (_state.NeedsWitness && _situation.IsRouted && node.Fabric.GetVtep(_spec) is { Address: var own })
             _round = _round.WithDistantWitnesses(local.Parent, FindRouters(own), _state.Watched?.Host, _models);
         _round.Send(probe);
@@ -220,12 +223,15 @@ internal sealed class ServiceSession(NodeContext node, LocalService local, IServ
 
     /// <summary>On a VLAN with DHCP or SLAAC, only the containers have a route to the router.</summary>
     private IEnumerable<Ip> FindGateways() =>
-        _members
-            .Where(m => _spec.Mode == IpvlanMode.L2 && m.Link is not null)
-            .Take(1)
-            .Select(GetBinding)
-            .Prepend(new(local.Address, null, local.Parent.Value))
-            .SelectMany(binding => probe.FindGateways(binding));
+        probe
+            .FindGateways(new(local.Address, null, local.Parent.Value))
+            .Concat(FindLanLink() is { } link ? probe.FindGateways(link) : []);
+
+    /// <summary>Returns the working link of a member in L2 mode, or null.</summary>
+    private ServiceBinding? FindLanLink() =>
+        _spec.Mode == IpvlanMode.L2 && _members.Find(m => m.Link is { IsUsable: true }) is { } member
+            ? GetBinding(member)
+            : null;
 
     /// <summary>Returns the gateways on the link that has this address of the host.</summary>
     private IEnumerable<Ip> FindRouters(Ip own)

@@ -26,6 +26,9 @@ public sealed class ServiceProbe(LinkName parent, IpFamily family) : IServicePro
     private readonly Dictionary<IpFamily, PacketSocket> _sockets = [];
     private readonly Dictionary<Ip, EchoSocket> _pings = [];
 
+    /// <summary>The sockets in containers. They last for one round, so that they keep no namespace alive.</summary>
+    private readonly List<PacketSocket> _containerSockets = [];
+
     /// <summary>The hosts that were pinged since the last <see cref="Collect"/>.</summary>
     private readonly HashSet<Ip> _pinged = [];
     private readonly ushort _pingId = Pinger.CreateId();
@@ -75,7 +78,7 @@ public sealed class ServiceProbe(LinkName parent, IpFamily family) : IServicePro
         Span<byte> frame = stackalloc byte[MaxFrameLength];
         try
         {
-            foreach (var socket in _sockets.Values)
+            foreach (var socket in _sockets.Values.Concat(_containerSockets))
             {
                 for (var n = 0; n < MaxFrames && socket.Receive(frame) is > 0 and var length; n++)
                 {
@@ -99,6 +102,7 @@ public sealed class ServiceProbe(LinkName parent, IpFamily family) : IServicePro
             _pings.Keys.Except(_pinged).ToList().ForEach(ClosePing);
         _pinged.Clear();
         _addresses = null;
+        CloseContainerSockets();
         return [.. replies];
     }
 
@@ -214,18 +218,49 @@ public sealed class ServiceProbe(LinkName parent, IpFamily family) : IServicePro
             socket = _sockets[address.Family] = _connection.RunInHost(() => OpenSocket(link.Index, address.Family));
 
         // A machine that is configuring the address would take a probe without a source for a duplicate.
+        var own = address.IsV4
+            ? FindSource(_addresses ??= KernelTables.Addresses(_connection.Host, link.Index), address)
+            : null;
+        if (address.IsV4 && own is null && target.Sender is { } sender && TrySendFrom(sender, address))
+            return;
         var frame =
             address.IsV6 ? ProbeFrames.Resolve6(mac, address)
-            : FindSource(link, address) is { } source ? ProbeFrames.Resolve(mac, source, address)
+            : own is { } source ? ProbeFrames.Resolve(mac, source, address)
             : ProbeFrames.Arp(mac, address);
         if (address.IsV4 && target.Mac is { Length: > 0 } known)
             ProbeFrames.MacOf(known).CopyTo(frame, 0);
         socket.Send(frame);
     }
 
-    /// <summary>Returns the parent's address in the target's subnet, or null. Other sources may get no reply.</summary>
-    private Ip? FindSource(ObservedLink link, Ip target) =>
-        (_addresses ??= KernelTables.Addresses(_connection.Host, link.Index))
+    /// <summary>Sends an ARP request from a container, because ipvlan passes the reply only to that link.</summary>
+    /// <returns>False if the container is gone or has no address in the target's subnet.</returns>
+    private bool TrySendFrom(ServiceBinding sender, Ip target)
+    {
+        try
+        {
+            using var netns = NetworkNamespace.Find(sender.Sandbox!, "arping");
+            using var opened = _connection.OpenIn(netns);
+            if (
+                ServiceOps.FindLink(opened, sender) is not { Running: true } link
+                || FindSource(KernelTables.Addresses(opened, link.Index), target) is not { } source
+            )
+            {
+                return false;
+            }
+
+            _containerSockets.Add(_connection.RunIn(netns, () => OpenSocket(link.Index, IpFamily.V4)));
+            _containerSockets[^1].Send(ProbeFrames.Resolve(ProbeFrames.MacOf(link.Mac), source, target));
+            return true;
+        }
+        catch (NetlinkException e) when (e.Fault.Class == FaultClass.NotFound || IsLinkDown(e))
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Returns the address in the target's subnet, or null. Other sources may get no reply.</summary>
+    private static Ip? FindSource(List<ObservedAddress> addresses, Ip target) =>
+        addresses
             .Find(a => !a.IsService && a.Address.Address != target && a.Address.Prefix.Contains(target))
             ?.Address.Address;
 
@@ -260,6 +295,13 @@ public sealed class ServiceProbe(LinkName parent, IpFamily family) : IServicePro
         foreach (var socket in _sockets.Values)
             socket.CloseInBackground();
         _sockets.Clear();
+        CloseContainerSockets();
         _pings.Keys.ToList().ForEach(ClosePing);
+    }
+
+    private void CloseContainerSockets()
+    {
+        _containerSockets.ForEach(socket => socket.CloseInBackground());
+        _containerSockets.Clear();
     }
 }

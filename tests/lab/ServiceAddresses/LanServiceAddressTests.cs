@@ -135,6 +135,28 @@ public sealed class LanServiceAddressTests : ServiceTestBase
         );
     }
 
+    [LabFact]
+    [Trait("run", "full")]
+    public async Task Router_on_a_VLAN_without_host_addresses_is_a_witness_and_gets_no_ARP_probe()
+    {
+        string[] addresses = ["10.20.0.80"];
+        await StartCluster(new(2));
+        await CreateNetwork(
+            "--subnet=10.20.0.0/24 --gateway=10.20.0.254 -o parent=eth0.20 -o service_address=10.20.0.80@web lan"
+        );
+        await WaitForHolder(H2, await StartMember(H1, "lan --alias web"), addresses);
+        var member = await StartStandby(H2, "lan --alias web --ip 10.20.0.7", ready: 2);
+        await PowerOff(H1);
+        await WaitForWarning(H2, "no gateway or other host replies");
+
+        var router = await Segments[0].AddRouter((20, "10.20.0.254/24"));
+        await Eventually.Holds(async () => Assert.True(await member.Has(addresses[0])), seconds: 10, H2);
+
+        // Linux learns nothing from an ARP probe, which a router that is starting can take for a conflict.
+        Assert.Contains("10.20.0.7 ", (await router.Run("ip", "-4", "neighbour")).Out, StringComparison.Ordinal);
+        await member.WaitUntilServes(router, addresses);
+    }
+
     private async Task Start(string network)
     {
         await StartCluster(new(2));
