@@ -17,6 +17,7 @@ internal sealed class HealthMonitor(DaemonContext daemon, Func<KernelFeatures> p
 
     private readonly EncryptionChecks _encryption = new();
     private readonly ClockSteps _clockSteps = new(daemon.Node.Context.Clock);
+    private readonly Queue<TimeRange> _unrecordedPeriods = [];
     private long _tick;
     private bool _wasSkewed;
     private object[] _previousInputs = [];
@@ -76,7 +77,7 @@ internal sealed class HealthMonitor(DaemonContext daemon, Func<KernelFeatures> p
         {
             isFull = true; // Certificates may have become valid or invalid.
             if (_clockSteps.Repeated is { } period)
-                RepeatedTimes.Add(journal.Path, period);
+                _unrecordedPeriods.Enqueue(period);
         }
 
         // The registry's clock may have been set instead.
@@ -104,6 +105,10 @@ internal sealed class HealthMonitor(DaemonContext daemon, Func<KernelFeatures> p
         ReportJournal(journal);
         if (isFull || IsDatabaseSuspect)
             await HealthChecks.RefreshDatabase(daemon).WaitAsync(stop);
+
+        // A failed write ends the check, so it comes last. The next check repeats it.
+        for (; _unrecordedPeriods.TryPeek(out var unrecorded); _unrecordedPeriods.Dequeue())
+            RepeatedTimes.Add(journal.Path, unrecorded);
     }
 
     private void ReportJournal(SqliteDatabase journal) =>

@@ -25,6 +25,7 @@ namespace IpvlanActors.Tests.Unit.Daemon;
 public sealed class HealthConditionTests : IAsyncLifetime
 {
     private readonly TestHost _host = new();
+    private readonly OffsetClock _clock = new();
     private TestNode _node = null!;
     private DaemonContext _daemon = null!;
 
@@ -34,6 +35,7 @@ public sealed class HealthConditionTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
+        _host.Clock = _clock;
         _node = await _host.Start();
         var config = HoconFiles.Load(null, new Dictionary<string, string>());
         var settings = DaemonSettings.Read(config, Path.GetDirectoryName(_host.Journal), null);
@@ -81,6 +83,22 @@ public sealed class HealthConditionTests : IAsyncLifetime
         await Eventually.True(() => !Codes.Contains(Code), "the condition clears without a command");
 
         Task Execute(string sql) => journal.File.Write(new(null, 1, 0, c => c.Scalar(sql), CancellationToken.None));
+    }
+
+    [Fact]
+    public async Task Repeated_times_are_recorded_once_their_file_is_writable()
+    {
+        var file = $"{_host.Journal}.repeated-times";
+        var obstacle = System.IO.Directory.CreateDirectory(file);
+        var pauses = new PauseClock();
+        await using var services = new ServiceRunner(Models.Reported, _node.System.Log, pauses);
+        new HealthMonitor(_daemon, () => new(true, true, true, [])).Start(services, TimeSpan.FromMilliseconds(20));
+
+        _clock.WallOffset = TimeSpan.FromMinutes(-1);
+        await Eventually.True(() => pauses.HasRetried, "the write fails");
+        obstacle.Delete();
+
+        await Eventually.True(() => File.Exists(file) && File.ReadAllLines(file).Length == 1, "the write is repeated");
     }
 
     [Fact]
@@ -229,4 +247,17 @@ public sealed class HealthConditionTests : IAsyncLifetime
     [InlineData("ipvland.yaml", "add:.*NET_RAW")]
     public void Shipped_deployment_files_permit_raw_packet_sockets(string name, string pattern) =>
         Assert.Matches(pattern, File.ReadAllText(Repository.Files(name).Single()));
+
+    /// <summary>Notes and shortens the pause after a service has failed.</summary>
+    private sealed class PauseClock : TimeProvider
+    {
+        public bool HasRetried { get; private set; }
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            if (dueTime == TimeSpan.FromSeconds(5))
+                (HasRetried, dueTime) = (true, TimeSpan.FromMilliseconds(20));
+            return base.CreateTimer(callback, state, dueTime, period);
+        }
+    }
 }

@@ -3,6 +3,8 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal.Inspection;
+using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Journal;
@@ -25,6 +27,23 @@ public sealed class ClockStepReplayTests
         Assert.Equal(expected, PastStateReader.ReadEndpoints(journal.Path, at, default).HasClockStep);
         Assert.Equal(expected, EndpointFinder.Find(journal.Path, new("web-0", at), default).HasClockStep);
         Assert.False(EndpointFinder.Find(journal.Path, new("web-0"), default).HasClockStep);
+    }
+
+    [Theory]
+    [InlineData(10, false)]
+    [InlineData(11, true)]
+    [InlineData(-11, true)]
+    public async Task Replay_reports_a_clock_that_is_over_ten_seconds_off_the_registrys(int seconds, bool expected)
+    {
+        await using var host = new TestHost();
+        var node = await host.Start();
+        node.ServeHistory();
+        node.Context.Writers.Clock.Current = new(new(TimeSpan.FromSeconds(seconds), RoundTrip: TimeSpan.Zero));
+
+        var query = new PastEndpointsQuery(DateTimeOffset.UtcNow);
+        var reply = await node.Context.Queries.Ask(node.Context.Host, query, TimeSpan.FromSeconds(20));
+
+        Assert.Equal(expected, Assert.IsType<PastEndpointsReply>(reply.Message).State.HasClockStep);
     }
 
     /// <param name="written">The minute that the clock showed at each write.</param>
