@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
@@ -236,7 +235,7 @@ internal sealed class ApplyNetworksHandler(CommandContext context)
         foreach (var (index, step) in steps.Index())
         {
             var reasons =
-                Stopwatch.GetElapsedTime(context.Started) < TimeLimit
+                context.Node.Clock.GetElapsedTime(context.Started) < TimeLimit
                     ? await Run(step, isDryRun: false, warnings)
                     : [new(RefusalCodes.NotReady, $"apply stopped at its limit of {TimeLimit.TotalSeconds:F0} s.")];
             if (!reasons.IsEmpty)

@@ -51,7 +51,7 @@ public sealed record CommandContext
     /// <inheritdoc cref="CommandEnvelope.Cancellation"/>
     public CancellationToken Cancellation { get; init; }
 
-    /// <summary>When the command arrived, as a <see cref="Stopwatch"/> timestamp.</summary>
+    /// <summary>When the command arrived, as a timestamp of the node's clock.</summary>
     internal long Started { get; init; }
 
     internal NodeContext Node { get; }

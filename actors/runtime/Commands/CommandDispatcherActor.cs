@@ -76,7 +76,7 @@ internal sealed class CommandDispatcherActor(
         {
             Trace = span.ContextOr(parent),
             Cancellation = request.Cancellation,
-            Started = started,
+            Started = _context.Node.Clock.GetTimestamp(),
         };
         Result reply;
         try

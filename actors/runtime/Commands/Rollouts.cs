@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using IpvlanActors.Domain.Listings;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
@@ -49,7 +48,10 @@ internal static class Rollouts
         IReadOnlySet<string>? networks = null
     )
     {
-        var (rollout, remaining) = (context.Models.Rollout, CommandLimit - Stopwatch.GetElapsedTime(context.Started));
+        var (rollout, remaining) = (
+            context.Models.Rollout,
+            CommandLimit - context.Node.Clock.GetElapsedTime(context.Started)
+        );
         var deadline = Task.Delay(
             TimeSpan.FromTicks(Math.Clamp(remaining.Ticks, 0, Timeout.Ticks)),
             context.Cancellation

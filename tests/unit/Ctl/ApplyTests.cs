@@ -4,6 +4,7 @@ using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime;
 using IpvlanActors.Tests.Unit.Http;
 using IpvlanActors.Tests.Unit.Runtime;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Ctl;
@@ -292,6 +293,20 @@ public sealed class ApplyTests : IAsyncLifetime
     {
         var result = await Apply("networks: {a: , b: {ipam: {config: [{subnet: 10.64.0.0/18}]}}}");
         Assert.Equal((0, ""), (result.Code, result.Error));
+    }
+
+    [Fact]
+    public async Task No_step_starts_after_forty_seconds()
+    {
+        var clock = new OffsetClock();
+        _api.Host.Clock = clock;
+        await _api.Restart();
+        Node.KernelGate.BeforeApply = _ => clock.MonotonicOffset = TimeSpan.FromSeconds(40);
+
+        var result = await Apply("networks: {a: , b: }");
+
+        Assert.Matches("(?s)1 of 2 changes were applied.*apply-incomplete.*limit of 40 s", result.Error);
+        Assert.Equal(["a"], Names);
     }
 
     [Fact]
