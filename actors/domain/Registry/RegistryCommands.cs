@@ -72,6 +72,12 @@ public sealed record ReserveNetwork(
 {
     /// <summary>The calling host's pools for default subnets.</summary>
     public DefaultPools Pools { get; init; } = DefaultPools.Standard;
+
+    /// <summary>
+    /// This network and the DHCP networks that the caller has found it cannot share. The request is refused if there is
+    /// another. Empty if the caller does not want to share one.
+    /// </summary>
+    public ImmutableArray<NetworkId> Compared { get; init; } = [];
 }
 
 /// <summary>Checks a network's next revision against the cluster, and reserves the subnets that it adds.</summary>

@@ -193,6 +193,16 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
             );
         }
 
+        if (
+            !command.Compared.IsEmpty
+            && state.Networks.Any(n =>
+                NetworkEquivalence.IsIdentifiedByParent(n.Value) && !command.Compared.Contains(n.Key)
+            )
+        )
+        {
+            return Refuse(RefusalCodes.NetworkDiffers, "another DHCP network has just been created. Retry.");
+        }
+
         if (FindSubnetOverlap(spec, state) is { } overlap)
             return Refuse(RefusalCodes.SubnetTaken, overlap);
         if (

@@ -124,18 +124,27 @@ internal sealed class CreateNetworkHandler(CommandContext context)
                 : new Refused(refusals);
         }
 
-        if (
-            command.SharedAs is { } sharedAs
-            && NetworkEquivalence.IsIdentifiedByParent(spec)
-            && await context.SharedNetworks.FindByParent(request, spec, ResolveParent(id, spec, kernel), sharedAs)
-                is { } equivalent
-        )
+        ImmutableArray<NetworkId> compared = [];
+        if (command.SharedAs is { } sharedAs && NetworkEquivalence.IsIdentifiedByParent(spec))
         {
-            return await context.SharedNetworks.Share(equivalent.Id, equivalent.Spec, sharedAs);
+            compared = [id, .. context.SharedNetworks.IdentifiedByParent];
+            var parent = ResolveParent(id, spec, kernel);
+            if (await context.SharedNetworks.FindByParent(request, spec, parent, sharedAs) is { } equivalent)
+                return await context.SharedNetworks.Share(equivalent.Id, equivalent.Spec, sharedAs);
         }
 
         var avoid = spec.WantsDefaultSubnet ? context.GetLocalPrefixes(kernel) : [];
-        var granted = await AskRegistry(new(context.Now(), id, spec, avoid) { Pools = context.Node.Pools });
+        var granted = await AskRegistry(
+            new(context.Now(), id, spec, avoid) { Pools = context.Node.Pools, Compared = compared }
+        );
+        if (
+            granted.Refusal is { Code: RefusalCodes.NetworkDiffers }
+            && await WaitUntil(() => context.SharedNetworks.IdentifiedByParent.Except(compared).Any())
+        )
+        {
+            return await Handle(command); // Another host has created a network that may be equivalent.
+        }
+
         if (command.SharedAs is { } user && granted.Refusal is { Code: RefusalCodes.SubnetTaken } overlap)
             return await context.SharedNetworks.Join(request, spec, ResolveParent(id, spec, kernel), user, overlap);
         if (granted.Refused is { } refused)

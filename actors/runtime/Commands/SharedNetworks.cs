@@ -13,6 +13,12 @@ internal sealed class SharedNetworks(CommandContext context)
 
     private ReadModels Models => context.Models;
 
+    /// <summary>The networks that <see cref="FindByParent"/> compares.</summary>
+    public IEnumerable<NetworkId> IdentifiedByParent =>
+        Models
+            .Catalogue.Current.Networks.Where(n => NetworkEquivalence.IsIdentifiedByParent(n.Value.Spec))
+            .Select(n => n.Key);
+
     /// <summary>Adds a user to the network that is equivalent to a definition whose subnets are taken.</summary>
     /// <param name="parent">The link that the definition selects on this host.</param>
     /// <param name="overlap">The registry's refusal, which is returned if no network has the same subnets.</param>

@@ -61,6 +61,28 @@ public sealed class ComposeLifeCycleTests : MergeScenario
     }
 
     [Fact]
+    public async Task Concurrent_creations_of_a_DHCP_network_are_shared_if_their_parents_are_equal()
+    {
+        await StartCluster(H1, H2);
+
+        foreach (var vlan in Enumerable.Range(10, 5))
+            Assert.Single((await Task.WhenAll(Create(H1, 'a', vlan), Create(H2, 'b', vlan))).Distinct());
+        Assert.Distinct(await Task.WhenAll(Create(H1, 'a', 20), Create(H2, 'b', 21)));
+
+        static async Task<NetworkId> Create(ClusterHost host, char user, int vlan)
+        {
+            var request = TestNode
+                .BuildCreate($"{user}{vlan}", "", ("parent", $"eth0.{vlan}"), ("addresses", "dhcp"))
+                .Request;
+            var command = new CreateNetworkCommand(request with { Subnets = [] })
+            {
+                SharedAs = NetworkUsers.ForDocker(new(user, 64)),
+            };
+            return Assert.IsType<NetworkReply>(await host.Ask(command)).Network;
+        }
+    }
+
+    [Fact]
     public async Task Concurrent_creations_with_one_subnet_are_shared_only_by_explicit_name_and_equal_options()
     {
         await StartCluster(H1, H2);

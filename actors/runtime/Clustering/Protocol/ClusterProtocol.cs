@@ -75,6 +75,9 @@ public sealed record CreateNetworkRequest(
 
     /// <inheritdoc cref="ReserveNetwork.Pools"/>
     public DefaultPools Pools { get; init; } = DefaultPools.Standard;
+
+    /// <inheritdoc cref="ReserveNetwork.Compared"/>
+    public ImmutableArray<NetworkId> Compared { get; init; } = [];
 }
 
 /// <summary>Removes a network. Replies once all its blocks are released.</summary>

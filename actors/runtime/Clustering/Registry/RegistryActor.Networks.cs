@@ -155,6 +155,7 @@ internal sealed partial class RegistryActor
         var reserve = new ReserveNetwork(request.Stamp, request.Network, request.Spec, request.Avoid)
         {
             Pools = request.Pools,
+            Compared = request.Compared,
         };
         Decide(reserve, refusal =>
         {

@@ -44,6 +44,7 @@ internal static class RegistryMapping
             Network = m.Network.ToBytes(),
             Spec = m.Spec.ToProto(),
             Avoid = { m.Avoid.Select(a => a.ToBytes()) },
+            Compared = { m.Compared.Select(id => id.ToBytes()) },
             Pools =
             {
                 (m.Pools == DefaultPools.Standard ? [] : m.Pools.All).Select(p => new Wire.SubnetPool
@@ -57,6 +58,7 @@ internal static class RegistryMapping
     public static CreateNetworkRequest ToDomain(Wire.CreateNetworkRequest p) =>
         new(p.Stamp.ToDomain(), p.Network.ToNetworkId(), p.Spec.ToDomain(), p.Avoid.ToPrefixes())
         {
+            Compared = [.. p.Compared.Select(id => id.ToNetworkId())],
             Pools = p.Pools.Count == 0 ? DefaultPools.Standard : new([.. p.Pools.Select(ToDomain)]),
         };
 
