@@ -43,11 +43,27 @@ internal sealed class DhcpLan(Netns router) : IAsyncDisposable
                 "--bind-interfaces",
                 "--no-ping",
                 .. IsAuthoritative ? (string[])["--dhcp-authoritative"] : [],
-                "--dhcp-range=192.168.1.100,192.168.1.199,1h",
+                "--dhcp-range=192.168.1.100,192.168.1.199,255.255.255.0,1h",
                 $"--dhcp-leasefile={_folder}/leases",
                 $"--log-facility={_folder}/log",
                 $"--pid-file={_folder}/pid",
                 .. options,
+            ]
+        );
+
+    /// <summary>Starts dnsmasq as a relay between 192.168.1.1 and a server on another link.</summary>
+    public Task StartRelay(string server) =>
+        Start(
+            "DHCP relay",
+            [
+                Dnsmasq,
+                "--keep-in-foreground",
+                "--conf-file=/dev/null",
+                "--port=0",
+                "--user=root",
+                $"--dhcp-relay=192.168.1.1,{server}",
+                $"--log-facility={_folder}/log",
+                $"--pid-file={_folder}/pid",
             ]
         );
 
