@@ -11,9 +11,6 @@ namespace IpvlanActors.Netlink.Filters;
 /// </summary>
 public sealed class FilterTables : IFilterTables
 {
-    /// <summary>The managed Docker plugin sees the host's /run here.</summary>
-    private const string PluginRunDirectory = "/host/run/";
-
     private static readonly KernelFault NatLost = new(
         FaultClass.Invalid,
         0,
@@ -208,13 +205,7 @@ public sealed class FilterTables : IFilterTables
             );
         }
 
-        return OpenPath(sandbox.Path)
-            ?? (
-                sandbox.Path.Split("/run/", 2) is ["" or "/var", var path] ? OpenPath(PluginRunDirectory + path) : null
-            );
-
-        static NetworkNamespace? OpenPath(string path) =>
-            File.Exists(path) ? TryOpen(() => NetworkNamespace.Open(path)) : null;
+        return NetworkNamespace.Exists(sandbox.Path) ? TryOpen(() => NetworkNamespace.Open(sandbox.Path)) : null;
 
         static NetworkNamespace? TryOpen(Func<NetworkNamespace> open)
         {

@@ -13,6 +13,9 @@ internal sealed class NetworkNamespace : SafeHandleZeroOrMinusOneIsInvalid
 {
     private const string CurrentThreadPath = "/proc/thread-self/ns/net";
 
+    /// <summary>The managed Docker plugin sees the host's /run here.</summary>
+    private const string PluginRunDirectory = "/host/run/";
+
     // linux/nsfs.h: _IO(0xb7, 3), returns the CLONE_NEW* type of a namespace
     private const int NS_GET_NSTYPE = 0xb703;
 
@@ -36,15 +39,20 @@ internal sealed class NetworkNamespace : SafeHandleZeroOrMinusOneIsInvalid
     /// <summary>The namespace of the calling thread.</summary>
     public static NetworkNamespace OpenCurrent() => Open(CurrentThreadPath);
 
+    /// <summary>Returns whether <see cref="Open(string)"/> would find a file, without throwing.</summary>
+    public static bool Exists(string path) => File.Exists(path) || File.Exists(GetPluginPath(path));
+
     /// <exception cref="NetlinkException">The path does not exist or is not a network namespace.</exception>
-    public static unsafe NetworkNamespace Open(string path)
+    public static NetworkNamespace Open(string path)
     {
-        // O_NONBLOCK prevents a hang if the path is a FIFO.
-        int fd;
-        fixed (byte* name = Encoding.UTF8.GetBytes(path + '\0'))
-            fd = open(name, O_RDONLY | O_CLOEXEC | O_NONBLOCK, default);
+        var fd = OpenFile(path);
         if (fd < 0)
-            throw NetlinkException.FromErrno($"open {path}");
+        {
+            var failure = NetlinkException.FromErrno($"open {path}");
+            if (GetPluginPath(path) is not { } inPlugin || (fd = OpenFile(inPlugin)) < 0)
+                throw failure;
+        }
+
         var opened = new NetworkNamespace(fd, path);
         if (ioctl(fd, NS_GET_NSTYPE) == CLONE_NEWNET)
             return opened;
@@ -99,6 +107,16 @@ internal sealed class NetworkNamespace : SafeHandleZeroOrMinusOneIsInvalid
             return opened;
         opened.Dispose();
         throw NotFoundError(sandbox, operation, "was replaced by another namespace");
+    }
+
+    private static string? GetPluginPath(string path) =>
+        path.Split("/run/", 2) is ["" or "/var", var rest] ? PluginRunDirectory + rest : null;
+
+    private static unsafe int OpenFile(string path)
+    {
+        // O_NONBLOCK prevents a hang if the path is a FIFO.
+        fixed (byte* name = Encoding.UTF8.GetBytes(path + '\0'))
+            return open(name, O_RDONLY | O_CLOEXEC | O_NONBLOCK, default);
     }
 
     private static NetworkNamespace? TryOpen(Sandbox sandbox, string operation)

@@ -13,9 +13,6 @@ namespace IpvlanActors.Daemon.Services.Dns;
 /// </summary>
 internal sealed class ContainerListeners(DnsServer server, Action? onNamespaceDeleted) : IDisposable
 {
-    /// <summary>The managed Docker plugin sees the host's /run here.</summary>
-    private const string PluginRunDirectory = "/host/run/";
-
     /// <summary>
     /// Before version 28, Docker creates the namespace after the join. It then takes at least 18 ms to move the link,
     /// before the container starts.
@@ -178,7 +175,7 @@ internal sealed class ContainerListeners(DnsServer server, Action? onNamespaceDe
     {
         try
         {
-            if (Locate(client.Endpoint.Sandbox!) is not { } sandbox)
+            if (NamespaceListeners.Locate(client.Endpoint.Sandbox!) is not { } sandbox)
             {
                 // Only Docker's namespaces can appear later. For the others, the reconciler ends the endpoint.
                 if (!client.Endpoint.IsHandedOver)
@@ -223,15 +220,6 @@ internal sealed class ContainerListeners(DnsServer server, Action? onNamespaceDe
         || !(endpoint.Spec.BringsDefault ?? network.WantsDefaultRoute)
         || endpoint.Spec.HasOnlyGivenRoutes
         || !endpoint.Addresses.Any(a => a.Address.IsV4);
-
-    /// <summary>Finds a namespace, also from inside the managed Docker plugin. Returns null if it is missing.</summary>
-    public static Sandbox? Locate(Sandbox sandbox) =>
-        NamespaceListeners.Locate(sandbox)
-        ?? (
-            sandbox.Inode == 0 && sandbox.Path.Split("/run/", 2) is ["" or "/var", var path]
-                ? NamespaceListeners.Locate(sandbox with { Path = PluginRunDirectory + path })
-                : null
-        );
 
     private void Remove(Client client)
     {

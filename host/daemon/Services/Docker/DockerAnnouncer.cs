@@ -1,9 +1,9 @@
-using IpvlanActors.Daemon.Services.Dns;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Netlink.Occupancy;
+using IpvlanActors.Netlink.Serving;
 
 namespace IpvlanActors.Daemon.Services.Docker;
 
@@ -64,7 +64,7 @@ internal sealed class DockerAnnouncer(ReadModels models, ILoggingAdapter log) : 
         await Attempt(endpoint, FromContainer);
 
         bool FromContainer(AddressAnnouncer announcer, RuntimeLink link) =>
-            ContainerListeners.Locate(endpoint.Sandbox!) is { } sandbox
+            NamespaceListeners.Locate(endpoint.Sandbox!) is { } sandbox
             && announcer.AnnounceFromContainer(sandbox, link.Alias, addresses);
     }
 

@@ -1,7 +1,7 @@
 using System.Diagnostics;
-using IpvlanActors.Daemon.Services.Dns;
 using IpvlanActors.Netlink.Changes;
 using IpvlanActors.Netlink.Links;
+using IpvlanActors.Netlink.Serving;
 
 namespace IpvlanActors.Daemon.Services.Slaac;
 
@@ -40,7 +40,7 @@ internal sealed class SlaacService(Node node)
 
     private void Watch(ContainerAddressMonitor monitor, CancellationToken stop)
     {
-        using var links = new SlaacLinks(ContainerListeners.Locate);
+        using var links = new SlaacLinks(NamespaceListeners.Locate);
         var clock = Stopwatch.StartNew();
         var watcher = new SlaacWatcher(
             links,

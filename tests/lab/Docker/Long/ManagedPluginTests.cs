@@ -23,6 +23,7 @@ public class ManagedPluginTests
         // As under systemd, the plugin must see the namespaces that dockerd mounts later.
         (await Shell.Run("mount", ["--make-rshared", "/run"])).EnsureSuccess();
         await using var underlay = await Underlay.Create(("host", ["192.168.1.250/24"]));
+        var router = await underlay.AddRouter((null, "192.168.1.1/24"));
         await using var docker = new Dockerd(underlay.Hosts[0]);
         await docker.Start();
         await docker.RunChecked($"plugin create ipvland {Path.GetFullPath(Folder)}");
@@ -32,14 +33,17 @@ public class ManagedPluginTests
 
         await docker.RunChecked(
             "network create -d ipvland:latest --ipam-driver ipvland:latest --subnet=192.168.1.0/24 "
-                + "--gateway=192.168.1.1 -o parent=eth0 -o dns=on pub"
+                + "--gateway=192.168.1.1 -o parent=eth0 -o dns=on -o service_address=192.168.1.80@web pub"
         );
-        await docker.RunChecked("run --net=pub --name=c1 --dns=192.168.1.1 -id alpine /bin/sh");
-        await docker.RunChecked("run --net=pub --name=c2 --ip=192.168.1.99 -id alpine /bin/sh");
+        await docker.RunChecked("run --net=pub --name=c1 --network-alias=web --dns=192.168.1.1 -id alpine /bin/sh");
+        Assert.True(await router.CanReach("192.168.1.80", 20));
+        await docker.RunChecked("run --net=pub --name=c2 --network-alias=web --ip=192.168.1.99 -id alpine /bin/sh");
         Assert.Equal("ipvlan", (await docker.Snapshot("c1")).Link("eth0").Kind);
         Assert.True(await docker.CanPing("c1", "192.168.1.99", seconds: 20));
         await Eventually.Holds(() => docker.RunChecked("exec c1 ping -c 1 -W 5 c2.pub.ipvland.internal"), 10);
-        await docker.RunChecked("rm -f c1 c2");
+        await docker.RunChecked("rm -f c1");
+        Assert.True(await router.CanReach("192.168.1.80", 20));
+        await docker.RunChecked("rm -f c2");
         await docker.RunChecked("network rm pub");
         Assert.Equal(before.Links.Select(l => l.Name), (await underlay.Hosts[0].Snapshot()).Links.Select(l => l.Name));
         await docker.RunChecked("plugin disable -f ipvland");
