@@ -61,6 +61,7 @@ public static class Composition
 
     private static async Task<Node> Start(ActorSystem system, DaemonSettings settings, Func<DaemonContext?> daemon)
     {
+        system.Log.Info("ipvland {Version} is starting", NodeApi.GetVersion().Version);
         var current = () => daemon()?.Settings ?? settings;
         var parts = NodeParts.Create(system.Log);
         MacvlanOverride.Warn(system.Log);

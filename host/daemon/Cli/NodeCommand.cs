@@ -139,8 +139,7 @@ public static class NodeCommand
         await OpenApis(daemon, docker, services);
         services.Start(new LeaseFile(node.Context, settings.Socket).Service); // The socket's directory now exists.
         using var telemetry = new NodeTelemetry(daemon, enableScraping: settings.ServesMetrics);
-        await using var web = await WebServer.Start(daemon, telemetry);
-        await using var metrics = await MetricsServer.Start(daemon, telemetry);
+        await WebListeners.Open(daemon, telemetry, services);
         node.System.ActorOf(Props.Create<WatchdogActor>((Action)Systemd.NotifyWatchdog), "pulse");
         node.System.ActorOf(Props.Create<TunnelEchoActor>(node.Context), "tunnel-echo");
         Systemd.NotifyReady();
@@ -166,7 +165,6 @@ public static class NodeCommand
     private static async Task OpenApis(DaemonContext daemon, DockerIntegration? docker, ServiceRunner services)
     {
         var settings = daemon.Settings;
-        daemon.Node.System.Log.Info("ipvland {Version} is starting", NodeApi.GetVersion().Version);
         docker?.Serve(daemon.Node, services);
         var removals = new DeferredCniRemovals(settings.Socket, daemon.Node.Commands);
         await removals.Apply();

@@ -238,7 +238,8 @@ public sealed record DaemonSettings(
             );
         }
 
-        if (Web.Port > 0 && !IPAddress.IsLoopback(Web.Address) && Tls is null)
+        // Any other host gets its certificate by joining, which it must be able to do after losing its data.
+        if (Web.Port > 0 && !IPAddress.IsLoopback(Web.Address) && Tls is null && ManualSetting is not null)
         {
             throw new ConfigException(
                 $"ipvland.web.bind = {Web.Address} is not a loopback address, so anyone who can reach the port could "

@@ -25,6 +25,6 @@ internal static class MetricsServer
         });
         var app = builder.Build();
         app.UseOpenTelemetryPrometheusScrapingEndpoint(telemetry.Metrics, null, WebServer.MetricsPath, null, null);
-        return await WebServer.StartOrReport(app, daemon, "ipvland.metrics", address, "remote scrapes fail");
+        return await app.StartOrDispose();
     }
 }

@@ -1,10 +1,8 @@
 using System.Net;
-using System.Net.Sockets;
 using IpvlanActors.Client.Security;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Security;
 using IpvlanActors.Daemon.Telemetry;
-using IpvlanActors.Runtime.Health;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 
@@ -20,44 +18,14 @@ internal static class WebServer
 
     private const long NoBody = 0;
 
-    /// <returns>
-    /// The server, or null if it is disabled or fails to start. A failure is logged and reported as a health condition
-    /// rather than thrown, so that networks keep working.
-    /// </returns>
+    /// <returns>The server, or null if it is disabled.</returns>
     public static async Task<WebApplication?> Start(DaemonContext daemon, NodeTelemetry telemetry)
     {
         if (daemon.Settings.Web.Port == 0)
             return null;
-        var app = Build(daemon, telemetry);
-        const string Effect = "the web page and metrics are unavailable";
-        return await StartOrReport(app, daemon, "ipvland.web", daemon.Settings.Web, Effect);
-    }
-
-    /// <summary>Starts a listener, or returns null after reporting its failure as a health condition.</summary>
-    public static async Task<WebApplication?> StartOrReport(
-        WebApplication app,
-        DaemonContext daemon,
-        string setting,
-        IPEndPoint address,
-        string effect
-    )
-    {
-        try
-        {
-            await app.StartAsync();
-            return app;
-        }
-        catch (Exception e) when (e is IOException or SocketException or CredentialsException)
-        {
-            await app.DisposeAsync();
-            var failed = HealthCondition.Error(
-                HealthCodes.ListenerFailed,
-                $"{setting}: failed to listen on {address} ({e.Message}), so {effect}",
-                "Free the port or choose another, and restart ipvland."
-            );
-            daemon.Node.Context.ReadModels.Reported.Set(setting, [failed]);
-            return null;
-        }
+        if (!IPAddress.IsLoopback(daemon.Settings.Web.Address) && daemon.Settings.Tls is null)
+            throw new CredentialsException("that address requires TLS, and this host has no cluster certificate");
+        return await Build(daemon, telemetry).StartOrDispose();
     }
 
     internal static WebApplication Build(DaemonContext daemon, NodeTelemetry telemetry)
@@ -99,7 +67,11 @@ internal static class WebServer
         var remote = new RemoteAccess(daemon.Node.Context.ReadModels.RevocationList);
         return context =>
             context.Connection.ClientCertificate is { } certificate
-                ? remote.Serve(context, () => credentials.Validate(certificate, daemon.Credentials!.Authorities), next)
+                ? remote.Serve(
+                    context,
+                    () => credentials.Validate(certificate, daemon.Credentials?.Authorities ?? []),
+                    next
+                )
                 : next(context);
     }
 

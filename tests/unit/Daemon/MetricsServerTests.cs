@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Http;
+using IpvlanActors.Daemon.Services;
 using IpvlanActors.Daemon.Telemetry;
 using IpvlanActors.Daemon.Web;
 using IpvlanActors.Runtime.Health;
@@ -44,17 +45,23 @@ public sealed class MetricsServerTests : IAsyncLifetime
         Assert.False(CreateDaemon(bind, port).Settings.ServesMetrics);
 
     [Fact]
-    public async Task Port_in_use_is_reported_as_a_health_condition()
+    public async Task Port_in_use_is_reported_until_a_retry_succeeds()
     {
         using var other = new TcpListener(IPAddress.Loopback, _port);
         other.Start();
         var daemon = CreateDaemon("127.0.0.1", _port);
         using var telemetry = new NodeTelemetry(daemon, enableScraping: true);
 
-        Assert.Null(await MetricsServer.Start(daemon, telemetry));
+        await using var services = new ServiceRunner(daemon.Node);
+        await WebListeners.Open(daemon, telemetry, services);
         var failure = Assert.Single(daemon.Node.Context.ReadModels.Reported.Get("ipvland.metrics"));
         Assert.Equal(HealthCodes.ListenerFailed, failure.Code);
         Assert.Contains($"127.0.0.1:{_port}", failure.Text, StringComparison.Ordinal);
+
+        other.Stop();
+        await Eventually.True(() => daemon.Node.Context.ReadModels.Reported.Get("ipvland.metrics").IsEmpty, "it opens");
+        using var client = new TcpClient();
+        await client.ConnectAsync(IPAddress.Loopback, _port);
     }
 
     private DaemonContext CreateDaemon(string bind, int port)

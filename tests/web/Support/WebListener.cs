@@ -25,8 +25,7 @@ internal sealed class WebListener : IAsyncDisposable
         };
         var context = new DaemonContext(node, settings, 0, DateTimeOffset.UtcNow);
         _telemetry = new(context, enableScraping: true);
-        _web = await WebServer.Start(context, _telemetry)
-            ?? throw new InvalidOperationException($"Port {_port} is already in use.");
+        _web = await WebServer.Start(context, _telemetry);
     }
 
     public async Task Close()

@@ -1,6 +1,3 @@
-using System.Net;
-using IpvlanActors.Daemon.Config;
-
 namespace IpvlanActors.Daemon.Services.Enrolment;
 
 /// <summary>
@@ -47,15 +44,6 @@ internal sealed record LeaveCommand(EnrolmentService Enrolment, bool Force) : Ad
         )
         {
             return refusal;
-        }
-
-        if (Enrolment.Settings.Web is { Port: > 0 } web && !IPAddress.IsLoopback(web.Address))
-        {
-            return new Refusal(
-                RefusalCodes.ConfigurationInvalid,
-                $"{HostKeys.WebBind} = {web.Address} requires the cluster's certificates. Remove it and restart "
-                    + "ipvland before leaving."
-            );
         }
 
         if (Enrolment.Settings.JoinFile is { } file && File.Exists(file))
