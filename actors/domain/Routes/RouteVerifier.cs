@@ -105,7 +105,9 @@ public static class RouteVerifier
             && CheckOnLink(ad, link, basis.Kernel) is { IsElsewhere: var isOffSegment, Reason: var reason }
         )
         {
-            return !isOffSegment ? Reject(ad, RejectCodes.NextHop, reason)
+            // A link that has just come up gets its link-local address only after duplicate address detection.
+            return ad.NextHop is { IsV6: true, IsLinkLocal: true } ? RejectForNow(ad, RejectCodes.NextHop, reason)
+                : !isOffSegment ? Reject(ad, RejectCodes.NextHop, reason)
                 : mode == BetweenRacks.Routed ? Reject(ad, RejectCodes.Routed, "traffic is sent via the router")
                 : Reject(ad, RejectCodes.NextHop, $"{reason}, and {DescribeMissingTunnel(ad, mode, basis.Fabric)}");
         }

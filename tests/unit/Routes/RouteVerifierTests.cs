@@ -77,6 +77,8 @@ public class RouteVerifierTests
             "eth0 has no link-local address on this host. Enable IPv6 on the link",
             RouteScene.Hop("fe80::2", IpFamily.V4)
         );
+        var verdicts = _scene.GetVerdicts(RouteScene.Hop("fe80::2", IpFamily.V4));
+        Assert.True(verdicts[RouteScene.PeerBlock].Rejection!.HasGracePeriod);
     }
 
     [Fact]
