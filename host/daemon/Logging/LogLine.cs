@@ -113,7 +113,10 @@ public static partial class LogLine
     [GeneratedRegex(@"^failed to connect to \S+: (.*Connection (refused|reset)|replaced by a new attempt)")]
     private static partial Regex StoppedPeer();
 
-    [GeneratedRegex(@"(?<=\bhost )(?<id>[0-9a-f]{32})\b|(?<=connect to |path to |detour to |through )\S+:\d+")]
+    [GeneratedRegex(
+        @"(?<=\bhost |^route rejected: .* from )(?<id>[0-9a-f]{32})\b"
+            + @"|(?<=^member |connect to |path to |detour to |through )\S+:\d+"
+    )]
     private static partial Regex HostReference();
 
     [GeneratedRegex(@"^Tried to associate with .* Reason: \[(failed to connect to .*)\]")]

@@ -139,11 +139,13 @@ internal sealed class ClusterNodeActor(
     private static string DescribeEvent(object change) =>
         change switch
         {
-            ClusterEvent.MemberStatusChange c => $"member {c.Member.Address.HostPort()} is {c.Member.Status}",
-            ClusterEvent.UnreachableMember c => $"member {c.Member.Address.HostPort()} is unreachable",
-            ClusterEvent.ReachableMember c => $"member {c.Member.Address.HostPort()} is reachable again",
+            ClusterEvent.MemberStatusChange c => $"member {Format(c.Member.Address)} is {c.Member.Status}",
+            ClusterEvent.UnreachableMember c => $"member {Format(c.Member.Address)} is unreachable",
+            ClusterEvent.ReachableMember c => $"member {Format(c.Member.Address)} is reachable again",
             _ => $"membership event: {change.GetType().Name}",
         };
+
+    private static string Format(Address address) => $"{address.Host}:{address.Port}";
 
     private void UpdateClockOffset(DateTimeOffset? registryTime)
     {
