@@ -72,7 +72,7 @@ internal static class UnknownContainerConditions
         var missingNetworkAdvice =
             $"Its network {orphan.Network.Short} is unknown. If this host lost its data directory, rejoin its cluster "
             + "or restore its journal. Otherwise, connect the container to another network, then run "
-            + $"'ip -n {KernelText.GetNamespaceName(orphan.Sandbox)} link del {orphan.Slave.Link.Name}'.";
+            + $"'nsenter --net={orphan.Sandbox.Path} ip link del {orphan.Slave.Link.Name}'.";
         return models.Compared.Current.Version > 0
             ? missingNetworkAdvice
             : "Its endpoint will be recovered automatically once this host receives its network from the registry.";

@@ -37,7 +37,10 @@ internal static class OrphanScanner
         return found.ToImmutable();
     }
 
-    /// <summary>Filters out the links of known endpoints, because normal reconciliation already handles them.</summary>
+    /// <summary>
+    /// Filters out the links of known endpoints, because normal reconciliation already handles them. A link that was
+    /// adopted during the scan stays, because it would otherwise seem to be missing from its namespace.
+    /// </summary>
     public static IEnumerable<ObservedSandbox> ExcludeKnownLinks(
         ImmutableArray<ObservedSandbox> found,
         HostView view
@@ -45,7 +48,7 @@ internal static class OrphanScanner
         found.Select(sandbox =>
             sandbox with
             {
-                Slaves = [.. sandbox.Slaves.Where(slave => IsUnexpected(slave, view))],
+                Slaves = [.. sandbox.Slaves.Where(slave => IsUnexpected(slave, sandbox.Sandbox, view))],
             }
         );
 
@@ -79,8 +82,12 @@ internal static class OrphanScanner
         node.View.Current.Networks.GetValueOrDefault(link.Network)?.Holders.ContainsKey(link.Endpoint) == true
         && node.ReadModels.Kernel.Current.Orphans.All.Any(orphan => orphan.Endpoint == link.Endpoint);
 
-    private static bool IsUnexpected(ObservedSlave slave, HostView view) =>
-        Ownership.IsSlaveAlias(slave.Link.Alias, out _, out var endpoint) && !view.Endpoints.ContainsKey(endpoint);
+    private static bool IsUnexpected(ObservedSlave slave, Sandbox sandbox, HostView view) =>
+        Ownership.IsSlaveAlias(slave.Link.Alias, out _, out var endpoint)
+        && (
+            !view.Endpoints.TryGetValue(endpoint, out var known)
+            || (known is { IsJoined: true, IsHandedOver: false } && known.Sandbox == sandbox)
+        );
 
     /// <summary>Returns the inodes of the namespaces that periodic reconciliation already scans.</summary>
     private static ImmutableHashSet<ulong> GetKnownInodes(NodeContext node)

@@ -3,6 +3,7 @@ using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Runtime.Health;
+using IpvlanActors.Runtime.Kernel;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
@@ -22,6 +23,14 @@ public sealed class AdoptionTests : IAsyncLifetime
     }
 
     public Task DisposeAsync() => _host.DisposeAsync().AsTask();
+
+    [Fact]
+    public void Link_that_was_adopted_during_a_scan_for_orphans_is_not_missing()
+    {
+        var scanned = _host.Kernel.Observe([_node.View.Endpoints.Values.Single().Sandbox!]).Sandboxes;
+
+        Assert.Single(OrphanScanner.ExcludeKnownLinks(scanned, _node.View).Single().Slaves);
+    }
 
     [Fact]
     public async Task Containers_joined_after_a_backup_are_adopted_when_it_is_restored()
@@ -122,7 +131,7 @@ public sealed class AdoptionTests : IAsyncLifetime
         var problem = Assert.Single(NodeProblems.List(_node.Context.ReadModels), p =>
             p.Contains("/run/netns/c1", StringComparison.Ordinal)
         );
-        Assert.Contains("ip -n c1 link del eth0", problem, StringComparison.Ordinal);
+        Assert.Contains("nsenter --net=/run/netns/c1 ip link del eth0", problem, StringComparison.Ordinal);
 
         _host.EndContainer("c1");
         await _node.Reconcile();
