@@ -29,13 +29,17 @@ internal static class SupportBundleCommand
             return session.ReportError($"{path} already exists. Choose another with --out", "file", ExitCode.Refused);
         var collector = new BundleCollector(session);
         var files = await collector.Collect(config, data);
+        var isCreated = false;
         try
         {
             await using var archive = SecretFiles.Create(path);
+            isCreated = true;
             BundleArchive.Write(archive, files);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
+            if (isCreated)
+                File.Delete(path);
             return session.ReportError(
                 $"cannot write {path}. Check its directory's permissions and free space",
                 "file",

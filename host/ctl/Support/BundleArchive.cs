@@ -42,7 +42,7 @@ internal static partial class BundleArchive
         """
             -----BEGIN[A-Z ]*PRIVATE\ KEY-----[^-]*(-----END[A-Z ]*-----)?
             | \bipvl1-[0-9a-z]+-[0-9a-z]+
-            | (?<=(pass(w|ph|(?![a-z]))|pwd|secret|token|credential|api[_-]?key)[\w.-]{0,40}(\ ?=|\\u003D|":\ ?"))
+            | (?<=(pass(w|ph|(?![a-z]))|pwd|secret|token|hook|credential|api[_-]?key)[\w.-]{0,40}(\ ?=|\\u003D|":\ ?"))
                 (\\.|(?!;[\w\ ]+=)[^"\\\r\n])+
             | (?<=\?)(?<=://[^\s"?]{1,200}\?)[^\s"]+
             | (?<=://)[^/@\s":]+:[^/@\s"]+(?=@)

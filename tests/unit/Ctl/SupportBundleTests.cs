@@ -19,6 +19,8 @@ public sealed class SupportBundleTests
     [InlineData("""["secret=a","API_TOKEN=b","tier=db"]""", """["secret=[removed]","API_TOKEN=[removed]","tier=db"]""")]
     [InlineData("""{"db.password": "a","owner":"b"}""", """{"db.password": "[removed]","owner":"b"}""")]
     [InlineData("""["DB_PASS=a b;c\"d","passed=yes"]""", """["DB_PASS=[removed]","passed=yes"]""")]
+    [InlineData("slack.webhook=https://example.org/hunter2", "slack.webhook=[removed]")]
+    [InlineData("type filter hook input priority 0;", null)]
     [InlineData("akka.tcp://ipvland@h1:4053 and prometheus.example.org", null)]
     public void Secret_is_removed_from_any_file(string text, string? expected)
     {
