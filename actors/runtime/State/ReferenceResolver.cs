@@ -5,6 +5,7 @@ public static class ReferenceResolver
 {
     private const int MinPrefixLength = 2;
     private const int MaxPlaces = 3;
+    private const int MaxShortIdLength = 12;
 
     /// <summary>
     /// Tries the full ID, the network's own name, its name in Docker and an ID prefix, in this order.
@@ -233,12 +234,20 @@ public static class ReferenceResolver
             );
     }
 
-    /// <summary>Matches a full ID, which takes precedence over a network with that string as its name.</summary>
-    /// <summary>Describes where other hosts have an endpoint of this name, or returns null if none has.</summary>
+    /// <summary>Describes where other hosts have an endpoint of this name or ID, or returns null.</summary>
     private static string? DescribeRemote(string name, ReadModels models)
     {
+        // Runtimes pass full IDs of removed endpoints, which must not cause a search of the whole directory.
+        var directory = models.Directory.Current;
+        var found =
+            directory.FindByName(name) is { IsEmpty: false } named ? named
+            : EndpointId.TryParse(name, out var id)
+                ? directory.FindHosts(id).SelectMany(directory.GetEndpoints).Where(e => e.Endpoint == id)
+            : name.Length <= MaxShortIdLength && name.All(char.IsAsciiHexDigitLower)
+                ? directory.All.Where(e => IsIdPrefix(name, e.Endpoint.Value))
+            : [];
         var places = (
-            from entry in models.Directory.Current.FindByName(name)
+            from entry in found
             where entry.Host != models.View.Current.Host.Id
             let addresses = string.Join(", ", entry.Addresses.Select(a => a.Address))
             select $"{KnownMembers.GetName(entry.Host, models)} ({addresses})"
@@ -252,6 +261,7 @@ public static class ReferenceResolver
                 + "'ipvlanctl endpoint ls --all-hosts' here.";
     }
 
+    /// <summary>Matches a full ID, which takes precedence over a network with that string as its name.</summary>
     private static NetworkId? FindByFullId(string text, ReadModels models) =>
         NetworkId.TryParse(text, out var id)
         && (models.View.Current.Networks.ContainsKey(id) || models.Catalogue.Current.Networks.ContainsKey(id))

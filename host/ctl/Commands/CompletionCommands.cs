@@ -3,13 +3,14 @@ namespace IpvlanActors.Ctl.Commands;
 /// <summary>Shell completion. The scripts query the binary, so they never become outdated.</summary>
 internal static class CompletionCommands
 {
-    /// <summary>The Bash script. Bash splits parent_in=host into three words at the equals sign.</summary>
+    /// <summary>The Bash script. Bash splits words at "=" and "@", and replaces the "@" with the last part.</summary>
     private const string Bash = """
         _ipvlanctl() {
             local word line="${COMP_LINE:0:$COMP_POINT}" last="${COMP_WORDS[COMP_CWORD]}" before=""
             COMPREPLY=()
             [[ $last == "=" ]] && last=""
-            [[ $line == *="$last" ]] && before="${line##* }" && before="${before%"$last"}"
+            [[ $line == *@"$last" ]] && last="@$last"
+            [[ $line == *="$last" || $last == @* ]] && before="${line##* }" && before="${before%"$last"}"
             while IFS= read -r word; do
                 [[ $word == "$before$last"* ]] && COMPREPLY+=("${word#"$before"}")
             done < <("${COMP_WORDS[0]}" complete "$COMP_POINT" "$COMP_LINE" 2>/dev/null)

@@ -26,7 +26,12 @@ internal static class NameCompleter
     {
         ["NETWORK"] = s => Read(s, "v1/networks", c => c.IReadOnlyListNetworkSummary, all => all.Select(n => n.Name)),
         ["ENDPOINT"] = s =>
-            Read(s, "v1/endpoints", c => c.IReadOnlyListEndpointSummary, all => all.Select(e => e.Name)),
+            Read(
+                s,
+                "v1/endpoints",
+                c => c.IReadOnlyListEndpointSummary,
+                all => all.SelectMany(e => new[] { e.Name, e.DisplayName })
+            ),
         ["PERSISTENCE-ID"] = s =>
             Read(s, "v1/journal", c => c.IReadOnlyListJournalSummary, all => all.Select(j => j.PersistenceId)),
         ["HOST"] = s => Read(s, "v1/cluster", c => c.ClusterStatus, cluster => cluster.Members.Select(m => m.Host)),
@@ -98,7 +103,8 @@ internal static class NameCompleter
             all => all.Select(n => n.DisplayName is { Length: > 0 } name ? name : n.Name)
         );
         var members = await ReadDirectory(session, e =>
-            from name in (string?[])[e.DisplayName, e.Names?.Service, .. e.Names?.Aliases ?? []]
+            from name in (string?[])
+                [e.DisplayName, e.Names?.Service, .. e.Names?.Aliases ?? [], .. e.Names?.Labels ?? []]
             where !string.IsNullOrEmpty(name)
             select $"{e.NetworkDisplayName}/{name}"
         );
@@ -121,7 +127,7 @@ internal static class NameCompleter
         try
         {
             using var session = new Session(parsed, globals, timeout);
-            var punctuation = kind is Container or Selector ? "_-./@" : "_-.";
+            var punctuation = kind is Container or Selector ? "_-./@=" : "_-.";
             return (await Lookups[kind](session)).Where(n =>
                 n is [not '@', ..] && n.All(c => char.IsAsciiLetterOrDigit(c) || punctuation.Contains(c))
             );

@@ -23,14 +23,19 @@ public sealed class OperatorTests : EnrolmentTestBase
         await CreateNetwork(H1, "shop");
         await H3.WaitForNetwork("shop");
         await H1.Ctl.RunChecked($"endpoint join shop --netns {(await H1.NewContainer()).Namespace.Path} --name web");
-        await H3.Ctl.RunChecked($"endpoint join shop --netns {(await H3.NewContainer()).Namespace.Path} --name db");
+        await H3.Ctl.RunChecked(
+            $"endpoint join shop --netns {(await H3.NewContainer()).Namespace.Path} --name db --label tier=back"
+        );
 
         await H1.WaitForOutput("network ls", "shop .* 1 +ready +2", 10);
         await H1.WaitForOutput("status", "Cluster: +3 of 3 hosts reachable, registry on h., tolerates 1 voter", 30);
         Assert.Matches(@"Version: +\d", await H1.Ctl.RunChecked("status"));
         Assert.Contains("It is on h3 (10.9.", (await H1.Ctl.Run("endpoint inspect db")).Err, StringComparison.Ordinal);
+        var id = await H3.Ctl.RunChecked("endpoint ls -q");
+        Assert.Contains("It is on h3", (await H1.Ctl.Run($"endpoint inspect {id[..8]}")).Err, StringComparison.Ordinal);
         Assert.Equal("db", await Complete("trace web d"));
         Assert.Equal("shop/db", await Complete("policy allow shop/web shop/d"));
+        Assert.Equal("shop/tier=back", await Complete("policy allow shop/web shop/tier="));
 
         var leader = (await H1.Ctl.Status()).Cluster!.Registry;
         foreach (var follower in Hosts.Where(h => h.Name != leader))
@@ -55,26 +60,21 @@ public sealed class OperatorTests : EnrolmentTestBase
         var token = (await H1.GetJoinCommand()).Split(' ').Single(w => w.StartsWith("ipvl1", StringComparison.Ordinal));
         await OpenMetrics();
         foreach (var host in Hosts)
-        {
-            string[] curl = ["curl", "-sS", "--noproxy", "*", "--cacert", Profile, "--cert", Profile];
-            await Eventually.Holds(
-                async () =>
-                    Assert.Contains(
-                        "ipvland_problems",
-                        (await H1.Namespace.Run([.. curl, $"https://{host.Address}:7440/metrics"])).EnsureSuccess().Out,
-                        StringComparison.Ordinal
-                    ),
-                40,
-                host
-            );
-        }
+            await WaitForMetrics(host);
 
         Assert.Matches(@"ipvland \d\S+ is starting", H1.Daemon.Log);
+        Assert.Matches(@"member h2 at 10\.0\.0\.2:4053 is ", H1.Daemon.Log);
         Assert.DoesNotMatch(" warn .*(refused|Disassociated|UNREACHABLE)", H1.Daemon.Log + H2.Daemon.Log);
 
         var running = await ReadBundle("running");
         await H1.Daemon.Stop();
         var stopped = await ReadBundle("stopped");
+        var full =
+            "mount -t tmpfs -o size=4k full /mnt; echo > /mnt/filler; "
+            + $"{H1.Ctl.Program} --socket {H1.Daemon.Socket} support-bundle "
+            + $"--data {H1.Daemon.Data} --out /mnt/a; ls /mnt";
+        var failed = await H1.Namespace.Run("unshare", "--mount", "sh", "-c", full);
+        Assert.Matches("(?s)^filler\n.*cannot write /mnt/a", failed.Out + failed.Err);
 
         Assert.Contains("tier=front", running, StringComparison.Ordinal);
         Assert.Matches("(?s)Missing: daemon/status.json.*journal verify.*ipvland doctor.*eth0", stopped);
@@ -84,6 +84,23 @@ public sealed class OperatorTests : EnrolmentTestBase
         Assert.All(secrets.Where(s => s.Length > 0).Append(token.Split('-')[2]).Append("hunter2"), secret =>
             Assert.DoesNotContain(secret, running + stopped, StringComparison.Ordinal)
         );
+    }
+
+    [KernelFact]
+    public async Task Scraped_host_starts_without_its_certificate_and_serves_metrics_once_it_has_rejoined()
+    {
+        await StartCluster(new(2));
+        await OpenMetrics();
+        await WaitUntilSettled();
+
+        await H2.Ctl.RunChecked("cluster leave");
+        await H2.Daemon.Restart(whileStopped: () => Directory.Delete(H2.Daemon.Data, recursive: true));
+        await H2.WaitForProblem("has no cluster certificate");
+        Assert.DoesNotContain(":7440 ", (await H2.Namespace.Run("ss", "-tln")).Out, StringComparison.Ordinal);
+
+        await H2.Ctl.RunChecked(await H1.GetJoinCommand());
+        await WaitForMetrics(H2);
+        await WaitUntilSettled();
     }
 
     [LabFact]
@@ -139,6 +156,21 @@ public sealed class OperatorTests : EnrolmentTestBase
         var line = $"ipvlanctl --socket {H1.Daemon.Socket} {words}";
         string[] command = ["IPVLAND_COMPLETION_SECONDS=60", H1.Ctl.Program, "complete", $"{line.Length}", line];
         return (await Shell.Run("env", command)).EnsureSuccess().Out.Trim();
+    }
+
+    private Task WaitForMetrics(LabHost host)
+    {
+        string[] curl = ["curl", "-sS", "--noproxy", "*", "--cacert", Profile, "--cert", Profile];
+        return Eventually.Holds(
+            async () =>
+                Assert.Contains(
+                    "ipvland_problems",
+                    (await H1.Namespace.Run([.. curl, $"https://{host.Address}:7440/metrics"])).EnsureSuccess().Out,
+                    StringComparison.Ordinal
+                ),
+            40,
+            host
+        );
     }
 
     private async Task OpenMetrics()

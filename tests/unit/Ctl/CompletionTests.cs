@@ -72,6 +72,7 @@ public sealed class CompletionTests : IAsyncLifetime
     [InlineData("network create -o parent_in=h", "host")]
     [InlineData("network create -o parent_in=", "container host")]
     [InlineData("network create --driver=ipvland", "ipvland")]
+    [InlineData("policy allow web any@i", "@internet")]
     public Task Completion_script_works_in_bash(string typed, string words) => AssertCompletes("bash", typed, words);
 
     [ZshTheory]
@@ -105,10 +106,12 @@ public sealed class CompletionTests : IAsyncLifetime
         );
     }
 
-    /// <summary>Splits a line as Bash does, with each equals sign as a separate word.</summary>
+    /// <summary>Splits a line as Bash does, with each "=" and "@" as a separate word.</summary>
     private static string[] BashWords(string line)
     {
-        var words = line.Replace("=", " = ", StringComparison.Ordinal).Split(' ');
+        var words = line.Replace("=", " = ", StringComparison.Ordinal)
+            .Replace("@", " @ ", StringComparison.Ordinal)
+            .Split(' ');
         return line.EndsWith('=') ? words[..^1] : words;
     }
 
