@@ -49,7 +49,11 @@ groups:
           summary: "{{ $value }} kernel operations are failing on {{ $labels.instance }}"
           description: "The kernel does not match the desired state. Run 'ipvlanctl status' on the host for details."
       - alert: IpvlandDrift
-        expr: sum by (instance) (increase(ipvland_reconcile_writes_total[10m])) > 0 unless on (instance) sum by (instance) (increase(ipvland_command_duration_seconds_count[10m])) > 0
+        # Commands cause writes, and so does the restart of any host, which changes its start duration.
+        expr: >-
+          sum by (instance) (increase(ipvland_reconcile_writes_total[10m])) > 0
+          unless on (instance) sum by (instance) (increase(ipvland_command_duration_seconds_count[10m])) > 0
+          unless on () changes(ipvland_start_duration_seconds[10m]) > 0
         for: 20m
         labels: {severity: warning}
         annotations:

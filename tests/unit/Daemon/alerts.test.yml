@@ -18,6 +18,17 @@ tests:
               summary: another process keeps changing ipvland's links or routes on h1
               description: "ipvland reverts each change. Check for a script or a network manager ('ipvlanctl doctor')."
 
+  - name: drift alert is silent during a slow rolling restart
+    interval: 1m
+    input_series:
+      - {series: 'ipvland_reconcile_writes_total{instance="h1"}', values: '0+2x60'}
+      - {series: 'ipvland_start_duration_seconds{instance="h2"}', values: '0.4x15 0.5x45'}
+      - {series: 'ipvland_start_duration_seconds{instance="h3"}', values: '0.4x30 0.3x30'}
+    alert_rule_test:
+      - eval_time: 45m
+        alertname: IpvlandDrift
+        exp_alerts: []
+
   - name: alerts fire on the first rejected route and the first failed write, when the series is new
     interval: 1m
     input_series:
