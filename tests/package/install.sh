@@ -38,7 +38,6 @@ expect_working_daemon() { # UNIT
 
 test_archive_installs_and_is_removed() {
   unpack
-  mkdir -p /opt/cni/bin
   (umask 077 && "./${ARCHIVE##*/}/install")
   prints 'daemon-reload,enable ipvland,restart ipvland' service_calls
   rm -r "$ARCHIVE"
@@ -47,6 +46,7 @@ test_archive_installs_and_is_removed() {
   contains supportedVersions env CNI_COMMAND=VERSION /opt/cni/bin/ipvland <<< '{}'
   contains api_version /usr/local/lib/netavark/ipvland info
   grep -q '^## 0.9.0' /usr/local/share/doc/ipvland/manual/releases.md
+  grep -q 'alert:' /usr/local/share/doc/ipvland/monitoring/alerts.yml
   expect_working_daemon /etc/systemd/system/ipvland.service
 
   bash -ec "$(sed -n '/^### Remove an installation without/,$p' /usr/local/share/doc/ipvland/manual/install.md |
@@ -107,6 +107,8 @@ test_rpm_has_the_files_and_metadata_of_the_debian_package() {
   prints "$metadata $(uname -m)" "${rpm[@]}" --queryformat '%{PACKAGER} %{URL} %{ARCH}'
   prints "$metadata" dpkg-deb --show --showformat '${Maintainer} ${Homepage}' $FILES/ipvland.deb
   contains 'libc.so.6(GLIBC_2.' "${rpm[@]}" --requires
+  grep -q ipvlanctl-support-bundle.1 deb
+  grep -q monitoring/alerts.yml deb
 }
 
 # Debian's RPM database is empty, so the dependencies cannot be resolved.
