@@ -107,6 +107,7 @@ phase_missing-modules() {
 phase_compose() {
   need_lab_kernel
   if tests/lab/uml/install.sh --nat > /dev/null; then
+    IPVLAND_RELEASE=83c0ccb env --unset IPVLAND_PREVIOUS tests/upgrade/previous > /dev/null
     run_suite compose 1 single_test tests/package/hosts --built tests/package/compose
   else
     skip_suite compose "the lab kernel's NAT modules could not be built"

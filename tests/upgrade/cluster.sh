@@ -9,6 +9,7 @@ trap print_failure ERR
 TIMEOUT=180
 read -ra HOSTS <<< "$HOST_NAMES"
 DATA=/var/lib/upgrade
+PRELOAD=()                      # a prefix of the daemons' command
 declare -A DAEMON=() VERSION=() # by host
 declare -A ADDRESS=()           # by container, whose name starts with that of its host
 
@@ -50,8 +51,8 @@ start() {
   sed -i '/registry.voters/d' "$DATA/$1.conf"
   [[ ${!version} = 0.* || -z ${VOTERS:-} ]] || echo "ipvland.registry.voters = $VOTERS" >> "$DATA/$1.conf"
   step "Start ${!version} on $1" | tee -a "$LOGS/$1.log"
-  nsenter --net="/run/netns/$1" "${!2}/ipvland" --config "$DATA/$1.conf" --data "$DATA/$1" --socket "/run/$1.sock" \
-    >> "$LOGS/$1.log" 2>&1 &
+  nsenter --net="/run/netns/$1" "${PRELOAD[@]}" "${!2}/ipvland" --config "$DATA/$1.conf" --data "$DATA/$1" \
+    --socket "/run/$1.sock" >> "$LOGS/$1.log" 2>&1 &
   DAEMON[$1]=$! VERSION[$1]=${!version}
 }
 

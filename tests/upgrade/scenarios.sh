@@ -79,6 +79,29 @@ mixed_rules() {
   check_containers
 }
 
+# Each host has a client of the next host's server, with idle, busy and new connections.
+closed_network() {
+  local host server=${HOSTS[-1]} pid clients=() program=(/usr/bin/python3 tests/upgrade/connections.py)
+  start_enrolled_cluster OLD
+  create_network h1 closed 10.101.0.0/16 -o policy=closed
+  ctl h1 policy allow closed/app closed/app 80/tcp
+  for host in "${HOSTS[@]}"; do
+    run_container "$host-app" closed --alias app
+    inside "$host-app" "${program[@]}" &
+  done
+  for host in "${HOSTS[@]}"; do
+    eventually inside "$host-app" timeout 2 bash -c ": < /dev/tcp/${ADDRESS[$server-app]}/80"
+    nsenter --net="/run/netns/$host-app" "${program[@]}" "${ADDRESS[$server-app]}" > "$LOGS/$host.connections" &
+    clients+=($!) server=$host
+    eventually grep connected "$LOGS/$host.connections"
+  done
+  for host in "${HOSTS[@]}"; do replace "$host" NEW; done
+  for pid in "${clients[@]}"; do
+    kill "$pid"
+    wait "$pid"
+  done
+}
+
 # A host before version 1.0 would ignore these options.
 refuse_unenforced_options() { # HOST
   local option
@@ -164,6 +187,32 @@ restore() {
   use_cluster
   for host in "${HOSTS[@]}"; do stop "$host"; done
   expect_failure "CredentialIssued.*PolicyChanged" "$OLD/ipvland" journal verify --data "$DATA/h1"
+  roll_back_to_backups
+}
+
+# Does the same after a service address and a compaction of the registry, which version 1.0 cannot read.
+restore_compacted() {
+  local host
+  cc -shared -fPIC -o /run/preload.so tests/faults/preload.c
+  head -c 16 /dev/zero > /run/preload
+  PRELOAD=(env LD_PRELOAD=/run/preload.so IPVLAND_PRELOAD_FILE=/run/preload)
+  start_enrolled_cluster OLD
+  check_containers
+  start_pings
+  for host in "${HOSTS[@]}"; do ctl "$host" journal backup "$DATA/$host.db"; done
+  for host in "${HOSTS[@]}"; do replace "$host" NEW; done
+  ctl h1 network update -o service_address=10.100.200.80@h2-first shared
+  eventually inside h1-first ping -c 1 -W 1 10.100.200.80
+  ctl h1 network update --opt-rm service_address shared
+  eventually prints "${ADDRESS[h2-first]}" address_of h2-first
+
+  step "Advance all clocks by 8,192 s, and compact"
+  printf '\x20' | dd of=/run/preload bs=1 seek=9 conv=notrunc status=none
+  use_cluster
+  ctl h1 journal compact --keep 1h
+  for host in "${HOSTS[@]}"; do stop "$host"; done
+  expect_failure 'registry: [^:]* missing' "$OLD/ipvland" journal verify --data "$DATA/h1"
+  expect_failure ServiceAddressTaken "$OLD/ipvland" journal verify --data "$DATA/h2"
   roll_back_to_backups
 }
 
