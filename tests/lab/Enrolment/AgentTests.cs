@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text.RegularExpressions;
 using IpvlanActors.Tests.Lab.Support;
 using Xunit;
@@ -28,5 +29,21 @@ public sealed class AgentTests : EnrolmentTestBase
 
         var whois = (await h8.Ctl.Run("whois 10.9.9.9")).EnsureSuccess();
         Assert.True(Regex.IsMatch(whois.Out, " h9 +web +active"), $"{whois}\n{h8.Daemon.LogTail()}");
+    }
+
+    [LabFact]
+    [Trait("run", "full")]
+    public async Task Hung_agent_is_unreachable_only_after_a_minute()
+    {
+        await StartCluster(new(8));
+        await Hosts[7]
+            .Daemon.WhileSuspended(async () =>
+            {
+                var clock = Stopwatch.StartNew();
+                await H1.WaitForUnreachablePeer(seconds: 90);
+
+                // The minute began at its last heartbeat.
+                Assert.True(clock.Elapsed.TotalSeconds > 45, $"It was unreachable after {clock.Elapsed}.");
+            });
     }
 }

@@ -79,6 +79,21 @@ public sealed partial class FirewallAdviceTests(NatHostFixture fixture) : IClass
         await Follow(prelude, warnings: 4);
     }
 
+    [FirewallFact("ufw")]
+    [Trait("run", "full")]
+    public async Task Advice_for_ufw_is_not_needed_for_ports_of_full_NAT()
+    {
+        await LabHost.Clear(Host); // The parent needs another mode.
+        await OnHost(
+            $"cp -a /etc/ufw/. {_folder}; mount --bind {_folder} /etc/ufw; ufw --force reset; ufw --force enable"
+        );
+        await Host.CreateNetwork("--subnet 10.8.0.0/24 -o parent=eth0 -o nat=full translated");
+        await Serve("translated --publish 8080:80");
+
+        await OnHost("iptables -S FORWARD | grep -x -e '-P FORWARD DROP'");
+        Assert.Equal("192.168.1.1", await Query(PublishedServers[0]));
+    }
+
     [FirewallFact("firewalld")]
     [Trait("run", "full")]
     public async Task Advice_for_firewalld_opens_routed_subnets_in_the_zone_of_the_parent()

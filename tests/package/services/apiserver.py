@@ -12,6 +12,7 @@ class Service(NamedTuple):
     number: int
     endpoint: list[str]
     port: int = 80
+    local_node: str | None = None  # the endpoint's node, for externalTrafficPolicy: Local
 
     @property
     def addresses(self):
@@ -28,7 +29,8 @@ def format_ports(service, **fields):
 
 def format_service(name, service):
     spec = {"type": "NodePort", "clusterIP": service.addresses[0], "clusterIPs": service.addresses,
-            "ipFamilies": FAMILIES, "ports": format_ports(service, nodePort=service.node_port)}
+            "ipFamilies": FAMILIES, "ports": format_ports(service, nodePort=service.node_port),
+            "externalTrafficPolicy": "Local" if service.local_node else "Cluster"}
     return {"metadata": {"name": name, "namespace": "default"}, "spec": spec}
 
 
@@ -36,7 +38,7 @@ def format_slice(name, service, family, address):
     metadata = {"name": f"{name}-{family.lower()}", "namespace": "default",
                 "labels": {"kubernetes.io/service-name": name}}
     return {"metadata": metadata, "addressType": family, "ports": format_ports(service),
-            "endpoints": [{"addresses": [address], "conditions": {"ready": True}}]}
+            "endpoints": [{"addresses": [address], "conditions": {"ready": True}, "nodeName": service.local_node}]}
 
 
 def serve(node, addresses, services):

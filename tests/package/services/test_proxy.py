@@ -43,6 +43,7 @@ PATHS = [
     ("router", "NodePort", "far", "h1"),
     ("router", "NodePort", "remote", "h1"),
     ("client", "NodePort", "near", "h1"),
+    ("router", "local NodePort", "near", "router"),
 ]
 
 
@@ -52,6 +53,7 @@ def find_mismatch(case):
         "direct": lambda: (ADDRESSES[server][family], 80),
         "ClusterIP": lambda: (SERVICES[server].addresses[family], 80),
         "NodePort": lambda: (ADDRESSES["h1"][family], SERVICES[server].node_port),
+        "local NodePort": lambda: (ADDRESSES["h1"][family], SERVICES["local"].node_port),
     }[route]()
     expected, actual = f"{server} {ADDRESSES[seen][family]}", echo.query(client, address, port, kind)
     return actual != expected and f"{client} to {address} port {port} ({route}, {kind.name}): {actual}, not {expected}"
@@ -97,5 +99,6 @@ def check_mode(mode):
 cluster.connect_hosts()
 connect_pods()
 SERVICES |= {name: apiserver.Service(number, ADDRESSES[name]) for number, name in enumerate([*PODS, "h1", "h2"], 20)}
+SERVICES["local"] = apiserver.Service(40, ADDRESSES["near"], local_node="h1")
 check_mode("iptables")
 check_mode("nftables")

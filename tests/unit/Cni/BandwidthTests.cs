@@ -88,6 +88,18 @@ public sealed class BandwidthTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task ADD_omits_an_optional_limit_whose_module_is_missing()
+    {
+        var fault = KernelText.LimitsUnsupportedFault("tc filter add", null);
+        for (var attempt = 0; attempt < 20; attempt++)
+            _cni.Host.Kernel.FailNext(op => op is PlugSlave { Slave.Spec.Bandwidth.Ingress: not null }, fault);
+
+        await AddPod(CreateOptionalConf("l3", 1_000_000, 2_000_000));
+
+        Assert.Equal($"{WarningStart}shop/web (ingress)", FindWarning());
+    }
+
+    [Fact]
     public async Task Omitted_limit_is_reported_across_a_restart_until_DEL()
     {
         var conf = CreateOptionalConf("l3s", 1_000_000, 2_000_000);

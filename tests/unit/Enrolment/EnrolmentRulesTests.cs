@@ -94,6 +94,12 @@ public class EnrolmentRulesTests
         Assert.Null(Enrol("h2", "second", lasting));
         Run(new CreateJoinToken(Now, Replacement, TimeSpan.FromHours(1), "h3"));
         Assert.Null(Enrol("h3", "fourth", Replacement));
+
+        // The token expires later by the clock's error.
+        _time += TimeSpan.FromDays(200);
+        Assert.Null(Enrol("h4", "fifth", lasting));
+        _time += TimeSpan.FromHours(2);
+        Assert.NotNull(Enrol("h5", "sixth", lasting));
     }
 
     [Fact]

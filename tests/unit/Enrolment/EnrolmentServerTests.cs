@@ -89,6 +89,7 @@ public sealed class EnrolmentServerTests : IDisposable
         using var late = X509Certificate2.CreateFromPem(older.Pem);
         Assert.Null(new MeshCredentials(early, [authority]).Judge(early));
         Assert.False(HostCertificates.IsRenewalDue(early, authority, _clock.Start));
+        Assert.InRange((early.NotAfter - _clock.Start).TotalDays, 200 + 364, 200 + 367);
         Assert.InRange(_clock.GetUtcNow() - late.NotBefore, TimeSpan.Zero, TimeSpan.FromHours(2));
     }
 
