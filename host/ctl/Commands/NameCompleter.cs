@@ -73,6 +73,7 @@ internal static class NameCompleter
                 expanded.AddRange(
                     (await FetchNames(kind, parsed, globals, timeout.Token))
                         .Where(n => n.StartsWith(prefix, StringComparison.Ordinal))
+                        .Select(n => HideValue(n, prefix))
                         .Distinct()
                         .Order(StringComparer.Ordinal)
                 );
@@ -85,6 +86,10 @@ internal static class NameCompleter
 
         return expanded;
     }
+
+    /// <summary>Omits a label's value, which may be a secret, until its key has been typed.</summary>
+    private static string HideValue(string name, string typed) =>
+        name.IndexOf('=', StringComparison.Ordinal) is var end && end >= typed.Length ? name[..(end + 1)] : name;
 
     private static string GetKind(Command command, Argument argument) =>
         (command.Name, argument.Name) switch

@@ -35,6 +35,7 @@ public sealed class OperatorTests : EnrolmentTestBase
         Assert.Contains("It is on h3", (await H1.Ctl.Run($"endpoint inspect {id[..8]}")).Err, StringComparison.Ordinal);
         Assert.Equal("db", await Complete("trace web d"));
         Assert.Equal("shop/db", await Complete("policy allow shop/web shop/d"));
+        Assert.Equal("shop/tier=", await Complete("policy allow shop/web shop/t"));
         Assert.Equal("shop/tier=back", await Complete("policy allow shop/web shop/tier="));
 
         var leader = (await H1.Ctl.Status()).Cluster!.Registry;
