@@ -48,6 +48,10 @@ public sealed class ClusterPageTests(Browser browser) : IAsyncLifetime
         _cluster.SetContainers(2, "postgres");
         var page = await browser.Open(_cluster.Address);
         await Expect(page.Locator("#list")).ToContainTextAsync("postgres");
+
+        // The poll during the page load can be slow too, and two slow ones in a row rightly delay the next.
+        _cluster.SetContainers(2, "mysql");
+        await Expect(page.Locator("#list")).ToContainTextAsync("mysql");
         await page.RouteAsync("**/v1/directory/endpoints", Delay, new() { Times = 1 });
 
         await Expect(page.Locator("#list")).ToContainTextAsync("redis");
