@@ -52,9 +52,14 @@ public sealed class CopyTests : EnrolmentTestBase
         }
 
         var copy = (await H3.Ctl.Status()).HostId;
-        await Eventually.Holds(async () => Assert.Equal([copy], await GetOwners()), 30, H1, H3);
+
+        // The copy has no container in the block, so it may release it before the test has seen it as the owner.
+        await Eventually.Holds(async () => Assert.Equal(HasReleased() ? [] : [copy], await GetOwners()), 30, H1, H3);
         await H3.WaitForNetwork("web");
         await H3.RunContainer("web");
+        await Eventually.Holds(async () => Assert.Equal([copy], await GetOwners()), 30, H1, H3);
+
+        bool HasReleased() => H3.Daemon.Log.Contains("releasing 1 blocks of network web", StringComparison.Ordinal);
     }
 
     private async Task<List<string>> GetOwners() =>
