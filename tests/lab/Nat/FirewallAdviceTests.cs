@@ -103,7 +103,8 @@ public sealed partial class FirewallAdviceTests(NatHostFixture fixture) : IClass
         var bus = $"unix:path={_folder}/bus";
         var prelude = $"export DBUS_SYSTEM_BUS_ADDRESS={bus}";
         await Start("dbus-daemon", "--session", $"--address={bus}", "--print-address").StandardOutput.ReadLineAsync();
-        Start("sh", "-c", $"{prelude}; exec firewalld --nofork --nopid --log-file /dev/null --system-config {_folder}");
+        var log = $"{_folder}/log"; // Not /dev/null, which firewalld would make inaccessible to other users.
+        Start("sh", "-c", $"{prelude}; exec firewalld --nofork --nopid --log-file {log} --system-config {_folder}");
         await Eventually.Holds(() => OnHost($"{prelude}; firewall-cmd --state"), 20, Host);
         await OnHost($"{prelude}; firewall-cmd --zone=work --add-interface=eth0");
         Assert.Equal(nameof(SocketError.HostUnreachable), await Query(RoutedServers[0]));
