@@ -85,6 +85,15 @@ public sealed record MergeCheck(
         : MustFollow ? []
         : [.. preview.Conflicts.Select(c => new Refusal(RefusalCodes.MergeConflict, $"{c.Text} {c.Advice}"))];
 
+    /// <summary>Whether the other cluster has begun or finished a merge into this one since the preview.</summary>
+    /// <param name="current">This cluster's current state.</param>
+    public bool IsOvertaken(Catalogue current, MergeNotices notices, TimeSpan now) =>
+        !MustFollow
+        && (
+            current.Tombstones.All.Contains(new MergedCluster(Other.Cluster))
+            || notices.FindRival(Own.Host, [Other.Host, .. Other.KnownHosts], Notified, now) is not null
+        );
+
     public Refusal RefuseOppositeMerge() =>
         Refuse(
             RefusalCodes.NotReady,

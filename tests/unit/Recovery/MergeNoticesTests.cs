@@ -29,7 +29,8 @@ public sealed class MergeNoticesTests
             }
             else if (isAccepted[self] == true)
             {
-                hasCommitted[self] = notices[self].FindRival(Hosts[self], [Hosts[other]], TimeSpan.Zero) is null;
+                hasCommitted[self] =
+                    notices[self].FindRival(Hosts[self], [Hosts[other]], [Hosts[other]], TimeSpan.Zero) is null;
             }
         }
 
@@ -41,8 +42,16 @@ public sealed class MergeNoticesTests
     {
         var notices = MergeNotices.Empty.With(Hosts[0], TimeSpan.Zero);
 
-        Assert.Equal(Hosts[0], notices.FindRival(Hosts[1], [], MergeNotices.Lifetime / 2));
-        Assert.Null(notices.FindRival(Hosts[1], [], MergeNotices.Lifetime));
-        Assert.Null(notices.Prune([Hosts[0]], TimeSpan.Zero).FindRival(Hosts[1], [], TimeSpan.Zero));
+        Assert.Equal(Hosts[0], notices.FindRival(Hosts[1], [], [], MergeNotices.Lifetime / 2));
+        Assert.Null(notices.FindRival(Hosts[1], [], [], MergeNotices.Lifetime));
+        Assert.Null(notices.Update([Hosts[0]], TimeSpan.Zero).FindRival(Hosts[1], [], [], TimeSpan.Zero));
+    }
+
+    [Fact]
+    public void Host_that_has_joined_blocks_a_merge_into_its_former_cluster_whatever_its_ID()
+    {
+        var notices = MergeNotices.Empty.With(Hosts[0], TimeSpan.Zero).Update([Hosts[0]], TimeSpan.Zero);
+
+        Assert.Equal(Hosts[0], notices.FindRival(Hosts[1], [Hosts[0]], [Hosts[0]], TimeSpan.Zero));
     }
 }

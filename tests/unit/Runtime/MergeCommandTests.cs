@@ -1,6 +1,10 @@
 using System.Collections.Immutable;
+using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Listings;
+using IpvlanActors.Domain.Recovery;
+using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Clustering.Merge;
 using IpvlanActors.Tests.Unit.Clustering;
 using Xunit;
 
@@ -72,11 +76,28 @@ public sealed class MergeCommandTests : MergeScenario
         var replies = await Task.WhenAll(Merge(H1, H3), Merge(H3, H1));
 
         var hasMoved = replies.Select(r => r is MergedReply { Hosts.IsEmpty: false }).ToList();
-        Assert.Single(hasMoved, true);
+        Assert.True(hasMoved[0] != hasMoved[1], string.Join('\n', replies.OfType<Refused>().Select(r => r.Reasons[0])));
         await WaitForCluster(hasMoved[0] ? [H3, H4, H1, H2] : [H1, H2, H3, H4]);
         await H2.Join("db", "a");
         await H4.Join("web", "a");
         await WaitForRoutes(H1, H2, H3, H4);
+    }
+
+    [Fact]
+    public async Task Merge_is_refused_if_the_opposite_one_has_finished_since_its_preview()
+    {
+        await Task.WhenAll(FormCluster(H1, H2), FormCluster(H3, H4));
+        var (cluster, timeout) = (H3.Node.System.ActorSelection("/user/node/cluster/live"), TimeSpan.FromSeconds(30));
+        var survey = (await cluster.Ask<MergeState>(new GetMergeState(), timeout)).Survey!;
+        var check = await survey.AddPeerReports((await survey.QueryContact($"127.0.0.1:{H1.Port}"))!);
+        var stamp = H3.Node.Context.Now();
+        var start = new StartMerge(check, MergePreview.Compute(stamp, check.Target, check.Joining), stamp);
+        Assert.Equal("h1 h2||web", Summary(await Merge(H1, H3)));
+
+        var reply = await cluster.Ask<object>(start, timeout);
+
+        Assert.Equal(check.RefuseOppositeMerge(), reply);
+        await WaitForCluster(H3, H4, H1, H2);
     }
 
     [Fact]

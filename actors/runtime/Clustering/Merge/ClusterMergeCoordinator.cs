@@ -126,7 +126,7 @@ internal sealed class ClusterMergeCoordinator(
             }
         }
 
-        _notices = _notices.Prune(members.Select(m => m.Host).OfType<HostId>(), _clock.Elapsed);
+        _notices = _notices.Update(members.Select(m => m.Host).OfType<HostId>(), _clock.Elapsed);
         foreach (var expired in _candidates.Keys.Except(_contacts.Values.Select(c => c.Cluster)).ToList())
             _candidates.Remove(expired);
         if (_isCommitted && members.Any() && models.Compared.Current.Includes(own, 1))
@@ -201,7 +201,7 @@ internal sealed class ClusterMergeCoordinator(
             return;
         }
 
-        if (!merge.Check.MustFollow && _notices.FindRival(node.Host, merge.Check.Notified, _clock.Elapsed) is not null)
+        if (merge.Check.IsOvertaken(node.ReadModels.Catalogue.Current, _notices, _clock.Elapsed))
         {
             replyTo.Tell(merge.Check.RefuseOppositeMerge());
             return;
