@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Akka.Dispatch.MessageQueues;
 using Akka.Dispatch.SysMsg;
 
 namespace IpvlanActors.Runtime;
@@ -44,6 +45,9 @@ internal sealed class SupervisedRef : MinimalActorRef
     /// <summary>The number of messages that the supervisor has yet to pass on.</summary>
     private int _queued;
 
+    /// <summary>The number of threads that may be delivering a message straight to the instance.</summary>
+    private int _delivering;
+
     public SupervisedRef(Supervised supervised, IActorRefFactory parent, string? name)
     {
         _supervised = supervised;
@@ -63,6 +67,9 @@ internal sealed class SupervisedRef : MinimalActorRef
 
     public void OnPassedOn() => Interlocked.Decrement(ref _queued);
 
+    /// <summary>Returns once no thread can still add a message to the stopped instance's mailbox.</summary>
+    public void OnStopped() => SpinWait.SpinUntil(() => Volatile.Read(ref _delivering) == 0);
+
     protected override void TellInternal(object message, IActorRef sender)
     {
         if (
@@ -72,12 +79,25 @@ internal sealed class SupervisedRef : MinimalActorRef
             && !_supervised.IsShutdownMessage(message)
         )
         {
-            instance.Tell(message, sender);
+            Deliver(instance, message, sender);
             return;
         }
 
         Interlocked.Increment(ref _queued);
         _supervisor.Tell(message, sender);
+    }
+
+    private void Deliver(ActorRefWithCell instance, object message, IActorRef sender)
+    {
+        Interlocked.Increment(ref _delivering);
+        try
+        {
+            instance.Tell(message, sender);
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _delivering);
+        }
     }
 }
 
@@ -97,6 +117,7 @@ internal sealed class SupervisingActor(Supervised supervised, SupervisedRef refe
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Dictionary<Type, object> _replayMessages = [];
     private IActorRef? _child;
+    private IMessageQueue? _mailbox;
     private TimeSpan _backOff = TimeSpan.Zero;
     private long _startedAt;
     private bool _isStopping;
@@ -143,6 +164,7 @@ internal sealed class SupervisingActor(Supervised supervised, SupervisedRef refe
     {
         _startedAt = Stopwatch.GetTimestamp();
         _child = Context.Watch(Context.ActorOf(supervised.Actor, InstanceName));
+        _mailbox = ((LocalActorRef)_child).Cell.Mailbox!.MessageQueue;
         foreach (var message in _replayMessages.Values)
             _child.Tell(message, ActorRefs.NoSender);
         reference.OnStarted(_child);
@@ -150,6 +172,9 @@ internal sealed class SupervisingActor(Supervised supervised, SupervisedRef refe
 
     private void OnChildTerminated()
     {
+        // Akka empties a mailbox once. A message whose delivery overlapped with that would get no reply.
+        reference.OnStopped();
+        _mailbox!.CleanUp(_child, Context.System.Mailboxes.DeadLetterMailbox.MessageQueue);
         _child = null;
         if (_isStopping)
         {

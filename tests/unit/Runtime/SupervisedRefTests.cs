@@ -1,12 +1,21 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
+using Akka.Configuration;
+using Akka.Dispatch;
+using Akka.Dispatch.MessageQueues;
 using Akka.TestKit.Xunit2;
 using IpvlanActors.Runtime;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-public sealed class SupervisedRefTests() : TestKit("akka { loglevel = OFF, stdout-loglevel = OFF }")
+public sealed class SupervisedRefTests()
+    : TestKit(
+        $$"""
+        akka { loglevel = OFF, stdout-loglevel = OFF }
+        pausing.mailbox-type = "{{typeof(PausingMailbox).AssemblyQualifiedName}}"
+        """
+    )
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(15);
 
@@ -78,6 +87,29 @@ public sealed class SupervisedRefTests() : TestKit("akka { loglevel = OFF, stdou
         ExpectTerminated(actor, WaitTimeout);
     }
 
+    [Fact]
+    public void Message_whose_delivery_overlaps_with_a_failure_reaches_the_next_instance()
+    {
+        var props = Props.Create<Reporter>(TestActor).WithMailbox("pausing");
+        var actor = new Supervised(props) { ShouldRedeliver = static _ => true }.Start(Sys);
+        actor.Tell(0);
+        ExpectMsg(0, WaitTimeout);
+        var watcher = CreateTestProbe();
+        var first = watcher.Watch(LastSender);
+        Sys.ActorSelection(actor.Path).Tell(new Identify(1)); // Waits until the supervisor is idle.
+        ExpectMsg<ActorIdentity>(WaitTimeout);
+        var message = new Lazy<Terminated>(() =>
+        {
+            first.Tell(new InvalidOperationException("injected fault"));
+            return watcher.ExpectTerminated(first, WaitTimeout);
+        });
+
+        actor.Tell(message);
+
+        Assert.Same(message, ReceiveOne(WaitTimeout));
+        Assert.NotEqual(first, LastSender);
+    }
+
     private IActorRef Start() =>
         new Supervised(Props.Create<Reporter>(TestActor))
         {
@@ -98,6 +130,23 @@ public sealed class SupervisedRefTests() : TestKit("akka { loglevel = OFF, stdou
                 Context.Stop(Self);
             else
                 test.Tell(message);
+        }
+    }
+
+    private sealed class PausingMailbox(Settings settings, Config config)
+        : MailboxType(settings, config),
+            IProducesMessageQueue<PausingQueue>
+    {
+        public override IMessageQueue Create(IActorRef owner, ActorSystem system) => new PausingQueue();
+    }
+
+    /// <summary>Evaluates a lazy message before adding it, as if the sender's thread were preempted there.</summary>
+    private sealed class PausingQueue : UnboundedMessageQueue, IMessageQueue
+    {
+        void IMessageQueue.Enqueue(IActorRef receiver, Envelope envelope)
+        {
+            _ = (envelope.Message as Lazy<Terminated>)?.Value;
+            Enqueue(receiver, envelope);
         }
     }
 }
