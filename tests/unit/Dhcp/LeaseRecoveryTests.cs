@@ -110,6 +110,23 @@ public sealed class LeaseRecoveryTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Renewal_at_startup_waits_until_the_VLAN_link_has_been_created()
+    {
+        var network = await _node.Create("tagged", "", ("parent", "eth0.50"), ("addresses", "dhcp"));
+        await _node.Join("tagged", _host.Container("c1"), "c1");
+        var expiry = GetExpiry();
+        await _host.Stop();
+        _host.Kernel.RemoveLink("eth0.50");
+
+        await RestartAt(PastRenewalTime);
+
+        await Eventually.True(() => Conditions.Any() || GetExpiry() > expiry, "the renewal has ended");
+        Assert.Empty(Conditions);
+
+        DateTimeOffset GetExpiry() => _node.View.Networks[network].GetLeases().Single().Lease.Term.ExpiresAt;
+    }
+
+    [Fact]
     public async Task Failed_join_is_reported_until_a_server_responds_and_the_probe_takes_no_lease()
     {
         _host.Kernel.RenameLink("eth0", "away");

@@ -173,6 +173,10 @@ internal sealed class LeaseKeeper(
     {
         _isRenewing = true;
         var parent = network.PendingState.Parent!.Name;
+
+        // After a boot, the reconciler may have yet to create the parent.
+        if (_failures.Count == 0 && node.ReadModels.Kernel.Current.Observed.Link(parent) is not { Up: true })
+            await network.WaitFor(services.Reconcile(), NetworkServices.KernelFailure);
         var sent = await network.WaitFor(client.Renew(parent, renewals), e => new(RefusalCodes.LeaseFailed, e.Message));
         _isRenewing = false;
         var hasNoCarrier = node.ReadModels.Kernel.Current.Observed.Link(parent) is { Up: true, Running: false };
