@@ -1,6 +1,7 @@
 using System.Net;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Services;
+using IpvlanActors.Daemon.Web;
 using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Http;
@@ -50,15 +51,6 @@ internal sealed class TcpApi(DaemonContext daemon, ApiTcp tcp)
                 o.UseHttps(https => ApiAuthentication.ConfigureTls(https, tcp, () => daemon.Settings.ApiTcp!));
                 ConnectionLimit.Apply(o);
             }));
-        try
-        {
-            await app.StartAsync();
-            App = app;
-        }
-        catch
-        {
-            await app.DisposeAsync();
-            throw;
-        }
+        App = await app.StartOrDispose();
     }
 }
