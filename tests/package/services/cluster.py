@@ -90,9 +90,20 @@ def start_proxy(host, mode, services):
 
 def add_sandbox(host, name, **overrides):
     """Connects a new namespace by calling the CNI plugin, and returns its IPv4 and IPv6 addresses."""
+    def call_plugin(command):
+        return run(
+            host, "out/bin/cni/ipvland", json.dumps(read_plugin() | overrides), IPVLAND_SOCKET=get_socket(host),
+            CNI_COMMAND=command, CNI_CONTAINERID=name, CNI_NETNS=f"/run/netns/{name}", CNI_IFNAME="eth0",
+            CNI_PATH="out/bin/cni")
+
+    def add():
+        try:
+            return call_plugin("ADD")
+        except AssertionError as error:
+            print(error)
+            call_plugin("DEL")  # The CNI specification requires this before another ADD.
+            raise
+
     run(host, f"ip netns add {name}")
-    result = eventually(lambda: run(
-        host, "out/bin/cni/ipvland", json.dumps(read_plugin() | overrides), IPVLAND_SOCKET=get_socket(host),
-        CNI_COMMAND="ADD", CNI_CONTAINERID=name, CNI_NETNS=f"/run/netns/{name}", CNI_IFNAME="eth0",
-        CNI_PATH="out/bin/cni"))
+    result = eventually(add)
     return sorted((ip["address"].split("/")[0] for ip in json.loads(result)["ips"]), key=lambda ip: ":" in ip)
