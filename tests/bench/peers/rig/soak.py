@@ -113,6 +113,7 @@ def compare(path, host, before, clients, followers, tally):
     for client in clients:
         for sandbox in [*client.free_sandboxes, *(endpoint["netns"] for endpoint in client.endpoints.values())]:
             settled(tally, f"links in {sandbox}", lambda: links(sandbox), {there[sandbox]} if sandbox in there else set())
+    node.close()  # The daemon may have closed the idle connection by now.
     made = {each["parent"] for each in node.do("GET", "/v1/networks") if each["parentKind"] in ("vlan", "dummy")}
     settled(tally, "parents in the host's kernel", lambda: {name for name, *_ in links(host)}, before | made)
     return f"{len(networks)} networks, {len(endpoints)} endpoints, {len(made)} parent links"

@@ -36,6 +36,8 @@ class Tally:
             alike = plain(what)
             self.wrongs[alike] += 1
             self.examples.setdefault(alike, what)
+            if self.wrongs[alike] == 1:  # A run that is interrupted prints no report.
+                print(f"  FAILED: {what[:600]}", flush=True)
 
 
 def plain(text):
