@@ -9,6 +9,7 @@ import time
 import uuid
 
 from node import Node
+from sandbox import Sandbox
 
 COMMON = "common"  # a network that all join
 NETWORKS = {  # the options of each kind; a client has one of each at a time, {} is its own number
@@ -54,6 +55,7 @@ class Client(threading.Thread):
         self.dice, self.made = random.Random(f"{seed} {number}"), 0
         self.networks, self.endpoints = {}, {}
         self.free_options, self.free_sandboxes = list(NETWORKS[kind]), list(sandboxes)
+        self.sandboxes = {name: Sandbox(name) for name in sandboxes}
         self.acknowledged = set()  # ids of all that it ever made
         self.last = None  # the last POST: key, path, body
 
@@ -100,12 +102,20 @@ class Client(threading.Thread):
         sandbox = self.free_sandboxes.pop()
         name = self.name("e")
         self.endpoints[name] = self.post("/v1/endpoints", {"network": network, "netns": sandbox, "name": name}) | {"netns": sandbox}
+        self.check_link("after a join", sandbox, self.endpoints[name]["addresses"])
 
     def leave(self):
         if self.endpoints:
             name = self.dice.choice(sorted(self.endpoints))
+            endpoint = self.endpoints[name]
+            self.check_link("before a leave", endpoint["netns"], endpoint["addresses"])
             self.insist("DELETE", f"/v1/endpoints/{name}", good=(200, 404))
             self.free_sandboxes.append(self.endpoints.pop(name)["netns"])
+            self.check_link("after a leave", endpoint["netns"], [])
+
+    def check_link(self, when: str, sandbox: str, addresses: list[str]) -> None:
+        expected = {address.split("/")[0] for address in addresses}
+        self.compare(f"eth0 of {sandbox} {when}", self.sandboxes[sandbox].addresses(), expected)
 
     def look(self):
         """A list shows all that is this client's, and soon nothing that it has removed."""
