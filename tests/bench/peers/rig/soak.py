@@ -8,6 +8,7 @@ soak.py [--kind ipvlan|macvlan] [MINUTES] [SEED]
 import argparse
 import collections
 import json
+import os
 import random
 import re
 import sys
@@ -27,19 +28,26 @@ DISTURBED = .6  # the part of the run in which the node is restarted
 LEAVES_BY = 6  # seconds that a node may take to end when it is told to
 SETTLES_IN = 60  # seconds after which what is read must be what was acknowledged
 GROWTH = 1.1  # how much more memory the node may have at the end than at the beginning of its last, undisturbed life
+WARM_UP_REMOVALS: int = 10_000  # StateTable keeps this many removed items for watchers, so memory grows until then
+MEASURED_REMOVALS: int = 15_000  # the run continues until memory has been sampled over this many
 
 
 class Run:
     def __init__(self, system, path, clients, followers, tally, dice):
         self.system, self.path, self.clients, self.followers, self.tally, self.dice = system, path, clients, followers, tally, dice
         self.began, self.restarts, self.memory = time.monotonic(), collections.Counter(), []
+        self.removals_at_start = 0
 
     def now(self):
         return time.monotonic() - self.began
 
+    def removals(self) -> int:
+        """Returns the number of networks and endpoints removed since the daemon last started."""
+        return self.tally.done["DELETE networks"] + self.tally.done["DELETE endpoints"] - self.removals_at_start
+
     def work(self, seconds):
         restart, told = seconds / 10, 0
-        while self.now() < seconds:
+        while self.now() < seconds or (self.removals() < WARM_UP_REMOVALS + MEASURED_REMOVALS and not self.tally.wrongs):
             time.sleep(1)
             if not self.system.processes(1):
                 self.tally.wrong("the daemon exited unexpectedly")
@@ -47,7 +55,8 @@ class Run:
             if restart < self.now() < seconds * DISTURBED:
                 self.restart()
                 restart = self.now() + self.dice.uniform(15, 60)
-            self.memory.append((self.now(), self.system.resident(1)))
+            if self.removals() >= WARM_UP_REMOVALS:
+                self.memory.append((self.now(), self.system.resident(1)))
             if self.now() - told > 30:
                 told = self.now()
                 self.tell()
@@ -55,7 +64,7 @@ class Run:
     def tell(self):
         done, has = sum(self.tally.done.values()), [sum(len(own) for own in kind) for kind in zip(*((c.networks, c.endpoints) for c in self.clients))]
         print(f"  {self.now():5.0f} s: {done:,} requests, {has[0]} networks and {has[1]} endpoints, {sum(self.restarts.values())} restarts, "
-              f"{self.memory[-1][1]:.0f} MiB{f', {sum(self.tally.wrongs.values())} FAILURES' if self.tally.wrongs else ''}", flush=True)
+              f"{self.removals():,} removals since, {self.system.resident(1):.0f} MiB{f', {sum(self.tally.wrongs.values())} FAILURES' if self.tally.wrongs else ''}", flush=True)
 
     def restart(self):
         word = ("stop", "die")[sum(self.restarts.values()) % 2]
@@ -70,17 +79,20 @@ class Run:
         self.system.do("start", 1)
         self.system.until("ready", [1])
         self.memory.clear()  # of the process that is no more
+        self.removals_at_start += self.removals()
 
     def growth(self):
         """
-        The median of the last fifth of the node's last life, beside that of the second fifth: in the first one its heap finds its size. Work
+        The median of the last fifth of the samples, beside that of the second fifth: in the first one its heap finds its size. Work
         and what there is of networks and endpoints are the same all the while, only the past grows.
         """
         fifth = len(self.memory) // 5
+        if not fifth:
+            return "not measured, because a check failed first"
         early, late = (percentile([mib for _, mib in part], .5) for part in (self.memory[fifth:2 * fifth], self.memory[-fifth:]))
         if late > early * GROWTH:
             self.tally.wrong(f"memory grew from {early} to {late} MiB")
-        return f"{early:.0f} MiB, at the end {late:.0f} MiB ({self.now() - self.memory[0][0]:.0f} s without a restart)"
+        return f"{early:.0f} MiB, at the end {late:.0f} MiB ({self.now() - self.memory[0][0]:.0f} s after the warm-up)"
 
 
 def settled(tally, what, found, meant):
@@ -167,9 +179,11 @@ def main():
             stop_following.set()
             memory = soak.growth()
             system.do("stop", 1)
-            warnings = errors(f"{topology.folder}/h1/ipvland.out", given.kind, tally)
         finally:
             ip(None, *[f"netns del {name}" for name in sandboxes], check=False)
+            # The log is deleted with the topology, so report its errors even if the run was aborted.
+            log = f"{topology.folder}/h1/ipvland.out"
+            warnings = errors(log, given.kind, tally) if os.path.exists(log) else collections.Counter()
     report(given, tally, soak, there, memory, warnings)
     return 1 if tally.wrongs else 0
 
