@@ -35,7 +35,23 @@ public sealed partial class LabHost(Netns space, DaemonConfig config) : IAsyncDi
 
     public static LabHost On(Netns space, DaemonConfig config) => new(space, config);
 
-    public async Task CaptureBaseline() => Baseline = await space.Snapshot();
+    /// <summary>
+    /// The kernel sets a link's alias after creating it, so a link that the daemon is creating briefly looks foreign.
+    /// While the daemon runs, two consecutive snapshots must therefore agree.
+    /// </summary>
+    public async Task CaptureBaseline()
+    {
+        Baseline = await space.Snapshot();
+        if (Daemon.Running)
+            await Eventually.Holds(AssertUnchanged, 10, this);
+
+        async Task AssertUnchanged()
+        {
+            var previous = Baseline;
+            Baseline = await space.Snapshot();
+            Lines.AssertEquivalent(previous.ForeignState, Baseline.ForeignState);
+        }
+    }
 
     /// <summary>Runs a cluster command and returns the arguments of the join command that it prints.</summary>
     public async Task<string> GetJoinCommand(string command = "token create") =>
