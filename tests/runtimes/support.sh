@@ -103,6 +103,7 @@ row() {
   else
     echo "row|$1|no|$(reason "$1")"
     cat "$1.log"
+    journalctl --no-pager --since "@${started%.*}"
   fi
 }
 
