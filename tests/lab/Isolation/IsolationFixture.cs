@@ -23,7 +23,14 @@ public sealed record Mode(
 
 /// <summary>Two racks with every kind of network. Hosts forward, and no router connects the VLANs.</summary>
 public sealed class IsolationFixture()
-    : LabCluster(new(3) { HasTwoRacks = true, SkipReason = NatFactAttribute.SkipReason })
+    : LabCluster(
+        new(3)
+        {
+            HasTwoRacks = true,
+            Settings = ProbeSettings,
+            SkipReason = NatFactAttribute.SkipReason,
+        }
+    )
 {
     /// <summary>An address of h3 that the cluster does not know.</summary>
     public const string SecondAddress = "10.2.0.33";
@@ -36,6 +43,9 @@ public sealed class IsolationFixture()
     private const int MachineNumber = 100;
 
     private static readonly int[] Vlans = [L2Vlan, 20, 30, OtherL2Vlan];
+
+    /// <summary>At the default rate, three hosts' probes on five parents overload one emulated CPU.</summary>
+    private static readonly string ProbeSettings = Machine.IsEmulated ? "cluster.probe.interval = 2s" : "";
 
     private Netns _machine = null!;
 

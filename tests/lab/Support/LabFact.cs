@@ -37,11 +37,14 @@ internal static class Machine
 {
     /// <summary>How many times longer everything takes under User-Mode Linux or on an emulated CPU.</summary>
     private static readonly int Slowdown =
-        Environment.GetEnvironmentVariable("VMLAB") is not null ? 12
+        IsEmulated ? 12
         : Environment.GetEnvironmentVariable("UMLAB") is not null ? 4
         : 1;
 
     private static readonly Lazy<string?> Reason = new(Probe);
+
+    /// <summary>Whether QEMU emulates the CPU.</summary>
+    public static bool IsEmulated => Environment.GetEnvironmentVariable("VMLAB") is not null;
 
     /// <summary>The reason to skip tests that need root and kernel ipvlan support, or null if they can run.</summary>
     public static string? SkipReason => Reason.Value;
