@@ -219,6 +219,10 @@ public sealed class OutageTests : DockerPluginTestBase
     [InlineData("failed to add endpoint: plugin \"ipvland\" not found", true)]
     [InlineData("dial unix /run/docker/plugins/ipvland.sock: connect: connection refused", true)]
     [InlineData("legacy plugin: Plugin.Activate: ipvland failed to start. [busy]", true)]
+    [InlineData("Post \"http://plugin.moby.localhost/IpamDriver.RequestAddress\": context deadline exceeded", true)]
+    [InlineData("Post \"http://%2Frun%2Fdocker%2Fplugins%2Fipvland.sock/NetworkDriver.Join\": EOF", true)]
+    [InlineData("Post \"http://plugin.moby.localhost/NetworkDriver.Join\": dial unix /run/other.sock: refused", false)]
+    [InlineData("Post \"http://plugin.moby.localhost/VolumeDriver.Mount\": context deadline exceeded", false)]
     [InlineData("error looking up volume plugin nfs: plugin \"nfs\" not found", false)]
     [InlineData("dial unix /run/docker/plugins/nfs.sock: connect: connection refused", false)]
     public async Task Container_that_failed_while_the_daemon_was_down_is_retried(string error, bool isStarted)

@@ -42,7 +42,7 @@ internal sealed partial class DockerDecider
         if (networks.FirstOrDefault(n => IsWaiting(container, n)) is { } network)
             return new(id, name, !facts.WithoutLeases.Contains(network.Network), DescribeMissingLease(name));
         var cause = ResumableCodes.FirstOrDefault(code => HasFailedWith(container, $"[{code}]"));
-        if (cause is not null || HasMissedPlugin(container))
+        if (cause is not null || HasMissedPlugin(container) || HasUnansweredCall(container))
         {
             var lasts =
                 facts.IsFenced
@@ -50,7 +50,8 @@ internal sealed partial class DockerDecider
                 || (cause == RefusalCodes.RegistryUnreachable && facts.IsRegistryDown);
             var warning =
                 facts.HasDiskFailed ? DescribeFailedDisk(name)
-                : cause is null or RefusalCodes.Busy ? DescribeOutage(name)
+                : HasUnansweredCall(container) ? DescribeOutage(name, "a network plugin did not respond")
+                : cause is null or RefusalCodes.Busy ? DescribeOutage(name, "ipvland was down or busy")
                 : null;
             return new(id, name, !lasts, warning);
         }
@@ -66,6 +67,14 @@ internal sealed partial class DockerDecider
     /// <summary>Matches dockerd's errors for a plugin that it could not discover, or could not connect to.</summary>
     private bool HasMissedPlugin(DockerContainer container) =>
         HasFailedWith(container, $"plugin \"{driver}\" not found") || HasFailedWith(container, $"/{driver}.sock: ");
+
+    /// <summary>
+    /// Matches dockerd's errors for a call that timed out or was cut off. They name only the method, so the plugin may
+    /// be that of another of the container's networks. An error that names a socket does identify the plugin.
+    /// </summary>
+    private static bool HasUnansweredCall(DockerContainer container) =>
+        (HasFailedWith(container, "/IpamDriver.") || HasFailedWith(container, "/NetworkDriver."))
+        && !HasFailedWith(container, ".sock: ");
 
     private static bool HasFailedWith(DockerContainer container, string cause) =>
         container.HostConfig.RestartPolicy?.Name is not (null or "" or "no")
@@ -86,10 +95,10 @@ internal sealed partial class DockerDecider
             $"ipvland starts it when the disk works. To prevent that, run 'docker update --restart=no {name}'."
         );
 
-    private static HealthCondition DescribeOutage(string name) =>
+    private static HealthCondition DescribeOutage(string name, string cause) =>
         HealthCondition.Warning(
             HealthCodes.ContainerStopped,
-            $"container {name} is stopped because ipvland was down or busy during its start",
+            $"container {name} is stopped because {cause} during its start",
             $"ipvland starts it again. To prevent that, run 'docker update --restart=no {name}'."
         );
 

@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using IpvlanActors.Tests.Lab.Support;
 using Xunit;
 
@@ -15,19 +16,10 @@ public class ManagedPluginTests
     [DockerFact]
     public async Task Managed_plugin_connects_containers_and_leaks_no_links()
     {
-        Assert.True(Directory.Exists(Folder), $"{Folder} not found. Run 'host/docker-plugin/build' first.");
-        Directory.CreateDirectory("/var/lib/ipvland");
-        Directory.CreateDirectory("/run/ipvland");
-        Directory.CreateDirectory("/etc/ipvland");
-
-        // As under systemd, the plugin must see the namespaces that dockerd mounts later.
-        (await Shell.Run("mount", ["--make-rshared", "/run"])).EnsureSuccess();
         await using var underlay = await Underlay.Create(("host", ["192.168.1.250/24"]));
         var router = await underlay.AddRouter((null, "192.168.1.1/24"));
         await using var docker = new Dockerd(underlay.Hosts[0]);
-        await docker.Start();
-        await docker.RunChecked($"plugin create ipvland {Path.GetFullPath(Folder)}");
-        await docker.RunChecked($"plugin set ipvland IPVLAND_DOCKER_API=/host{docker.Socket}");
+        await StartWithPlugin(docker);
         await docker.RunChecked("plugin enable --timeout 120 ipvland");
         var before = await underlay.Hosts[0].Snapshot();
 
@@ -48,5 +40,64 @@ public class ManagedPluginTests
         Assert.Equal(before.Links.Select(l => l.Name), (await underlay.Hosts[0].Snapshot()).Links.Select(l => l.Name));
         await docker.RunChecked("plugin disable -f ipvland");
         await docker.RunChecked("plugin rm ipvland");
+    }
+
+    [DockerFact]
+    public async Task Container_whose_plugin_call_timed_out_runs_again_afterwards()
+    {
+        await using var underlay = await Underlay.Create(("host", ["192.168.1.250/24"]));
+        await underlay.AddRouter((null, "192.168.1.1/24"));
+        await using var docker = new Dockerd(underlay.Hosts[0]);
+        await StartWithPlugin(docker);
+        await docker.RunChecked("plugin enable ipvland");
+        await docker.RunChecked(
+            "network create -d ipvland:latest --ipam-driver ipvland:latest --subnet=192.168.1.0/24 -o parent=eth0 lan"
+        );
+        await docker.RunChecked("run -d --name web --restart=always --stop-signal KILL --net lan alpine sleep 1000");
+        var (plugin, container) = (await GetPluginPid(), await docker.GetPid("web"));
+
+        (await Shell.Run("kill", ["-STOP", $"{plugin}"])).EnsureSuccess();
+        try
+        {
+            (await Shell.Run("kill", ["-KILL", $"{container}"])).EnsureSuccess();
+
+            // Each call of the teardown and of the start takes 30 s, and an inspection would wait for them.
+            await Eventually.Holds(async () => Assert.NotEmpty(await docker.RunChecked("ps -qf status=exited")), 300);
+            Assert.Contains("IpamDriver.RequestAddress", await docker.RunChecked("inspect -f {{.State.Error}} web"));
+        }
+        finally
+        {
+            (await Shell.Run("kill", ["-CONT", $"{plugin}"])).EnsureSuccess();
+        }
+
+        await Eventually.Holds(async () => Assert.True(await docker.CanPing("web", "192.168.1.1")), 90);
+        await docker.RunChecked("rm -f web");
+        await docker.RunChecked("network rm lan");
+        await docker.RunChecked("plugin rm -f ipvland");
+    }
+
+    private static async Task<int> GetPluginPid()
+    {
+        const int SolSocket = 1;
+        const int SoPeerCred = 17;
+        using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        await socket.ConnectAsync(new UnixDomainSocketEndPoint("/run/ipvland/api.sock"));
+        var pid = new byte[sizeof(int)];
+        socket.GetRawSocketOption(SolSocket, SoPeerCred, pid);
+        return BitConverter.ToInt32(pid);
+    }
+
+    private static async Task StartWithPlugin(Dockerd docker)
+    {
+        Assert.True(Directory.Exists(Folder), $"{Folder} not found. Run 'host/docker-plugin/build' first.");
+        Directory.CreateDirectory("/var/lib/ipvland");
+        Directory.CreateDirectory("/run/ipvland");
+        Directory.CreateDirectory("/etc/ipvland");
+
+        // As under systemd, the plugin must see the namespaces that dockerd mounts later.
+        (await Shell.Run("mount", ["--make-rshared", "/run"])).EnsureSuccess();
+        await docker.Start();
+        await docker.RunChecked($"plugin create ipvland {Path.GetFullPath(Folder)}");
+        await docker.RunChecked($"plugin set ipvland IPVLAND_DOCKER_API=/host{docker.Socket}");
     }
 }
