@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using IpvlanActors.Daemon.Services;
 using IpvlanActors.Daemon.Services.Docker;
+using IpvlanActors.Daemon.Services.Docker.Engine;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Listings;
 using IpvlanActors.Runtime.Health;
@@ -96,6 +97,22 @@ public sealed class PodmanInspectorTests : DockerPluginTestBase
             c.Code == HealthCodes.ContainerAdopted
         );
         Assert.Contains("shop-web-1 (10.1.0.", warning.Text, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("no container with ID c1 found in database: no such container", true)]
+    [InlineData("container has already been removed", true)]
+    [InlineData("database is locked", false)]
+    public async Task Only_a_removal_during_the_inspection_is_not_a_failure(string message, bool isRemoved)
+    {
+        await using var podman = await FakeNode.Start();
+        podman.On("GET /containers/c1/json", $$"""{"message":"{{message}}"}""", status: 500);
+        using var api = new DockerApi(podman.Socket);
+
+        if (isRemoved)
+            Assert.Null(await api.InspectContainer("c1"));
+        else
+            await Assert.ThrowsAsync<HttpRequestException>(() => api.InspectContainer("c1"));
     }
 
     private async Task<EndpointState> Join(EndpointNames names, (string, string)? setting = null)

@@ -102,8 +102,17 @@ internal class DockerApi(string socket, TimeSpan? timeout = null) : IDisposable
     /// Returns a container's details, or null if it does not exist. It skips version negotiation, because the container
     /// may be about to exit. The fields that ipvland reads are the same in all versions.
     /// </summary>
-    public Task<DockerContainer?> InspectContainer(string id) =>
-        Find($"/containers/{Uri.EscapeDataString(id)}/json", EngineJson.Default.DockerContainer);
+    public async Task<DockerContainer?> InspectContainer(string id)
+    {
+        try
+        {
+            return await Find($"/containers/{Uri.EscapeDataString(id)}/json", EngineJson.Default.DockerContainer);
+        }
+        catch (HttpRequestException e) when (IsContainerGone(e))
+        {
+            return null;
+        }
+    }
 
     public Task StartContainer(string id) =>
         Change($"start container {id}", HttpMethod.Post, $"/containers/{Uri.EscapeDataString(id)}/start");
@@ -179,6 +188,11 @@ internal class DockerApi(string socket, TimeSpan? timeout = null) : IDisposable
             throw translated;
         }
     }
+
+    /// <summary>Podman reports a container that is removed during a request as a server error.</summary>
+    private static bool IsContainerGone(HttpRequestException e) =>
+        e.Message.EndsWith("no such container", StringComparison.Ordinal)
+        || e.Message.EndsWith("container has already been removed", StringComparison.Ordinal);
 
     private static T Parse<T>(HttpStatusCode status, byte[] body, JsonTypeInfo<T> type) =>
         status == HttpStatusCode.OK
