@@ -44,9 +44,9 @@ internal static partial class BundleArchive
             | \bipvl1-[0-9a-z]+-[0-9a-z]+
             | (?<=(pass(w|ph|(?![a-z]))|pwd|secret|token|hook|credential|api[_-]?key)[\w.-]{0,40}(\ ?=|\\u003D|":\ ?"))
                 (\\.|(?!;[\w\ ]+=)[^"\\\r\n])+
-            | (?<=/)(?<=https?://[^\s"/]{1,200}/)[^\s"]+
+            | (?<=/)(?<=(http|ws)s?://[^\s"/]{1,200}/)[^\s"]+
             | (?<=\?)(?<=://[^\s"?]{1,200}\?)[^\s"]+
-            | (?<=://)[^/@\s":]+:[^/@\s"]+(?=@)
+            | (?<=://)(?<!akka[\w.]{0,20}://)[^/\s"]+(?=@)
             | \b(traefik\.|prometheus\.|caddy[._]|caddy(?==))[\w.\-\[\]]*(=|\\u003D)[^\s",\\]*
             """,
         RegexOptions.IgnorePatternWhitespace | RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture
