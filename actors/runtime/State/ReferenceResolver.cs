@@ -31,6 +31,8 @@ public static class ReferenceResolver
         if (FindByFullId(text, models) is { } exact)
             return exact;
         var found = models.FindNetworksByName(text);
+        if (found.Length > 1)
+            found = found.RemoveAll(id => IsAwaitingCleanup(id, models));
         if (found.IsEmpty && acceptsDockerName)
             found = NetworkNames.FindByDockerName(text, models);
         if (found.IsEmpty)
@@ -54,6 +56,10 @@ public static class ReferenceResolver
             ),
         };
     }
+
+    /// <summary>A host keeps a removed network briefly, and a new one may already have taken its name.</summary>
+    private static bool IsAwaitingCleanup(NetworkId network, ReadModels models) =>
+        models.Catalogue.Current.Tombstones.IsRemoved(network) && !models.View.Current.GetEndpoints(network).Any();
 
     /// <summary>Returns why this host lacks a network that should exist, or null if no cause is known.</summary>
     public static Refusal? ExplainMissingNetwork(string network, ReadModels models) =>
