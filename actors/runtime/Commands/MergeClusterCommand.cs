@@ -110,7 +110,7 @@ internal sealed class MergeHandler(NodeContext node, IActorRef cluster, IForeign
         }
 
         if (await survey.QueryContact(address) is not { } check)
-            return MergeSurvey.Unreachable(address);
+            return foreign is null ? MergeSurvey.Unreachable(address) : MergeSurvey.Interrupted(address);
         if (check.IsSameCluster)
             return isDryRun ? AlreadyMerged : await WaitForMerge(AlreadyMerged, [], clock);
 

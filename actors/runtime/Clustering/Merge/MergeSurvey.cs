@@ -35,6 +35,14 @@ internal sealed class MergeSurvey(NodeContext node, ClusterSystem connection, IF
                 + "'ipvlanctl cluster init', add --token with a join token of the other one."
         );
 
+    /// <summary>The host has just accepted a join token, so its address and CA are correct.</summary>
+    public static Refusal Interrupted(string address) =>
+        new(
+            RefusalCodes.HostUnreachable,
+            $"failed to fetch the cluster state from {address}. That host may be restarting, or merging into another "
+                + "cluster. Check 'ipvlanctl cluster status' on both hosts, then retry."
+        );
+
     public MergeSurvey Via(IForeignCluster? cluster) => new(node, connection, cluster);
 
     /// <summary>Queries this host and one host of the other cluster. Returns null if either does not respond.</summary>
