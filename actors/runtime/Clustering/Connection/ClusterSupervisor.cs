@@ -295,6 +295,8 @@ public sealed class ClusterSupervisor(
     {
         switch (notification)
         {
+            case SearchStatusChanged when ClusterRoster.Get(_connection.Cluster!.System).Current.IsSelfMember:
+                break; // The join has overtaken the status of the search's last round.
             case SearchStatusChanged search:
                 _status.SetSearchStatus(search.Problem);
                 break;
