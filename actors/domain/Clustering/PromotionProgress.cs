@@ -11,6 +11,9 @@ public sealed record PromotionView
 
     public bool IsRegistryHere { get; init; }
 
+    /// <summary>Since the request, most voters have confirmed that this host leads them.</summary>
+    public bool IsConfirmed { get; init; }
+
     /// <summary>The host is in the cluster, but is neither a voter nor a member with the registry role.</summary>
     public bool IsSuperseded { get; init; }
 
@@ -113,7 +116,7 @@ public sealed record PromotionProgress
                 }
                 : Force(view, now),
 
-            _ when IsAskingVoters && view.IsRegistryHere => To(PromotionPhase.HandedOver),
+            _ when IsAskingVoters && view.IsRegistryHere && view.IsConfirmed => To(PromotionPhase.HandedOver),
             PromotionPhase.AskingVoters when !view.HasRegistry && (!view.ReachesMostVoters || HasElectionFailed(now)) =>
                 Force(view, now),
             PromotionPhase.AskingNewVoters when !view.HasRegistry && HasElectionFailed(now) => To(

@@ -319,7 +319,7 @@ public sealed class RegistryRequestQueueTests : TestKit
     private void Open()
     {
         var nobody = ActorRefs.Nobody;
-        _connection.OnOpened(new(new(Sys, new([], []), nobody, nobody, nobody, nobody, nobody, nobody), ""));
+        _connection.OnOpened(new(new(Sys, new([], []), nobody, nobody, nobody, nobody, nobody, nobody, null), ""));
         _queue.OnOpened();
     }
 

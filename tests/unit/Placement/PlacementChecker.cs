@@ -280,9 +280,12 @@ internal sealed class PlacementChecker(PlacementWorld world)
         if (!hasMajority)
             return null;
         var needsVoters = hosts.Count >= VoterPolicy.GroupSize && !world.Machines.Any(m => m.KeepsOneVoter);
+
+        // A promotion behind a partition clears the group, although its voters keep serving the other hosts.
+        var group = _group ?? Registry?.Machine.Disk.Log;
         return FindUnserved(hosts)
             ?? (
-                needsVoters && _group?.Voters.Count(IsHealthy) != VoterPolicy.GroupSize
+                needsVoters && group?.Voters.Count(IsHealthy) != VoterPolicy.GroupSize
                     ? "three healthy hosts lack three healthy voters"
                     : null
             );

@@ -109,6 +109,7 @@ internal sealed class SimCommands(SimDaemon daemon)
             HasJoined = roster?.Self is { } self && (!CanRunRegistry(self) || self.Status == MemberStatus.Up),
             HasRegistry = roster?.Registry is not null,
             IsRegistryHere = roster?.Registry is { } registry && registry == roster.Self,
+            IsConfirmed = daemon.Connection?.Replica.CanCommit == true,
             IsSuperseded = roster?.Self is not null && !CanRunRegistry(roster.Self),
             HasAnnouncedVoters = roster?.Leadership is not null,
             HasVoters = !voters.IsEmpty,

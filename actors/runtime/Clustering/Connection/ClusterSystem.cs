@@ -17,6 +17,7 @@ using IpvlanActors.Runtime.Clustering.Voting;
 namespace IpvlanActors.Runtime.Clustering.Connection;
 
 /// <summary>This host's cluster connection: the member actor system and its entry-point actors.</summary>
+/// <param name="Replica">Null with PostgreSQL.</param>
 internal sealed record ClusterSystem(
     ActorSystem System,
     MembershipSettings Settings,
@@ -25,7 +26,8 @@ internal sealed record ClusterSystem(
     IActorRef Feeds,
     IActorRef Relay,
     IActorRef Membership,
-    IActorRef Voter
+    IActorRef Voter,
+    IReplica? Replica
 )
 {
     /// <summary>The same on every host: nodes of clusters with other names refuse each other.</summary>
@@ -85,8 +87,9 @@ internal sealed record ClusterSystem(
         system.EventStream.Subscribe(supervisor, typeof(RosterChanged));
         system.ActorOf(Props.Create<DeadLetterReplyActor>(true), "undelivered");
         IActorRef voter = ActorRefs.Nobody;
+        IReplica? replica = null;
         if (settings.Placement is LocalPlacement)
-            voter = StartVoter(system, options, node, feeds, supervisor, host.Host);
+            (voter, replica) = StartVoter(system, options, node, feeds, supervisor, host.Host);
         else if (settings.HasRegistry)
             StartSingleton(system, node, feeds);
         if (host.ClientApi is { } clientApi)
@@ -99,7 +102,7 @@ internal sealed record ClusterSystem(
             Props.Create<MembershipActor>(node, settings, supervisor, host.Host, uplink),
             MembershipActor.Name
         );
-        return new(system, settings, clusterNode, locator, feeds, relay, membership, voter);
+        return new(system, settings, clusterNode, locator, feeds, relay, membership, voter, replica);
     }
 
     /// <summary>
@@ -120,7 +123,7 @@ internal sealed record ClusterSystem(
     }
 
     /// <summary>Starts the actors that place a SQLite registry. They run on every host.</summary>
-    private static IActorRef StartVoter(
+    private static (IActorRef Voter, IReplica Replica) StartVoter(
         ActorSystem system,
         ClusterOptions options,
         NodeContext node,
@@ -155,10 +158,11 @@ internal sealed record ClusterSystem(
             ClusterPaths.RegistryManager
         );
         Action promote = () => supervisor.Tell(new EndVoters(node.Now()), ActorRefs.Nobody);
-        return system.ActorOf(
+        var voter = system.ActorOf(
             Props.Create<VoterActor>(node, options.Membership, replica, registry, host, promote),
             VoterActor.Name
         );
+        return (voter, replica);
     }
 
     /// <summary>Lets Akka place a PostgreSQL registry on the oldest member that has the role.</summary>

@@ -80,6 +80,9 @@ internal sealed class PlacementRequests(
             case Forced forced:
                 forced.Move.Progress = forced.Move.Progress.OnForced();
                 break;
+            case Confirmed confirmed:
+                confirmed.Move.IsConfirmed = true;
+                break;
             case GiveUpSeat:
                 _isLeaving = true;
                 _leaves.Add((replyTo, TimeProvider.System.GetTimestamp()));
@@ -135,13 +138,27 @@ internal sealed class PlacementRequests(
     private bool Advance(Move move)
     {
         var before = move.Progress.Phase;
-        move.Progress = move.Progress.Advance(Observe(), GetAge(move.StartedAt));
+        var view = Observe() with { IsConfirmed = move.IsConfirmed };
+        move.Progress = move.Progress.Advance(view, GetAge(move.StartedAt));
+        if (move.Progress.IsAskingVoters && view.IsRegistryHere && move.Confirmation.IsCompleted)
+            move.Confirmation = Confirm(move);
         _isLeaving &= !move.Progress.IsAskingVoters;
         if (move.Progress.Phase == PromotionPhase.Forcing && before != PromotionPhase.Forcing)
             role.Promote(move.Stamp, refusal => supervisor.Tell(new Forced(move, refusal)));
         if (move.Progress.HasEnded)
             move.ReplyTo.Tell(GetReply(move.Progress.Phase));
         return move.Progress.HasEnded;
+    }
+
+    /// <summary>A leader that has lost its majority keeps running the registry for a few seconds.</summary>
+    private async Task Confirm(Move move)
+    {
+        if (connection.Cluster is not { } cluster)
+            return;
+        var confirmation = cluster.Replica?.Confirm() ?? Task.CompletedTask;
+        await confirmation.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (confirmation.IsCompletedSuccessfully)
+            supervisor.Tell(new Confirmed(move), ActorRefs.Nobody);
     }
 
     private PromotionView Observe()
@@ -197,10 +214,16 @@ internal sealed class PlacementRequests(
         public long StartedAt { get; } = TimeProvider.System.GetTimestamp();
 
         public PromotionProgress Progress { get; set; } = new();
+
+        public Task Confirmation { get; set; } = Task.CompletedTask;
+
+        public bool IsConfirmed { get; set; }
     }
 
     /// <param name="Refusal">The failure, or null if the promotion is journaled.</param>
     private sealed record Forced(Move Move, Refusal? Refusal) : IPlacementMessage;
+
+    private sealed record Confirmed(Move Move) : IPlacementMessage;
 
     private sealed record ModelsChanged : IPlacementMessage;
 }

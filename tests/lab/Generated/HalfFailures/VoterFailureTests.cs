@@ -75,6 +75,22 @@ public sealed class VoterFailureTests : HalfFailureTestBase
             await cluster.Recover();
         });
 
+    [KernelFact]
+    public Task Leader_that_is_promoted_right_after_losing_its_followers_recovers_the_registry() =>
+        WithStandaloneHosts(new(3), async cluster =>
+        {
+            await LabCluster.Enrol(await cluster.H1.GetJoinCommand("init"), cluster.H2, cluster.H3);
+            await cluster.WaitUntilSettled();
+            await cluster.H1.Ctl.RunChecked("cluster promote");
+            await Task.WhenAll(cluster.H2.Daemon.Kill(), cluster.H3.Daemon.Kill());
+
+            await cluster.H1.Ctl.RunChecked("cluster promote");
+
+            await cluster.H1.Ctl.RunChecked("cluster forget h2");
+            await cluster.H1.Ctl.RunChecked("cluster forget h3");
+            await Eventually.Holds(() => cluster.H1.Ctl.RunChecked($"network create {Pods}"), 20, cluster.H1);
+        });
+
     /// <summary>Host h3 is in the second rack.</summary>
     [KernelFact]
     public Task Voters_are_spread_over_racks_and_an_excluded_host_gets_no_seat_and_no_key() =>
