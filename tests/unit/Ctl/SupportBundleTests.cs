@@ -18,6 +18,7 @@ public sealed class SupportBundleTests
     [InlineData("amqp://me@example.org:hun@ter2@example.org", "amqp://[removed]@example.org")]
     [InlineData("redis://:hunter2@example.org/0", "redis://[removed]@example.org/0")]
     [InlineData("https://hunter2@example.org", "https://[removed]@example.org")]
+    [InlineData("postgres://user:hun/ter2@example.org/db", "postgres://[removed]")]
     [InlineData("wss://example.org/hunter2", "wss://example.org/[removed]")]
     [InlineData("at http://example.org/?key=hunter2.", "at http://example.org/[removed]")]
     [InlineData("redis://example.org/0?key=hunter2", "redis://example.org/0?[removed]")]
