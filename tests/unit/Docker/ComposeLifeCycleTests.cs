@@ -144,7 +144,9 @@ public sealed class ComposeLifeCycleTests : MergeScenario
         var join = TestNode.BuildJoin("shop", "web") with { Names = new() { Project = Shop.Project } };
         Assert.IsType<EndpointReply>(await H2.Ask(join));
         await Eventually.True(
-            () => H1.View.Networks.ContainsKey(shop) && H1.ReadModels.Directory.Current.Count == 1,
+            () =>
+                H1.View.Networks.ContainsKey(shop)
+                && H1.ReadModels.Directory.Current.All.Any(e => e.Names.Project == Shop.Project),
             "the network and its container are known"
         );
         var edited = Shop with { Options = "mtu=1300" };
