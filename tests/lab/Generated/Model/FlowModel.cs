@@ -78,11 +78,15 @@ internal sealed class FlowModel(ProductModel model, IConditions conditions)
 
     /// <summary>
     /// ipvlan drops a packet that exceeds the receiver's MTU if it comes from the same host or through its NAT, as
-    /// doctor reports. Version 1.0 also lowers the MTU of the links of an encrypted network.
+    /// doctor reports. Version 1.0 also lowers the MTU of the links of an encrypted network. The reply is as large as
+    /// the request, so both ends count.
     /// </summary>
     private bool ExceedsLocalMtu(Flow flow) =>
         flow.Size > SmallSize
-        && (GetMtu(flow.From) != GetMtu(flow.To) || (flow.From.Network != flow.To.Network && HasOldMtu(flow.To)))
+        && (
+            GetMtu(flow.From) != GetMtu(flow.To)
+            || (flow.From.Network != flow.To.Network && (HasOldMtu(flow.To) || HasOldMtu(flow.From)))
+        )
         && (flow.From.Party.Host == flow.To.Party.Host || !IsContainer(flow.From) || !IsContainer(flow.To));
 
     private bool HasOldMtu(End end) =>
