@@ -120,7 +120,8 @@ class Client(threading.Thread):
     def look(self):
         """A list shows all that is this client's, and soon nothing that it has removed."""
         for kind, own in (("networks", self.networks), ("endpoints", self.endpoints)):
-            began, listed = time.monotonic(), self.listed(kind)
+            listed = self.listed(kind)
+            began = time.monotonic()  # The first request may have waited for a restart.
             while listed > own.keys() and time.monotonic() - began < SOON:
                 time.sleep(PAUSE)
                 listed = self.listed(kind)
