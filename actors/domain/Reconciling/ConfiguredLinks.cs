@@ -27,6 +27,8 @@ public sealed record ConfiguredLinks
                 .ToImmutableDictionary(s => s.Endpoint, Entry.Create),
         };
 
+    public bool Contains(EndpointId endpoint) => Links.ContainsKey(endpoint);
+
     /// <summary>
     /// Records a link's configuration. The default routes that it displaces are forgotten, so that they are added again
     /// when it leaves.

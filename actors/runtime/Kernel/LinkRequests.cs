@@ -37,6 +37,8 @@ internal sealed class LinkRequests(NodeContext node, NetlinkWorkerPool netlink, 
             return;
         }
 
+        // A run may have created the link after the join was persisted. The kernel would accept a second one.
+        isFresh &= !Configured.Contains(slave.Endpoint);
         _leaving.Remove(slave.Endpoint);
         Configured = Configured.With(slave, node.View.Current);
         Track(
@@ -137,7 +139,7 @@ internal sealed class LinkRequests(NodeContext node, NetlinkWorkerPool netlink, 
         var slave = plug.Slave;
         var applied = isFresh ? await netlink.Apply([plug]) : await CreateOrRepair(slave);
         if (isFresh && applied.Faults is [{ Class: FaultClass.Exists }])
-            applied = await CreateOrRepair(slave); // the reconciler created it after the join was persisted
+            applied = await CreateOrRepair(slave); // a run created it, but failed before recording that
         if (slave.RouteMtu != 0 && applied.Faults.All(f => f is null)) // a scan repeats it if it fails
             await netlink.Apply([new LimitRoutes(slave.Network, slave.Endpoint, slave.Sandbox, slave.RouteMtu)]);
         if (!IsJoined(slave)) // the caller gave up while the link was being created

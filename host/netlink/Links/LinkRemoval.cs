@@ -17,9 +17,10 @@ internal sealed class LinkRemoval(NetlinkSocket socket)
             return;
         foreach (var (slot, index, command) in _links)
         {
-            results[slot] = socket
+            var fault = socket
                 .Execute((ref writer, sequence) => LinkRequests.Delete(ref writer, sequence, index))
                 ?.ToFault(command);
+            results[slot] ??= fault;
         }
     }
 

@@ -147,7 +147,9 @@ internal sealed class SlaveMaintainer(NetlinkConnection connection)
             var removal = new LinkRemoval(socket);
             foreach (var (slot, op) in ops)
             {
-                if (Find(links, op.Alias, op.TemporaryName) is { } found)
+                // An interrupted second creation leaves an unfinished link next to the configured one.
+                var owned = links.FindAll(l => l.Link.Alias == op.Alias || IsUnfinished(l, op.TemporaryName));
+                foreach (var found in owned)
                 {
                     removal.Add(
                         slot,
@@ -155,7 +157,8 @@ internal sealed class SlaveMaintainer(NetlinkConnection connection)
                         $"ip -n {KernelText.GetNamespaceName(sandbox)} link del {found.Link.Name}"
                     );
                 }
-                else
+
+                if (owned.Count == 0)
                 {
                     results[slot] = Errno.Fault(
                         Errno.ENODEV,
@@ -317,5 +320,8 @@ internal sealed class SlaveMaintainer(NetlinkConnection connection)
         Ownership.IsOurAlias(link.Alias) || Ownership.IsTemporaryName(link.Name.Value);
 
     private static LinkReply? Find(List<LinkReply> links, string alias, LinkName temporary) =>
-        links.Find(l => l.Link.Alias == alias) ?? links.Find(l => l.Link.Name == temporary && l.Link.Alias.Length == 0);
+        links.Find(l => l.Link.Alias == alias) ?? links.Find(l => IsUnfinished(l, temporary));
+
+    private static bool IsUnfinished(LinkReply link, LinkName temporary) =>
+        link.Link.Name == temporary && link.Link.Alias.Length == 0;
 }

@@ -30,6 +30,23 @@ public sealed class RepairTests : IDisposable
     }
 
     [KernelFact(Needs.Ipvlan)]
+    public void Unplug_also_deletes_an_unfinished_second_link_of_the_endpoint()
+    {
+        var web = _host.AddSandbox("web");
+        var slave = KernelHost.Slave('b', web, "10.1.0.2/16");
+        _host.ApplyChecked(new PlugSlave(slave));
+        _host.Ip(
+            $"link add link eth0 name {slave.TemporaryName} netns {KernelText.GetNamespaceName(web)} "
+                + "type ipvlan mode l3"
+        );
+        Assert.Equal(2, _host.Kernel.Observe([web]).Sandboxes[0].Slaves.Length);
+
+        _host.ApplyChecked(new UnplugSlave(slave.Network, slave.Endpoint, web));
+
+        Assert.Empty(_host.Kernel.Observe([web]).Sandboxes[0].Slaves);
+    }
+
+    [KernelFact(Needs.Ipvlan)]
     public void Repair_enables_address_announcements_on_a_partially_created_slave()
     {
         var web = _host.AddSandbox("web");

@@ -107,6 +107,7 @@ public sealed partial class ReconcilerTests
         await RunPass();
         Assert.Null((await Plug(fresh: true)).Fault);
         Assert.Null((await Plug(fresh: false)).Fault);
+        Assert.Single(_kernelGate.Batches.SelectMany(b => b).OfType<PlugSlave>());
         Assert.Equal(0, (await RunPass()).Writes);
     }
 
