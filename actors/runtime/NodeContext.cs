@@ -93,6 +93,10 @@ public sealed record NodeContext(
     public Func<ImmutableArray<EndpointId>, ImmutableHashSet<EndpointId>> FindJournaledEndpoints { get; init; } =
         static endpoints => [.. endpoints];
 
+    /// <summary>Filters networks to those whose removal the host has journaled.</summary>
+    public Func<HostId, ImmutableArray<NetworkId>, ImmutableArray<NetworkId>> FindRemovedNetworks { get; init; } =
+        static (_, _) => [];
+
     /// <param name="caller">See <see cref="Stamp.Asker"/>.</param>
     public Stamp Now(string caller = Stamp.Node) => new(Clock.GetUtcNow(), Host) { Asker = caller };
 }

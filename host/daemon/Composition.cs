@@ -104,6 +104,7 @@ public static class Composition
             Fabric = settings.Fabric,
             IsExcludedFromVoting = settings.IsExcludedFromVoting,
             Rack = settings.Rack,
+            FindRemovedNetworks = (id, networks) => HostJournal.FindRemovedNetworks(settings.JournalPath, id, networks),
             FindJournaledEndpoints = endpoints => HostJournal.FindJournaledEndpoints(settings.JournalPath, endpoints),
             CheckBlocks = parts.CheckBlocks,
             IsCopy = parts.IsCopy,

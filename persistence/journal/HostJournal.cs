@@ -69,6 +69,25 @@ public static class HostJournal
         ];
     }
 
+    /// <summary>Returns those networks whose last event on this host records their removal.</summary>
+    public static ImmutableArray<NetworkId> FindRemovedNetworks(
+        string path,
+        HostId host,
+        ImmutableArray<NetworkId> networks
+    )
+    {
+        if (networks.IsEmpty || !SqliteJournalFile.Exists(path))
+            return [];
+        using var journal = SqliteJournalView.Open(path);
+        return [.. networks.Where(n => EndsWithRemoval(PersistenceIds.HostNetwork(host, n)))];
+
+        bool EndsWithRemoval(string id) =>
+            journal
+                .ReadEvents(id, journal.LastSequenceNr(id))
+                .Where(r => r.SerializerId == JournalSerializer.Id)
+                .Any(r => JournalReader.Decode(r) is NetworkDetached { IsRemoved: true });
+    }
+
     private static HostView LoadNetwork(
         string id,
         SqliteJournalView journal,

@@ -183,4 +183,5 @@ public sealed record TakeBackAddress(Stamp Stamp, Ip Address, long Epoch) : Host
 /// <summary>Releases all blocks. Rejected while any endpoint holds an address.</summary>
 public sealed record SurrenderBlocks(Stamp Stamp) : HostNetworkCommand(Stamp);
 
-public sealed record DetachNetwork(Stamp Stamp) : HostNetworkCommand(Stamp);
+/// <param name="IsRemoved">See <see cref="NetworkDetached.IsRemoved"/>.</param>
+public sealed record DetachNetwork(Stamp Stamp, bool IsRemoved = false) : HostNetworkCommand(Stamp);

@@ -106,7 +106,10 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
                     .Select(HostNetworkEvent (b) => new BlockSurrendered(c.Stamp, b, state.Blocks[b].Epoch)),
             ]),
             (SurrenderBlocks c, _) => Accept([.. SurrenderAll(c.Stamp, state)]),
-            (DetachNetwork c, _) => Accept([.. SurrenderAll(c.Stamp, state), new NetworkDetached(c.Stamp)]),
+            (DetachNetwork c, _) => Accept([
+                .. SurrenderAll(c.Stamp, state),
+                new NetworkDetached(c.Stamp) { IsRemoved = c.IsRemoved },
+            ]),
 
             _ => throw new UnreachableException($"Unhandled command {command.GetType().Name}."),
         };

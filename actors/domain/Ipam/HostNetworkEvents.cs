@@ -127,7 +127,14 @@ public sealed record NetworkBound(Stamp Stamp, string Key, bool IsMaker) : HostN
 
 public sealed record NetworkUnbound(Stamp Stamp) : HostNetworkEvent(Stamp);
 
-public sealed record NetworkDetached(Stamp Stamp) : HostNetworkEvent(Stamp);
+public sealed record NetworkDetached(Stamp Stamp) : HostNetworkEvent(Stamp)
+{
+    /// <summary>
+    /// Whether the network was removed from the cluster. False if this host is leaving, and from version 1.0 or older.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsRemoved { get; init; }
+}
 
 /// <summary>Replaces the stream's events up to its own sequence number. Only compaction writes it.</summary>
 /// <param name="State">The state after the replaced events.</param>

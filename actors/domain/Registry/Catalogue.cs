@@ -45,6 +45,15 @@ public sealed record Catalogue(
     /// <summary>Compares versions. Catalogues of different clusters have no order.</summary>
     public bool IsOlderThan(Catalogue other) => Cluster == other.Cluster && Version < other.Version;
 
+    /// <summary>Hides networks whose removal this catalogue does not show yet.</summary>
+    public Catalogue Without(IReadOnlyCollection<NetworkId> removed) =>
+        removed.Any(Networks.ContainsKey)
+            ? this with
+            {
+                Networks = removed.Aggregate(Networks, (networks, id) => networks.Remove(id)),
+            }
+            : this;
+
     /// <summary>Returns whether the network was removed from the cluster. If so, hosts may tear it down.</summary>
     public bool HasRemoved(NetworkId network) =>
         !Networks.ContainsKey(network) && (!RecordsRemovals || Tombstones.IsRemoved(network));

@@ -160,7 +160,7 @@ internal sealed class NetworkLifecycle(
     {
         await hostAccess.RemoveIfLast();
         var previous = network.State;
-        var refusal = await network.Execute(new DetachNetwork(node.Now()));
+        var refusal = await network.Execute(new DetachNetwork(node.Now(), IsRemoved: true));
         node.CrashPoint("network-rm.detached");
         if (refusal is not null)
         {

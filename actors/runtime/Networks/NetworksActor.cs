@@ -58,8 +58,11 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
     /// <summary>Publishes the cached catalogue. Call this before starting any actor that reads it.</summary>
     public static void PublishCached(NodeContext node, Catalogue cached)
     {
-        if (node.ReadModels.Catalogue.Current.Version == 0)
-            node.Writers.Catalogue.Current = cached;
+        if (node.ReadModels.Catalogue.Current.Version != 0)
+            return;
+        // The cache is saved with a delay, so it may predate removals that were acknowledged.
+        var unattached = cached.Networks.Keys.Except(node.View.Current.Networks.Keys);
+        node.Writers.Catalogue.Current = cached.Without(node.FindRemovedNetworks(node.Host, [.. unattached]));
     }
 
     /// <summary>Stops a failed child instead of restarting it. It recovers from its journal on next use.</summary>

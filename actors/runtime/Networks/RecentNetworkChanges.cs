@@ -25,14 +25,14 @@ internal sealed class RecentNetworkChanges
     {
         _removed.Add(network);
         _stillListed.Add(network);
-        return ExcludeRemoved(published);
+        return published.Without(_stillListed);
     }
 
     /// <summary>Hides removed networks in the registry's network list, which may predate their removal.</summary>
     public Catalogue Filter(Catalogue catalogue)
     {
         _stillListed.RemoveWhere(n => !catalogue.Networks.ContainsKey(n));
-        return ExcludeRemoved(catalogue);
+        return catalogue.Without(_stillListed);
     }
 
     /// <summary>
@@ -49,12 +49,4 @@ internal sealed class RecentNetworkChanges
             || !previous.Conflicts.SequenceEqual(next.Conflicts);
         return [.. isFirst ? changed.Union(local) : changed];
     }
-
-    private Catalogue ExcludeRemoved(Catalogue catalogue) =>
-        _stillListed.Any(catalogue.Networks.ContainsKey)
-            ? catalogue with
-            {
-                Networks = _stillListed.Aggregate(catalogue.Networks, (networks, removed) => networks.Remove(removed)),
-            }
-            : catalogue;
 }

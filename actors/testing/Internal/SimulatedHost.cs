@@ -150,6 +150,7 @@ public class SimulatedHost(string name, string address, int port, params int[] s
             Journal = $"{Journal} copy {SqliteJournalFile.GetBackupId(Journal)}",
             Machine = Machine,
             FindNetworks = isKnown => Task.FromResult(JournaledNetworks.Find(Journal, isKnown)),
+            FindRemovedNetworks = (id, networks) => HostJournal.FindRemovedNetworks(Journal, id, networks),
             FindJournaledEndpoints = endpoints => HostJournal.FindJournaledEndpoints(Journal, endpoints),
         };
     }

@@ -226,8 +226,8 @@ internal sealed class HostNetworkEvents : StreamEvents<HostNetworkEvents, HostNe
             },
             new Declaration<NetworkDetached, Schema.NetworkDetached>("NetworkDetached")
             {
-                Write = _ => new(),
-                Read = p => new(p.Stamp.ToDomain()),
+                Write = e => new() { IsRemoved = e.IsRemoved },
+                Read = p => new(p.Stamp.ToDomain()) { IsRemoved = p.IsRemoved },
                 Text = _ => "network detached from this host",
                 Check = (_, s, _) => s.Holders.IsEmpty ? [] : [$"{s.Holders.Count} endpoint(s) still held addresses"],
             },

@@ -273,6 +273,7 @@ internal static partial class EventSamples
         ),
         new ServiceAddressTaken(At, Ip.Parse("10.1.0.9"), 7, "r"),
         new ServiceAddressReleased(At, Ip.Parse("10.1.0.9"), "r"),
+        new NetworkDetached(At) { IsRemoved = true },
     ];
 
     private static VlanId Vlan(int number) =>

@@ -1,7 +1,9 @@
+using Akka.Actor;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal;
+using IpvlanActors.Runtime.Networks;
 using IpvlanActors.Runtime.State;
 using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Tests.Unit.Watching;
@@ -49,18 +51,35 @@ public sealed class IdentityTests : IAsyncLifetime
         Assert.Equal(1L, Scalar("SELECT COUNT(*) FROM snapshot"));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Outdated_cache_lists_a_detached_network_only_if_it_was_not_removed(bool isRemoved)
+    {
+        var network = Assert.Single(_node.View.Networks.Keys);
+        await Eventually.True(() => ReadCachedCatalogue().Networks.ContainsKey(network), "the network is cached");
+        var outdated = Scalar("SELECT hex(payload) FROM snapshot");
+        await _node.AssertSuccess<EndpointReply>(new RemoveEndpointCommand("c1"));
+        if (isRemoved)
+            await _node.AssertSuccess<NetworkReply>(new RemoveNetworkCommand("web"));
+        else
+            await _node.Networks.Ask<Akka.Done>(new LeaveAll(), TimeSpan.FromSeconds(20));
+        await _host.Stop();
+        Scalar($"UPDATE snapshot SET payload = x'{outdated}'");
+
+        _host.IsRegistryUnreachable = true;
+        _node = await _host.Start();
+
+        Assert.Empty(_node.View.Networks);
+        Assert.Equal(!isRemoved, _node.Context.ReadModels.Catalogue.Current.Networks.ContainsKey(network));
+    }
+
     [Fact]
     public async Task Corrupt_cache_of_the_cluster_state_does_not_prevent_startup()
     {
         await Eventually.True(() => ReadCachedCatalogue().Version > 0, "the catalogue is cached");
         await _host.Stop();
-        using (var connection = new SqliteConnection($"Data Source={_host.Journal};Pooling=False"))
-        {
-            connection.Open();
-            using var command = connection.CreateCommand();
-            command.CommandText = "UPDATE snapshot SET payload = x'0a'";
-            command.ExecuteNonQuery();
-        }
+        Scalar("UPDATE snapshot SET payload = x'0a'");
 
         _node = await _host.Start();
         await _node.Join("web", "c2");
@@ -163,7 +182,7 @@ public sealed class IdentityTests : IAsyncLifetime
 
     private object? Scalar(string sql)
     {
-        using var connection = new SqliteConnection($"Data Source={_host.Journal};Mode=ReadOnly;Pooling=False");
+        using var connection = new SqliteConnection($"Data Source={_host.Journal};Pooling=False");
         connection.Open();
         using var command = connection.CreateCommand();
         command.CommandText = sql;

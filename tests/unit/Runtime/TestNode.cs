@@ -71,6 +71,7 @@ internal sealed class TestNode
         )
         {
             Journal = host.Identity,
+            FindRemovedNetworks = (id, networks) => HostJournal.FindRemovedNetworks(host.Journal, id, networks),
             FindJournaledEndpoints = endpoints => HostJournal.FindJournaledEndpoints(host.Journal, endpoints),
             FindNetworks = isKnown => Task.Run(() => JournaledNetworks.Find(host.Journal, isKnown)),
         };

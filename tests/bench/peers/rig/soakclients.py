@@ -17,7 +17,6 @@ NETWORKS = {  # the options of each kind; a client has one of each at a time, {}
     "macvlan": ({"parent": "up0", "ipvlan_mode": "l3"}, {"parent": "up1"}),  # a kernel without ipvlan often lacks dummy and vlan too
 }
 PATIENCE = 120  # seconds for one request, restarts of the node included
-SOON = 5
 PAUSE = .2  # before it is repeated
 NOT_NOW = (429, 503)
 
@@ -118,14 +117,9 @@ class Client(threading.Thread):
         self.compare(f"eth0 of {sandbox} {when}", self.sandboxes[sandbox].addresses(), expected)
 
     def look(self):
-        """A list shows all that is this client's, and soon nothing that it has removed."""
+        """A list shows all that is this client's, and nothing that it has removed."""
         for kind, own in (("networks", self.networks), ("endpoints", self.endpoints)):
-            listed = self.listed(kind)
-            began = time.monotonic()  # The first request may have waited for a restart.
-            while listed > own.keys() and time.monotonic() - began < SOON:
-                time.sleep(PAUSE)
-                listed = self.listed(kind)
-            self.compare(f"the list of {kind}", listed, own.keys())
+            self.compare(f"the list of {kind}", self.listed(kind), own.keys())
 
     def listed(self, kind):
         return {each["name"] for each in self.insist("GET", f"/v1/{kind}") if each["name"].startswith(f"{kind[0]}{self.number}-")}
