@@ -63,7 +63,7 @@ public sealed class IdentityTests : IAsyncLifetime
         if (isRemoved)
             await _node.AssertSuccess<NetworkReply>(new RemoveNetworkCommand("web"));
         else
-            await _node.Networks.Ask<Akka.Done>(new LeaveAll(), TimeSpan.FromSeconds(20));
+            await _node.Networks.Ask<IpvlanActors.Runtime.Done>(new LeaveAll(), TimeSpan.FromSeconds(20));
         await _host.Stop();
         Scalar($"UPDATE snapshot SET payload = x'{outdated}'");
 

@@ -201,14 +201,17 @@ public sealed class OneClusterTests : IAsyncLifetime
             seconds: 20
         );
 
-    /// <summary>Records the hosts that are the only member of their cluster.</summary>
+    /// <summary>
+    /// Records the hosts that are the only member of their cluster. Akka adds members to its view one at a time, so a
+    /// host that is still joining may list only itself for an instant.
+    /// </summary>
     /// <returns>Always null, so that it can be chained into a polling expression.</returns>
     private IEnumerable<string>? RecordIsolatedHosts()
     {
         _alone.UnionWith(
             _hosts
                 .Select(h => h.ReadModels.Cluster.Current.Members)
-                .Where(members => members is [{ IsSelf: true }])
+                .Where(members => members is [{ IsSelf: true, Status: not "Joining" }])
                 .Select(members => members[0].Address)
         );
         return null;

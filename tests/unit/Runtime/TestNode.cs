@@ -65,7 +65,7 @@ internal sealed class TestNode
             "h1",
             host.BootId,
             host.Clock,
-            new(new HostViewStore(view)),
+            new(new HostViewStore(view)) { OwnName = "h1" },
             TimeSpan.Zero,
             OnCrashPoint
         )
