@@ -15,6 +15,7 @@ internal sealed class Prober : IDisposable
     private const int FreeBind = 15;
     private const int SolSocket = 1;
     private const int ReuseAddress = 2;
+    private const int ReusePort = 15;
 
     private static readonly TimeSpan MaxDelay = Machine.ScaleTimeout(0.5);
 
@@ -47,7 +48,7 @@ internal sealed class Prober : IDisposable
         }
     }
 
-    /// <summary>Closes a party's sockets, which would keep its namespace alive. Its ports are free at once.</summary>
+    /// <summary>Closes a party's sockets, which would keep its namespace alive.</summary>
     public void Close(Party party)
     {
         if (!_servers.Remove(party, out var server))
@@ -153,6 +154,8 @@ internal sealed class Prober : IDisposable
     {
         var socket = new Socket(type, ProtocolType.Unspecified);
         socket.SetRawSocketOption(SolSocket, ReuseAddress, BitConverter.GetBytes(1));
+        // The previous server's socket may still be open, in its background task or in a child process before exec.
+        socket.SetRawSocketOption(SolSocket, ReusePort, BitConverter.GetBytes(1));
         socket.SetRawSocketOption(SolIp, FreeBind, BitConverter.GetBytes(1));
         socket.Bind(local);
         if (type == SocketType.Stream)
