@@ -416,6 +416,9 @@ internal sealed partial class ScheduleRun
     private async Task<string?> FindReplayDifference(FaultyHost asked)
     {
         var past = await Get<PastListing>(asked, "v1/history/state?at=0s");
+        // A leader of the previous release also causes a gap for the registry.
+        if (_model.OldHosts.Contains(_roles[0].Name) && past.Gaps.Any(gap => gap.Reason == "old-version"))
+            return null;
         if (past.Gaps.FirstOrDefault(gap => gap.Reason != "forgotten") is { } missing)
         {
             var isExpected = missing.Reason == "old-version" || (missing.Reason == "clock" && HasRun(Act.StepClock));

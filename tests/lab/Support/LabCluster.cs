@@ -186,8 +186,11 @@ public partial class LabCluster(ClusterOptions options) : IAsyncLifetime
             Require(cluster.Registry.Length > 0, "knows no registry");
             registries.Add(cluster.Registry);
             Require(registries.Count == 1, $"disagrees about the registry: {string.Join(" and ", registries)}");
+            // Version 1.0 expects handshakes on a host without containers in an encrypted NAT network.
+            var isOld = host.Daemon.Programs != Machine.BinDirectory;
             var error = (await host.Ctl.Status()).Conditions.FirstOrDefault(c =>
                 c is { Severity: "error", Code: not "kernel" }
+                && !(isOld && c.Text.StartsWith("no WireGuard handshake", StringComparison.Ordinal))
             );
             Require(error is null, $"reports {error?.Code}: {error?.Text}");
             if (hosts.Count < 3 || !CanHaveVoters)
