@@ -156,10 +156,10 @@ public sealed class ListTests : IAsyncLifetime
     [Fact]
     public async Task Filtered_JSON_keeps_unknown_fields()
     {
-        _node.On("GET /v1/networks", """[{"name":"a","later":[1]},{"name":"b"}]""");
+        _node.On("GET /v1/networks", """[{"name":"lan","later":[1]},{"name":"b"}]""");
 
         Assert.Equal(
-            """[{"name":"a","later":[1]}]""",
+            """[{"name":"lan","later":[1]}]""",
             (await Tool.Run(_node, "network ls --format json --filter name=a"))
                 .Out.Replace(" ", "", StringComparison.Ordinal)
                 .Replace("\n", "", StringComparison.Ordinal)
