@@ -72,6 +72,10 @@ internal sealed class NameModel(ProductModel model, IConditions conditions)
                 (owners, ended) = (owners.FindAll(IsOwn), ended.Where(IsOwn));
         }
 
+        // In an L2 network, the containers of a stale host are not ready, so those of other hosts hide them.
+        if (model.Find(network) is { Mode: "l2" } && owners.Concat(ended).DistinctBy(c => c.Host).Count() > 1)
+            known.RemoveAll(c => c.Host != client.Host && !conditions.AreInSync(client.Host, c.Host));
+
         return new(client, name, GetAddresses(known, network), GetAddresses(owners.Concat(ended), network));
 
         bool IsOwn(Party container) => container.Project == client.Project;
