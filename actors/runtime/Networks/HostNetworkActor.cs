@@ -490,8 +490,9 @@ internal sealed class HostNetworkActor
 
     public void StopEndpoint(EndpointId endpoint)
     {
-        if (_stopping.TryAdd(endpoint, []))
-            Context.Child(endpoint.Value).Tell(new EndpointActor.Stop());
+        // Only Terminated ends the buffering, and an actor that has already stopped does not send it again.
+        if (Context.Child(endpoint.Value) is var child && !child.IsNobody() && _stopping.TryAdd(endpoint, []))
+            child.Tell(new EndpointActor.Stop());
     }
 
     private void OnEndpointStopped(EndpointId endpoint)

@@ -262,7 +262,7 @@ internal sealed class NetworksActor(NodeContext node, NetworkServices services, 
             return;
         foreach (var replyTo in callers)
             replyTo.Tell(result);
-        if (node.View.Current.Networks.ContainsKey(network))
+        if (node.View.Current.Networks.ContainsKey(network) || !HasActor(network))
             return;
         _stopping.Add(network);
         Context.Stop(WatchActorOf(network));

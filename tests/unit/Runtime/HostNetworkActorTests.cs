@@ -87,6 +87,33 @@ public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
         bool IsHeld() => node.View.Current.Networks[Network('1')].Holders.ContainsKey(Endpoint('1'));
     }
 
+    /// <summary>Each refusal stops the endpoint's actor. A slow write delays the second one until it is gone.</summary>
+    [Fact]
+    public async Task Endpoint_can_be_created_after_a_refusal_that_outlasted_its_actor()
+    {
+        var (gate, recovery) = (Gate.Of(Sys), new TaskCompletionSource());
+        var network = await Start(Node(), CreateTestProbe(), Attached, new BlockReceived(At(), P("10.1.0.0/26"), 1));
+        Assert.IsType<EndpointState>(await CreateAt('2', "10.1.0.2"));
+        gate.BeforeReplay = _ => recovery.Task;
+        Assert.IsType<Refusal>(await CreateAt('1', "10.1.0.2"));
+        var stopping = Watch(await Sys.ActorSelection(network.Path / Endpoint('1').Value).ResolveOne(WaitTimeout));
+
+        gate.Close();
+        network.Tell(new Reserve(Network('1'), IpFamily.V4, null), CreateTestProbe());
+        var delayed = CreateAt('1', "10.1.0.2");
+        await network.Ask<ActorIdentity>(new Identify(0), WaitTimeout);
+        recovery.SetResult();
+        await ExpectTerminatedAsync(stopping, WaitTimeout);
+        await network.Ask<ActorIdentity>(new Identify(0), WaitTimeout);
+        gate.Open();
+        Assert.IsType<Refusal>(await delayed);
+
+        Assert.IsType<EndpointState>(await CreateAt('1', "10.1.0.9"));
+
+        Task<object> CreateAt(char endpoint, string address) =>
+            network.Ask<object>(new Create(Network('1'), Endpoint(endpoint), I(address), null, null), WaitTimeout);
+    }
+
     [Fact]
     public async Task Request_waiting_for_a_block_fails_when_the_network_actor_stops()
     {
