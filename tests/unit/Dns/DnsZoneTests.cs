@@ -148,6 +148,16 @@ public sealed class DnsZoneTests
     }
 
     [Fact]
+    public void Shared_name_in_a_routed_network_keeps_an_unreachable_host()
+    {
+        var routed = _zone.AddNetwork("routed", "10.8.0.0/22", options: "parent=eth1 ipvlan_mode=l3");
+        _zone.Add("db", "10.8.0.2", e => e with { Network = routed, Host = HostA });
+        _zone.Add("db", "10.8.1.2", e => e with { Network = routed });
+        _zone.SetReachable(false);
+        Assert.Equal(2, _zone.Ask("db.routed.ipvland.internal").Answers.Length);
+    }
+
+    [Fact]
     public void Short_name_resolves_in_the_first_of_the_containers_networks_that_has_it()
     {
         var other = _zone.AddNetwork("other", "10.8.0.0/24");

@@ -46,10 +46,10 @@ internal sealed class TestZone
             null
         );
 
-    public NetworkId AddNetwork(string name, string subnets, bool isInternal = false)
+    public NetworkId AddNetwork(string name, string subnets, bool isInternal = false, string options = "parent=eth0")
     {
         var id = NetworkId.From(Guid.NewGuid());
-        var spec = Spec(Request(subnets, "parent=eth0", name: name)) with { Internal = isInternal };
+        var spec = Spec(Request(subnets, options, name: name)) with { Internal = isInternal };
         var entry = new CatalogueEntry(spec, Noon, PrefixMap<BlockOwner>.Empty);
         Models.Writers.Catalogue.Update(c => c with { Networks = c.Networks.Add(id, entry) });
         return id;
