@@ -137,11 +137,11 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
     }
 
     /// <summary>Runs <c>docker</c> with the given arguments.</summary>
-    public Task<ShellResult> Run(string line) =>
+    public Task<ShellResult> Run(string line, int seconds = 40) =>
         Shell.Run(
             Client,
             ["-H", $"unix://{Socket}", .. line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)],
-            seconds: 40
+            seconds: seconds
         );
 
     /// <summary>Runs <c>docker</c> and returns its output. Throws if it fails.</summary>

@@ -76,6 +76,33 @@ public class ManagedPluginTests
         await docker.RunChecked("plugin rm -f ipvland");
     }
 
+    [DockerFact]
+    public async Task Longer_plugin_timeout_lets_a_container_wait_for_more_than_30_seconds()
+    {
+        await using var underlay = await Underlay.Create(("host", ["192.168.1.250/24"]));
+        await underlay.AddRouter((null, "192.168.1.1/24"));
+        await using var docker = new Dockerd(underlay.Hosts[0]);
+        await StartWithPlugin(docker);
+        await docker.RunChecked("plugin enable --timeout 180 ipvland");
+        await docker.RunChecked(
+            "network create -d ipvland:latest --ipam-driver ipvland:latest --subnet=192.168.1.0/24 -o parent=eth0 lan"
+        );
+        await docker.RunChecked("create --name web --stop-signal KILL --net lan alpine sleep 1000");
+        var plugin = await GetPluginPid();
+
+        (await Shell.Run("kill", ["-STOP", $"{plugin}"])).EnsureSuccess();
+        var start = docker.Run("start web", seconds: 180);
+        var first = await Task.WhenAny(start, Task.Delay(TimeSpan.FromSeconds(40)));
+        (await Shell.Run("kill", ["-CONT", $"{plugin}"])).EnsureSuccess();
+
+        (await start).EnsureSuccess();
+        Assert.NotSame(start, first);
+        Assert.True(await docker.CanPing("web", "192.168.1.1"));
+        await docker.RunChecked("rm -f web");
+        await docker.RunChecked("network rm lan");
+        await docker.RunChecked("plugin rm -f ipvland");
+    }
+
     private static async Task<int> GetPluginPid()
     {
         const int SolSocket = 1;
