@@ -186,7 +186,7 @@ public partial class LabCluster(ClusterOptions options) : IAsyncLifetime
             Require(cluster.Registry.Length > 0, "knows no registry");
             registries.Add(cluster.Registry);
             Require(registries.Count == 1, $"disagrees about the registry: {string.Join(" and ", registries)}");
-            // Version 1.0 expects handshakes even if it owns no encrypted block, and so is nobody's peer.
+            // Version 1.0 falsely reports missing handshakes on a host that owns no encrypted block.
             var isExempt = host.Daemon.Programs != Machine.BinDirectory && !await OwnsEncryptedBlock(host);
             var error = (await host.Ctl.Status()).Conditions.FirstOrDefault(c =>
                 c is { Severity: "error", Code: not "kernel" }
