@@ -78,7 +78,8 @@ internal sealed partial class ScheduleRun
             Act.Restart => Restart(host, isKilled: number % 2 == 0),
             _ when host.Faults.Contains(Act.Fill) => Impossible,
             Act.Upgrade => Restart(host, isKilled: false, Machine.BinDirectory),
-            Act.Reboot => Reboot(host, savesFirewall: number % 2 == 1),
+            // The tables of version 1.0 refer to links that do not exist at boot, so a saved copy does not load.
+            Act.Reboot => Reboot(host, savesFirewall: number % 2 == 1 && !_model.OldHosts.Contains(host.Name)),
             Act.Flap => Flap(host),
             Act.Fill when host.Disk is not null => Fill(host),
             Act.Snapshot when host.Disk is not null && IsCalm => host.Disk.TakeSnapshot(),
