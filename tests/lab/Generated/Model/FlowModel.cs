@@ -59,6 +59,8 @@ internal sealed class FlowModel(ProductModel model, IConditions conditions)
                 {
                     IsToService = holders?.Keys.Any(s => s.Address.Equals(via?.Address)) == true,
                 };
+                if (!hasRoute && MayUseHostAccess(from, to) && IsAllowed(flow))
+                    continue;
                 var isAllowed = hasRoute && IsAllowed(flow);
                 var isCertain = isAllowed
                     ? ProductModel.MustKnow(from.Party, to.Party, conditions) && !ExceedsLocalMtu(flow)
@@ -145,11 +147,19 @@ internal sealed class FlowModel(ProductModel model, IConditions conditions)
         var (source, target) = (model.Find(from.Network)!, model.Find(to.Network)!);
         if (source == target)
             return source.IsRouted || conditions.GetRack(from.Party.Host) == conditions.GetRack(to.Party.Host);
-        // NAT gives a connection the host's address, so it reaches what the host reaches unless policy forbids that.
-        if (source.IsOn("nat") && target.IsOn("host_access") && source.Parent != target.Parent && !target.IsClosed)
+        if (MayUseHostAccess(from, to) && !target.IsClosed)
             return null;
         return HasOneNetwork(from) && HasOneNetwork(to) ? source.Parent == target.Parent && source.IsRouted : null;
     }
+
+    /// <summary>
+    /// NAT gives a connection the host's address, so it reaches what the host reaches unless policy forbids that.
+    /// </summary>
+    private bool MayUseHostAccess(End from, End to) =>
+        (model.Find(from.Network), model.Find(to.Network)) is ({ } source, { } target)
+        && source.IsOn("nat")
+        && target.IsOn("host_access")
+        && source.Parent != target.Parent;
 
     private static bool HasOneNetwork(End end) => end.Party.Networks.Count() == 1;
 
