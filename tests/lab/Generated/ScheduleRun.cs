@@ -250,7 +250,10 @@ internal sealed partial class ScheduleRun : IAsyncDisposable
         _model.Machines.RemoveAll(m => m.Name == host.Name);
     }
 
-    private async Task AssignRoles()
+    /// <summary>Waits for a leader, because a stall of the test machine can start an election at any time.</summary>
+    private Task AssignRoles() => Eventually.Holds(AssignRolesOnce, 10);
+
+    private async Task AssignRolesOnce()
     {
         var status = await Members[0].Ctl.Cluster();
         var leader = GetLeader(status);
