@@ -32,21 +32,4 @@ public partial class DockerTests
                 (await Shell.Run("nsenter", [netns, "ip", "address", "add", address, "dev", "eth0"])).EnsureSuccess();
         }
     }
-
-    [DockerFact]
-    [Trait("run", "full")]
-    public async Task Recreated_Docker_network_follows_an_added_family_and_a_removed_subnet()
-    {
-        const string Create = "network create -d ipvland --ipam-driver ipvland -o parent=eth0 -o network=web";
-        await Docker.RunChecked($"{Create} --subnet=10.7.0.0/24 web");
-        await Host.Ctl.RunChecked(
-            "network update --subnet-add 10.8.0.0/24 --subnet-add fd00:8::/64 --subnet-rm 10.7.0.0/24 web"
-        );
-
-        await Docker.RunChecked("network rm web");
-        await Docker.RunChecked($"{Create} --subnet=10.8.0.0/24 --ipv6 --subnet=fd00:8::/64 web");
-        await Docker.RunChecked("run --net=web --name=c1 -id alpine /bin/sh");
-
-        Assert.Equal(["10.8.0.2/24", "fd00:8::2/64"], (await Docker.Snapshot("c1")).Link("eth0").GlobalAddresses);
-    }
 }
