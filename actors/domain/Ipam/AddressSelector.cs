@@ -183,7 +183,14 @@ public static class AddressSelector
         if (CheckAssignable(address, external, state) is { } refusal)
             return refusal;
         if (state.FindBlock(address) is not { } block)
-            return new(RefusalCodes.AddressElsewhere, $"address {address} is not in a block owned by this host.");
+        {
+            return new(
+                RefusalCodes.AddressElsewhere,
+                $"address {address} is not in a block owned by this host. Use a different address, or retry in a few "
+                    + "seconds."
+            );
+        }
+
         if (block.Value.Lent.TryGetValue(address, out var lent))
         {
             return lent.IsInUse

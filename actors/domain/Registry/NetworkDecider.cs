@@ -163,8 +163,11 @@ public sealed class NetworkDecider : IDecider<NetworkCommand, NetworkEvent, Netw
         {
             return Refuse(
                 RefusalCodes.AddressElsewhere,
-                $"address {loan.Address} is lent to host {loan.To}. Use a different address, or remove the endpoint "
-                    + "that uses it on that host."
+                loan.Agreed
+                    ? $"address {loan.Address} is lent to host {loan.To}. Use a different address, or remove the "
+                        + "endpoint that uses it on that host."
+                    : $"host {loan.To} is also requesting address {loan.Address}, which belongs to a block of host "
+                        + $"{loan.From}. Use a different address, or retry in a few seconds."
             );
         }
 

@@ -193,7 +193,7 @@ public class AllocationTests
         "",
         RefusalCodes.AddressElsewhere,
         "address 10.1.0.99",
-        "not in a block owned by this host"
+        "not in a block owned by this host. Use a different address, or retry"
     )]
     public void Request_for_an_unavailable_address_is_refused(
         string requested4,

@@ -95,7 +95,7 @@ public class BlockLifecycleTests
         Refused(
             RefusalCodes.AddressElsewhere,
             Decide(Claim(Host('c'), requested: "10.1.0.9")),
-            $"lent to host {HostB}"
+            $"host {HostB} is also requesting address 10.1.0.9, which belongs to a block of host {HostA}"
         );
         Assert.Equal(new BlockOwner(HostB, 2, IsOffered: true), _state.Owners[P("10.1.0.9/32")]);
 
