@@ -22,7 +22,7 @@ public static class PolicyRouting
         IEnumerable<Route> hostRoutes
     )
     {
-        var subnets = GetSubnets(view).ToLookup(s => s.Parent.Made == ParentKind.Dummy);
+        var subnets = GetSubnets(view, n => n.Mode != IpvlanMode.L2).ToLookup(s => s.Parent.Made == ParentKind.Dummy);
         var rules = subnets[true]
             .Where(s => s.Prefix.Family == IpFamily.V6)
             .Select(s => PolicyRule.Reject(PolicyRule.AnySource(IpFamily.V6), s.Parent.Name))
@@ -31,7 +31,13 @@ public static class PolicyRouting
 
         // A host must not attract traffic for containers by advertising one of their addresses as its own.
         var toHosts = hostRoutes.Where(r => !subnets[false].Any(s => s.Prefix.Overlaps(r.Destination))).ToList();
-        var (routes, subnets6) = (new List<Route>(), subnets[false].Where(s => s.Prefix.Family == IpFamily.V6));
+
+        // With host access, the main table also has routes to the containers of L2 and isolated networks.
+        var subnets6 = subnets[false]
+            .Union(GetSubnets(view, n => n.HasHostAccess))
+            .Where(s => s.Prefix.Family == IpFamily.V6)
+            .ToList();
+        var routes = new List<Route>();
         foreach (var onParent in subnets[false].GroupBy(s => s.Parent.Name))
         {
             if (observed.Link(onParent.Key) is not { Up: true } link)
@@ -110,9 +116,9 @@ public static class PolicyRouting
 
     private static Route MoveTo(Route route, uint table, uint metric) => route with { Table = table, Metric = metric };
 
-    private static IEnumerable<Subnet> GetSubnets(HostView view) =>
+    private static IEnumerable<Subnet> GetSubnets(HostView view, Func<NetworkSpec, bool> include) =>
         view
-            .Networks.Values.Where(n => n is { Spec.Mode: not IpvlanMode.L2, Parent.Made: not ParentKind.Container })
+            .Networks.Values.Where(n => n is { Spec: { } spec, Parent.Made: not ParentKind.Container } && include(spec))
             .SelectMany(n => n.Spec!.Subnets.Select(s => new Subnet(s.Prefix, n.Parent!, n.Spec.HasNat)));
 
     private sealed record Subnet(Prefix Prefix, ParentLink Parent, bool HasNat);

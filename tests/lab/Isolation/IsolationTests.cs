@@ -36,6 +36,17 @@ public sealed partial class IsolationTests(IsolationFixture lab) : IClassFixture
         );
     }
 
+    /// <summary>The neighbours have no NAT, and one of them is on the link of the host's default route.</summary>
+    [NatFact]
+    public Task Host_access_opens_no_path_from_another_parent() =>
+        AssertAll(
+            from source in lab.Modes.Values
+            from target in lab.Modes.Values
+            where source != target
+            from probe in To(source.Neighbour, Reach.None, target.Neighbour)
+            select probe
+        );
+
     [NatFact]
     public async Task Firewall_rules_in_the_manual_stop_one_way_traffic_to_the_host()
     {
