@@ -86,14 +86,16 @@ public class MutationTests
     [MemberData(nameof(Guards))]
     public async Task History_is_not_linearizable_without_the_guard(string guard, string round)
     {
+        var otherViolations = "";
         for (var attempt = 0; attempt < GuardAttempts; attempt++)
         {
             var run = await GeneratedTests.Run(Schedule.Parse($"3 Load: {round}"), guard, new() { Bugs = _ => guard });
             if (run.Violations.Exists(v => v.Evidence.StartsWith("not linearizable", StringComparison.Ordinal)))
                 return;
+            otherViolations += string.Concat(run.Violations.Take(3).Select(v => $"\n    attempt {attempt + 1}: {v}"));
         }
 
-        Assert.Fail($"'{round}' was linearizable without the guard '{guard}' in {GuardAttempts} attempts.");
+        Assert.Fail($"{GuardAttempts} runs of '{round}' did not detect the missing guard '{guard}'.{otherViolations}");
     }
 
     /// <summary>Shows that the violations above are due to the missing guards.</summary>
