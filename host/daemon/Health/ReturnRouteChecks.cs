@@ -1,5 +1,6 @@
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Policy;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Domain.Tracing;
 using IpvlanActors.Runtime.Clustering.Protocol;
@@ -7,7 +8,8 @@ using IpvlanActors.Runtime.Clustering.Protocol;
 namespace IpvlanActors.Daemon.Health;
 
 /// <summary>A container of a network, and the router that it pings.</summary>
-internal sealed record RouterProbeTarget(NetworkSpec Network, TracedEndpoint End);
+/// <param name="IsDenied">Whether network policy drops the pings.</param>
+internal sealed record RouterProbeTarget(NetworkSpec Network, TracedEndpoint End, bool IsDenied = false);
 
 /// <summary>
 /// Checks that the router can reply to the containers of L3 networks, using the probe of <c>trace</c>. No finding is an
@@ -27,13 +29,17 @@ internal static class ReturnRouteChecks
 
     public static async Task<IReadOnlyList<HealthCondition>> Run(NodeContext node, MachineFiles machine)
     {
-        var targets = GetTargets(node.View.Current, machine);
+        var (policy, directory) = (node.ReadModels.Policy, node.ReadModels.Directory.Current);
+        var compiler = policy.IsActive ? new PolicyCompiler(policy.GetInput()) : null;
+        var targets = GetTargets(node.View.Current, machine, IsDenied);
         var isOnlyHost = node.ReadModels.Catalogue.Current.Hosts.Count <= 1;
         var findings = await Task.WhenAll(
             targets
                 .Take(MaxProbes)
                 .Select(async target =>
                 {
+                    if (target is { IsDenied: true, End: var (_, address, router) })
+                        return NotChecked(target, $"{address} needs a policy rule for icmp to ping {router}");
                     var plan = new ProbePlan((ushort)Random.Shared.Next(), SmallMtu, Port: 0);
                     var query = new TraceSourceQuery(target.End, plan, PingsFromHost: true);
                     var reply = await node.Queries.Ask(node.Host, query, Timeout);
@@ -46,10 +52,21 @@ internal static class ReturnRouteChecks
             return findings;
         var skipped = $"not checked from network {targets[MaxProbes].Network.Name} on: the limit is {MaxProbes} probes";
         return [.. findings, CheckResult.Passed(Check, skipped)];
+
+        // In L3S mode the host drops a denied ping, which the probe could not tell from a firewall's drop.
+        bool IsDenied(TracedEndpoint end) =>
+            compiler is not null
+            && directory.FindByAddress(end.Address).FirstOrDefault(e => e.Endpoint == end.Endpoint) is { } entry
+            && PolicyStep.IsPingDenied(compiler, new(entry, end.Address, null, end.Peer));
     }
 
     /// <summary>Selects one running container for each network and family that has a router on its parent.</summary>
-    public static IReadOnlyList<RouterProbeTarget> GetTargets(HostView view, MachineFiles machine)
+    /// <param name="isDenied">Tests whether policy denies a container's pings. Other containers are preferred.</param>
+    public static IReadOnlyList<RouterProbeTarget> GetTargets(
+        HostView view,
+        MachineFiles machine,
+        Func<TracedEndpoint, bool> isDenied
+    )
     {
         var routers = DefaultRouters.Read(machine);
         var candidates =
@@ -60,9 +77,11 @@ internal static class ReturnRouteChecks
             from address in endpoint.Addresses.Select(a => a.Address)
             let key = (network!.Parent!.Name.Value, address.Family)
             where routers.ContainsKey(key)
+            let end = new TracedEndpoint(endpoint.Endpoint, address, routers[key])
+            let target = new RouterProbeTarget(network!.Spec!, end, isDenied(end))
             // A container whose default route is on another network cannot probe this one's router.
-            orderby endpoint.OtherDefaults, address
-            select new RouterProbeTarget(network!.Spec!, new(endpoint.Endpoint, address, routers[key]));
+            orderby endpoint.OtherDefaults, target.IsDenied, address
+            select target;
         return
         [
             .. candidates
@@ -77,13 +96,7 @@ internal static class ReturnRouteChecks
     {
         var (network, (_, address, router)) = (target.Network.Name, target.End);
         if (state.Probe is not { Sent: > 0 } probe)
-        {
-            var isClosed = Domain.Networks.PolicyOption.GetValue(target.Network) == Domain.Networks.PolicyOption.Closed;
-            return NotChecked(
-                target,
-                $"{address} cannot send to {router}{(isClosed ? ", which needs a policy rule for icmp" : "")}"
-            );
-        }
+            return NotChecked(target, $"{address} cannot send to {router}");
 
         var hasReplyArrived = state.Seen?.HasFlag(Sightings.ReplyIn) == true;
 

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using IpvlanActors.Tests.Lab.Nat;
 using IpvlanActors.Tests.Lab.Support;
 using Xunit;
 
@@ -56,6 +57,23 @@ public sealed class ReturnRouteTests(SingleHostFixture fixture) : SingleHostTest
         await WaitForReport("warning +firewall +pings from .* do not leave this host");
 
         await Host.Namespace.Tc("qdisc del dev eth0 clsact");
+        await Host.Namespace.Ip("route del default via 192.168.1.1");
+    }
+
+    [NatFact]
+    public async Task Doctor_names_the_missing_policy_rule_instead_of_the_firewall()
+    {
+        await Router.Ip("route add 10.63.0.0/16 via 192.168.1.250");
+        await Host.Namespace.Ip("route add default via 192.168.1.1");
+        await Host.CreateNetwork("--subnet=10.63.0.0/16 -o parent=eth0 -o ipvlan_mode=l3s -o policy=closed shop");
+        await Host.RunContainer("shop");
+
+        var report = await WaitForReport("ok +return-route .*needs a policy rule for icmp");
+        Assert.DoesNotMatch("warning +firewall", report);
+        await Host.Ctl.RunChecked("policy allow shop 192.168.1.1 icmp");
+        await WaitForReport("has a route back");
+
+        await Host.Ctl.RunChecked("policy rm shop 192.168.1.1 icmp");
         await Host.Namespace.Ip("route del default via 192.168.1.1");
     }
 

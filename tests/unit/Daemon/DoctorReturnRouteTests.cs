@@ -5,6 +5,7 @@ using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Domain.Tracing;
 using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Tests.Unit.Routes;
 using IpvlanActors.Tests.Unit.Tracing;
 using Xunit;
@@ -26,6 +27,14 @@ public sealed class DoctorReturnRouteTests : DoctorTestBase
         Assert.Equal(
             ["10.1.0.3 10.0.0.254", "2001:db8::3 fe80::1"],
             GetTargets("parent=eth0 ipvlan_mode=l3").Select(t => $"{t.End.Address} {t.End.Peer}")
+        );
+
+    [Fact]
+    public void Container_that_policy_allows_to_ping_the_router_is_preferred() =>
+        Assert.Equal(
+            ["10.1.0.4 False", "2001:db8::3 True"],
+            GetTargets("parent=eth0 ipvlan_mode=l3s", end => end.Address != I("10.1.0.4"))
+                .Select(t => $"{t.End.Address} {t.IsDenied}")
         );
 
     [Theory]
@@ -80,7 +89,7 @@ public sealed class DoctorReturnRouteTests : DoctorTestBase
             ),
         ];
 
-    private IReadOnlyList<RouterProbeTarget> GetTargets(string options)
+    private IReadOnlyList<RouterProbeTarget> GetTargets(string options, Func<TracedEndpoint, bool>? isDenied = null)
     {
         const string Any = "00000000000000000000000000000000";
         WriteFile(
@@ -115,7 +124,8 @@ public sealed class DoctorReturnRouteTests : DoctorTestBase
             {
                 Endpoints = endpoints.Aggregate(view.Endpoints, (all, e) => all.Add(e.Endpoint, e)),
             },
-            Machine
+            Machine,
+            isDenied ?? (_ => false)
         );
     }
 
