@@ -242,7 +242,9 @@ internal sealed partial class ScheduleRun
         if (!IsCalm || (await host.Ctl.Run($"access issue {name} --out {file}")).ExitCode != Support.Ctl.Success)
             return Skipped;
         await Require("profile", async () => await Works() ? null : $"the profile {name} does not work");
-        var result = await host.Ctl.Run($"access revoke {Pick(random, name, $"B{name[1..]}", $"{name}.ipvland")}");
+        var spelling = Pick(random, name, $"B{name[1..]}", $"{name}.ipvland");
+        // Version 1.0 accepts only the exact name.
+        var result = await host.Ctl.Run($"access revoke {(_model.OldHosts.Contains(host.Name) ? name : spelling)}");
         if (result is { ExitCode: Support.Ctl.Success, Err: "" })
         {
             await Require(
