@@ -65,9 +65,10 @@ public static class PastStateReader
         var (state, seen, times) = (new PastRegistry(), new HashSet<NetworkId>(), new WriteTimeCheck(at));
         foreach (var row in rows.Where(r => RegistryStreams.Contains(r.PersistenceId)))
         {
+            var entry = JournalReader.Read(row);
             if (row.Manifest is not (nameof(RegistryBaseline) or nameof(OwnershipBaseline)))
-                times.Add(row.Timestamp);
-            state = JournalReader.Read(row).Event switch
+                times.Add(row.Timestamp, entry.At.UtcTicks);
+            state = entry.Event switch
             {
                 RegistryEvent e => state.Apply(e, at),
                 NetworkEvent e when PersistenceIds.IsNetwork(row.PersistenceId, out var id) => state.Apply(

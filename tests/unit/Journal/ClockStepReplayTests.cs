@@ -46,6 +46,27 @@ public sealed class ClockStepReplayTests
         Assert.Equal(expected, Assert.IsType<PastEndpointsReply>(reply.Message).State.HasClockStep);
     }
 
+    /// <summary>The registry writes the event at minute 0, whatever the clock of the requesting host shows.</summary>
+    [Theory]
+    [InlineData(Year, 15, true)]
+    [InlineData(Year, -15, false)]
+    [InlineData(10, 15, false)]
+    [InlineData(-Year, -15, true)]
+    [InlineData(-Year, 15, false)]
+    [InlineData(-2, -1, false)]
+    public void Replay_reports_a_change_that_a_wrong_clock_has_misplaced(int stamped, int minute, bool expected)
+    {
+        var written = DateTimeOffset.UtcNow.AddDays(-1);
+        var stamp = new Stamp(written.AddMinutes(stamped), SampleJournal.Host);
+        using var journal = new JournalFile();
+        journal.Add((PersistenceIds.Registry, new HostRegistered(stamp, SampleJournal.Host, "h1")));
+        journal.Execute($"UPDATE event_journal SET timestamp = {written.UtcTicks}");
+
+        var replay = PastStateReader.ReadRegistry(journal.Path, written.AddMinutes(minute), CancellationToken.None);
+
+        Assert.Equal(expected, replay.HasClockStep);
+    }
+
     /// <param name="written">The minute that the clock showed at each write.</param>
     [Theory]
     [InlineData(new[] { 0, 10, 20 }, 15, false)]
