@@ -56,8 +56,9 @@ public sealed record PastRegistry
     private DateTimeOffset? LastAddition { get; init; }
 
     /// <summary>Applies an event of the registry's own stream, or records what a later one implies.</summary>
-    public PastRegistry Apply(RegistryEvent @event, DateTimeOffset at) =>
-        (@event, @event.Stamp.At <= at) switch
+    /// <param name="isEarlier">Whether the event occurred at or before the time of the replay.</param>
+    public PastRegistry Apply(RegistryEvent @event, bool isEarlier) =>
+        (@event, isEarlier) switch
         {
             (HostRegistered e, true) => this with { Hosts = Hosts.SetItem(e.Id, e.Name) },
             (HostForgotten e, true) => this with { Hosts = Hosts.Remove(e.Id) },
@@ -79,17 +80,24 @@ public sealed record PastRegistry
 
     /// <summary>Applies an event of a network's stream, or records what a later one implies.</summary>
     /// <param name="followsGap">Whether compaction has deleted the stream's earlier events.</param>
-    public PastRegistry Apply(NetworkId network, NetworkEvent @event, DateTimeOffset at, bool followsGap) =>
-        (@event, @event.Stamp.At <= at) switch
+    public PastRegistry Apply(
+        NetworkId network,
+        NetworkEvent @event,
+        bool isEarlier,
+        DateTimeOffset at,
+        bool followsGap
+    ) =>
+        (@event, isEarlier) switch
         {
             (NetworkCreated e, true) => With(network, e.Spec),
             (NetworkUpdated e, true) => With(network, e.Spec),
             (NetworkRemoved, true) => this with { Networks = Networks.Remove(network) },
             (NetworkRemoved e, false) when followsGap => WithCompacted(e.Stamp.At),
+            (OwnershipBaseline { State.Spec: { } spec }, true) => With(network, spec),
 
             // A later baseline proves that the network existed. Its definition is exact unless it has been updated.
-            (OwnershipBaseline { State: { Spec: { } spec } state } e, var isEarlier) when state.Created.At <= at =>
-                isEarlier || spec.Revision == 0 ? With(network, spec) : With(network, spec).WithCompacted(e.Stamp.At),
+            (OwnershipBaseline { State: { Spec: { } spec } state } e, false) when state.Created.At <= at =>
+                spec.Revision == 0 ? With(network, spec) : With(network, spec).WithCompacted(e.Stamp.At),
             _ => this,
         };
 

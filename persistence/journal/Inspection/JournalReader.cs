@@ -1,4 +1,5 @@
 using IpvlanActors.Journal.Mapping;
+using IpvlanActors.Journal.Retention;
 using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Journal.Inspection;
@@ -48,6 +49,9 @@ public sealed record JournalEntry(JournalRow Row, object? Event, string? DecodeE
 /// <summary>Reads a journal file's events in write order, without an actor system.</summary>
 public static class JournalReader
 {
+    /// <summary>The most that a registry event's time may be ahead of its write, in ticks.</summary>
+    private const long MaxLead = 10 * TimeSpan.TicksPerSecond;
+
     private static readonly Google.Protobuf.MessageParser<Schema.Stamped> StampParser =
         Schema.Stamped.Parser.WithDiscardUnknownFields(true);
 
@@ -130,13 +134,24 @@ public static class JournalReader
             + $"({string.Join(", ", ids.Take(MaxShown))}{(ids.Count > MaxShown ? ", ..." : "")})";
     }
 
-    /// <summary>Returns <see cref="JournalEntry.At"/> without decoding the rest of the event.</summary>
+    /// <summary>Returns the time at which an event occurred, without decoding the rest of it.</summary>
+    /// <remarks>
+    /// A registry event has the time of the host that requested it. If that is far from the time of the write, the
+    /// host's clock was wrong, and the write time stands in.
+    /// </remarks>
     public static DateTimeOffset ReadTime(JournalRow row)
     {
         try
         {
             if (row.SerializerId == JournalSerializer.Id)
-                return StampParser.ParseFrom(row.Payload).Stamp.ToDomain().At;
+            {
+                var time = StampParser.ParseFrom(row.Payload).Stamp.ToDomain().At;
+                var isNearWrite =
+                    time.UtcTicks - MaxLead <= row.Timestamp
+                    && time.UtcTicks + EventFinder.WriteTimeTolerance >= row.Timestamp;
+                if (isNearWrite || !RegistryStreams.Contains(row.PersistenceId))
+                    return time;
+            }
         }
         catch (Exception e) when (UnreadableEventException.IsDecodingError(e))
         {

@@ -65,15 +65,20 @@ public static class PastStateReader
         var (state, seen, times) = (new PastRegistry(), new HashSet<NetworkId>(), new WriteTimeCheck(at));
         foreach (var row in rows.Where(r => RegistryStreams.Contains(r.PersistenceId)))
         {
-            var entry = JournalReader.Read(row);
-            if (row.Manifest is not (nameof(RegistryBaseline) or nameof(OwnershipBaseline)))
-                times.Add(row.Timestamp, entry.At.UtcTicks);
+            var (entry, isEarlier) = (JournalReader.Read(row), JournalReader.ReadTime(row) <= at);
+
+            // The order of the baselines cannot confirm their write times, so both of a baseline's times must agree.
+            if (row.Manifest is nameof(RegistryBaseline) or nameof(OwnershipBaseline))
+                isEarlier &= entry.At <= at;
+            else
+                times.Add(row.Timestamp);
             state = entry.Event switch
             {
-                RegistryEvent e => state.Apply(e, at),
+                RegistryEvent e => state.Apply(e, isEarlier),
                 NetworkEvent e when PersistenceIds.IsNetwork(row.PersistenceId, out var id) => state.Apply(
                     id,
                     e,
+                    isEarlier,
                     at,
                     followsGap: seen.Add(id)
                 ),

@@ -8,20 +8,15 @@ internal sealed class WriteTimeCheck(DateTimeOffset at)
 {
     private const long Tolerance = TimeSpan.TicksPerSecond;
 
-    /// <summary>The difference between two hosts' clocks that is not reported.</summary>
-    private const long MaxSkew = 10 * TimeSpan.TicksPerSecond;
-
     private long _latest;
     private long? _firstLater;
     private bool _isLastEarlierOutOfOrder;
     private bool _isFirstLaterOutOfOrder;
-    private bool _hasMisplacedEvent;
 
     /// <summary>A row from the future also proves a step, although no other row follows it yet.</summary>
     public bool HasClockStep =>
         _isLastEarlierOutOfOrder
         || _isFirstLaterOutOfOrder
-        || _hasMisplacedEvent
         || _firstLater > TimeProvider.System.GetUtcNow().UtcTicks + Tolerance;
 
     /// <param name="ticks">The write time of the next row.</param>
@@ -33,18 +28,5 @@ internal sealed class WriteTimeCheck(DateTimeOffset at)
         else
             _firstLater ??= ticks;
         _latest = Math.Max(_latest, ticks);
-    }
-
-    /// <summary>
-    /// Adds a registry event, which has the time of the host that requested it. If that host's clock was wrong, the
-    /// replay omits an event that had already been written, or includes one that had not.
-    /// </summary>
-    public void Add(long written, long stamped)
-    {
-        Add(written);
-        _hasMisplacedEvent |=
-            stamped > at.UtcTicks
-                ? written <= at.UtcTicks && stamped - MaxSkew > written
-                : written > at.UtcTicks && stamped + EventFinder.WriteTimeTolerance < written;
     }
 }

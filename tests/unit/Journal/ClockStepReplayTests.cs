@@ -46,25 +46,53 @@ public sealed class ClockStepReplayTests
         Assert.Equal(expected, Assert.IsType<PastEndpointsReply>(reply.Message).State.HasClockStep);
     }
 
-    /// <summary>The registry writes the event at minute 0, whatever the clock of the requesting host shows.</summary>
+    /// <param name="skew">The seconds by which the clock of the requesting host is ahead of the registry's.</param>
+    /// <param name="expected">The second, relative to the write, at which the change belongs.</param>
     [Theory]
-    [InlineData(Year, 15, true)]
-    [InlineData(Year, -15, false)]
-    [InlineData(10, 15, false)]
-    [InlineData(-Year, -15, true)]
-    [InlineData(-Year, 15, false)]
-    [InlineData(-2, -1, false)]
-    public void Replay_reports_a_change_that_a_wrong_clock_has_misplaced(int stamped, int minute, bool expected)
+    [InlineData(Year * 60, 0)]
+    [InlineData(11, 0)]
+    [InlineData(10, 10)]
+    [InlineData(-600, -600)]
+    [InlineData(-601, 0)]
+    [InlineData(-Year * 60, 0)]
+    public void Change_from_a_host_with_a_wrong_clock_is_placed_at_the_time_of_its_write(int skew, int expected)
     {
-        var written = DateTimeOffset.UtcNow.AddDays(-1);
-        var stamp = new Stamp(written.AddMinutes(stamped), SampleJournal.Host);
+        var written = new Stamp(DateTimeOffset.UtcNow.AddDays(-1), SampleJournal.Host).At;
+        var stamp = new Stamp(written.AddSeconds(skew), SampleJournal.Host);
         using var journal = new JournalFile();
         journal.Add((PersistenceIds.Registry, new HostRegistered(stamp, SampleJournal.Host, "h1")));
         journal.Execute($"UPDATE event_journal SET timestamp = {written.UtcTicks}");
+        var time = written.AddSeconds(expected);
 
-        var replay = PastStateReader.ReadRegistry(journal.Path, written.AddMinutes(minute), CancellationToken.None);
+        var before = PastStateReader.ReadRegistry(journal.Path, time.AddSeconds(-1), CancellationToken.None);
+        var after = PastStateReader.ReadRegistry(journal.Path, time, CancellationToken.None);
+        var found = EventFinder.Find(journal.Path, new(new(time, time)) { IsRegistry = true }, CancellationToken.None);
 
-        Assert.Equal(expected, replay.HasClockStep);
+        Assert.Equal((0, true, false), (before.Hosts.Count, before.HasLaterEvents, before.HasClockStep));
+        Assert.Equal((1, false, false), (after.Hosts.Count, after.HasLaterEvents, after.HasClockStep));
+        Assert.Single(found.Events);
+    }
+
+    [Theory]
+    [InlineData(0, 0, 15, false)]
+    [InlineData(0, -Year, -15, true)]
+    [InlineData(-Year, 0, -15, true)]
+    public void Baseline_applies_only_if_both_of_its_times_have_passed(
+        int stamped,
+        int written,
+        int minute,
+        bool isCompacted
+    )
+    {
+        var start = DateTimeOffset.UtcNow.AddDays(-1);
+        var stamp = new Stamp(start.AddMinutes(stamped), SampleJournal.Host);
+        using var journal = new JournalFile();
+        journal.Add((PersistenceIds.Registry, new RegistryBaseline(stamp, RegistryDecider.Initial)));
+        journal.Execute($"UPDATE event_journal SET timestamp = {start.AddMinutes(written).UtcTicks}");
+
+        var replay = PastStateReader.ReadRegistry(journal.Path, start.AddMinutes(minute), CancellationToken.None);
+
+        Assert.Equal(isCompacted, replay.CompactedUntil is not null);
     }
 
     /// <param name="written">The minute that the clock showed at each write.</param>

@@ -39,7 +39,9 @@ public sealed class MergeEventsTests
             merged += result.NetworkEvents.Count;
 
             // A replay to an earlier time lacks what another cluster has brought.
-            var past = result.RegistryEvents.Aggregate(new PastRegistry(), (state, e) => state.Apply(e, default));
+            var past = result.RegistryEvents.Aggregate(new PastRegistry(), (state, e) =>
+                state.Apply(e, isEarlier: false)
+            );
             if (
                 result.RegistryEvents.Any(e => e is Domain.Registry.NetworkNameReserved)
                 && result.RegistryEvents.Any(e =>
