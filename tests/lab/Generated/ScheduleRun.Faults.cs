@@ -86,7 +86,7 @@ internal sealed partial class ScheduleRun
             Act.Clone when host.Disk is not null => Clone(host, hasSameIds: number % 2 == 1 && IsCalm),
             Act.Backup => Backup(host),
             _ when !host.ShouldRun => Impossible,
-            Act.Reload => host.Lab.Namespace.Run("nft", "flush", "ruleset"),
+            Act.Reload => ReloadFirewall(host),
             Act.Meddle => Meddle(host, number),
             Act.Misfit => Misconfigure(host),
             Act.Promote when IsCalm => Promote(host),
@@ -224,6 +224,22 @@ internal sealed partial class ScheduleRun
         _watch.Dispose();
         await host.Lab.Namespace.Ip("link set eth0 down", "link set eth0 up");
         await Configure(host);
+    }
+
+    /// <summary>A table's guard ends with the daemon, so the next step must wait until the table is restored.</summary>
+    private async Task ReloadFirewall(FaultyHost host)
+    {
+        await host.Lab.Namespace.Run("nft", "flush", "ruleset");
+        await Require("unrestored", FindLoneGuard);
+
+        async Task<string?> FindLoneGuard()
+        {
+            var listing = await host.Lab.Namespace.Run("nft", "list", "tables");
+            var tables = listing.Out.Split('\n', StringSplitOptions.TrimEntries).ToList();
+            return tables.Find(t => !tables.Contains(t.Replace("_guard", ""))) is { } guard
+                ? $"{host.Name} has only {guard} after a firewall reload"
+                : null;
+        }
     }
 
     /// <summary>The containers lose their links with the parent, so they end.</summary>
