@@ -4,7 +4,8 @@ namespace IpvlanActors.Runtime.Directory;
 
 /// <summary>
 /// Stores the other hosts' endpoints after they have changed, so that a restarted host knows their names and applies
-/// the rules that select them even if their daemons are down.
+/// the rules that select them even if their daemons are down. Of its own feed, a host stores only
+/// <see cref="StoredNetworkNames"/>.
 /// </summary>
 internal sealed class DirectoryCacheActor(NodeContext node, DirectoryCache cache) : UntypedActor, IWithTimers
 {
@@ -39,6 +40,8 @@ internal sealed class DirectoryCacheActor(NodeContext node, DirectoryCache cache
                 var feeds = directory
                     .Hosts.Where(h => h != node.Host)
                     .ToDictionary(h => h, h => directory.FindFeed(h)!);
+                if (models.DockerNetworkNames.Current is { IsEmpty: false } names)
+                    feeds[node.Host] = StoredNetworkNames.ToFeed(names);
                 Task.Run(() => new Saved(cache.Save(feeds), change)).PipeTo(Self);
                 break;
             case Saved saved:

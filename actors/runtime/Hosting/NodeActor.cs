@@ -139,8 +139,7 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
     private async Task<Result<HostState>> Load(IActorRef host, IActorRef catalogue)
     {
         NetworksActor.PublishCached(node, await catalogue.Ask<Catalogue>(new CatalogueCacheActor.Load(), StartTimeout));
-        if (_directoryCache is { } cache)
-            DirectoryActor.PublishCached(node, cache);
+        DirectoryActor.PublishCached(node, _directoryCache);
         return await host.Request(new HostActor.Start(), StartTimeout);
     }
 
@@ -151,6 +150,8 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
             [.. Enumerable.Range(1, DeleteWorkerCount).Select(n => StartNetlinkWorker($"netlink-delete-{n}"))]
         );
         Context.ActorOf(Props.Create<DeadLetterReplyActor>(false), "undelivered");
+        _watchedKernel = machine.OpenKernel();
+        node.ReadModels.Policy.LinksAtStart = _watchedKernel.ObserveLinks();
         node.ReadModels.Policy.Enforcer = Context.ActorOf(
             Props.Create<FilterActor>(node, machine.OpenFilters).WithDispatcher(NetlinkDispatcher),
             "filters"
@@ -179,7 +180,6 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
             "commands"
         );
 
-        _watchedKernel = machine.OpenKernel();
         _watch = _watchedKernel.Watch(changes => reconciler.Tell(new KernelChanged(changes)));
         var registryEvents = new RegistryEventReader(node, _registryHistory, cluster, _log);
         cluster.Tell(

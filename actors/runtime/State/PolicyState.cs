@@ -35,6 +35,9 @@ public sealed class PolicyState(ReadModels models)
     /// <summary>The actor that applies the filters, or null until the node has started it.</summary>
     internal IActorRef? Enforcer { get; set; }
 
+    /// <summary>Provides the host's addresses for the filters that precede the first reconciliation.</summary>
+    internal ObservedKernel LinksAtStart { get; set; } = ObservedKernel.Empty;
+
     /// <summary>Returns the current input. Unchanged parts are the same objects as in the previous one.</summary>
     public PolicyInput GetInput()
     {
@@ -49,13 +52,18 @@ public sealed class PolicyState(ReadModels models)
                 _names = (networks, directory.NetworkNamesVersion, names);
             }
 
+            var observed = models.Kernel.Current.Observed;
+            var own = (ReferenceEquals(observed, ObservedKernel.Empty) ? LinksAtStart : observed).Addresses;
             return new(_rules, networks, _names.All, directory.All)
             {
                 Workloads = Workloads.Current,
                 Host = _seen.View.Host.Id ?? default,
-                HostSubnets = [.. models.Kernel.Current.Observed.Addresses.Select(a => a.Address.Prefix)],
+                HostSubnets = [.. own.Select(a => a.Address.Prefix)],
                 OtherHosts = models.OtherHosts.Current,
-                HostAddresses = [.. models.OwnAddresses.Where(a => !a.IsLoopback && !(a.IsV6 && a.IsLinkLocal))],
+                HostAddresses =
+                [
+                    .. own.Select(a => a.Address.Address).Where(a => !a.IsLoopback && !(a.IsV6 && a.IsLinkLocal)),
+                ],
             };
         }
     }

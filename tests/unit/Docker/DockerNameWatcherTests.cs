@@ -2,6 +2,7 @@ using IpvlanActors.Daemon.Services;
 using IpvlanActors.Daemon.Services.Docker;
 using IpvlanActors.Daemon.Services.Docker.Engine;
 using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Runtime.Directory;
 using IpvlanActors.Tests.Unit.Ctl;
 using IpvlanActors.Tests.Unit.Runtime;
 using Microsoft.AspNetCore.Http;
@@ -80,6 +81,22 @@ public sealed class DockerNameWatcherTests : DockerPluginTestBase
             () => Node.Context.ReadModels.DockerNetworkNames.Current.Values.Contains("shop"),
             "named"
         );
+    }
+
+    [Fact]
+    public async Task Network_name_is_restored_from_its_containers_without_a_cache()
+    {
+        var pool = await CreateNetwork('a', "10.1.0.0/24", ("parent", "eth0"));
+        await StartContainer(pool, 'a', 'b', "10.1.0.2/24");
+        var names = new EndpointNames
+        {
+            Runtime = EndpointNames.Docker,
+            Container = "db",
+            Network = "shop",
+        };
+        await Node.Ask(new NameEndpointCommand(Assert.Single(Node.View.Endpoints).Key, names));
+
+        Assert.Equal(["shop"], StoredNetworkNames.Restore(null, Node.Context.ReadModels).Values);
     }
 
     [Theory]

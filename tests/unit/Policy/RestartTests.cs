@@ -1,13 +1,15 @@
+using System.Collections.Concurrent;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Runtime.Directory;
+using IpvlanActors.Tests.Unit.Docker;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Policy;
 
-/// <summary>Tests what a restarted host knows about the containers of a host whose daemon is down.</summary>
+/// <summary>Tests what a restarted host knows before other hosts, dockerd and the kernel have answered.</summary>
 public sealed class RestartTests : IAsyncLifetime
 {
     private readonly ClusterHost _h1;
@@ -54,6 +56,32 @@ public sealed class RestartTests : IAsyncLifetime
 
         await _h2.Start();
         await Eventually.True(() => DirectoryListing.IsCurrent(host, _h1.ReadModels), "the feed of h2 arrives");
+    }
+
+    [Theory]
+    [InlineData("10.0.0.254")] // A rule admits it, and uses Docker's name for the network.
+    [InlineData("10.0.0.1")] // the container's host
+    public async Task First_filters_after_a_start_admit_the_same_clients(string client)
+    {
+        await using var docker = await ComposeHost.Start(_h1);
+        var network = await docker.Up(new(Name: null, Subnet: "10.8.0.0/24", Options: "policy=closed"));
+        _h1.ReadModels.Writers.DockerNetworkNames.Update(names => names.SetItem(network, "app_back"));
+        var (host, folder) = (_h1.View.Host.Id!.Value, Path.Join(_h1.Folder, "journal.db.endpoints"));
+        await Eventually.True(() => _h1.ReadModels.Directory.Current.FindNetworks("app_back").Any(), "it is named");
+        await _h1.Ask(new ChangePolicyCommand([new RuleRequest("10.0.0.254", "app_back/db", ["5432"])], []));
+        await _h1.Join(network.Short, "db");
+        Assert.Equal(FilterVerdict.Allow, Evaluate(Ip.Parse(client), 5432));
+        await Eventually.True(() => new DirectoryCache(folder).Load([host]).Hosts.Any(), "h1 stores the name");
+        await _h1.Stop();
+        var verdicts = new ConcurrentQueue<FilterVerdict>();
+        _h1.Filters.OnApply = container => verdicts.Enqueue(container.Inbound(Ip.Parse(client), 5432));
+
+        await _h1.Start();
+
+        await Eventually.True(() => DirectoryListing.IsComplete(_h1.ReadModels) && !verdicts.IsEmpty, "h1 is back");
+        Assert.DoesNotContain(FilterVerdict.Deny, verdicts);
+        await Eventually.True(() => DirectoryListing.IsCurrent(host, _h2.ReadModels), "the feed of h1 arrives");
+        Assert.Equal("app_back", _h2.ReadModels.Directory.Current.FindNetworkName(network, default));
     }
 
     private FilterVerdict Evaluate(Ip peer, ushort port) => _h1.Filters.Containers.Values.Single().Inbound(peer, port);

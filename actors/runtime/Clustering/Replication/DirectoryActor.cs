@@ -34,9 +34,19 @@ internal sealed class DirectoryActor(NodeContext node, Latest<Feed> ownFeed) : U
 
     private bool IsVoter => _models.View.Current.Host.Voters.Contains(node.Host);
 
-    /// <summary>Publishes the stored endpoints of the catalogue's hosts. Call this before starting the actor.</summary>
-    public static void PublishCached(NodeContext node, DirectoryCache cache) =>
-        node.Writers.Directory.Current = cache.Load(node.ReadModels.Catalogue.Current.Hosts.Keys.Except([node.Host]));
+    /// <summary>
+    /// Publishes the stored endpoints of the catalogue's other hosts, and this host's names for its networks. Call this
+    /// before starting any actor that reads them.
+    /// </summary>
+    public static void PublishCached(NodeContext node, DirectoryCache? cache)
+    {
+        var catalogue = node.ReadModels.Catalogue.Current;
+        var directory = cache?.Load(catalogue.Hosts.Keys.Union([node.Host])) ?? node.ReadModels.Directory.Current;
+        var names = StoredNetworkNames.Restore(directory.FindFeed(node.Host), node.ReadModels);
+        node.Writers.DockerNetworkNames.Current = names;
+        directory = directory.WithRestored(node.Host, StoredNetworkNames.ToFeed(names));
+        node.Writers.Directory.Current = WithNetworkKeys(directory, catalogue);
+    }
 
     protected override void PreStart() => Self.Tell(Signal.Refresh);
 
@@ -123,6 +133,12 @@ internal sealed class DirectoryActor(NodeContext node, Latest<Feed> ownFeed) : U
         var aliases = catalogue.Tombstones.Aliases;
         if (ReferenceEquals(previous, catalogue) || (aliases.IsEmpty && previous.Tombstones.Aliases.IsEmpty))
             return directory;
+        return WithNetworkKeys(directory, catalogue);
+    }
+
+    private static EndpointDirectory WithNetworkKeys(EndpointDirectory directory, Catalogue catalogue)
+    {
+        var aliases = catalogue.Tombstones.Aliases;
         return directory.WithNetworkKeys(
             aliases.Keys.Union(aliases.Values).ToImmutableDictionary(id => id, catalogue.GetKey)
         );

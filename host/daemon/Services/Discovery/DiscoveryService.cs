@@ -57,6 +57,7 @@ internal sealed class DiscoveryService(NodeContext node, DaemonSettings settings
         _models.Reported.Set(Service.Name, []);
         while (
             _models.Directory.Current.FindFeed(node.Host) is null
+            || _models.Directory.Current.Restored.Contains(node.Host)
             || (!DirectoryListing.IsComplete(_models) && node.Clock.GetElapsedTime(node.StartedAt) < MaxStartDelay)
         )
         {

@@ -50,15 +50,8 @@ internal sealed class DockerNameWatcher(
     /// <summary>Reports that dockerd is running, so that a watcher without a connection retries immediately.</summary>
     public void OnPluginCalled() => _pluginCalled.TrySetResult();
 
-    /// <summary>Restores network names from the journaled names of their containers, in case dockerd is down.</summary>
-    private void SeedNetworkNames() =>
-        SetNetworkNames(
-            models.View.Current.Endpoints.Values.Where(e => e.IsHandedOver).Select(e => (e.Network, e.Names.Network))
-        );
-
     private async Task Run(CancellationToken stop)
     {
-        SeedNetworkNames();
         await using var abort = stop.Register(api.Dispose); // Aborts the requests in progress.
         while (!stop.IsCancellationRequested)
         {
@@ -186,23 +179,15 @@ internal sealed class DockerNameWatcher(
     {
         lock (_publishing)
         {
-            SetNetworkNames(
-                models.View.Current.Networks.Select(n =>
-                    (n.Key, _networks.GetValueOrDefault(n.Value.Binding?.Key ?? "", ""))
-                )
+            var next = SortedMap<NetworkId, string>.Empty.SetItems(
+                from network in models.View.Current.Networks
+                let name = _networks.GetValueOrDefault(network.Value.Binding?.Key ?? "", "")
+                where NameSyntax.IsValid(name) && name != models.GetSpec(network.Key)?.Name
+                select KeyValuePair.Create(network.Key, name)
             );
+            if (!next.SequenceEqual(networkNames.Current))
+                networkNames.Current = next;
         }
-    }
-
-    private void SetNetworkNames(IEnumerable<(NetworkId Network, string Name)> names)
-    {
-        var next = SortedMap<NetworkId, string>.Empty.SetItems(
-            names
-                .Where(n => NameSyntax.IsValid(n.Name) && n.Name != models.GetSpec(n.Network)?.Name)
-                .Select(n => KeyValuePair.Create(n.Network, n.Name))
-        );
-        if (!next.SequenceEqual(networkNames.Current))
-            networkNames.Current = next;
     }
 
     private static TimeSpan GetNextDelay(TimeSpan delay) => delay * 2 < MaxRetryDelay ? delay * 2 : MaxRetryDelay;
