@@ -20,6 +20,9 @@ internal sealed class WireGuardDevice(NetlinkSocket socket, ushort family) : IDi
     private const int MaxPrefixLength = 40;
     private const int MaxHeaderLength = 256;
 
+    /// <summary>All readers share it, because most read only once.</summary>
+    private static readonly HandshakeTimes Handshakes = new(TimeProvider.System);
+
     private delegate void Write(ref NetlinkWriter writer);
 
     /// <summary>Returns null if the kernel lacks WireGuard. The lookup loads the module.</summary>
@@ -67,7 +70,7 @@ internal sealed class WireGuardDevice(NetlinkSocket socket, ushort family) : IDi
             .SelectMany(p => p.Peers)
             .GroupBy(p => p.Key.PublicKey)
             .Select(g => g.First() with { Prefixes = [.. g.SelectMany(p => p.Prefixes)] });
-        return parts[0] with { Peers = [.. peers] };
+        return Handshakes.Correct(parts[0] with { Peers = [.. peers] });
     }
 
     /// <summary>Gives the link a new private key, of which no copy is kept.</summary>

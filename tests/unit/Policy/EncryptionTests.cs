@@ -5,8 +5,10 @@ using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Reconciling;
+using IpvlanActors.Netlink.Encryption;
 using IpvlanActors.Tests.Unit.Http;
 using IpvlanActors.Tests.Unit.Runtime;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 
@@ -177,6 +179,36 @@ public sealed class EncryptionTests : IAsyncLifetime
             checks.SelectLasting(results, Now.AddMinutes(1)).Single().Advice,
             StringComparison.Ordinal
         );
+    }
+
+    /// <param name="step">The hours by which the clock is set after the first reading.</param>
+    /// <param name="later">The seconds between the two readings.</param>
+    /// <param name="isRenewed">Whether there is another handshake just before the step.</param>
+    [Theory]
+    [InlineData(2, 5, false, true)]
+    [InlineData(2, 170, false, false)]
+    [InlineData(2, 150, true, true)]
+    [InlineData(-2, 5, false, true)]
+    [InlineData(-2, 170, false, false)]
+    [InlineData(-2, 150, true, true)]
+    public void Step_of_the_clock_does_not_change_the_age_of_a_session(
+        int step,
+        int later,
+        bool isRenewed,
+        bool expected
+    )
+    {
+        var clock = new OffsetClock();
+        var (times, start) = (new HandshakeTimes(clock), clock.GetUtcNow());
+        Read(start.AddSeconds(-60));
+
+        clock.MonotonicOffset = TimeSpan.FromSeconds(later);
+        clock.WallOffset = clock.MonotonicOffset + TimeSpan.FromHours(step);
+
+        Assert.Equal(expected, Read(start.AddSeconds(isRenewed ? later : -60)).HasSession(clock.GetUtcNow()));
+
+        EncryptedPeer Read(DateTimeOffset handshake) =>
+            times.Correct(new(4056, [], [Peer(HostB, key: 1) with { LastHandshake = handshake }])).Peers[0];
     }
 
     private static PeerKey Key(byte number) => new(Octets.Wrap([number, .. new byte[31]]), I("10.0.0.2"), 4056);
