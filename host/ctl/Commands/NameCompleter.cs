@@ -13,6 +13,8 @@ internal static class NameCompleter
     private const char Marker = '\u0001';
     private const string Container = "CONTAINER";
     private const string Selector = "SELECTOR";
+    private const string OwnNetwork = "OWN-NETWORK";
+    private const string OwnEndpoint = "OWN-ENDPOINT";
 
     /// <summary>Short because the user is waiting. A node that is down or busy yields no completions.</summary>
     private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(
@@ -24,7 +26,16 @@ internal static class NameCompleter
         StringComparer.Ordinal
     )
     {
-        ["NETWORK"] = s => Read(s, "v1/networks", c => c.IReadOnlyListNetworkSummary, all => all.Select(n => n.Name)),
+        ["NETWORK"] = s =>
+            Read(
+                s,
+                "v1/networks",
+                c => c.IReadOnlyListNetworkSummary,
+                all => all.SelectMany(n => new[] { n.Name, n.DisplayName })
+            ),
+        [OwnNetwork] = s => Read(s, "v1/networks", c => c.IReadOnlyListNetworkSummary, all => all.Select(n => n.Name)),
+        [OwnEndpoint] = s =>
+            Read(s, "v1/endpoints", c => c.IReadOnlyListEndpointSummary, all => all.Select(e => e.Name)),
         ["ENDPOINT"] = s =>
             Read(
                 s,
@@ -95,6 +106,10 @@ internal static class NameCompleter
         (command.Name, argument.Name) switch
         {
             ("trace", _) or ("whois", _) => Container,
+
+            // These commands do not accept a runtime's names.
+            ("rm", "NETWORK") => OwnNetwork,
+            ("rm" or "leave", "ENDPOINT") => OwnEndpoint,
             (_, "FROM" or "TO") => Selector,
             _ => argument.Name,
         };

@@ -14,10 +14,20 @@ public sealed class CompletionTests : IAsyncLifetime
         _node = (await FakeNode.Start())
             .On(
                 "GET /v1/networks",
-                [Network("web"), Network("db_net"), Network("$(reboot)"), Network("two words")],
+                [
+                    Network("web"),
+                    Network("db_net") with
+                    {
+                        DisplayName = "shop",
+                    },
+                    Network("$(reboot)"),
+                    Network("two words"),
+                ],
                 c => c.IReadOnlyListNetworkSummary
             )
-            .On("GET /v1/endpoints", [Endpoint("c1"), Endpoint("c2")], c => c.IReadOnlyListEndpointSummary)
+            .On("GET /v1/endpoints", [Endpoint("c1"), Endpoint("c2") with { DisplayName = "app" }], c =>
+                c.IReadOnlyListEndpointSummary
+            )
             .On("GET /v1/journal", [new("host", 2, 2), new("network-2f", 1, 1)], c => c.IReadOnlyListJournalSummary)
             .On("GET /v1/cluster", new ClusterStatus("h1", "10.0.0.1:4053", [Member("h1"), Member("h2")]), c =>
                 c.ClusterStatus
@@ -30,7 +40,9 @@ public sealed class CompletionTests : IAsyncLifetime
     [InlineData("ipvlanctl network rm db_net w", "web\n")]
     [InlineData("ipvlanctl network inspect d", "db_net\n")]
     [InlineData("ipvlanctl endpoint leave ", "c1\nc2\n")]
-    [InlineData("ipvlanctl endpoint ls --network ", "db_net\nweb\n")]
+    [InlineData("ipvlanctl endpoint rm ", "c1\nc2\n")]
+    [InlineData("ipvlanctl endpoint inspect ", "app\nc1\nc2\n")]
+    [InlineData("ipvlanctl endpoint ls --network ", "db_net\nshop\nweb\n")]
     [InlineData("ipvlanctl events --endpoint c", "c1\nc2\n")]
     [InlineData("ipvlanctl journal show n", "network-2f\n")]
     [InlineData("ipvlanctl cluster forget ", "h1\nh2\n")]
