@@ -30,7 +30,7 @@ public class ApplyTests(SingleHostFixture fixture) : SingleHostTestBase(fixture)
         var refused = await Host.Ctl.Run(LabHost.JoinCommand(second, "shop"));
         Assert.Contains("[addresses-exhausted]", refused.Err, StringComparison.Ordinal);
 
-        using var pings = new PingLoop(first.Namespace, "192.168.140.1");
+        using var pings = new PingLoop(first.Namespace.Path, "192.168.140.1");
         await pings.WaitForReplies();
         await File.AppendAllTextAsync(file, "        - subnet: 192.168.142.0/24\n");
         var output = await Host.Ctl.RunChecked($"apply -f {file}");

@@ -13,10 +13,10 @@ internal sealed partial class PingLoop : IDisposable
     private readonly ConcurrentQueue<string> _errors = [];
     private readonly Process _process;
 
-    public PingLoop(Netns source, string address)
+    public PingLoop(string netnsPath, string address)
     {
         _process = Process.Start(
-            new ProcessStartInfo("nsenter", [$"--net={source.Path}", "ping", "-n", "-i", "0.01", address])
+            new ProcessStartInfo("nsenter", [$"--net={netnsPath}", "ping", "-n", "-i", "0.01", address])
             {
                 RedirectStandardOutput = true,
                 RedirectStandardError = true,

@@ -1,0 +1,43 @@
+using IpvlanActors.Tests.Lab.Docker;
+using IpvlanActors.Tests.Lab.Document;
+using IpvlanActors.Tests.Lab.Support;
+using Xunit;
+
+namespace IpvlanActors.Tests.Lab.Policy;
+
+/// <summary>Tests the filters that a restarted daemon writes before it has heard from dockerd.</summary>
+public sealed class PolicyRestartTests
+{
+    private const string Db = "10.7.0.9";
+
+    [DockerFact]
+    public async Task Restart_drops_no_packet_that_is_allowed_by_Dockers_name_or_comes_from_the_host()
+    {
+        await using var underlay = await Underlay.Create(("host", ["192.168.1.250/24"]));
+        var netns = underlay.Hosts[0];
+        var docker = new Dockerd(netns);
+        await using var host = LabHost.On(netns, new("h1") { Docker = $"enabled = on, api = \"{docker.Socket}\"" });
+        await using var stopsBeforeItsPlugin = docker;
+        await docker.Start();
+        host.Daemon.NsenterArguments = () => docker.NsenterArguments;
+        await host.Daemon.Start();
+        await docker.RunChecked(
+            "network create -d ipvland --ipam-driver ipvland --subnet 10.7.0.0/24 -o parent=eth0 -o nat=on "
+                + "-o policy=closed shop"
+        );
+        await docker.RunChecked($"run -d --net shop --ip {Db} --stop-signal KILL --name db alpine sleep 1d");
+        await docker.RunChecked("run -d --net shop --stop-signal KILL --name web alpine sleep 1d");
+        await host.Ctl.RunChecked("policy allow shop/web shop/db icmp");
+        Assert.True(await docker.CanPing("web", Db));
+        using var fromWeb = new PingLoop($"/proc/{await docker.GetPid("web")}/ns/net", Db);
+        using var fromHost = new PingLoop(netns.Path, Db);
+        await Task.WhenAll(fromWeb.WaitForReplies(), fromHost.WaitForReplies());
+
+        await host.Daemon.Restart();
+
+        await host.Ctl.RunChecked("policy allow shop/web shop/db 80"); // It returns once the filters are current.
+        await Task.WhenAll(fromWeb.WaitForReplies(), fromHost.WaitForReplies());
+        Assert.Equal((0, 0), (fromWeb.Lost.Count(), fromHost.Lost.Count()));
+        Assert.False(await docker.CanPing("db", "10.7.0.2", seconds: 1));
+    }
+}
