@@ -99,6 +99,10 @@ public sealed record NodeContext(
 
     /// <param name="caller">See <see cref="Stamp.Asker"/>.</param>
     public Stamp Now(string caller = Stamp.Node) => new(Clock.GetUtcNow(), Host) { Asker = caller };
+
+    /// <summary>Sets the initial value. The Docker integration owns it once the node has started.</summary>
+    internal void InitializeDockerNetworkNames(SortedMap<NetworkId, string> names) =>
+        Writers.DockerNetworkNames.Current = names;
 }
 
 /// <summary>Why a host ID can no longer be used.</summary>

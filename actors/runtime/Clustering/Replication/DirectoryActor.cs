@@ -43,7 +43,7 @@ internal sealed class DirectoryActor(NodeContext node, Latest<Feed> ownFeed) : U
         var catalogue = node.ReadModels.Catalogue.Current;
         var directory = cache?.Load(catalogue.Hosts.Keys.Union([node.Host])) ?? node.ReadModels.Directory.Current;
         var names = StoredNetworkNames.Restore(directory.FindFeed(node.Host), node.ReadModels);
-        node.Writers.DockerNetworkNames.Current = names;
+        node.InitializeDockerNetworkNames(names);
         directory = directory.WithRestored(node.Host, StoredNetworkNames.ToFeed(names));
         node.Writers.Directory.Current = WithNetworkKeys(directory, catalogue);
     }
