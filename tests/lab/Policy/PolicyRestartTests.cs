@@ -5,10 +5,11 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Policy;
 
-/// <summary>Tests the filters that a restarted daemon writes before it has heard from dockerd.</summary>
+/// <summary>Tests the filters that a restarted daemon writes before it has queried dockerd.</summary>
 public sealed class PolicyRestartTests
 {
     private const string Db = "10.7.0.9";
+    private const string Web = "10.7.0.10";
 
     [DockerFact]
     public async Task Restart_drops_no_packet_that_is_allowed_by_Dockers_name_or_comes_from_the_host()
@@ -26,7 +27,7 @@ public sealed class PolicyRestartTests
                 + "-o policy=closed shop"
         );
         await docker.RunChecked($"run -d --net shop --ip {Db} --stop-signal KILL --name db alpine sleep 1d");
-        await docker.RunChecked("run -d --net shop --stop-signal KILL --name web alpine sleep 1d");
+        await docker.RunChecked($"run -d --net shop --ip {Web} --stop-signal KILL --name web alpine sleep 1d");
         await host.Ctl.RunChecked("policy allow shop/web shop/db icmp");
         Assert.True(await docker.CanPing("web", Db));
         using var fromWeb = new PingLoop($"/proc/{await docker.GetPid("web")}/ns/net", Db);
@@ -38,6 +39,6 @@ public sealed class PolicyRestartTests
         await host.Ctl.RunChecked("policy allow shop/web shop/db 80"); // It returns once the filters are current.
         await Task.WhenAll(fromWeb.WaitForReplies(), fromHost.WaitForReplies());
         Assert.Equal((0, 0), (fromWeb.Lost.Count(), fromHost.Lost.Count()));
-        Assert.False(await docker.CanPing("db", "10.7.0.2", seconds: 1));
+        Assert.False(await docker.CanPing("db", Web, seconds: 1));
     }
 }
