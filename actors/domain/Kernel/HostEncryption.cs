@@ -30,6 +30,12 @@ public sealed record HostEncryption(
     /// <summary>Whether the observed link, filters or tables are incomplete or outdated.</summary>
     public bool NeedsRepair { get; init; }
 
+    /// <summary>
+    /// Whether the clock was set back while the observed key was in use. Peers reject this key's handshakes as replays
+    /// until the clock has caught up.
+    /// </summary>
+    public bool IsClockSetBack { get; init; }
+
     public static bool IsAlias(string alias) => alias.StartsWith(Alias, StringComparison.Ordinal);
 
     /// <summary>Returns the encrypted subnet that contains an address, or null.</summary>
@@ -43,7 +49,7 @@ public sealed record HostEncryption(
             .Select(p => p.peer)
             .FirstOrDefault();
 
-    /// <summary>Ignores <see cref="PublicKey"/>, which only the kernel determines.</summary>
+    /// <summary>Ignores <see cref="PublicKey"/> and <see cref="IsClockSetBack"/>, which are only observed.</summary>
     public bool Equals(HostEncryption? other) =>
         other is not null
         && (Port, KeyCreated, NeedsRepair) == (other.Port, other.KeyCreated, other.NeedsRepair)

@@ -26,7 +26,7 @@ public sealed record DesiredEncryption(ushort Port, EncryptedHosts Hosts, DateTi
             return null;
         var keepsKey =
             installed is { PublicKey.Length: > 0 }
-            && (!CanRotate || (Now - installed.KeyCreated).Duration() < KeyLifetime);
+            && (!CanRotate || (!installed.IsClockSetBack && (Now - installed.KeyCreated).Duration() < KeyLifetime));
         return new(Port, subnets, [.. GetPeers(installed?.Peers ?? [])])
         {
             KeyCreated = keepsKey ? installed!.KeyCreated : DateTimeOffset.FromUnixTimeSeconds(Now.ToUnixTimeSeconds()),

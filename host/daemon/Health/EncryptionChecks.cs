@@ -56,8 +56,11 @@ internal sealed class EncryptionChecks
                 yield return CheckResult.Error(
                     HealthCodes.Encryption,
                     $"no WireGuard handshake with {name}, so encrypted networks cannot reach it",
-                    $"Allow UDP port {key.Port} on {name} ({key.Address}) and UDP port {link.Port} on this host, in "
-                        + "both firewalls and on the routers between them."
+                    link.IsClockSetBack
+                        ? "This host's clock was set back, so it needs a new key. It creates one when all hosts are "
+                            + $"reachable. To create it now, run 'ip link del {HostEncryption.Link}'."
+                        : $"Allow UDP port {key.Port} on {name} ({key.Address}) and UDP port {link.Port} on this host, "
+                            + "in both firewalls and on the routers between them."
                 );
             }
             else

@@ -99,7 +99,17 @@ internal sealed class EncryptionOps(NetlinkConnection connection)
             throw new NetlinkException(Errno.Fault(Errno.EOPNOTSUPP, $"{new SetEncryption(desired)}"));
         var installed = ReadDevice(link);
         if (installed.PublicKey.Length == 0 || installed.KeyCreated != desired.KeyCreated)
+        {
             device.CreateKey(link.Index);
+
+            // The peers' clocks may have been set back too, and only a new entry accepts their earlier times.
+            if (installed.IsClockSetBack)
+            {
+                device.SetPeers(link.Index, installed.Peers, []);
+                installed = installed with { Peers = [] };
+            }
+        }
+
         if (installed.Port != desired.Port)
             device.SetPort(link.Index, desired.Port);
         var alias = FormattableString.Invariant($"{HostEncryption.Alias} {desired.KeyCreated.ToUnixTimeSeconds()}");

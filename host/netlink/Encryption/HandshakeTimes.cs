@@ -4,10 +4,14 @@ namespace IpvlanActors.Netlink.Encryption;
 
 /// <summary>
 /// Corrects the times of WireGuard's handshakes for steps of the clock. The kernel records them in wall time, so a step
-/// would make a working session look expired, or an expired one current. Thread-safe.
+/// would make a working session look expired, or an expired one current. Also detects
+/// <see cref="HostEncryption.IsClockSetBack"/>. Thread-safe.
 /// </summary>
 internal sealed class HandshakeTimes(TimeProvider clock)
 {
+    /// <summary>WireGuard's REKEY_AFTER_TIME. After a smaller step, the next handshake is still later.</summary>
+    private static readonly TimeSpan RenewalInterval = TimeSpan.FromSeconds(120);
+
     private readonly Lock _lock = new();
 
     /// <summary>The last reading of each link, by its public key.</summary>
@@ -18,11 +22,22 @@ internal sealed class HandshakeTimes(TimeProvider clock)
     {
         lock (_lock)
         {
-            var (now, next) = (clock.GetUtcNow(), new Reading(clock.GetTimestamp(), []));
+            var (now, timestamp) = (clock.GetUtcNow(), clock.GetTimestamp());
             var last = _readings.GetValueOrDefault(link.PublicKey);
-            var elapsed = last is null ? TimeSpan.MaxValue : clock.GetElapsedTime(last.Timestamp, next.Timestamp);
-            _readings[link.PublicKey] = next;
-            return link with { Peers = [.. link.Peers.Select(p => p with { LastHandshake = now - GetAge(p) })] };
+            var elapsed = last is null ? TimeSpan.MaxValue : clock.GetElapsedTime(last.Timestamp, timestamp);
+
+            // A step that preceded this process shows only in the handshakes, whose ages are unknown.
+            var unstepped =
+                last is not null ? last.Unstepped + elapsed
+                : _readings.Count == 0 && link.Peers.Max(p => p.LastHandshake) is { } latest && latest > now
+                    ? latest + RenewalInterval
+                : now;
+            var next = _readings[link.PublicKey] = new(timestamp, unstepped > now ? unstepped : now, []);
+            return link with
+            {
+                Peers = [.. link.Peers.Select(p => p with { LastHandshake = now - GetAge(p) })],
+                IsClockSetBack = next.Unstepped - now > RenewalInterval,
+            };
 
             // A handshake that the last reading lacks has happened since.
             TimeSpan? GetAge(EncryptedPeer peer)
@@ -38,5 +53,10 @@ internal sealed class HandshakeTimes(TimeProvider clock)
         }
     }
 
-    private sealed record Reading(long Timestamp, Dictionary<(Octets Peer, DateTimeOffset Recorded), TimeSpan> Ages);
+    /// <param name="Unstepped">The time that the clock would show if it had never been set back.</param>
+    private sealed record Reading(
+        long Timestamp,
+        DateTimeOffset Unstepped,
+        Dictionary<(Octets Peer, DateTimeOffset Recorded), TimeSpan> Ages
+    );
 }

@@ -204,6 +204,35 @@ public sealed class EncryptionTests(PodNetworkFixture racks) : IClassFixture<Pod
         Assert.Equal(0, lab.CountPlaintext());
     }
 
+    /// <summary>Only the daemon's clock is set, because other tests share the kernel.</summary>
+    [EncryptionFact]
+    [Trait("run", "full")]
+    public async Task Key_is_replaced_when_the_clock_is_set_back()
+    {
+        var preload = racks.H1.Daemon.Preload;
+        await racks.H1.Daemon.Restart();
+        await racks.Recover();
+        await using var lab = await EncryptionLab.Create(racks, $"{On} -o ipvlan_mode=l3");
+        await lab.AssertConnected();
+        var first = await Run(racks.H1, "wg show ipvland-wg public-key");
+
+        preload.SetClockOffset(TimeSpan.FromMinutes(-3));
+        try
+        {
+            await Eventually.Holds(
+                async () => Assert.NotEqual(first, await Run(racks.H1, "wg show ipvland-wg public-key")),
+                seconds: 70,
+                racks.H1
+            );
+            await lab.AssertConnected();
+            Assert.Equal(0, lab.CountPlaintext());
+        }
+        finally
+        {
+            preload.SetClockOffset(TimeSpan.Zero);
+        }
+    }
+
     [EncryptionFact]
     [Trait("run", "full")]
     public async Task Status_doctor_and_trace_name_a_blocked_port()

@@ -146,15 +146,23 @@ public sealed class EncryptionTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(6, true, false)]
-    [InlineData(8, false, false)]
-    [InlineData(8, true, true)]
-    public void Key_is_rotated_after_a_week_if_every_peer_can_learn_it(int days, bool canRotate, bool isRotated)
+    [InlineData(6, false, true, false)]
+    [InlineData(8, false, false, false)]
+    [InlineData(8, false, true, true)]
+    [InlineData(1, true, false, false)]
+    [InlineData(1, true, true, true)]
+    public void Key_is_rotated_after_a_week_or_a_clock_step_if_every_peer_can_learn_it(
+        int days,
+        bool isClockSetBack,
+        bool canRotate,
+        bool isRotated
+    )
     {
         var installed = new HostEncryption(4056, [], [])
         {
             PublicKey = Key(1).PublicKey,
             KeyCreated = Now.AddDays(-days),
+            IsClockSetBack = isClockSetBack,
         };
 
         var desired = new DesiredEncryption(4056, EncryptedHosts.Unknown, Now, canRotate).Create(
@@ -209,6 +217,47 @@ public sealed class EncryptionTests : IAsyncLifetime
 
         EncryptedPeer Read(DateTimeOffset handshake) =>
             times.Correct(new(4056, [], [Peer(HostB, key: 1) with { LastHandshake = handshake }])).Peers[0];
+    }
+
+    /// <param name="steps">The seconds by which the clock is set before each further reading.</param>
+    [Theory]
+    [InlineData(false, -100)]
+    [InlineData(false, 7200)]
+    [InlineData(false, -7200, 7200)]
+    [InlineData(true, -130)]
+    [InlineData(true, -100, -100)]
+    [InlineData(true, 7200, -7200, 0)]
+    public void Clock_is_set_back_if_the_next_handshake_may_have_an_earlier_time(bool expected, params int[] steps)
+    {
+        var clock = new OffsetClock();
+        var (times, link) = (new HandshakeTimes(clock), new HostEncryption(4056, [], []));
+        var last = times.Correct(link);
+
+        foreach (var step in steps)
+        {
+            clock.MonotonicOffset += TimeSpan.FromMinutes(1);
+            clock.WallOffset += TimeSpan.FromMinutes(1) + TimeSpan.FromSeconds(step);
+            last = times.Correct(link);
+        }
+
+        Assert.Equal(expected, last.IsClockSetBack);
+        Assert.False(times.Correct(link with { PublicKey = Key(2).PublicKey }).IsClockSetBack);
+    }
+
+    [Theory]
+    [InlineData(-30, false, "Allow UDP port")]
+    [InlineData(30, true, "clock was set back")]
+    public void Handshake_in_the_future_shows_a_step_before_the_start(int seconds, bool expected, string advice)
+    {
+        var clock = new OffsetClock();
+        var peer = Peer(HostB, key: 1) with { LastHandshake = clock.GetUtcNow().AddSeconds(seconds) };
+
+        var link = new HandshakeTimes(clock).Correct(new(4056, [], [peer]));
+
+        Assert.Equal(expected, link.IsClockSetBack);
+        var later = clock.GetUtcNow().AddMinutes(4);
+        var condition = EncryptionChecks.Evaluate([("h2", new(HostB, [Block], Key(1)))], link, later).Single();
+        Assert.Contains(advice, condition.Advice, StringComparison.Ordinal);
     }
 
     private static PeerKey Key(byte number) => new(Octets.Wrap([number, .. new byte[31]]), I("10.0.0.2"), 4056);
