@@ -129,7 +129,7 @@ internal sealed class EndpointActor(NodeContext node, EndpointId endpoint, IActo
                 Start(Remove(LeaveReason.Asked, remove.Caller));
                 break;
             case Forget forget:
-                Warn("removing it because it no longer exists in its container runtime");
+                LogRemoval("it no longer exists in its container runtime");
                 Start(Remove(LeaveReason.Forgotten, forget.Caller));
                 break;
             case FenceEndpoint when State.IsJoined && !IsOwned:
@@ -142,7 +142,7 @@ internal sealed class EndpointActor(NodeContext node, EndpointId endpoint, IActo
                 Start(Leave(LeaveReason.Fenced, Stamp.Node));
                 break;
             case SandboxGone gone when State.IsJoined && State.Sandbox == gone.Sandbox:
-                Warn($"removing it because its link or namespace {gone.Sandbox.Path} no longer exists");
+                LogRemoval($"its link or namespace {gone.Sandbox.Path} no longer exists");
                 Start(RemoveVanished());
                 break;
             case SandboxGone when !Sender.IsNobody(): // The endpoint has moved or was removed.
@@ -360,8 +360,19 @@ internal sealed class EndpointActor(NodeContext node, EndpointId endpoint, IActo
         }
     }
 
-    private void Warn(string message) =>
-        Log.Warning("endpoint {Endpoint} ({Name}): {What}", endpoint, State.Names.GetDisplayName(State.Name), message);
+    /// <summary>A reboot ends every container, so only another cause is a warning.</summary>
+    private void LogRemoval(string cause)
+    {
+        var isFromEarlierBoot = State.Sandbox is { } sandbox && sandbox.BootId != node.BootId;
+        Log.Log(
+            isFromEarlierBoot ? LogLevel.InfoLevel : LogLevel.WarningLevel,
+            cause: null,
+            "endpoint {Endpoint} ({Name}): removing it because {Cause}",
+            endpoint,
+            State.Names.GetDisplayName(State.Name),
+            isFromEarlierBoot ? "the host has rebooted" : cause
+        );
+    }
 
     internal sealed record Passivate(EndpointId Endpoint);
 

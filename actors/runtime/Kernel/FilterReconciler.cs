@@ -347,7 +347,7 @@ internal sealed partial class FilterReconciler : IDisposable
         {
             var result = _tables.Value.Apply(host, mode ?? FilterMode.Update);
             if (result.WasMissing && _host.Filter is null)
-                _hostWasOpen = Now;
+                _hostWasOpen = _node.RebootedAt is null ? Now : null;
             else if ((result.WasMissing && !_host.Filter!.Endpoints.IsEmpty) || (isSame && result.HasChanged))
                 _gaps[$"host {_node.HostName}"] = Now;
             _host = (host, host.Endpoints.IsEmpty ? GetRemovalFault(result.Fault) : result.Fault);

@@ -48,9 +48,11 @@ public sealed class FakeFilterTables(FakeKernel kernel) : IFilterTables
 
     public FilterResult Apply(HostFilter host, FilterMode mode)
     {
-        if (Fault is null)
-            Host = host;
-        return new(Fault);
+        if (Fault is not null)
+            return new(Fault);
+        var wasMissing = Host.Endpoints.IsEmpty && !host.Endpoints.IsEmpty;
+        Host = host;
+        return new(null) { WasMissing = wasMissing };
     }
 
     public KernelFault? Probe() => Fault;

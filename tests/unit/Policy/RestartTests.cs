@@ -84,5 +84,33 @@ public sealed class RestartTests : IAsyncLifetime
         Assert.Equal("app_back", _h2.ReadModels.Directory.Current.FindNetworkName(network, default));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Missing_host_table_is_reported_unless_the_host_has_rebooted(bool hasRebooted)
+    {
+        await Eventually.True(() => _h1.ReadModels.Catalogue.Current.Hosts.Count == 2, "both hosts register");
+        await _h1.Ask(
+            TestNode.BuildCreate("shop", "10.1.0.0/16", ("parent", "eth0"), ("nat", "on"), ("policy", "closed"))
+        );
+        await Eventually.True(() => _h2.View.Networks.Count == 1, "h2 attaches the network");
+        await _h1.Ask(new ChangePolicyCommand([new RuleRequest("10.0.0.1", "shop/db", ["5432"])], []));
+        await _h2.Join("shop", "db");
+        var (host, folder) = (_h2.View.Host.Id!.Value, Path.Join(_h1.Folder, "journal.db.endpoints"));
+        await Eventually.True(() => new DirectoryCache(folder).Load([host]).Count == 1, "h1 stores db");
+        await _h1.Stop();
+        _h1.Filters.Apply(HostFilter.Empty, FilterMode.Update);
+        _h1.BootId = hasRebooted ? "another boot" : _h1.BootId;
+
+        await _h1.Start();
+
+        await Eventually.True(() => !_h1.Filters.Host.Endpoints.IsEmpty, "the table is restored");
+        await _h1.Ask(new ChangePolicyCommand([new RuleRequest("10.0.0.1", "shop/db", ["80"])], []));
+        await Eventually.True(
+            () => _h1.ReadModels.Reported.All.Any(c => c.Code == "policy-restored") != hasRebooted,
+            "only a restart reports the gap"
+        );
+    }
+
     private FilterVerdict Evaluate(Ip peer, ushort port) => _h1.Filters.Containers.Values.Single().Inbound(peer, port);
 }
