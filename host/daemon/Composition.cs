@@ -16,6 +16,7 @@ using IpvlanActors.Daemon.Logging;
 using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Daemon.Security;
 using IpvlanActors.Daemon.Services.Discovery;
+using IpvlanActors.Daemon.Services.Docker;
 using IpvlanActors.Daemon.Services.Enrolment;
 using IpvlanActors.Daemon.Services.NetworkPolicies;
 using IpvlanActors.Domain.Registry;
@@ -124,6 +125,7 @@ public static class Composition
             RegistryStore = settings is { Registry: true, Journal.IsShared: true } ? settings.Journal.Identify : null,
             Probe = CreateProbeSettings(current),
             DirectoryFolder = Path.Join(settings.Data, "endpoints"),
+            ListDockerNetworks = () => DockerNameWatcher.ListNetworks(settings.Docker.Api),
             OpenFilters = static () => new Netlink.Filters.FilterTables(),
             OpenServiceProbe = static (parent, family) => new Netlink.Services.ServiceProbe(parent, family),
             OpenHistory = () => new HostHistory(settings.JournalPath),

@@ -3,17 +3,52 @@ using IpvlanActors.Domain.Feeds;
 
 namespace IpvlanActors.Runtime.Directory;
 
+/// <summary>Returns the names of Docker's networks by their IDs, or null if dockerd does not answer promptly.</summary>
+public delegate Task<Dictionary<string, string>?> DockerNetworkLister();
+
 /// <summary>
 /// Keeps Docker's names for this host's networks across a restart. Rules select networks by them, here and on other
 /// hosts, so they must be known before dockerd has answered.
 /// </summary>
-internal static class StoredNetworkNames
+public static class StoredNetworkNames
 {
-    public static Feed ToFeed(SortedMap<NetworkId, string> names) =>
+    /// <summary>Returns the names that differ from the networks' own.</summary>
+    /// <param name="names">The names of Docker's networks, by Docker's ID.</param>
+    public static SortedMap<NetworkId, string> FromDocker(
+        IReadOnlyDictionary<string, string> names,
+        ReadModels models
+    ) =>
+        SortedMap<NetworkId, string>.Empty.SetItems(
+            from network in models.View.Current.Networks
+            let name = names.GetValueOrDefault(network.Value.Binding?.Key ?? "", "")
+            where NameSyntax.IsValid(name) && name != models.GetSpec(network.Key)?.Name
+            select KeyValuePair.Create(network.Key, name)
+        );
+
+    /// <summary>
+    /// Returns the stored names, or dockerd's if one is missing, as after an upgrade from 1.0. After a reboot, dockerd
+    /// starts later.
+    /// </summary>
+    internal static async Task<SortedMap<NetworkId, string>> Load(
+        Feed? cached,
+        NodeContext node,
+        DockerNetworkLister listNetworks
+    )
+    {
+        var names = Restore(cached, node.ReadModels);
+        var isIncomplete = node.View.Current.Networks.Any(n =>
+            n.Value.Binding is not null && !names.ContainsKey(n.Key)
+        );
+        return isIncomplete && node.RebootedAt is null && await listNetworks() is { } current
+            ? FromDocker(current, node.ReadModels)
+            : names;
+    }
+
+    internal static Feed ToFeed(SortedMap<NetworkId, string> names) =>
         Feed.Start(default, [.. names.Select(n => DirectoryItems.SetNetworkName(n.Key, n.Value))]);
 
     /// <summary>Returns the names that the containers have journaled, and the cached ones of other networks.</summary>
-    public static SortedMap<NetworkId, string> Restore(Feed? cached, ReadModels models)
+    internal static SortedMap<NetworkId, string> Restore(Feed? cached, ReadModels models)
     {
         var (view, names) = (models.View.Current, SortedMap<NetworkId, string>.Empty);
         foreach (var item in cached?.Content.Items ?? [])

@@ -46,6 +46,9 @@ public sealed record NodeMachine(
     /// <summary>The folder in which the other hosts' endpoints are kept across restarts, or null for none.</summary>
     public string? DirectoryFolder { get; init; }
 
+    public DockerNetworkLister ListDockerNetworks { get; init; } =
+        static () => Task.FromResult<Dictionary<string, string>?>(null);
+
     /// <summary>Opens the tables of network policy. Called only if there is a policy.</summary>
     public required Func<IFilterTables> OpenFilters { get; init; }
 
@@ -139,7 +142,7 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
     private async Task<Result<HostState>> Load(IActorRef host, IActorRef catalogue)
     {
         NetworksActor.PublishCached(node, await catalogue.Ask<Catalogue>(new CatalogueCacheActor.Load(), StartTimeout));
-        DirectoryActor.PublishCached(node, _directoryCache);
+        await DirectoryActor.PublishCached(node, _directoryCache, machine.ListDockerNetworks);
         return await host.Request(new HostActor.Start(), StartTimeout);
     }
 

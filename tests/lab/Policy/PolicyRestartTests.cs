@@ -40,5 +40,19 @@ public sealed class PolicyRestartTests
         await Task.WhenAll(fromWeb.WaitForReplies(), fromHost.WaitForReplies());
         Assert.Equal((0, 0), (fromWeb.Lost.Count(), fromHost.Lost.Count()));
         Assert.False(await docker.CanPing("db", Web, seconds: 1));
+
+        // Version 1.0 left no cache, and without a Docker container the journal lacks the name too.
+        await docker.RunChecked("rm -f web db");
+        var network = (await host.Ctl.RunChecked("network ls --format {{.name}}")).Trim();
+        await host.RunContainer($"{network} --alias db --address {Db}");
+        var web = await host.RunContainer($"{network} --alias web");
+        using var withoutDocker = new PingLoop(web.Namespace.Path, Db);
+        await withoutDocker.WaitForReplies();
+
+        await host.Daemon.Restart(() => Directory.Delete(Path.Join(host.Daemon.Data, "endpoints"), recursive: true));
+
+        await host.Ctl.RunChecked("policy allow shop/web shop/db 81");
+        await withoutDocker.WaitForReplies();
+        Assert.Empty(withoutDocker.Lost);
     }
 }

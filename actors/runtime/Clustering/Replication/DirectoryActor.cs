@@ -38,11 +38,11 @@ internal sealed class DirectoryActor(NodeContext node, Latest<Feed> ownFeed) : U
     /// Publishes the stored endpoints of the catalogue's other hosts, and this host's names for its networks. Call this
     /// before starting any actor that reads them.
     /// </summary>
-    public static void PublishCached(NodeContext node, DirectoryCache? cache)
+    public static async Task PublishCached(NodeContext node, DirectoryCache? cache, DockerNetworkLister listNetworks)
     {
         var catalogue = node.ReadModels.Catalogue.Current;
         var directory = cache?.Load(catalogue.Hosts.Keys.Union([node.Host])) ?? node.ReadModels.Directory.Current;
-        var names = StoredNetworkNames.Restore(directory.FindFeed(node.Host), node.ReadModels);
+        var names = await StoredNetworkNames.Load(directory.FindFeed(node.Host), node, listNetworks);
         node.InitializeDockerNetworkNames(names);
         directory = directory.WithRestored(node.Host, StoredNetworkNames.ToFeed(names));
         node.Writers.Directory.Current = WithNetworkKeys(directory, catalogue);

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using IpvlanActors.Daemon.Services.Docker.Engine;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Runtime.Directory;
 
 namespace IpvlanActors.Daemon.Services.Docker;
 
@@ -33,6 +34,9 @@ internal sealed class DockerNameWatcher(
     /// <summary>Limits the wake-ups on a busy host.</summary>
     private static readonly TimeSpan BindingsPause = TimeSpan.FromSeconds(1);
 
+    /// <summary>A dockerd that is starting answers only after the node is ready.</summary>
+    private static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(2);
+
     private static readonly TimeSpan MinRetryDelay = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(60);
 
@@ -46,6 +50,20 @@ internal sealed class DockerNameWatcher(
 
     /// <summary>Times its own retries, because an early request would start a socket-activated dockerd.</summary>
     public DaemonService Service => new("the Docker name watcher", Run);
+
+    /// <inheritdoc cref="DockerNetworkLister"/>
+    public static async Task<Dictionary<string, string>?> ListNetworks(string socket)
+    {
+        using var api = new DockerApi(socket, ListTimeout);
+        try
+        {
+            return api.HasSocket ? (await api.ListNetworks()).ToDictionary(n => n.Id!, n => n.Name) : null;
+        }
+        catch (Exception)
+        {
+            return null; // The watcher retries, and logs the cause.
+        }
+    }
 
     /// <summary>Reports that dockerd is running, so that a watcher without a connection retries immediately.</summary>
     public void OnPluginCalled() => _pluginCalled.TrySetResult();
@@ -179,12 +197,7 @@ internal sealed class DockerNameWatcher(
     {
         lock (_publishing)
         {
-            var next = SortedMap<NetworkId, string>.Empty.SetItems(
-                from network in models.View.Current.Networks
-                let name = _networks.GetValueOrDefault(network.Value.Binding?.Key ?? "", "")
-                where NameSyntax.IsValid(name) && name != models.GetSpec(network.Key)?.Name
-                select KeyValuePair.Create(network.Key, name)
-            );
+            var next = StoredNetworkNames.FromDocker(_networks, models);
             if (!next.SequenceEqual(networkNames.Current))
                 networkNames.Current = next;
         }
