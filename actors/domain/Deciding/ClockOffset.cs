@@ -5,6 +5,9 @@ namespace IpvlanActors.Domain.Deciding;
 /// <param name="RoundTrip">The round-trip time. The estimate may be off by up to half of it.</param>
 public sealed record ClockOffset(TimeSpan Ahead, TimeSpan RoundTrip)
 {
+    /// <summary>The most by which two hosts' clocks may differ for their events to count as ordered.</summary>
+    public static readonly TimeSpan MaxSkew = TimeSpan.FromSeconds(10);
+
     /// <param name="remoteTime">The remote time in the reply.</param>
     /// <param name="receivedAt">The local time when the reply arrived.</param>
     public static ClockOffset Estimate(DateTimeOffset remoteTime, DateTimeOffset receivedAt, TimeSpan roundTrip) =>

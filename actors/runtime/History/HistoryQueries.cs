@@ -6,9 +6,6 @@ namespace IpvlanActors.Runtime.History;
 /// <summary>Serves the queries that other hosts make of this host's journal.</summary>
 internal static class HistoryQueries
 {
-    /// <summary>A host whose clock differs more from the registry's would answer for another time.</summary>
-    private static readonly TimeSpan MaxSkew = TimeSpan.FromSeconds(10);
-
     /// <summary>Registers the handlers that search this host's journal.</summary>
     public static void Serve(
         NodeContext node,
@@ -81,7 +78,7 @@ internal static class HistoryQueries
     }
 
     private static bool IsSkewed(ReadModels models) =>
-        !models.Cluster.Current.IsRegistryHere && models.Clock.Current.Offset?.Exceeds(MaxSkew) == true;
+        !models.Cluster.Current.IsRegistryHere && models.Clock.Current.Offset?.Exceeds(ClockOffset.MaxSkew) == true;
 
     /// <summary>
     /// Keeps a failure's text out of the reply, because a database's error can contain its user name.

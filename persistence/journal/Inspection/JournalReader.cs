@@ -49,9 +49,6 @@ public sealed record JournalEntry(JournalRow Row, object? Event, string? DecodeE
 /// <summary>Reads a journal file's events in write order, without an actor system.</summary>
 public static class JournalReader
 {
-    /// <summary>The most that a registry event's time may be ahead of its write, in ticks.</summary>
-    private const long MaxLead = 10 * TimeSpan.TicksPerSecond;
-
     private static readonly Google.Protobuf.MessageParser<Schema.Stamped> StampParser =
         Schema.Stamped.Parser.WithDiscardUnknownFields(true);
 
@@ -147,7 +144,7 @@ public static class JournalReader
             {
                 var time = StampParser.ParseFrom(row.Payload).Stamp.ToDomain().At;
                 var isNearWrite =
-                    time.UtcTicks - MaxLead <= row.Timestamp
+                    time.UtcTicks - ClockOffset.MaxSkew.Ticks <= row.Timestamp
                     && time.UtcTicks + EventFinder.WriteTimeTolerance >= row.Timestamp;
                 if (isNearWrite || !RegistryStreams.Contains(row.PersistenceId))
                     return time;
