@@ -94,6 +94,7 @@ public sealed class WhoisClusterTests : IAsyncLifetime
         Assert.Equal((0, ""), (table.Code, table.Error));
         Assert.Matches(@"^NAME .*\nold +10\.1\.7\.9 +h2 +web +removed +20\S+ \S+Z +20\S+ \S+Z +ipvland\n$", table.Out);
 
+        await Voting.VotingCluster.Settle(_hosts, voters: 3); // Otherwise the registry may need h2.
         await _hosts[1].Kill();
         await Eventually.True(
             () =>
@@ -110,8 +111,9 @@ public sealed class WhoisClusterTests : IAsyncLifetime
             await Tool.Run("whois 10.1.7.9 --format {{.name}}", socket)
         );
 
-        Assert.IsNotType<Refused>(await _hosts[0].Ask(new ForgetHostCommand("h2")));
+        Assert.Null((await _hosts[0].Ask(new ForgetHostCommand("h2")) as Refused)?.Reasons[0].Text);
         await Eventually.True(() => _hosts[0].ReadModels.Catalogue.Current.Hosts.Count == 2, "h2 is forgotten");
+        await Eventually.True(() => _hosts[0].ReadModels.Cluster.Current.Members.Length == 2, "h2 is no member");
         Assert.Equal("forgotten", Assert.Single((await _client.On("h1").Whois("old")).Gaps).Reason);
     }
 
