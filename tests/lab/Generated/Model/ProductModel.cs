@@ -31,7 +31,7 @@ internal sealed class Party(string name, string host, string space)
     /// <summary>Whether it has a label for a reverse proxy, in a network with discovery.</summary>
     public bool IsLabelled { get; init; }
 
-    /// <summary>The host port that leads to port 80.</summary>
+    /// <summary>The host port that leads to port 80 in its first network.</summary>
     public int? PublishedPort { get; init; }
 
     /// <summary>Whether every host has had time to learn of it.</summary>

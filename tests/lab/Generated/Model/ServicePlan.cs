@@ -15,11 +15,11 @@ internal sealed record ServicePlan(NetworkPlan Network, IPAddress Address, strin
 
     public string Entry => $"{(Port is { } port ? $"{new IPEndPoint(Address, port)}" : $"{Address}")}@{Member}";
 
-    /// <summary>Whether the container is a member. With NAT, it must also publish a port.</summary>
+    /// <summary>Whether the container is a member. With NAT, it must also publish a port in this network.</summary>
     public bool IsReady(Party container) =>
         container.Networks.Contains(Network.Name)
         && (Member == container.Alias || Member == $"tier={container.Tier}")
-        && (!IsOnHost || container.PublishedPort is not null);
+        && (!IsOnHost || (container.PublishedPort is not null && container.Networks.First() == Network.Name));
 
     public override string ToString() => $"{Address} of {Network.Name}";
 }
