@@ -7,8 +7,8 @@ RUN_DIRECTORY=$(mktemp -d)
 touch "$RUN_DIRECTORY"/{phases,tests,skipped}
 
 clean_up() {
-  local pid
-  for pid in "${JOBS[@]}"; do kill -- "-$pid" 2> /dev/null || true; done
+  local phase
+  for phase in "${!JOBS[@]}"; do has_ended "$phase" || kill -- "-${JOBS[$phase]}" 2> /dev/null || true; done
   rm -rf "$RUN_DIRECTORY"
 }
 trap clean_up EXIT
@@ -29,10 +29,20 @@ timed() (
 # start_job PHASE COMMAND...: starts a phase in the background, in its own process group so that clean_up can end it.
 start_job() {
   set -m
-  timed "$@" < /dev/null > "$RUN_DIRECTORY/$1.log" 2>&1 &
+  run_job "$@" < /dev/null > "$RUN_DIRECTORY/$1.log" 2>&1 &
   JOBS[$1]=$!
   set +m
 }
+
+# Process IDs wrap around during a run, and bash forgets a job's exit code when another child gets its ID. Each job
+# therefore writes its code to a file, and its ID is not used after that.
+run_job() {
+  set +e
+  (set -e; timed "$@")
+  echo $? > "$RUN_DIRECTORY/$1.code"
+}
+
+has_ended() { [ -s "$RUN_DIRECTORY/$1.code" ]; }
 
 # at_niceness NICENESS COMMAND...: runs a background job at low priority, so that it does not delay tests.
 at_niceness() {
@@ -44,10 +54,11 @@ at_niceness() {
 wait_for_job() {
   local code=0
   say "== $1"
-  wait "${JOBS[$1]}" || code=$?
+  has_ended "$1" || wait "${JOBS[$1]}" || code=$?
+  ! has_ended "$1" || code=$(< "$RUN_DIRECTORY/$1.code")
   unset "JOBS[$1]"
   cat "$RUN_DIRECTORY/$1.log"
-  return $code
+  return "$code"
 }
 
 # collect_suite PHASE...: waits for suites that were started with start_job and counts their results.

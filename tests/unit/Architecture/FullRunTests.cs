@@ -4,7 +4,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Architecture;
 
-/// <summary>Tests how <c>tests/run full</c> resumes, in a new repository with trivial phases.</summary>
+/// <summary>Tests how <c>tests/run</c> counts results and resumes, with trivial phases.</summary>
 public sealed class FullRunTests : IDisposable
 {
     private const string Harness = """
@@ -43,6 +43,25 @@ public sealed class FullRunTests : IDisposable
             await Run(change);
             Assert.Equal("one faults two shipped three", (await Run(Harness)).Steps);
         }
+    }
+
+    [Theory]
+    [InlineData("exit 0", 0)]
+    [InlineData("exit 3", 1)]
+    [InlineData("kill -TERM $$", 1)]
+    public async Task Background_job_keeps_its_result_after_bash_has_forgotten_it(string ending, int failures)
+    {
+        // A bare 'wait' discards the saved exit codes, as the reuse of a process ID does.
+        const string script = """
+            set -euo pipefail
+            . "$0/host/setup.sh"; . "$0/tests/harness/results.sh"
+            start_job early sh -c "echo 1 passed, 0 failed, 0 skipped; $1"
+            wait
+            collect_suite early
+            print_summary
+            """;
+
+        Assert.Equal((failures, "", $"1 passed, {failures} failed, 0 skipped"), await Run(script, ending));
     }
 
     private async Task<(int Code, string Steps, string LastLine)> Run(string script, params string[] arguments)
