@@ -20,7 +20,14 @@ internal sealed class HttpNode : IAsyncDisposable
     private HttpNode(ApiTcp? tcp) =>
         (_tcp, Http) = (
             tcp,
-            new HttpClient(new SocketsHttpHandler { ConnectCallback = async (_, cancel) => await Connect(cancel) })
+            new HttpClient(
+                new SocketsHttpHandler
+                {
+                    ConnectCallback = async (_, cancel) => await Connect(cancel),
+                    // By default, the client sends the body after 1 s, and fails if the server then rejects it unread.
+                    Expect100ContinueTimeout = Timeout.InfiniteTimeSpan,
+                }
+            )
             {
                 BaseAddress = new("http://node/"),
                 Timeout = Timeout.InfiniteTimeSpan,
