@@ -12,6 +12,9 @@ internal sealed partial class ScheduleRun
 {
     private const string Shared = "shared";
 
+    /// <summary>Edited options are refused while other hosts use the network, and after it has been updated.</summary>
+    private static readonly string[] RefusalsOfEditedOptions = ["shares network", "kept because it has been updated"];
+
     private string _editedOptions = "";
     private string? _sharedId;
     private (string Project, string Options) _sharedOrigin = ("", "");
@@ -35,7 +38,7 @@ internal sealed partial class ScheduleRun
             options,
             act == Act.RunOnce ? $"run -d --name job{++_lastName} {services}" : $"up -d --no-recreate {services}"
         );
-        if (result.Err.Contains("shares network", StringComparison.Ordinal))
+        if (Array.Exists(RefusalsOfEditedOptions, text => result.Err.Contains(text, StringComparison.Ordinal)))
             await Down(); // Otherwise status would report the unusable Docker network.
         await ReadDocker(host, (project, options));
         return $"{project} {services}: {result.ExitCode} "
