@@ -117,6 +117,10 @@ public sealed class Dockerd(Netns host) : IAsyncDisposable
         await _process.WaitForExitAsync().WaitAsync(Machine.ScaleTimeout(5));
     }
 
+    /// <summary>Sends SIGSTOP or SIGCONT to containerd.</summary>
+    public Task SetContainerdSuspended(bool suspended) =>
+        Shell.Run("kill", [suspended ? "-STOP" : "-CONT", $"{_containerd!.Id}"]);
+
     /// <summary>
     /// Kills dockerd, containerd and the containers, and discards the state that a reboot loses.
     /// <see cref="Start"/> boots them again.
