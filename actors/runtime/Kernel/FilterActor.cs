@@ -104,7 +104,7 @@ internal sealed class FilterActor(NodeContext node, Func<IFilterTables> openTabl
         {
             _isPolling = true;
             var delay = _filters.IsWaitingForRuntime ? PollInterval : OverduePollInterval;
-            Task.Delay(delay).PipeTo(Self, success: () => Signal.Poll);
+            AlarmThread.Set(new MessageAlarm(Self, Signal.Poll), delay);
         }
     }
 
