@@ -10,7 +10,7 @@ trap print_failure ERR
 mock() { printf '#!/bin/sh\n%s\n' "$2" > "/run/mocks/$1" && chmod +x "/run/mocks/$1"; }
 
 # Prints and clears the recorded calls that change the service.
-service_calls() { sed 's/--quiet //; s/\.service//; /^is-enabled/d' /run/calls | paste -sd, && : > /run/calls; }
+service_calls() { sed 's/--quiet //; s/\.service//; /^is-/d' /run/calls | paste -sd, && : > /run/calls; }
 
 prepare_system() {
   mkdir -p /run/mocks /run/systemd/system
@@ -125,6 +125,14 @@ test_rpm_scripts_start_restart_and_stop_the_service() {
   "${rpm[@]}" --reinstall $FILES/ipvland.rpm
   prints 'daemon-reload,restart ipvland,daemon-reload' service_calls
   grep -qx '# edited' $CONFIG
+
+  # A disabled service is restarted only if it is running.
+  mock systemctl 'echo "$*" >> /run/calls; [ "$2" != is-enabled ]'
+  "${rpm[@]}" --reinstall $FILES/ipvland.rpm
+  prints 'daemon-reload,restart ipvland,daemon-reload' service_calls
+  mock systemctl 'echo "$*" >> /run/calls; case $2 in is-*) false ;; esac'
+  "${rpm[@]}" --reinstall $FILES/ipvland.rpm
+  prints 'daemon-reload,daemon-reload' service_calls
 
   "${rpm[@]}" --erase ipvland
   prints 'stop ipvland,daemon-reload' service_calls
