@@ -26,6 +26,12 @@ public sealed class SupportBundleTests
     [InlineData("""{"db.password": "a","owner":"b"}""", """{"db.password": "[removed]","owner":"b"}""")]
     [InlineData("""["DB_PASS=a b;c\"d","passed=yes"]""", """["DB_PASS=[removed]","passed=yes"]""")]
     [InlineData("slack.webhook=https://example.org/hunter2", "slack.webhook=[removed]")]
+    [InlineData("collector = user:hun@ter2@127.0.0.1:4318 must", "collector = user:[removed]@127.0.0.1:4318 must")]
+    [InlineData("""{"dsn":"u:hunter2@tcp(db:3306)/x"}""", """{"dsn":"u:[removed]@tcp(db:3306)/x"}""")]
+    [InlineData("""["private_key=a","Authorization=b c"]""", """["private_key=[removed]","Authorization=[removed]"]""")]
+    [InlineData("""["{\u0022password\u0022:\u0022a\u0022}"]""", """["{\u0022password\u0022:\u0022[removed]"]""")]
+    [InlineData("""["{\"password\": \"a\"}"]""", """["{\"password\": \"[removed]"]""")]
+    [InlineData("service_address=10.0.0.3:80@db service_address=fd00:1::5@db image=alpine:3@sha256:0a", null)]
     [InlineData("type filter hook input priority 0;", null)]
     [InlineData("akka.tcp://ipvland@h1:4053 and prometheus.example.org", null)]
     public void Secret_is_removed_from_any_file(string text, string? expected)
