@@ -133,6 +133,10 @@ test_rpm_scripts_start_restart_and_stop_the_service() {
   mock systemctl 'echo "$*" >> /run/calls; case $2 in is-*) false ;; esac'
   "${rpm[@]}" --reinstall $FILES/ipvland.rpm
   prints 'daemon-reload,daemon-reload' service_calls
+  mock systemctl 'echo "$*" >> /run/calls; case $* in *is-enabled*) echo masked; false ;; esac'
+  "${rpm[@]}" --reinstall $FILES/ipvland.rpm 2> warning
+  grep -q 'old daemon is still running' warning
+  prints 'daemon-reload,daemon-reload' service_calls
 
   "${rpm[@]}" --erase ipvland
   prints 'stop ipvland,daemon-reload' service_calls
