@@ -43,13 +43,13 @@ internal static partial class BundleArchive
             -----BEGIN[A-Z ]*PRIVATE\ KEY-----[^-]*(-----END[A-Z ]*-----)?
             | \bipvl1-[0-9a-z]+-[0-9a-z]+
             | (?<=(pass(w|ph|(?![a-z]))|pwd|secret|token|hook|credential|authorization|(api|access|private)[_-]?key)
-                [\w.-]{0,40}(\ ?=|\\u003D|\\?":\ ?\\?"|\\u0022:\ ?\\u0022))
+                [\w.-]{0,40}(\ ?=|\\u003D|":\ ?"|':\ ?'|\\+("|u002[27]):))
                 (\\.|(?!;[\w\ ]+=)[^"\\\r\n])+
             | (?<=/)(?<=(http|ws)s?://[^\s"/]{1,200}/)[^\s"]+
             | (?<=\?)(?<=://[^\s"?]{1,200}\?)[^\s"]+
             | (?<=://)[^/@\s":]*:[^/\s"]*/[^@\s"]*@[^\s"]*
             | (?<=://)(?<!akka[\w.]{0,20}://)[^/\s"]+(?=@)
-            | (?<=:)(?<=(^|[\s"'=])[a-z][\w.-]{0,63}:)(?!/|[0-9a-f]{0,4}:)[^\s"]+(?=@(?!sha256:))
+            | (?<=:)(?<=(^|[\s"'=])([a-z][\w.@-]{0,63})?:)(?!/|[0-9a-f]{0,4}:)[^\s"]+(?=@(?!sha256:))
             | \b(traefik\.|prometheus\.|caddy[._]|caddy(?==))[\w.\-\[\]]*(=|\\u003D)[^\s",\\]*
             """,
         RegexOptions.IgnorePatternWhitespace | RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture
