@@ -49,7 +49,7 @@ internal static partial class BundleArchive
             | (?<=\?)(?<=://[^\s"?]{1,200}\?)[^\s"]+
             | (?<=://)[^/@\s":]*:[^/\s"]*/[^@\s"]*@[^\s"]*
             | (?<=://)(?<!akka[\w.]{0,20}://)[^/\s"]+(?=@)
-            | (?<=:)(?<=(^|[\s"'=])([a-z][\w.@-]{0,63})?:)(?!/|[0-9a-f]{0,4}:)[^\s"]+(?=@(?!sha256:))
+            | (?<=:)(?<=(^|[\s"'=])[\w.@-]{0,64}:)(?<!(\.\d+){3}:)(?!/|[0-9a-f]{0,4}:)[^\s"]+(?=@(?!sha256:))
             | \b(traefik\.|prometheus\.|caddy[._]|caddy(?==))[\w.\-\[\]]*(=|\\u003D)[^\s",\\]*
             """,
         RegexOptions.IgnorePatternWhitespace | RegexOptions.IgnoreCase | RegexOptions.ExplicitCapture

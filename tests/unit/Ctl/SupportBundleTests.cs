@@ -33,6 +33,7 @@ public sealed class SupportBundleTests
     [InlineData("""["{\\\u0022password\\\u0022:1234}"]""", """["{\\\u0022password\\\u0022:[removed]"]""")]
     [InlineData("""["{\u0027password\u0027: \u0027a\u0027}"]""", """["{\u0027password\u0027:[removed]"]""")]
     [InlineData("{'password': 'a'}", "{'password': '[removed]")]
+    [InlineData("a=1001:hunter2@db b=_app:hunter2@db", "a=1001:[removed]@db b=_app:[removed]@db")]
     [InlineData("a=me@example.org:hunter2@smtp b=:hunter2@db", "a=me@example.org:[removed]@smtp b=:[removed]@db")]
     [InlineData("""["{\"password\": \"a\"}"]""", """["{\"password\":[removed]"]""")]
     [InlineData("service_address=10.0.0.3:80@db service_address=fd00:1::5@db image=alpine:3@sha256:0a", null)]
