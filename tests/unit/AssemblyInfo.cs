@@ -1,4 +1,4 @@
 using Xunit;
 
-// Cluster tests spend most of their time waiting, so run more collections than a small machine has cores.
-[assembly: CollectionBehavior(MaxParallelThreads = 6)]
+// Tests also wait for the disk and for other threads, so run more collections than a small machine has cores.
+[assembly: CollectionBehavior(MaxParallelThreads = 3)]

@@ -20,7 +20,7 @@ internal static class Runner
 {
     private static readonly Assembly TestAssembly = Assembly.GetExecutingAssembly();
 
-    /// <summary>The limit for one test of the default run.</summary>
+    /// <summary>The limit for one test that is not marked as slow.</summary>
     private static readonly TimeSpan TestTimeout = TimeSpan.FromMinutes(10);
 
     public static int Main(string[] args)
@@ -28,7 +28,7 @@ internal static class Runner
         if (Arguments.Parse(args) is not { } arguments)
         {
             Console.Error.WriteLine(
-                "Invalid option. Usage: [--full] [--parallel N] [--shared DIR] [--without NAME] [NAME...]"
+                "Invalid option. Usage: [--ci|--slow|--full] [--parallel N] [--shared DIR] [--without NAME] [NAME...]"
             );
             return 2;
         }
@@ -121,8 +121,27 @@ internal static class Runner
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     private static extern int MakeDirectory(string path, uint mode);
 
-    private sealed record Arguments(string[] Names, int Parallelism, bool Full = false, string? SharedDirectory = null)
+    /// <summary>The groups into which the <c>run</c> trait divides the tests.</summary>
+    [Flags]
+    private enum Groups
     {
+        ByName = 0,
+        Unmarked = 1,
+        Ci = 2,
+        Slow = 4,
+        All = Unmarked | Ci | Slow,
+    }
+
+    private static Groups GetGroup(ITestCase test) =>
+        HasRunTrait(test, "by name") ? Groups.ByName
+        : HasRunTrait(test, "full") ? Groups.Slow
+        : HasRunTrait(test, "ci") ? Groups.Ci
+        : Groups.Unmarked;
+
+    private sealed record Arguments(string[] Names, int Parallelism, string? SharedDirectory = null)
+    {
+        private Groups Groups { get; init; } = Groups.Unmarked;
+
         private string[] ExcludedNames { get; init; } = [];
 
         /// <summary>Parses the command line, or returns null if an option is invalid.</summary>
@@ -130,7 +149,9 @@ internal static class Runner
             args switch
             {
                 [] => new Arguments([], DefaultParallelism()),
-                ["--full", .. var rest] when Parse(rest) is { } parsed => parsed with { Full = true },
+                ["--full", .. var rest] when Parse(rest) is { } parsed => parsed with { Groups = Groups.All },
+                ["--slow", .. var rest] when Parse(rest) is { } parsed => parsed with { Groups = Groups.Slow },
+                ["--ci", .. var rest] when Parse(rest) is { } parsed => parsed with { Groups = Groups.Ci },
                 ["--parallel", var text, .. var rest]
                     when int.TryParse(text, out var count) && count > 0 && Parse(rest) is { } parsed => parsed with
                 {
@@ -154,11 +175,7 @@ internal static class Runner
 
         public bool Selects(ITestCase test) =>
             !MatchesAny(test, ExcludedNames)
-            && (
-                Names.Length > 0
-                    ? MatchesAny(test, Names)
-                    : !HasRunTrait(test, "by name") && (Full || !HasRunTrait(test, "full"))
-            );
+            && (Names.Length > 0 ? MatchesAny(test, Names) : (Groups & GetGroup(test)) != 0);
 
         private static bool MatchesAny(ITestCase test, string[] names) =>
             names.Any(name => test.DisplayName.Contains(name, StringComparison.OrdinalIgnoreCase));
@@ -213,8 +230,7 @@ internal static class Runner
         public string? Overdue =>
             _running is var (test, startedAt)
             && TimeProvider.System.GetElapsedTime(startedAt) > TestTimeout
-            && !HasRunTrait(test, "full")
-            && !HasRunTrait(test, "by name")
+            && GetGroup(test) is Groups.Unmarked or Groups.Ci
                 ? test.DisplayName
                 : null;
 
@@ -280,7 +296,7 @@ internal static class Runner
                             + failed.Output
                     );
                     break;
-                case ITestCollectionFinished { ExecutionTime: >= 20 } finished:
+                case ITestCollectionFinished { ExecutionTime: >= 3 } finished:
                     Console.Out.WriteLine(
                         $"  {finished.TestCollection.DisplayName}: {finished.ExecutionTime:0} s in total"
                     );

@@ -1,19 +1,19 @@
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.TestKit;
-using Akka.TestKit.Xunit2;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering.Connection;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.State;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
 
 /// <summary>Verifies that a host does not register until it passes the cluster's compatibility check.</summary>
-public sealed class AdmissionTests : TestKit
+public sealed class AdmissionTests : ActorTestBase
 {
     private static readonly Config OutsideAnyCluster = ConfigurationFactory.ParseString(
         """

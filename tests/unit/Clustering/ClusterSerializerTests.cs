@@ -1,7 +1,6 @@
 using System.Collections;
 using System.Collections.Immutable;
 using Akka.Serialization;
-using Akka.TestKit.Xunit2;
 using CsCheck;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Networks;
@@ -14,7 +13,7 @@ using Wire = IpvlanActors.Runtime.Clustering.Protocol.Wire;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
 
-public class ClusterSerializerTests() : TestKit(ClusterSerializer.Config)
+public class ClusterSerializerTests() : ActorTestBase(ClusterSerializer.Config)
 {
     private static readonly Gen<HostId> AnyHost = Gen.Int[0, 5]
         .Select(n => new HostId(new Guid(n * 0x01020304, 2, 3, [1, 2, 3, 4, 5, 6, 7, (byte)n])));

@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.DistributedData;
-using Akka.TestKit.Xunit2;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Registry;
@@ -9,13 +8,14 @@ using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Clustering.Replication;
 using IpvlanActors.Runtime.Routes;
 using IpvlanActors.Runtime.State;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
 
 /// <summary>Tests which hosts' route updates are accepted.</summary>
-public sealed class FeedsActorTests : TestKit
+public sealed class FeedsActorTests : ActorTestBase
 {
     private static readonly Config OutsideAnyCluster = ConfigurationFactory
         .ParseString(

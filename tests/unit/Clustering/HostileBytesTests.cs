@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Runtime.Serialization;
 using Akka.Actor;
-using Akka.TestKit.Xunit2;
 using CsCheck;
 using Google.Protobuf;
 using IpvlanActors.Client.Remoting;
@@ -17,7 +16,7 @@ namespace IpvlanActors.Tests.Unit.Clustering;
 /// Bytes from other hosts are untrusted. Deserialization must return a message or throw a descriptive
 /// SerializationException, because any other exception closes the connection.
 /// </summary>
-public class HostileBytesTests : TestKit
+public class HostileBytesTests : ActorTestBase
 {
     private static readonly ByteString Id = Bytes(16);
     private readonly ClusterSerializer _serializer;

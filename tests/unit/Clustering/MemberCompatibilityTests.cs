@@ -8,6 +8,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Clustering;
 
 /// <summary>Verifies that incompatible hosts do not form a cluster.</summary>
+[Trait("run", "ci")]
 public sealed class MemberCompatibilityTests
 {
     private static readonly string Sqlite = MemberRoles.ProtocolRole(MemberRoles.SqliteRegistry);

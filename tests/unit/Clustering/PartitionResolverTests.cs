@@ -6,6 +6,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
 
+[Trait("run", "ci")]
 public sealed class PartitionResolverTests
 {
     [Fact]

@@ -1,17 +1,18 @@
 using Akka.Actor;
 using Akka.Actor.Dsl;
 using Akka.Configuration;
-using Akka.TestKit.Xunit2;
 using IpvlanActors.Runtime.Clustering.Connection;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Clustering.Registry;
+using IpvlanActors.Tests.Unit.Support;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Clustering;
 
 /// <summary>The system is an agent, and its own address also stands for each member that runs the registry.</summary>
-public sealed class RegistryLocatorTests : TestKit
+[Trait("run", "ci")]
+public sealed class RegistryLocatorTests : ActorTestBase
 {
     private static readonly Config Agent = ConfigurationFactory.ParseString(
         """

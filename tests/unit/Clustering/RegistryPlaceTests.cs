@@ -5,6 +5,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Clustering;
 
 /// <summary>Tests the registry location reported to users, clients and <c>doctor</c>.</summary>
+[Trait("run", "ci")]
 public class RegistryPlaceTests
 {
     [Fact]

@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.TestKit;
-using Akka.TestKit.Xunit2;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
@@ -11,6 +10,7 @@ using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Clustering.Registry;
 using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.State;
+using IpvlanActors.Tests.Unit.Support;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
@@ -19,7 +19,8 @@ namespace IpvlanActors.Tests.Unit.Clustering;
 /// <summary>
 /// The test acts as the supervisor that runs the queue, and the test actor as the registry of a single-node cluster.
 /// </summary>
-public sealed class RegistryRequestQueueTests : TestKit
+[Trait("run", "ci")]
+public sealed class RegistryRequestQueueTests : ActorTestBase
 {
     private static readonly Config Alone = ConfigurationFactory.ParseString(
         $$"""

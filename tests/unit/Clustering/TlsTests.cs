@@ -16,6 +16,7 @@ namespace IpvlanActors.Tests.Unit.Clustering;
 /// <summary>
 /// Tests real TLS clusters on loopback: which peers are admitted, and what effect rejected peers have.
 /// </summary>
+[Trait("run", "ci")]
 public sealed class TlsTests : IAsyncLifetime
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);

@@ -8,6 +8,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Cni;
 
 /// <summary>Tests CNI configurations of one name that differ between the hosts of a cluster.</summary>
+[Trait("run", "ci")]
 public sealed class NodeDifferenceTests : IAsyncLifetime
 {
     private readonly ClusterHost[] _hosts;

@@ -10,6 +10,7 @@ using NetavarkPlugin = cni::IpvlanActors.Cni.Netavark.NetavarkPlugin;
 namespace IpvlanActors.Tests.Unit.Cni;
 
 /// <summary>Tests the Podman plugin protocol against a full node.</summary>
+[Trait("run", "ci")]
 public sealed partial class PodmanTests : IAsyncLifetime
 {
     private const string Id = "752947ff91f961eb3cb47ffe9315016979f3ffbec09e4d96a4fae3fb03391697";

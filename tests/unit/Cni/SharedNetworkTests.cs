@@ -172,6 +172,7 @@ public sealed class SharedNetworkTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("run", "ci")]
     public async Task First_pod_joins_although_a_concurrent_definition_of_its_network_has_a_missing_parent()
     {
         for (var round = 0; round < 30; round++)

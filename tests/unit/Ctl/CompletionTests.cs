@@ -6,6 +6,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Ctl;
 
 /// <summary>Tests completion of names fetched from the node, and the completion scripts in real shells.</summary>
+[Trait("run", "ci")]
 public sealed class CompletionTests : IAsyncLifetime
 {
     private FakeNode _node = null!;

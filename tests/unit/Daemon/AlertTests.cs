@@ -5,6 +5,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Daemon;
 
 /// <summary>Tests the alert rules against the time series in <c>alerts.test.yml</c>, using promtool.</summary>
+[Trait("run", "ci")]
 public class AlertTests
 {
     private const string Tool = "/usr/bin/promtool";

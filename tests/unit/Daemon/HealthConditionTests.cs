@@ -22,6 +22,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Daemon;
 
+[Trait("run", "ci")]
 public sealed class HealthConditionTests : IAsyncLifetime
 {
     private readonly TestHost _host = new();

@@ -13,6 +13,7 @@ namespace IpvlanActors.Tests.Unit.Daemon;
 /// <summary>
 /// Tests the readiness and liveness probes, which Kubernetes uses to hold back new containers or restart the node.
 /// </summary>
+[Trait("run", "ci")]
 public sealed class HealthTests : IAsyncLifetime
 {
     private readonly ClusterHost _host;

@@ -1,6 +1,5 @@
 using System.Text.Json;
 using Akka.Event;
-using Akka.TestKit.Xunit2;
 using IpvlanActors.Daemon.Logging;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Tests.Unit.Dns;
@@ -10,7 +9,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Daemon;
 
 public class LogLineTests()
-    : TestKit(
+    : ActorTestBase(
         "akka.loglevel = ERROR, akka.stdout-loglevel = OFF, akka.loggers = [\"Akka.TestKit.TestEventListener, "
             + "Akka.TestKit\"]"
     )

@@ -1,12 +1,12 @@
-using Akka.TestKit.Xunit2;
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Machine;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Daemon;
 
 public class MacvlanOverrideTests()
-    : TestKit(
+    : ActorTestBase(
         "akka.loglevel = WARNING, akka.stdout-loglevel = OFF, akka.loggers = [\"Akka.TestKit.TestEventListener, "
             + "Akka.TestKit\"]"
     )

@@ -11,6 +11,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Daemon;
 
+[Trait("run", "ci")]
 public sealed class MetricsServerTests : IAsyncLifetime
 {
     private readonly TestHost _host = new();

@@ -15,6 +15,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Daemon;
 
 /// <summary>Scrapes a real node over HTTP. Only the kernel is faked.</summary>
+[Trait("run", "ci")]
 public sealed partial class MetricsTests : IAsyncLifetime
 {
     private readonly ConcurrentDictionary<string, Instrument> _instruments = new(StringComparer.Ordinal);

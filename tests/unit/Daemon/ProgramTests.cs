@@ -4,6 +4,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Daemon;
 
 /// <summary>Runs ipvland as a separate process.</summary>
+[Trait("run", "ci")]
 public class ProgramTests
 {
     [Theory]

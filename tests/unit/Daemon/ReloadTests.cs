@@ -14,6 +14,7 @@ using LogLevel = Akka.Event.LogLevel;
 namespace IpvlanActors.Tests.Unit.Daemon;
 
 /// <summary>Tests which settings can be reloaded while the node runs.</summary>
+[Trait("run", "ci")]
 public sealed class ReloadTests : IAsyncLifetime
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("ipvland-reload-").FullName;

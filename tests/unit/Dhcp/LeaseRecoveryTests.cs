@@ -11,6 +11,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Dhcp;
 
 /// <summary>Tests how a running node recovers from lost leases and from failed requests for new ones.</summary>
+[Trait("run", "ci")]
 public sealed class LeaseRecoveryTests : IAsyncLifetime
 {
     private const string First = "192.168.1.100";

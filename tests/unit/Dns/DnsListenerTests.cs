@@ -12,6 +12,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 namespace IpvlanActors.Tests.Unit.Dns;
 
 /// <summary>Tests the host's listener with real sockets on the loopback interface.</summary>
+[Trait("run", "ci")]
 public sealed class DnsListenerTests : IDisposable
 {
     private const string Db = "db.shop.ipvland.internal";

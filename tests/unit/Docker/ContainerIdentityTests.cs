@@ -144,6 +144,7 @@ public sealed class ContainerIdentityTests : DockerPluginTestBase
     }
 
     [Fact]
+    [Trait("run", "ci")]
     public async Task Lease_of_an_unknown_container_has_no_host_name_until_the_container_is_named()
     {
         await using var engine = await StartEngine(ShortTimeout);

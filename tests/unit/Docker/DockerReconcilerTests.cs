@@ -7,6 +7,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Docker;
 
+[Trait("run", "ci")]
 public class DockerReconcilerTests
 {
     [Fact]

@@ -18,6 +18,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Docker;
 
 /// <summary>Docker's calls while the registry is down.</summary>
+[Trait("run", "ci")]
 public sealed class OutageTests : DockerPluginTestBase
 {
     private const string Subnet = "10.1.0.0/24";

@@ -14,6 +14,7 @@ namespace IpvlanActors.Tests.Unit.Docker;
 /// Tests default route selection (by Docker from version 28, otherwise by ipvland), published ports, automatic IPv6
 /// subnets and swarm networks.
 /// </summary>
+[Trait("run", "ci")]
 public sealed class PreferencesTests : DockerPluginTestBase
 {
     private const string SwarmId = "tx2jbjjb7rnt4utoe3lznziud";

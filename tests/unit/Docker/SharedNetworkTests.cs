@@ -15,6 +15,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Docker;
 
+[Trait("run", "ci")]
 public sealed class SharedNetworkTests : DockerPluginTestBase
 {
     private const string Subnet = "10.1.0.0/24";

@@ -14,6 +14,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Enrolment;
 
 /// <summary>Checks that the client sends its secret only to a host of the pinned CA.</summary>
+[Trait("run", "ci")]
 public class EnrolmentClientTests
 {
     private static readonly DateTimeOffset Start = DateTimeOffset.UtcNow;

@@ -7,6 +7,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Enrolment;
 
 /// <summary>Previews merges of single-host clusters, which have different CAs.</summary>
+[Trait("run", "ci")]
 public sealed class MergePreparationTests
 {
     [Fact]

@@ -18,6 +18,7 @@ namespace IpvlanActors.Tests.Unit.Enrolment;
 
 /// <summary>Issues profiles on h2, which has neither the registry nor the CA key, and uses them.</summary>
 [Trait("run", "first")]
+[Trait("run", "ci")]
 public sealed class ProfileTests : IAsyncLifetime
 {
     private readonly EnrolledHost _first;

@@ -22,6 +22,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Http;
 
 /// <summary>Tests overload: rejected requests have no effect, and every caller gets a response.</summary>
+[Trait("run", "ci")]
 public sealed class BusyTests : IAsyncLifetime
 {
     private HttpNode _node = null!;

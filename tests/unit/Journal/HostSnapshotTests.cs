@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Configuration;
-using Akka.TestKit.Xunit2;
 using CsCheck;
 using Google.Protobuf;
 using IpvlanActors.Daemon.Config;
@@ -76,7 +75,7 @@ public class HostSnapshotTests
 /// Tests snapshots of host network state, which keep startup time from growing with the number of containers ever
 /// created.
 /// </summary>
-public sealed class HostSnapshotRecoveryTests : TestKit
+public sealed class HostSnapshotRecoveryTests : ActorTestBase
 {
     private const int EventsPerSnapshot = 20;
     private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(15);

@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Persistence;
-using Akka.TestKit.Xunit2;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
@@ -305,7 +304,7 @@ public class JournalInspectionTests
 }
 
 /// <summary>Tests inspection of a journal that the persistence plugin wrote and still has open.</summary>
-public sealed class JournalThroughAkkaTests : TestKit
+public sealed class JournalThroughAkkaTests : ActorTestBase
 {
     private static readonly string Folder = Directory.CreateTempSubdirectory("ipvland-journal-").FullName;
     private static readonly string JournalPath = Path.Combine(Folder, $"{Guid.NewGuid():N}.db");

@@ -1,5 +1,4 @@
 using Akka.Serialization;
-using Akka.TestKit.Xunit2;
 using CsCheck;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Endpoints;
@@ -13,7 +12,7 @@ using Schema = IpvlanActors.Journal.Schema;
 
 namespace IpvlanActors.Tests.Unit.Journal;
 
-public class JournalSerializerTests() : TestKit(JournalSerializer.Config)
+public class JournalSerializerTests() : ActorTestBase(JournalSerializer.Config)
 {
     public static TheoryData<int> Samples => [.. Enumerable.Range(0, EventSamples.All.Length)];
 

@@ -9,6 +9,7 @@ using static Tmds.Linux.LibC;
 namespace IpvlanActors.Tests.Unit.Netlink;
 
 /// <summary>Runs in a private network namespace.</summary>
+[Trait("run", "ci")]
 public class VanishingLinkTests
 {
     private const int Rounds = 10;

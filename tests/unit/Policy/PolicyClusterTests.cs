@@ -8,6 +8,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 namespace IpvlanActors.Tests.Unit.Policy;
 
 /// <summary>Tests rules and labels across two hosts, through the .NET client.</summary>
+[Trait("run", "ci")]
 public sealed class PolicyClusterTests : IAsyncLifetime
 {
     private readonly ClusterHost[] _hosts;

@@ -10,6 +10,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Policy;
 
 /// <summary>Tests what a restarted host knows before other hosts, dockerd and the kernel have answered.</summary>
+[Trait("run", "ci")]
 public sealed class RestartTests : IAsyncLifetime
 {
     private readonly ClusterHost _h1;

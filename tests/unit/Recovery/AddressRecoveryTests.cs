@@ -6,6 +6,7 @@ namespace IpvlanActors.Tests.Unit.Recovery;
 
 /// <summary>Recovery prevents duplicate addresses, or reports those that it cannot prevent.</summary>
 [Trait("run", "first")]
+[Trait("run", "ci")]
 public sealed class AddressRecoveryTests : ClusterRecoveryTestBase
 {
     [Theory]

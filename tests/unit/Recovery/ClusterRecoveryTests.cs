@@ -13,6 +13,7 @@ namespace IpvlanActors.Tests.Unit.Recovery;
 
 /// <summary>Networks and containers survive restored and lost data directories.</summary>
 [Trait("run", "first")]
+[Trait("run", "ci")]
 public sealed class ClusterRecoveryTests : ClusterRecoveryTestBase
 {
     [Fact]

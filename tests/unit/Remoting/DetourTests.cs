@@ -9,6 +9,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Remoting;
 
+[Trait("run", "ci")]
 public sealed class DetourTests
 {
     private static readonly TestAuthority Ca = new("CA");

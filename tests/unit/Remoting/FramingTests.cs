@@ -5,6 +5,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Remoting;
 
+[Trait("run", "ci")]
 public sealed class FramingTests
 {
     private const int Limit = 5000;

@@ -3,6 +3,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Remoting;
 
+[Trait("run", "ci")]
 public sealed class HandshakeLimiterTests
 {
     private readonly List<MemoryStream> _connections = [];

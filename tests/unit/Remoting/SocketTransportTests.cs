@@ -10,6 +10,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Remoting;
 
+[Trait("run", "ci")]
 public sealed class SocketTransportTests
 {
     private const string DotNetty = "transport-class = \"Akka.Remote.Transport.DotNetty.TcpTransport,Akka.Remote\"";

@@ -5,6 +5,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>Tests a cluster member that loses its data directory while its containers keep running.</summary>
+[Trait("run", "ci")]
 public sealed class AdoptionClusterTests : IAsyncLifetime
 {
     private readonly ClusterHost _one;

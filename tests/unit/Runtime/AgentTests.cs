@@ -14,6 +14,7 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>Tests a cluster of two members (h1 and h2) and three agents. The only seed of h5 is an agent.</summary>
 [Trait("run", "first")]
+[Trait("run", "ci")]
 public sealed class AgentTests : IAsyncLifetime
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);

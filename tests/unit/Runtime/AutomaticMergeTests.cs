@@ -3,6 +3,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 [Trait("run", "first")]
+[Trait("run", "ci")]
 public sealed class AutomaticMergeTests : MergeScenario
 {
     [Fact]

@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.TestKit;
-using Akka.TestKit.Xunit2;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
@@ -10,6 +9,7 @@ using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Hosting;
 using IpvlanActors.Runtime.State;
+using IpvlanActors.Tests.Unit.Support;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
@@ -20,7 +20,7 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 /// Its address blocks may have been reassigned while it was off.
 /// </summary>
 public sealed class AwaitedConfirmationTests()
-    : TestKit(
+    : ActorTestBase(
         ConfigurationFactory
             .ParseString("akka.scheduler.implementation = \"Akka.TestKit.TestScheduler, Akka.TestKit\"")
             .WithFallback(GateJournal.Config)

@@ -8,6 +8,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>Tests a two-host cluster with the registry on the first host.</summary>
+[Trait("run", "ci")]
 public sealed class ClusterTests : IAsyncLifetime
 {
     private static readonly TimeSpan Skew = TimeSpan.FromHours(3);

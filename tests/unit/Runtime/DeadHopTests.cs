@@ -1,18 +1,18 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using Akka.TestKit.Xunit2;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.State;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>Tests how the reconciler handles routes whose next hop is dead.</summary>
-public sealed class DeadHopTests : TestKit
+public sealed class DeadHopTests : ActorTestBase
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(15);
     private static readonly Route Peer = Route.ToPeer(

@@ -1,13 +1,13 @@
 using Akka.Actor;
 using Akka.Event;
-using Akka.TestKit.Xunit2;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering.Connection;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-public sealed class DeadLetterReplyTests() : TestKit("akka.log-dead-letters = off")
+public sealed class DeadLetterReplyTests() : ActorTestBase("akka.log-dead-letters = off")
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(15);
 

@@ -1,11 +1,11 @@
 using Akka.Actor;
-using Akka.TestKit.Xunit2;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-public sealed class DeciderActorTests : TestKit
+public sealed class DeciderActorTests : ActorTestBase
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(15);
     private readonly Gate _gate;

@@ -14,6 +14,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>Tests the endpoint directory on two members (h1 and h2) and an agent (h3).</summary>
+[Trait("run", "ci")]
 public sealed class DirectoryClusterTests : IAsyncLifetime
 {
     private readonly ClusterHost[] _hosts;

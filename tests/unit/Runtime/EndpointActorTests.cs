@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.TestKit;
-using Akka.TestKit.Xunit2;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
@@ -12,12 +11,13 @@ using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.State;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-public sealed class EndpointActorTests() : TestKit(GateJournal.Config)
+public sealed class EndpointActorTests() : ActorTestBase(GateJournal.Config)
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(15);
 

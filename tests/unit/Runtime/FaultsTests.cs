@@ -1,14 +1,14 @@
 using Akka.Actor;
-using Akka.TestKit.Xunit2;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>Verifies that callers can distinguish retryable errors from bugs, and that bugs are logged.</summary>
 public class FaultsTests()
-    : TestKit(
+    : ActorTestBase(
         "akka.loglevel = WARNING, akka.stdout-loglevel = OFF, akka.loggers = [\"Akka.TestKit.TestEventListener, "
             + "Akka.TestKit\"]"
     )

@@ -8,6 +8,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>Tests creating a cluster from hosts that have so far only run standalone.</summary>
+[Trait("run", "ci")]
 public sealed class FirstSeedTests
 {
     private readonly int[] _ports = FreePort.Take(2);

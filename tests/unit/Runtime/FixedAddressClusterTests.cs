@@ -6,6 +6,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>Tests fixed addresses on three hosts. The registry runs on h1, and h2 owns the first block.</summary>
+[Trait("run", "ci")]
 public sealed class FixedAddressClusterTests : IAsyncLifetime
 {
     private const string InRange = "10.1.0.9";

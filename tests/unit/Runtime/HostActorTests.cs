@@ -1,16 +1,16 @@
 using Akka.Actor;
-using Akka.TestKit.Xunit2;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Hosting;
 using IpvlanActors.Runtime.State;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-public sealed class HostActorTests() : TestKit(GateJournal.Config)
+public sealed class HostActorTests() : ActorTestBase(GateJournal.Config)
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(15);
 

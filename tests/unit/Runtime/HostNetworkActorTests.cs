@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Akka.Persistence;
 using Akka.TestKit;
-using Akka.TestKit.Xunit2;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
@@ -16,12 +15,13 @@ using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.Networks;
 using IpvlanActors.Runtime.State;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-public sealed class HostNetworkActorTests() : TestKit(GateJournal.Config)
+public sealed class HostNetworkActorTests() : ActorTestBase(GateJournal.Config)
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(15);
     private static readonly string Id = PersistenceIds.HostNetwork(HostA, Network('1'));

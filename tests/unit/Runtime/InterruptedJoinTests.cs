@@ -2,6 +2,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
+[Trait("run", "ci")]
 public sealed class InterruptedJoinTests
 {
     /// <summary>Without gossip, only the member that admits a host knows of it.</summary>

@@ -12,6 +12,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
+[Trait("run", "ci")]
 public sealed class LanAddressCheckTests : IAsyncLifetime
 {
     private const string Printer = "02:00:00:00:00:0a";

@@ -5,6 +5,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>Tests a three-host cluster that loses the first host, which holds the registry's only journal.</summary>
+[Trait("run", "ci")]
 public sealed class LostRegistryTests : IAsyncLifetime
 {
     private readonly ClusterHost _one;

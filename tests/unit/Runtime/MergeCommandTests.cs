@@ -10,6 +10,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
+[Trait("run", "ci")]
 public sealed class MergeCommandTests : MergeScenario
 {
     [Fact]

@@ -1,14 +1,14 @@
 using System.Collections.Immutable;
 using Akka.Actor;
-using Akka.TestKit.Xunit2;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Runtime.Kernel;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-public sealed class NetlinkActorTests : TestKit
+public sealed class NetlinkActorTests : ActorTestBase
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(15);
     private readonly FakeKernel _kernel = new();

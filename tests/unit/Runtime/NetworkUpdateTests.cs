@@ -9,6 +9,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>Tests network updates on two hosts. The registry runs on the first.</summary>
+[Trait("run", "ci")]
 public sealed class NetworkUpdateTests : IAsyncLifetime
 {
     private readonly ClusterHost _one;

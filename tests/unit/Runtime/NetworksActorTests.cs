@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
-using Akka.TestKit.Xunit2;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
@@ -11,6 +10,7 @@ using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.Networks;
 using IpvlanActors.Runtime.State;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 
@@ -19,7 +19,7 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 /// <summary>
 /// Tests journal failures during attach and detach, and the delivery of catalogue updates to network actors.
 /// </summary>
-public sealed class NetworksActorTests : TestKit
+public sealed class NetworksActorTests : ActorTestBase
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(15);
     private static readonly NetworkId One = Network('1');

@@ -7,6 +7,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>Tests hosts that get a new ID, because they were retired or cloned.</summary>
+[Trait("run", "ci")]
 public sealed class NewIdentityTests : IAsyncLifetime
 {
     private readonly OffsetClock _clock = new();

@@ -13,6 +13,7 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>Kills and restarts hosts of a three-host cluster and verifies that no second cluster forms.</summary>
 [Trait("run", "first")]
+[Trait("run", "ci")]
 public sealed class OneClusterTests : IAsyncLifetime
 {
     private readonly ClusterHost[] _hosts;

@@ -10,6 +10,7 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 /// Tests address ownership in a two-host cluster when a host lends an address to the other, leaves or is forcibly
 /// removed.
 /// </summary>
+[Trait("run", "ci")]
 public sealed class OwnershipClusterTests : IAsyncLifetime
 {
     private readonly ClusterHost _one;

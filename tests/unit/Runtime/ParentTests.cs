@@ -9,6 +9,7 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 /// Tests two hosts whose parent links differ, appear late, go down, are deleted or are renamed. Only kernel events
 /// trigger reconciliation.
 /// </summary>
+[Trait("run", "ci")]
 public sealed class ParentTests : IAsyncLifetime
 {
     private readonly ClusterHost _one;

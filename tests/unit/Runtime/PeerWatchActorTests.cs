@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
-using Akka.TestKit.Xunit2;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Kernel;
@@ -12,11 +11,13 @@ using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.Routes;
 using IpvlanActors.Runtime.State;
 using IpvlanActors.Tests.Unit.Routes;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-public sealed class PeerWatchActorTests : TestKit
+[Trait("run", "ci")]
+public sealed class PeerWatchActorTests : ActorTestBase
 {
     private static readonly HostId Peer = HostId.Parse(new string('2', 32));
     private static readonly Hop Hop = new(Ip.Parse("10.0.0.2"), LinkName.Parse("eth0"));

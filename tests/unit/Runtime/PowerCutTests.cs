@@ -6,6 +6,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>Joins that arrive while a rebooted host waits for the registry to confirm its blocks.</summary>
+[Trait("run", "ci")]
 public sealed class PowerCutTests
 {
     private static readonly (string, string)[] Routed = [("parent", "eth0"), ("ipvlan_mode", "l3")];

@@ -12,6 +12,7 @@ namespace IpvlanActors.Tests.Unit.Runtime;
 /// Tests moving an unreplicated SQLite registry among three hosts. The first is always configured as the registry host.
 /// </summary>
 [Trait("run", "first")]
+[Trait("run", "ci")]
 public sealed class PromotionTests : IAsyncLifetime
 {
     private readonly ClusterHost _one;

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.TestKit;
-using Akka.TestKit.Xunit2;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
@@ -13,12 +12,13 @@ using IpvlanActors.Domain.Networks;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.State;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>Tests the reconciler with virtual time.</summary>
-public sealed partial class ReconcilerTests : TestKit
+public sealed partial class ReconcilerTests : ActorTestBase
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(15);
     private static readonly Config TestClock = ConfigurationFactory

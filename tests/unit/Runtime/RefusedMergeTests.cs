@@ -5,6 +5,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 [Trait("run", "first")]
+[Trait("run", "ci")]
 public sealed class RefusedMergeTests : MergeScenario
 {
     [Fact]

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.TestKit;
-using Akka.TestKit.Xunit2;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
@@ -12,12 +11,13 @@ using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Clustering.Registry;
 using IpvlanActors.Runtime.Clustering.Replication;
 using IpvlanActors.Runtime.State;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>Tests the registry and its network actors with simulated hosts.</summary>
-public sealed partial class RegistryActorTests : TestKit
+public sealed partial class RegistryActorTests : ActorTestBase
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(15);
     private static readonly HostId One = HostId.Parse(new string('1', 32));

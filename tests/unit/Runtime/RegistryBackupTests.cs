@@ -2,6 +2,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
+[Trait("run", "ci")]
 public sealed class RegistryBackupTests
 {
     /// <summary>A restored registry must wait for a host's newer state, even if the backup lacks that host.</summary>

@@ -5,6 +5,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>Commands on a second host while the registry's daemon is down.</summary>
+[Trait("run", "ci")]
 public sealed class RegistryRestartTests
 {
     private readonly int[] _ports = FreePort.Take(2);

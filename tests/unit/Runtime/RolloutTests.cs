@@ -8,6 +8,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>Tests how commands and status report the hosts that have not applied a change.</summary>
+[Trait("run", "ci")]
 public sealed class RolloutTests : IAsyncLifetime
 {
     private readonly ClusterHost[] _hosts;

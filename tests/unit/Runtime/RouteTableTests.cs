@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.TestKit;
-using Akka.TestKit.Xunit2;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Feeds;
@@ -18,11 +17,12 @@ using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.Routes;
 using IpvlanActors.Runtime.State;
 using IpvlanActors.Runtime.Watching;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
-public sealed class RouteTableTests : TestKit
+public sealed class RouteTableTests : ActorTestBase
 {
     private const long Incarnation = 7;
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(15);
@@ -227,6 +227,7 @@ public sealed class RouteTableTests : TestKit
     }
 
     [Fact]
+    [Trait("run", "ci")]
     public async Task Route_for_an_unattached_network_counts_as_rejected_only_after_a_grace_period()
     {
         ApplyEvents(new NetworkDetached(At));

@@ -1,14 +1,15 @@
 using System.Diagnostics;
 using Akka.Actor;
 using Akka.Configuration;
-using Akka.TestKit.Xunit2;
 using IpvlanActors.Runtime;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
+[Trait("run", "ci")]
 public class SleepingSchedulerTests()
-    : TestKit(
+    : ActorTestBase(
         ConfigurationFactory.ParseString(
             "akka.scheduler.implementation = \"IpvlanActors.Runtime.SleepingScheduler, IpvlanActors.Runtime\""
         )

@@ -4,6 +4,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
+[Trait("run", "ci")]
 public sealed class SlowMemberTests
 {
     private const string Coordinator = "/system/cluster/core/daemon";

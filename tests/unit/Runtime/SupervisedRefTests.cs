@@ -3,14 +3,14 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch;
 using Akka.Dispatch.MessageQueues;
-using Akka.TestKit.Xunit2;
 using IpvlanActors.Runtime;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 public sealed class SupervisedRefTests()
-    : TestKit(
+    : ActorTestBase(
         $$"""
         akka { loglevel = OFF, stdout-loglevel = OFF }
         pausing.mailbox-type = "{{typeof(PausingMailbox).AssemblyQualifiedName}}"

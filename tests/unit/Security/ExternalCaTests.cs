@@ -11,6 +11,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Security;
 
 /// <summary>Tests certificates in the forms that other CAs issue.</summary>
+[Trait("run", "ci")]
 public sealed class ExternalCaTests : IDisposable
 {
     private const string Host = "ipvland:host";

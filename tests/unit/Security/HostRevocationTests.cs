@@ -9,6 +9,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Security;
 
 /// <summary>Two hosts with short names and TLS. The registry runs on the first.</summary>
+[Trait("run", "ci")]
 public sealed class HostRevocationTests
 {
     private static readonly TestAuthority Authority = new("cluster CA");

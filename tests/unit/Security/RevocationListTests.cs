@@ -13,6 +13,7 @@ namespace IpvlanActors.Tests.Unit.Security;
 
 /// <summary>Two hosts, with the registry on the first. The certificate of "eve" is revoked.</summary>
 [Trait("run", "first")]
+[Trait("run", "ci")]
 public sealed class RevocationListTests : IAsyncLifetime
 {
     private readonly SecuredHost _first = new();

@@ -23,6 +23,7 @@ namespace IpvlanActors.Tests.Unit.Security;
 /// Tries every command, HTTP route and actor client request with every role. A command or route that has no row in
 /// <see cref="Table"/> must be denied to everyone but administrators.
 /// </summary>
+[Trait("run", "ci")]
 public sealed class RoleAuthorizationTests : IAsyncLifetime
 {
     private const CallerRole Reader = CallerRole.Reader;

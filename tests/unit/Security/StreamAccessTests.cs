@@ -9,6 +9,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Security;
 
 /// <summary>Verifies that open streams and connections lose access when their credential becomes invalid.</summary>
+[Trait("run", "ci")]
 public sealed class StreamAccessTests : IAsyncLifetime
 {
     /// <summary>

@@ -8,6 +8,7 @@ using static IpvlanActors.Tests.Unit.Support.Domains;
 namespace IpvlanActors.Tests.Unit.ServiceAddresses;
 
 /// <summary>Tests one host's journal, kernel and status with a service address.</summary>
+[Trait("run", "ci")]
 public sealed class ServiceAddressNodeTests : IAsyncLifetime
 {
     private const string Address = "10.1.0.3";

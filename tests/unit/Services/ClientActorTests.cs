@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
-using Akka.TestKit.Xunit2;
 using IpvlanActors.Client;
 using IpvlanActors.Client.Actors;
 using IpvlanActors.Client.Events;
 using IpvlanActors.Tests.Unit.Runtime;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Services.ScriptedConnection;
 using Wire = IpvlanActors.Client.Wire;
@@ -12,7 +12,8 @@ using Wire = IpvlanActors.Client.Wire;
 namespace IpvlanActors.Tests.Unit.Services;
 
 /// <summary>Tests the client actor in a plain actor system, against scripted replies.</summary>
-public sealed class ClientActorTests : TestKit
+[Trait("run", "ci")]
+public sealed class ClientActorTests : ActorTestBase
 {
     /// <summary>The feed holds one batch that it delivers, one that is queued and one per source.</summary>
     private const int ReadAhead = 3 * PageSize;

@@ -6,6 +6,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Services;
 
 /// <summary>Tests the client's apply and export on a host that does not run the registry.</summary>
+[Trait("run", "ci")]
 public sealed class ClientApplyTests : ClientClusterTestBase
 {
     [Fact]

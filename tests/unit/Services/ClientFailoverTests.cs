@@ -6,6 +6,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Services;
 
 [Trait("run", "first")]
+[Trait("run", "ci")]
 public sealed class ClientFailoverTests
 {
     [Fact]

@@ -13,6 +13,7 @@ using Wire = IpvlanActors.Client.Wire;
 namespace IpvlanActors.Tests.Unit.Services;
 
 /// <summary>Tests the client library against real hosts with fake kernels.</summary>
+[Trait("run", "ci")]
 public sealed class ClientTests : ClientClusterTestBase
 {
     [Fact]

@@ -15,6 +15,7 @@ namespace IpvlanActors.Tests.Unit.Services;
 
 /// <summary>Verifies that only clients with a certificate from the cluster's CA are served.</summary>
 [Trait("run", "first")]
+[Trait("run", "ci")]
 public sealed class ClientTlsTests
 {
     private static readonly TestAuthority TrustedCa = new("our CA");

@@ -4,6 +4,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Services;
 
+[Trait("run", "ci")]
 public sealed class ClientUpdateTests : ClientClusterTestBase
 {
     [Fact]

@@ -11,6 +11,7 @@ namespace IpvlanActors.Tests.Unit.Services;
 
 /// <summary>Tests subscriptions against real hosts whose registry has three voters.</summary>
 [Trait("run", "first")]
+[Trait("run", "ci")]
 public sealed class ClusterEventsTests
 {
     [Fact]

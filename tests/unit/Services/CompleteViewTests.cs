@@ -9,6 +9,7 @@ namespace IpvlanActors.Tests.Unit.Services;
 
 /// <summary>Checks that folded events, the local view, its changes and a replay all equal the listings.</summary>
 [Trait("run", "first")]
+[Trait("run", "ci")]
 public sealed class CompleteViewTests : IAsyncLifetime
 {
     private readonly CancellationTokenSource _stop = new();

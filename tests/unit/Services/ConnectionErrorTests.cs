@@ -13,6 +13,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Services;
 
 /// <summary>Verifies that a client that cannot connect names the cause.</summary>
+[Trait("run", "ci")]
 public sealed class ConnectionErrorTests : IDisposable
 {
     private static readonly TestAuthority Ca = new("our CA");

@@ -5,6 +5,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Services;
 
 /// <summary>Tests requests that name an endpoint but no host.</summary>
+[Trait("run", "ci")]
 public sealed class EndpointRoutingTests : ClientClusterTestBase
 {
     [Fact]

@@ -19,6 +19,7 @@ namespace IpvlanActors.Tests.Unit.Services;
 /// Tests what an endpoint name without a host means for each release of the client. The clients are imitated here, and
 /// <see cref="ReleasedClientTests"/> runs the real ones.
 /// </summary>
+[Trait("run", "ci")]
 public sealed class EndpointScopeTests
 {
     private static readonly TestAuthority Ca = new("our CA");

@@ -1,17 +1,17 @@
 using Akka.Streams;
 using Akka.Streams.Dsl;
-using Akka.TestKit.Xunit2;
 using IpvlanActors.Client;
 using IpvlanActors.Client.Events;
 using IpvlanActors.Hosting;
 using IpvlanActors.Tests.Unit.Runtime;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Services.ScriptedConnection;
 
 namespace IpvlanActors.Tests.Unit.Services;
 
 /// <summary>Tests the Akka.Streams source against scripted replies.</summary>
-public sealed class EventSourceTests : TestKit
+public sealed class EventSourceTests : ActorTestBase
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 

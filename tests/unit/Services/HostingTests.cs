@@ -13,6 +13,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Services;
 
+[Trait("run", "ci")]
 public sealed class HostingTests
 {
     private const string Quiet = "akka { loggers = [], loglevel = OFF, stdout-loglevel = OFF }";

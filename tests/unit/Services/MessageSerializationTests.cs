@@ -6,18 +6,19 @@ using Akka.Actor;
 using Akka.Cluster.Sharding;
 using Akka.Configuration;
 using Akka.Persistence;
-using Akka.TestKit.Xunit2;
 using IpvlanActors.Client;
 using IpvlanActors.Client.Events;
 using IpvlanActors.Client.Serialization;
 using IpvlanActors.Sqlite;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Services.ScriptedConnection;
 
 namespace IpvlanActors.Tests.Unit.Services;
 
 /// <summary>Sends the public messages through a service's own serialization, remoting, sharding and journal.</summary>
-public sealed class MessageSerializationTests() : TestKit(Remote, "service")
+[Trait("run", "ci")]
+public sealed class MessageSerializationTests() : ActorTestBase(Remote, "service")
 {
     private const string Remote = """
         akka.loglevel = OFF

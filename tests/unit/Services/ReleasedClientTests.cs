@@ -9,6 +9,7 @@ namespace IpvlanActors.Tests.Unit.Services;
 
 /// <summary>Builds a program against each released client, which it takes from the git history.</summary>
 [Trait("run", "full")]
+[Trait("run", "ci")]
 public sealed class ReleasedClientTests : IDisposable
 {
     private const string Build = """

@@ -9,6 +9,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Services;
 
 /// <summary>Checks that queries of the history report what failures of three voters have taken from it.</summary>
+[Trait("run", "ci")]
 public sealed class ReplayGapTests
 {
     [Fact]

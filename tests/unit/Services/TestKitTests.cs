@@ -7,6 +7,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Services;
 
 /// <summary>Runs the client contract against the test kit, and tests the faults that only the kit can inject.</summary>
+[Trait("run", "ci")]
 public sealed class TestKitTests(TestKitTests.Fixture fixture)
     : ClientContract(fixture),
         IClassFixture<TestKitTests.Fixture>

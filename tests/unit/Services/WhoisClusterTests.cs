@@ -18,6 +18,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Services;
 
 /// <summary>Tests host queries, whois and replay in a cluster of one member (h1) and two agents.</summary>
+[Trait("run", "ci")]
 public sealed class WhoisClusterTests : IAsyncLifetime
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);

@@ -1,7 +1,6 @@
 using System.Runtime.Serialization;
 using Akka.Actor;
 using Akka.Configuration;
-using Akka.TestKit.Xunit2;
 using CsCheck;
 using Google.Protobuf;
 using IpvlanActors.Client;
@@ -15,7 +14,7 @@ using Wire = IpvlanActors.Client.Wire;
 namespace IpvlanActors.Tests.Unit.Services;
 
 /// <summary>Tests wire compatibility between clients and nodes of different versions.</summary>
-public sealed class WireTests() : TestKit(Quiet.WithFallback(IpvlanClient.Config))
+public sealed class WireTests() : ActorTestBase(Quiet.WithFallback(IpvlanClient.Config))
 {
     private static readonly string[] Manifests = ["Q1", "A1", "Q2", ""];
 

@@ -12,6 +12,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Tracing;
 
+[Trait("run", "ci")]
 public sealed class TraceClusterTests : ClientClusterTestBase
 {
     [Fact]

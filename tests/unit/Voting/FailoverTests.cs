@@ -15,6 +15,7 @@ namespace IpvlanActors.Tests.Unit.Voting;
 /// PlacementSimulationTests instead.
 /// </summary>
 [Trait("run", "first")]
+[Trait("run", "ci")]
 public sealed class FailoverTests
 {
     [Fact]
@@ -177,6 +178,7 @@ public sealed class FailoverTests
 
 /// <summary>Tests the commands that change the voters.</summary>
 [Trait("run", "first")]
+[Trait("run", "ci")]
 public sealed class VoterChangeTests
 {
     [Fact]

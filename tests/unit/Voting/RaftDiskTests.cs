@@ -6,6 +6,7 @@ namespace IpvlanActors.Tests.Unit.Voting;
 
 /// <summary>Tests voters whose disks are slow or hang.</summary>
 [Trait("run", "first")]
+[Trait("run", "ci")]
 public sealed class RaftDiskTests
 {
     /// <summary>Exceeds the election and request timeouts, but does not count as hung.</summary>

@@ -7,6 +7,7 @@ namespace IpvlanActors.Tests.Unit.Voting;
 
 /// <summary>Tests handing over the leadership, and elections with broken paths.</summary>
 [Trait("run", "first")]
+[Trait("run", "ci")]
 public sealed class RaftElectionTests
 {
     /// <summary>The successor has voted only moments before it is handed the leadership in turn.</summary>

@@ -9,6 +9,7 @@ namespace IpvlanActors.Tests.Unit.Voting;
 
 /// <summary>Tests each guard without which the Raft library loses writes or stalls.</summary>
 [Trait("run", "first")]
+[Trait("run", "ci")]
 public sealed class RaftGuardTests
 {
     [Fact]

@@ -7,6 +7,7 @@ namespace IpvlanActors.Tests.Unit.Voting;
 
 /// <summary>Tests copying the journal, disk failures, and crashes while the voters change.</summary>
 [Trait("run", "first")]
+[Trait("run", "ci")]
 public sealed class ReplicaTests
 {
     [Fact]

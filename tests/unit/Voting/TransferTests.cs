@@ -15,6 +15,7 @@ namespace IpvlanActors.Tests.Unit.Voting;
 
 /// <summary>Tests sending the registry's streams in parts, with real events, during failures and compaction.</summary>
 [Trait("run", "first")]
+[Trait("run", "ci")]
 public sealed class TransferTests
 {
     /// <summary>The number of networks whose events fill one part.</summary>

@@ -7,6 +7,7 @@ namespace IpvlanActors.Tests.Unit.Journal.Postgres;
 
 /// <summary>Runs the SQLite journal's conformance suite against the PostgreSQL registry journal.</summary>
 [Collection(PostgresCollection.Name)]
+[Trait("run", "ci")]
 public sealed class ConformanceTests(TestPostgres postgres)
 {
     public static TheoryData<string> JournalCases => ListCases(typeof(JournalSpec));

@@ -8,6 +8,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Journal.Postgres;
 
 /// <summary>Tests behaviour during and after an outage of the registry database.</summary>
+[Trait("run", "ci")]
 public sealed class DatabaseOutageTests : IAsyncLifetime
 {
     private readonly PostgresServer _server = new();

@@ -12,6 +12,7 @@ namespace IpvlanActors.Tests.Unit.Journal.Postgres;
 /// even when old and new hosts write alternately.
 /// </summary>
 [Collection(PostgresCollection.Name)]
+[Trait("run", "ci")]
 public sealed class LegacyPluginCompatibilityTests(TestPostgres postgres)
 {
     /// <summary>Describes all columns, indexes and constraints as text.</summary>

@@ -8,6 +8,7 @@ namespace IpvlanActors.Tests.Unit.Journal.Postgres;
 /// Tests database failover to a replica that lacks the latest commits, including the assignment of an address block
 /// that a container is using.
 /// </summary>
+[Trait("run", "ci")]
 public sealed class LostCommitsTests : IAsyncLifetime
 {
     private readonly PostgresServer _server = new();

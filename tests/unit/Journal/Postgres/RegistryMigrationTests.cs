@@ -16,6 +16,7 @@ namespace IpvlanActors.Tests.Unit.Journal.Postgres;
 
 /// <summary>Tests moving registry data between SQLite and PostgreSQL with the commands an operator would run.</summary>
 [Collection(PostgresCollection.Name)]
+[Trait("run", "ci")]
 public sealed class RegistryMigrationTests(TestPostgres postgres) : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("ipvland-move-").FullName;

@@ -16,6 +16,7 @@ namespace IpvlanActors.Tests.Unit.Journal.Postgres;
 /// Tests registry failover with the cluster-sql profile, real cluster connections and a shared database.
 /// </summary>
 [Collection(PostgresCollection.Name)]
+[Trait("run", "ci")]
 public sealed class RegistryTests(TestPostgres postgres) : IAsyncLifetime
 {
     /// <summary>Shortens the default timeouts, which is safe on an otherwise idle loopback interface.</summary>

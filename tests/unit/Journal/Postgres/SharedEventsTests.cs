@@ -6,6 +6,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Journal.Postgres;
 
 [Collection(PostgresCollection.Name)]
+[Trait("run", "ci")]
 public sealed class SharedEventsTests(TestPostgres postgres)
 {
     [PostgresFact]

@@ -4,6 +4,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Journal.Postgres;
 
 [Collection(PostgresCollection.Name)]
+[Trait("run", "ci")]
 public sealed class SharedPromotionTests(TestPostgres postgres)
 {
     [PostgresFact]

@@ -5,6 +5,7 @@ namespace IpvlanActors.Tests.Unit.Journal.Postgres;
 
 /// <summary>Tests table creation in a new database.</summary>
 [Collection(PostgresCollection.Name)]
+[Trait("run", "ci")]
 public sealed class TablesTests(TestPostgres postgres)
 {
     [PostgresFact]

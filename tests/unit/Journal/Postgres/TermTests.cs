@@ -9,6 +9,7 @@ namespace IpvlanActors.Tests.Unit.Journal.Postgres;
 /// Verifies that only the host that started the latest leadership term can append events, and only while the database
 /// still has all of that host's writes.
 /// </summary>
+[Trait("run", "ci")]
 public sealed class TermTests : IAsyncLifetime
 {
     private readonly PostgresServer _server = new();

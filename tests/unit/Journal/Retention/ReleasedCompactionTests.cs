@@ -98,6 +98,7 @@ public sealed class ReleasedCompactionTests : IDisposable
     }
 
     [Fact]
+    [Trait("run", "ci")]
     public async Task Compaction_killed_inside_a_transaction_leaves_a_valid_journal_and_resumes()
     {
         Extract("6b6c329");
