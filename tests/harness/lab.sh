@@ -8,11 +8,15 @@ LAB_PROGRAM=tests/lab/bin/Release/net10.0/IpvlanActors.Tests.Lab.dll
 LAB_MODULES="$TUNNEL_MODULES $NAT_MODULES $ENCRYPTION_MODULES act_pedit act_csum sch_tbf act_police cls_bpf nft_numgen"
 # The rules of ufw and firewalld need these.
 LAB_MODULES+=" nft_limit nft_log nf_log_syslog xt_limit xt_LOG xt_hl ip6t_rt ipt_REJECT ip6t_REJECT udp_diag"
+# Managed programs find .NET through this variable, if it is not in a standard place.
+DOTNET_ROOT=${DOTNET_ROOT:-$(dirname "$(readlink -f "$(command -v dotnet || echo .)")")}
+export DOTNET_ROOT
 SYSTEM_PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:$PATH
 LAB_PATH=$DOCKER_PROGRAMS:$SYSTEM_PATH
+mapfile -t CPUS < <(taskset -cp $$ | sed 's/.*: //' | tr ',' '\n' |
+  awk -F- '{ for (i = $1; i <= ($2 == "" ? $1 : $2); i++) print i }')
 # Lab tests mostly wait, so two kernels share each CPU. At most two CPUs are used, to limit memory use.
-mapfile -t LAB_CPUS < <(taskset -cp $$ | sed 's/.*: //' | tr ',' '\n' |
-  awk -F- '{ for (i = $1; i <= ($2 == "" ? $1 : $2); i++) print i }' | head -n 2)
+LAB_CPUS=("${CPUS[@]:0:2}")
 
 uses_lab_kernels() { [ "${IPVLAND_LAB:-}" = uml ] || ! kernel_has_ipvlan; }
 
@@ -26,7 +30,7 @@ wait_for_all() {
 # boot_lab_kernels COUNT LOGS [ARGUMENT...]: the kernels divide the test classes among themselves.
 boot_lab_kernels() {
   local count=$1 logs=$2 number name pids=() environment=(-e "IPVLAND_LAB_RESULTS=$2" -e "PATH=$LAB_PATH")
-  for name in IPVLAND_{SEED,HOSTS,SCHEDULE,MINUTES,WITHOUT,SHRINK,BIN,OLD_BIN}; do
+  for name in IPVLAND_{SEED,HOSTS,SCHEDULE,MINUTES,WITHOUT,SHRINK,BIN,OLD_BIN} DOTNET_ROOT; do
     [ -z "${!name:-}" ] || environment+=(-e "$name=${!name}")
   done
   say "Starting lab kernels: $count"
@@ -44,17 +48,22 @@ boot_lab_kernels() {
 
 # run_lab PHASE [ARGUMENT...]: saves the daemons' logs in out/PHASE.
 run_lab() {
+  (prepare_lab) > "$RUN_DIRECTORY/$1.log" 2>&1 ||
+    { record_failure "$1: the lab could not be prepared: $(tail -n 20 "$RUN_DIRECTORY/$1.log")"; return; }
+  run_prepared_lab "$@"
+  ! grep -q ': dockerd not found' "$RUN_DIRECTORY/$1.log" ||
+    record_failure "$1: the Docker tests were skipped, although dockerd is installed in $DOCKER_PROGRAMS"
+}
+
+run_prepared_lab() {
   local logs=$PWD/out/$1 kernels=${IPVLAND_LAB_KERNELS:-$((2 * ${#LAB_CPUS[@]}))}
   rm -rf "$logs"
   mkdir -p "$logs"
-  prepare_lab
   if uses_lab_kernels; then
     run_suite "$1" "$kernels" boot_lab_kernels "$kernels" "$logs" "${@:2}"
   else
     run_suite "$1" 1 env IPVLAND_LAB_RESULTS="$logs" PATH="$LAB_PATH" dotnet $LAB_PROGRAM "${@:2}"
   fi
-  ! grep -q ': dockerd not found' "$RUN_DIRECTORY/$1.log" ||
-    record_failure "$1: the Docker tests were skipped, although dockerd is installed in $DOCKER_PROGRAMS"
 }
 
 # run_nat [NAME...]: runs the tests that need nftables under QEMU, in Debian's unmodified kernel.
@@ -79,19 +88,19 @@ run_on_this_kernel() {
     env IPVLAND_LAB_RESULTS="$PWD/out/$1" PATH="$SYSTEM_PATH" dotnet $LAB_PROGRAM "${@:2}"
 }
 
-# run_control MINUTES: an empty duration selects the short run, which has fixed schedules and a fixed seed.
+# run_control PHASE MINUTES: an empty duration selects the short run, which has fixed schedules and a fixed seed.
 run_control() {
   local fixed=(--parallel 3 MutationTests.Power_loss HalfFailures.)
-  [ -z "$1${IPVLAND_SCHEDULE:-}${IPVLAND_SEED:-}" ] || fixed=()
-  IPVLAND_MINUTES=$1 run_on_this_kernel control "${fixed[@]}" GeneratedTests.Control_plane
+  [ -z "$2${IPVLAND_SCHEDULE:-}${IPVLAND_SEED:-}" ] || fixed=()
+  IPVLAND_MINUTES=$2 run_on_this_kernel "$1" "${fixed[@]}" GeneratedTests.Control_plane
 }
 
-# run_traffic MINUTES: the time limit includes an extra hour, for the last schedule and for shrinking.
+# run_traffic PHASE MINUTES: the time limit includes an extra hour, for the last schedule and for shrinking.
 run_traffic() {
   local old=""
-  [ -z "$1" ] || old=$(tests/upgrade/previous)
-  IPVLAND_MINUTES=$1 IPVLAND_OLD_BIN=$old IPVLAND_LAB_SECONDS=$((${1:-0} * 60 + 3600)) IPVLAND_LAB_KERNELS=1 \
-    run_lab traffic GeneratedTests.Selected_traffic
+  [ -z "$2" ] || old=$(tests/upgrade/previous)
+  IPVLAND_MINUTES=$2 IPVLAND_OLD_BIN=$old IPVLAND_LAB_SECONDS=$((${2:-0} * 60 + 3600)) IPVLAND_LAB_KERNELS=1 \
+    run_lab "$1" GeneratedTests.Selected_traffic
 }
 
 # run_guards [GUARD...]
@@ -99,6 +108,6 @@ run_guards() {
   local guard tests=()
   for guard; do tests+=("without_the_guard(guard: \"$guard\""); done
   [ $# != 0 ] || tests=(MutationTests.{History_is_not,Guard_schedules})
-  timed guards-build tests/faults/unguarded || { record_failure "guards: the patched daemon was not built"; return; }
+  run_step guards-build tests/faults/unguarded || return 0
   IPVLAND_BIN=$PWD/out/unguarded/bin run_on_this_kernel guards "${tests[@]}"
 }

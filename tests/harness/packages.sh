@@ -2,8 +2,13 @@
 # Entries have the form PACKAGE:PROOF (see need_packages in host/setup.sh).
 # shellcheck shell=bash
 
+# These build and check the lab kernel's NAT modules.
+NAT_PACKAGES=(make:make flex:flex bison:bison bc:bc kmod:/sbin/depmod xz-utils:xz nftables:/usr/sbin/nft)
+
 # may_select PATTERN: succeeds if no test names were given, or if one of them matches the lowercase pattern.
 may_select() { [[ -z ${ARGUMENTS[*]} || ${ARGUMENTS[*],,} =~ ^--|$1 ]]; }
+
+has_slow_tests() { [[ ${ARGUMENTS[*]} = *--full* ]]; }
 
 # Debian has no package of Traefik. tests/lab/Failover looks for it in this directory.
 TRAEFIK_PREFIX=${XDG_CACHE_HOME:-$HOME/.cache}/ipvland/traefik
@@ -17,13 +22,13 @@ need_traefik() {
 }
 
 install_packages() {
-  install_debian_packages
+  install_debian_packages || return
   # Fetch it before the background jobs use micromamba. tests/lint/run reports it if it is missing.
   ! selected lint || (need_conda_program actionlint actionlint) || true
   if selected lab && may_select 'failover|discovery'; then
     need_traefik || say "Tests that need Traefik will be skipped. It is installed with micromamba."
   fi
-  if selected lab && [[ "${FULL[*]} ${ARGUMENTS[*]}" = *--full* ]] && may_select 'rout|bgp'; then
+  if selected lab && has_slow_tests && may_select 'rout|bgp'; then
     tests/lab/Routers/install.sh || say "Tests that need Debian 13's BIRD and FRR will be skipped."
   fi
 }
@@ -39,14 +44,14 @@ install_debian_packages() {
   ! selected "${ROOT_SUITES[@]}" ||
     required+=(iproute2:ip iputils-ping:ping procps:ps util-linux:nsenter jq:jq patchelf:patchelf)
   ! selected lab nat traffic e2e runtimes || required+=(mmdebstrap:mmdebstrap)
-  ! selected lab traffic || optional+=(make:make flex:flex bison:bison bc:bc kmod:/sbin/depmod xz-utils:xz
-    nftables:/usr/sbin/nft iptables:/usr/sbin/iptables)
+  ! selected lab traffic || optional+=("${NAT_PACKAGES[@]}" iptables:/usr/sbin/iptables)
   ! selected e2e runtimes install || required+=(dpkg-dev:dpkg-deb help2man:help2man binutils:readelf)
   ! selected install || required+=(rpm:rpmbuild)
   ! selected control mutations guards || required+=(e2fsprogs:/sbin/mkfs.ext4 nftables:/usr/sbin/nft patch:patch)
 
-  ! selected unit lab control || optional+=("$postgres")
-  ! selected unit || optional+=(prometheus:/usr/bin/promtool zsh:zsh)
+  # Only 'cluster' needs these, but names and --full select its tests in 'unit' too.
+  ! selected unit cluster lab control || optional+=("$postgres")
+  ! selected unit cluster || optional+=(prometheus:/usr/bin/promtool zsh:zsh)
   ! selected kubernetes || optional+=(containerd:containerd runc:runc openssl:openssl curl:curl
     containernetworking-plugins:/usr/lib/cni/loopback)
   ! selected web ||
@@ -54,19 +59,19 @@ install_debian_packages() {
   ! selected nat || optional+=(podman:podman crun:crun bind9-dnsutils:/usr/bin/dig dnsmasq-base:/usr/sbin/dnsmasq)
   ! selected lab traffic || optional+=(busybox-static:/usr/bin/busybox)
   if selected lab; then
-    [[ "${FULL[*]} ${ARGUMENTS[*]}" != *--full* ]] || ! may_select 'docker|migrat' ||
+    ! has_slow_tests || ! may_select 'docker|migrat' ||
       optional+=(docker.io:/usr/sbin/dockerd docker-compose:/usr/bin/docker-compose)
     ! may_select 'cni|podman' || optional+=(containernetworking-plugins:/usr/lib/cni/host-local podman:podman crun:crun)
     ! may_select 'dns|slaac' || optional+=(bind9-dnsutils:/usr/bin/dig dnsmasq-base:/usr/sbin/dnsmasq)
-    [[ "${FULL[*]} ${ARGUMENTS[*]}" != *--full* ]] || ! may_select dns ||
+    ! has_slow_tests || ! may_select dns ||
       optional+=(unbound:/usr/sbin/unbound musl-tools:/usr/bin/musl-gcc golang-go:/usr/bin/go nginx:/usr/sbin/nginx
         libc-ares-dev:/usr/include/ares.h)
     ! may_select 'failover|discovery|operator' || optional+=(curl:curl bind9-dnsutils:/usr/bin/dig
       dnsmasq-base:/usr/sbin/dnsmasq prometheus:/usr/bin/prometheus)
     ! may_select 'dhcp|lease' || optional+=(dnsmasq-base:/usr/sbin/dnsmasq isc-dhcp-server:/usr/sbin/dhcpd)
-    [[ "${FULL[*]} ${ARGUMENTS[*]}" != *--full* ]] || ! may_select 'dhcp|lease|kea' ||
+    ! has_slow_tests || ! may_select 'dhcp|lease|kea' ||
       optional+=(kea-dhcp4-server:/usr/sbin/kea-dhcp4 bind9-dnsutils:/usr/bin/dig)
-    [[ "${FULL[*]} ${ARGUMENTS[*]}" != *--full* ]] || ! may_select firewall ||
+    ! has_slow_tests || ! may_select firewall ||
       optional+=(ufw:/usr/sbin/ufw firewalld:/usr/sbin/firewalld dbus-daemon:dbus-daemon)
     ! may_select 'rout|bgp' || optional+=(bird2:/usr/sbin/bird frr:/usr/lib/frr/bgpd)
     ! may_select wireguard || optional+=(wireguard-go:wireguard-go wireguard-tools:wg)
@@ -74,7 +79,7 @@ install_debian_packages() {
 
   without_services need_packages "${required[@]}" "${optional[@]}" 2> /dev/null && return
   # One unavailable package fails the whole call, so install the optional ones separately.
-  without_services need_packages "${required[@]}"
+  without_services need_packages "${required[@]}" || return
   for entry in "${optional[@]}"; do
     without_services need_packages "$entry" || say "Tests that need ${entry%%:*} will be skipped."
   done

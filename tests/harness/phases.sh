@@ -1,21 +1,9 @@
 # Sourced by tests/run. Defines the phases of a test run: phase_NAME runs one, and adds its results to the totals.
 # shellcheck shell=bash
 
-FULL_MINUTES=5
-
-# The phases of a full run, in order. Each names the build of out/bin that it needs, so that out/bin is built twice: with
-# fault injection, and then as it is shipped.
-# shellcheck disable=SC2034 # used by full.sh
-FULL_PHASES=(
-  {format,lint,lint-selftest,audit-selftest,unit,web,sample,release}:none
-  {native,install,missing-modules,lab,docker-20,nat,e2e,upgrade,upgrade-0.10,upgrade-oldest,upgrade-first}:faults
-  {control,traffic,mutations,load-soak,kubernetes,guards,sample-cluster}:faults
-  {runtimes,docker-long,package,power-cut,compose,image,daemonset,services,arm64}:shipped
-)
-
-run_managed() {
-  run_suite "$1" 1 dotnet "tests/$1/bin/Release/net10.0/IpvlanActors.Tests.${1^}.dll" "${@:2}"
-}
+GENERATED_MINUTES=5
+UNIT_PROGRAM=tests/unit/bin/Release/net10.0/IpvlanActors.Tests.Unit.dll
+WEB_PROGRAM=tests/web/bin/Release/net10.0/IpvlanActors.Tests.Web.dll
 
 check_format() {
   quietly "Failed to install CSharpier" dotnet tool restore
@@ -24,26 +12,26 @@ check_format() {
 
 # The can_* functions succeed if this machine can run PHASE. Otherwise they record that it was skipped.
 can_emulate() {
-  [ "$(uname -m)" = x86_64 ] || { skip_suite "$1" "the emulated kernel requires an x86-64 host"; false; }
+  [ "$(uname -m)" = x86_64 ] || { skip_suite "$1" "needs an x86-64 machine for the emulated kernel"; false; }
 }
 
 can_create_links() {
   kernel_has_ipvlan ||
     unshare --net sh -c 'ip link add v0 type veth peer name v1 && ip link add link v0 name m0 type macvlan' 2> /dev/null ||
-    { skip_suite "$1" "the running kernel supports neither ipvlan nor macvlan"; false; }
+    { skip_suite "$1" "needs a kernel with ipvlan or macvlan"; false; }
 }
 
 can_fail_hosts() {
   can_create_links "$1" || return
   { [ -e /dev/loop-control ] && unshare --net /usr/sbin/nft add table netdev probe 2> /dev/null; } ||
-    { skip_suite "$1" "the running kernel lacks loop devices or the netdev family of nftables"; false; }
+    { skip_suite "$1" "needs a kernel with loop devices and the netdev family of nftables"; false; }
 }
 
 can_mount_overlay() {
   # shellcheck disable=SC2016 # the inner shell expands it
   unshare --mount sh -ec 'mount -t tmpfs tmpfs "$0"; cd "$0"; mkdir upper work root
     mount -t overlay overlay -o lowerdir=/,upperdir=upper,workdir=work root' "$RUN_DIRECTORY" 2> /dev/null ||
-    { skip_suite "$1" "the root file system cannot be the lower layer of an overlay"; false; }
+    { skip_suite "$1" "needs a kernel that can use the root file system in an overlay"; false; }
 }
 
 can_run_kubernetes() {
@@ -56,15 +44,21 @@ check_scripts_and_site() { tests/lint/run && host/site/build; }
 phase_lint() { run_suite lint 1 single_test check_scripts_and_site; }
 phase_lint-selftest() { run_suite lint-selftest 1 single_test tests/lint/selftest; }
 phase_audit-selftest() { run_suite audit-selftest 1 single_test tests/lint/audit-selftest; }
-phase_unit() { run_managed unit "${FULL[@]}" "$@"; }
-phase_web() { run_managed web "${FULL[@]}" "$@"; }
-phase_lab() { run_lab lab "${FULL[@]}" "$@"; }
+phase_analyzers() { run_suite analyzers 1 single_test check_with_analyzers; }
+phase_unit() { run_suite unit 1 dotnet $UNIT_PROGRAM "$@"; }
+phase_unit-slow() { run_suite unit-slow 1 dotnet $UNIT_PROGRAM --slow --parallel 6; }
+phase_web() { run_suite web 1 dotnet $WEB_PROGRAM "$@"; }
+phase_web-slow() { run_suite web-slow 1 dotnet $WEB_PROGRAM --slow; }
+phase_lab-slow() { run_lab lab-slow --slow --without Enrolment.AgentTests; }
 phase_nat() { ! can_emulate nat || run_nat "$@"; }
 phase_e2e() { run_suite e2e 1 single_test "${E2E[@]}"; }
-phase_upgrade() { run_suite upgrade 1 tests/upgrade/run --built "${FULL[@]}" "$@"; }
+phase_upgrade() { run_suite upgrade 1 tests/upgrade/run --built "$@"; }
+phase_upgrade-slow() { run_suite upgrade-slow 1 tests/upgrade/run --built --full; }
 phase_runtimes() { run_suite runtimes 1 tests/runtimes/run --built "$@"; }
-phase_control() { ! can_fail_hosts control || run_control "${1:-${FULL[*]:+$FULL_MINUTES}}"; }
-phase_traffic() { run_traffic "${1:-${FULL[*]:+$FULL_MINUTES}}"; }
+phase_control() { ! can_fail_hosts control || run_control control "${1:-}"; }
+phase_control-seeds() { ! can_fail_hosts control-seeds || run_control control-seeds $GENERATED_MINUTES; }
+phase_traffic() { run_traffic traffic "${1:-}"; }
+phase_traffic-seeds() { run_traffic traffic-seeds $GENERATED_MINUTES; }
 phase_mutations() { ! can_fail_hosts mutations || run_on_this_kernel mutations MutationTests.Injected; }
 phase_guards() { ! can_fail_hosts guards || run_guards "$@"; }
 phase_install() { ! can_mount_overlay install || run_suite install 1 tests/package/install "$@"; }
@@ -76,7 +70,31 @@ phase_arm64() { run_suite arm64 1 tests/package/arm64; }
 
 E2E=(tests/package/hosts --built tests/package/recovery)
 
-# The default and the full run have already built the packages' projects.
+# These tests mostly wait, so more of them run concurrently than a small machine has CPUs.
+phase_cluster() { run_suite cluster 1 dotnet $UNIT_PROGRAM --ci --parallel 6 "$@"; }
+
+# Repeats the unit tests with generated values that differ every day.
+phase_unit-seeds() {
+  local seed=${IPVLAND_SEED:-$((EPOCHSECONDS / 86400 % 20000 * 100000))}
+  report "unit-seeds: IPVLAND_SEED=$seed"
+  run_suite unit-seeds 1 env IPVLAND_SEED="$seed" dotnet $UNIT_PROGRAM
+}
+
+# Nine daemons need a whole CPU. With a third of one, they miss their own deadlines.
+phase_agents() { IPVLAND_LAB_KERNELS=1 run_lab agents Enrolment.AgentTests; }
+
+# In a tier, the excluded tests have phases of their own.
+phase_lab() {
+  ! is_tier || set -- --without Enrolment.AgentTests --without Probe_suggests_modprobe
+  run_lab lab "$@"
+}
+
+phase_binaries() {
+  run_suite binaries 1 dotnet tests/native/bin/Release/net10.0/IpvlanActors.Tests.Native.dll \
+    Shipped_programs_contain_the_patched_runtime Daemon_has_not_grown
+}
+
+# A tier has already built the packages' projects.
 phase_sample() {
   local built=(--built)
   [ "$MODE" != sample ] || built=()
@@ -98,7 +116,7 @@ phase_native() {
 # This test needs a kernel that lacks a module, so it is skipped in lab kernels.
 phase_missing-modules() {
   if kernel_has_ipvlan; then
-    skip_suite missing-modules "the running kernel lacks no module"
+    skip_suite missing-modules "needs a kernel that lacks a module"
   else
     run_suite missing-modules 1 dotnet "$LAB_PROGRAM" Probe_suggests_modprobe
   fi
@@ -137,7 +155,7 @@ phase_upgrade-first() {
 
 phase_load-soak() {
   ! can_create_links load-soak ||
-    run_suite load-soak 1 single_test env IPVLAND_AS_BUILT=1 tests/bench/run soak $FULL_MINUTES
+    run_suite load-soak 1 single_test env IPVLAND_AS_BUILT=1 tests/bench/run soak $GENERATED_MINUTES
 }
 
 phase_docker-long() {
@@ -147,7 +165,11 @@ phase_docker-long() {
 }
 
 phase_kubernetes() {
-  ! can_run_kubernetes kubernetes || run_suite kubernetes 1 tests/kubernetes/run --built "${FULL[@]}" "$@"
+  ! can_run_kubernetes kubernetes || run_suite kubernetes 1 tests/kubernetes/run --built "$@"
+}
+
+phase_kubernetes-slow() {
+  ! can_run_kubernetes kubernetes-slow || run_suite kubernetes-slow 1 tests/kubernetes/run --built --full
 }
 
 phase_daemonset() {

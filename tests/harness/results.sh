@@ -2,13 +2,17 @@
 # shellcheck shell=bash
 
 PASSED=0 FAILED=0 SKIPPED=0 FAILURES=()
+SKIPS_FAIL=""
+# The reasons for which a machine cannot run a test at all, whatever is installed.
+UNSUPPORTED=': needs (a kernel|an x86-64 machine)'
 declare -A JOBS=()
 RUN_DIRECTORY=$(mktemp -d)
-touch "$RUN_DIRECTORY"/{phases,tests,skipped}
+touch "$RUN_DIRECTORY"/{tests,skipped}
 
 clean_up() {
   local phase
   for phase in "${!JOBS[@]}"; do has_ended "$phase" || kill -- "-${JOBS[$phase]}" 2> /dev/null || true; done
+  ! is_tier || kill "$PROGRESS_JOB" 2> /dev/null || true
   rm -rf "$RUN_DIRECTORY"
 }
 trap clean_up EXIT
@@ -19,15 +23,18 @@ machine_cpu_seconds() {
 }
 CPU_AT_START=$(machine_cpu_seconds)
 
-# timed PHASE COMMAND...: runs a command and records its duration for the summary, even if it fails.
+# timed PHASE COMMAND...: runs a command and records its duration, even if it fails.
 timed() (
   phase_name=$1 phase_start=$SECONDS
-  trap 'echo "$phase_start $((SECONDS - phase_start)) $phase_name" >> "$RUN_DIRECTORY/phases"' EXIT
+  touch "$RUN_DIRECTORY/$1.running"
+  trap 'echo $((SECONDS - phase_start)) > "$RUN_DIRECTORY/$phase_name.seconds"
+    rm "$RUN_DIRECTORY/$phase_name.running"' EXIT
   "${@:2}"
 )
 
 # start_job PHASE COMMAND...: starts a phase in the background, in its own process group so that clean_up can end it.
 start_job() {
+  rm -f "$RUN_DIRECTORY/$1.code"
   set -m
   run_job "$@" < /dev/null > "$RUN_DIRECTORY/$1.log" 2>&1 &
   JOBS[$1]=$!
@@ -50,15 +57,42 @@ at_niceness() {
   MSBUILDDISABLENODEREUSE=1 "${@:2}"
 }
 
-# wait_for_job PHASE: waits for a background phase, prints its output and returns its exit code.
+# wait_for_job PHASE: waits for a background phase and returns its exit code.
 wait_for_job() {
   local code=0
-  say "== $1"
   has_ended "$1" || wait "${JOBS[$1]}" || code=$?
   ! has_ended "$1" || code=$(< "$RUN_DIRECTORY/$1.code")
   unset "JOBS[$1]"
-  cat "$RUN_DIRECTORY/$1.log"
+  mkdir -p out/logs
+  cp "$RUN_DIRECTORY/$1.log" out/logs/
+  is_tier || cat "$RUN_DIRECTORY/$1.log"
   return "$code"
+}
+
+# wait_for_step PHASE: waits for a background phase that prepares tests, and records a failure if it fails.
+wait_for_step() {
+  if wait_for_job "$1"; then
+    ! is_tier || report "$1: done in $(< "$RUN_DIRECTORY/$1.seconds") s"
+  else
+    record_failure "$1: this step failed, so the tests that need it did not run"
+    print_failure_log "$1"
+    return 1
+  fi
+}
+
+# run_step PHASE COMMAND...
+run_step() {
+  is_tier || say "== $1"
+  start_job "$@"
+  wait_for_step "$1"
+}
+
+# print_failure_log PHASE: prints the log from its first failed test, or else its end. A single suite has printed it.
+print_failure_log() {
+  local log=$RUN_DIRECTORY/$1.log
+  is_tier || return 0
+  say "== part of out/logs/$1.log"
+  if grep -q '^FAILED ' "$log"; then awk '/^FAILED / { found = 1 } found && n++ < 300' "$log"; else tail -n 100 "$log"; fi
 }
 
 # collect_suite PHASE...: waits for suites that were started with start_job and counts their results.
@@ -74,26 +108,32 @@ collect_suite() {
 # run_suite PHASE PROGRAMS COMMAND...: runs a command that prints one result line for each of its test programs.
 run_suite() {
   local code=0
-  say "== $1"
-  timed "$1" "${@:3}" 2>&1 | tee "$RUN_DIRECTORY/$1.log" || code=$?
+  if is_tier; then
+    timed "$1" "${@:3}" > "$RUN_DIRECTORY/$1.log" 2>&1 || code=$?
+  else
+    say "== $1"
+    timed "$1" "${@:3}" 2>&1 | tee "$RUN_DIRECTORY/$1.log" || code=$?
+  fi
   count_results "$1" "$2" $code
 }
 
 # skip_suite PHASE REASON
 skip_suite() {
   SKIPPED=$((SKIPPED + 1))
-  say "SKIPPED $1: $2" | tee -a "$RUN_DIRECTORY/skipped"
+  say "SKIPPED $1: $2" >> "$RUN_DIRECTORY/skipped"
 }
 
 record_failure() {
-  say "$1"
+  report "$1"
   FAILED=$((FAILED + 1))
   FAILURES+=("$1")
 }
 
 # count_results PHASE PROGRAMS EXIT_CODE
 count_results() {
-  local phase=$1 programs=$2 code=$3 log=$RUN_DIRECTORY/$1.log finished passed failed skipped
+  local phase=$1 programs=$2 code=$3 log=$RUN_DIRECTORY/$1.log finished passed failed skipped before=$FAILED
+  mkdir -p out/logs
+  cp "$log" out/logs/
   sed -i -E 's/^kernel [0-9]+: //' "$log"
   sed -nE 's/^  \(([0-9.]+) s\) (.*)$/\1 s  \2/p' "$log" >> "$RUN_DIRECTORY/tests"
   sed -n '/^SKIPPED /p' "$log" >> "$RUN_DIRECTORY/skipped"
@@ -102,7 +142,7 @@ count_results() {
     /^[0-9]+ passed, [0-9]+ failed, [0-9]+ skipped$/ { n++; p += $1; f += $3; s += $5 }
     END { print n + 0, p + 0, f + 0, s + 0 }' "$log")
   PASSED=$((PASSED + passed)) FAILED=$((FAILED + failed)) SKIPPED=$((SKIPPED + skipped))
-  say "$phase: $passed passed, $failed failed, $skipped skipped"
+  report "$phase: $passed passed, $failed failed, $skipped skipped in $(< "$RUN_DIRECTORY/$phase.seconds") s"
   if ((finished < programs)); then
     record_failure "$phase: a test program exited with code $code before reporting its results"
   elif ((passed + failed == 0)); then
@@ -110,6 +150,7 @@ count_results() {
   elif ((code != 0 && failed == 0)); then
     record_failure "$phase: a test program reported no failures but exited with code $code"
   fi
+  ((FAILED == before)) || print_failure_log "$phase"
 }
 
 # single_test COMMAND...: reports the command's exit code as the result of one test.
@@ -125,12 +166,16 @@ single_test() {
 }
 
 print_summary() {
-  say "== summary"
+  local skip
   cat "$RUN_DIRECTORY/skipped"
-  sort -rn "$RUN_DIRECTORY/tests" | sed -n -e '1i Slowest tests:' -e '1,10s/^/  /p'
+  if [ -n "$SKIPS_FAIL" ]; then
+    while read -r skip; do
+      record_failure "${skip#SKIPPED } (a skip is a failure in this tier)"
+    done < <(grep -vE "$UNSUPPORTED" "$RUN_DIRECTORY/skipped")
+  fi
+  mkdir -p out/logs
+  sort -rn "$RUN_DIRECTORY/tests" > out/logs/slowest.txt
   ((${#FAILURES[@]} == 0)) || printf 'failed: %s\n' "${FAILURES[@]}" | sed 's/ | /\n    /g'
-  printf '%-20s %7s %9s\n' Phase Start Duration
-  sort -sn "$RUN_DIRECTORY/phases" | awk '{ printf "  %-18s %5d s %7d s\n", $3, $1, $2 }'
   say "Total: $((SECONDS / 60)) min $((SECONDS % 60)) s; machine CPU time: $(($(machine_cpu_seconds) - CPU_AT_START)) s"
   if ((${#FAILURES[@]} > 0)); then
     say "Failed tests:"

@@ -24,6 +24,7 @@ if (args is ["look-ups", var seconds])
         nameof(RuntimeTests.Shipped_programs_contain_the_patched_runtime),
         RuntimeTests.Shipped_programs_contain_the_patched_runtime
     ),
+    (nameof(SizeTests.Daemon_has_not_grown), SizeTests.Daemon_has_not_grown),
     (
         nameof(RuntimeTests.Dictionary_lookups_are_correct_during_garbage_collection),
         RuntimeTests.Dictionary_lookups_are_correct_during_garbage_collection

@@ -53,7 +53,7 @@ public class KillTests(KillTests.UnderlayFixture fixture) : IClassFixture<KillTe
         }
     }
 
-    // The default test run kills the daemon at only a few points. 'tests/run full' covers every crash point.
+    // The ci tier kills the daemon at only a few points. The nightly tier covers every crash point.
     [LabFact]
     public Task Node_recovers_from_a_crash_after_creating_a_parent_link() =>
         Node_recovers_from_a_crash_during_network_creation("network-create.linked");

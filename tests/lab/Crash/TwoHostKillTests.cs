@@ -56,7 +56,7 @@ public abstract class TwoHostKillTestBase<T>(T cluster) : ClusterTestBase<T>(clu
         }
     }
 
-    // The default test run covers only a few crash points. The full run covers all, through the theories below.
+    // The ci tier covers only a few crash points. The nightly tier covers all, through the theories below.
     [LabFact]
     public Task Cluster_recovers_when_a_host_crashes_while_lending_an_address_to_another() =>
         Cluster_recovers_from_a_crash_while_lending_an_address("loan.lent-out");

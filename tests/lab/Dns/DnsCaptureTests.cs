@@ -291,7 +291,7 @@ public sealed class DnsCaptureTests(SingleHostFixture fixture) : SingleHostTestB
                 ?? (
                     Environment.GetEnvironmentVariable("UMLAB") is null
                         ? null
-                        : "needs conntrack zones. Run 'tests/run nat'."
+                        : "needs a kernel with conntrack zones. Run 'tests/run nat'."
                 );
     }
 }

@@ -23,7 +23,7 @@ public sealed class NatFactAttribute : FactAttribute
         const string Rules = "table inet t { chain c { type nat hook postrouting priority 0; masquerade; }; }";
         using var probe = System.Diagnostics.Process.Start("sh", ["-c", $"unshare --net nft '{Rules}' 2> /dev/null"]);
         probe.WaitForExit();
-        return probe.ExitCode == 0 ? null : "needs root, nft and a kernel with NAT. Run 'tests/run nat'.";
+        return probe.ExitCode == 0 ? null : "needs a kernel with NAT, root and nft. Run 'tests/run nat'.";
     }
 }
 

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Support;
 
-/// <summary>Checks tests/features.md, which names a test in the default run for every task in the manual.</summary>
+/// <summary>Checks tests/features.md, which names a test in the ci tier for every task in the manual.</summary>
 public sealed partial class FeatureTests
 {
     private static readonly string Table = File.ReadAllText(Path.Combine(Machine.Repository, "tests", "features.md"));
@@ -19,7 +19,7 @@ public sealed partial class FeatureTests
     }
 
     [Fact]
-    public void Every_named_lab_test_is_in_the_default_run()
+    public void Every_named_lab_test_is_in_the_ci_tier()
     {
         var tests = typeof(FeatureTests)
             .Assembly.GetTypes()

@@ -52,7 +52,7 @@ public static class Requires
             (required.HasFlag(Needs.Ipvlan) && !available.Ipvlan)
             || (required.HasFlag(Needs.Vlan) && !available.Vlan)
             || (required.HasFlag(Needs.Dummy) && !available.Dummy);
-        return missing ? $"needs {required}: {string.Join(" ", available.Problems)}"
+        return missing ? $"needs a kernel with {required}: {string.Join(" ", available.Problems)}"
             : required.HasFlag(Needs.Tunnels) && !CanTunnel.Value ? "needs a kernel with cls_flower and act_tunnel_key"
             : required.HasFlag(Needs.BpfFilters) && !HasBpfFilters.Value ? "needs a kernel with cls_bpf"
             : null;

@@ -1,11 +1,11 @@
-# Sourced by tests/run. Runs the phases of 'tests/run full' one at a time, and records each result for the current
-# commit, so that an interrupted or failed run can be resumed.
+# Sourced by tests/run. Runs a tier's PHASES one at a time, and records each result in RESULTS, so that an interrupted
+# or failed run can be resumed.
 # shellcheck shell=bash disable=SC2153 # results.sh defines the totals
 
 # Prints the commit, followed by a checksum of the uncommitted changes if there are any.
 describe_source() {
   local commit changes
-  commit=$(git rev-parse --short=12 HEAD) || fail "'tests/run full' requires a git checkout."
+  commit=$(git rev-parse --short=12 HEAD) || fail "'tests/run $MODE' requires a git checkout."
   changes=$(git diff --binary HEAD && git ls-files -z --others --exclude-standard | xargs -0r sha256sum)
   echo "$commit${changes:+-$(sha256sum <<< "$changes" | cut -c-8)}"
 }
@@ -14,15 +14,15 @@ describe_source() {
 check_phase_names() {
   local name
   for name; do
-    [[ " ${FULL_PHASES[*]}" = *" $name:"* ]] || fail "tests/run full: unknown phase '$name'. Use: ${FULL_PHASES[*]%:*}."
+    [[ " ${PHASES[*]}" = *" $name:"* ]] || fail "tests/run $MODE: unknown phase '$name'. Use: ${PHASES[*]%:*}."
   done
 }
 
-# print_full_status: prints the recorded result of each phase. Fails unless every phase passed or was skipped.
-print_full_status() {
+# print_status: prints the recorded result of each phase. Fails unless every phase passed or was skipped.
+print_status() {
   local phase outcome passed failed skipped seconds code=0
   say "Results in $RESULTS:"
-  for phase in "${FULL_PHASES[@]%:*}"; do
+  for phase in "${PHASES[@]%:*}"; do
     if read -r outcome passed failed skipped seconds 2> /dev/null < "$RESULTS/$phase"; then
       printf '  %-16s %-8s %5d s  (%d passed, %d failed, %d skipped)\n' \
         "$phase" "$outcome" "$seconds" "$passed" "$failed" "$skipped"
@@ -39,7 +39,7 @@ print_full_status() {
 reuse_result() {
   local outcome passed skipped
   read -r outcome passed _ skipped _ 2> /dev/null < "$RESULTS/$1" && [ "$outcome" = passed ] || return
-  say "== $1: passed earlier"
+  report "$1: passed earlier"
   PASSED=$((PASSED + passed)) SKIPPED=$((SKIPPED + skipped))
 }
 
@@ -55,11 +55,11 @@ run_and_record() {
   echo "$outcome $passed $failed $skipped $((SECONDS - started))" > "$RESULTS/$1"
 }
 
-# run_full [PHASE...]: runs the named phases, or all that have not passed yet.
-run_full() {
+# run_phases [PHASE...]: runs the named phases, or all that have not passed yet.
+run_phases() {
   local entry phase build built=none
   mkdir -p "$RESULTS"
-  for entry in "${FULL_PHASES[@]}"; do
+  for entry in "${PHASES[@]}"; do
     phase=${entry%:*} build=${entry#*:}
     if [ $# = 0 ]; then
       ! reuse_result "$phase" || continue
@@ -67,10 +67,9 @@ run_full() {
       continue
     fi
     if [ "$build" != "$built" ]; then
-      timed "$build-build" "build_$build" || { record_failure "$build-build: the build failed"; break; }
+      run_step "$build-build" "build_$build" || break
       built=$build
     fi
     run_and_record "$phase"
   done
-  print_full_status || true
 }

@@ -4,20 +4,21 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Architecture;
 
-/// <summary>Tests how <c>tests/run</c> counts results and resumes, with trivial phases.</summary>
-public sealed class FullRunTests : IDisposable
+/// <summary>Tests how <c>tests/run</c> counts results, prints them and resumes, with trivial phases.</summary>
+public sealed class HarnessTests : IDisposable
 {
     private const string Harness = """
         set -euo pipefail
-        . "$0/host/setup.sh"; . "$0/tests/harness/results.sh"; . "$0/tests/harness/full.sh"
-        FULL_PHASES=(one:none two:faults three:shipped) RESULTS=out/$(describe_source)
+        . "$0/host/setup.sh"; . "$0/tests/harness/results.sh"; . "$0/tests/harness/progress.sh"
+        . "$0/tests/harness/resume.sh"
+        MODE=full PHASES=(one:none two:faults three:shipped) RESULTS=out/$(describe_source)
         build_faults() { echo "ran faults"; }
         build_shipped() { echo "ran shipped"; }
         phase_one() { echo "ran one"; run_suite one 1 single_test true; }
         phase_two() { echo "ran two"; run_suite two 1 single_test test -e out/fixed; }
         phase_three() { echo "ran three"; run_suite three 1 single_test true; }
         check_phase_names "$@"
-        run_full "$@"
+        run_phases "$@"
         print_summary
         """;
 
@@ -54,7 +55,7 @@ public sealed class FullRunTests : IDisposable
         // A bare 'wait' discards the saved exit codes, as the reuse of a process ID does.
         const string script = """
             set -euo pipefail
-            . "$0/host/setup.sh"; . "$0/tests/harness/results.sh"
+            . "$0/host/setup.sh"; . "$0/tests/harness/results.sh"; . "$0/tests/harness/progress.sh"
             start_job early sh -c "echo 1 passed, 0 failed, 0 skipped; $1"
             wait
             collect_suite early
@@ -62,6 +63,47 @@ public sealed class FullRunTests : IDisposable
             """;
 
         Assert.Equal((failures, "", $"1 passed, {failures} failed, 0 skipped"), await Run(script, ending));
+    }
+
+    [Theory]
+    [InlineData("", "dnsmasq not found", 0)]
+    [InlineData("1", "dnsmasq not found", 1)]
+    [InlineData("1", "needs a kernel with NAT", 0)]
+    public async Task Skip_fails_a_strict_tier_unless_the_machine_cannot_run_the_test(
+        string isStrict,
+        string reason,
+        int failures
+    )
+    {
+        const string script = """
+            set -euo pipefail
+            . "$0/host/setup.sh"; . "$0/tests/harness/results.sh"; . "$0/tests/harness/progress.sh"
+            SKIPS_FAIL=$1
+            run_suite one 1 printf '%s\n' "SKIPPED Example: $2" "1 passed, 0 failed, 1 skipped"
+            print_summary
+            """;
+
+        Assert.Equal((failures, "", $"1 passed, {failures} failed, 1 skipped"), await Run(script, isStrict, reason));
+    }
+
+    [Fact]
+    public async Task Tier_names_its_running_phase_and_prints_only_the_log_of_a_failure()
+    {
+        const string script = """
+            set -euo pipefail
+            . "$0/host/setup.sh"; . "$0/tests/harness/results.sh"; . "$0/tests/harness/progress.sh"
+            exec 3>&1 > printed
+            MODE=ci PROGRESS_SECONDS=1
+            start_progress
+            run_suite good 1 single_test timeout 60 sh -c 'echo ran good; until grep -q "running: good" printed; do
+              sleep 0.1; done'
+            run_suite bad 1 single_test sh -c 'echo ran bad; false'
+            print_summary || true
+            cat printed >&3
+            """;
+
+        Assert.Equal((0, "bad", "1 passed, 1 failed, 0 skipped"), await Run(script));
+        Assert.Contains("ran good", await File.ReadAllLinesAsync(Path.Combine(_folder, "out/logs/good.log")));
     }
 
     private async Task<(int Code, string Steps, string LastLine)> Run(string script, params string[] arguments)
