@@ -1,7 +1,5 @@
 name: Full run
 on:
-  schedule:
-    - cron: "17 2 * * 0"
   workflow_dispatch:
 permissions:
   contents: read

@@ -4,7 +4,7 @@ on:
   workflow_call:
     inputs:
       run:
-        description: "'full' for the full run, or empty for the default run"
+        description: "'nightly' or 'full', or empty for the first two tiers"
         type: string
         default: ""
 permissions:
@@ -24,9 +24,27 @@ jobs:
           echo "jobs=$jobs" >> "$GITHUB_OUTPUT"
         env:
           RUN: ${{ inputs.run }}
+  build:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    container: buildpack-deps:bookworm
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - run: tests/run pack "$RUN"
+        env:
+          RUN: ${{ inputs.run }}
+      - uses: actions/upload-artifact@v4
+        with:
+          name: builds
+          path: out/builds
+          if-no-files-found: error
+          retention-days: 1
   test:
     name: ${{ matrix.arguments }}
-    needs: list
+    needs: [list, build]
     strategy:
       fail-fast: false
       matrix:
@@ -43,7 +61,13 @@ jobs:
           fetch-depth: 0 # the upgrade tests build earlier releases
           persist-credentials: false
       - uses: ./.github/actions/setup
+      - uses: actions/download-artifact@v4
+        with:
+          name: builds
+          path: out/builds
       - run: tests/run ${{ matrix.arguments }}
+        env:
+          IPVLAND_BUILDS: out/builds
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
