@@ -1,5 +1,5 @@
 # Sourced by tests/run. Defines the phases of a test run: phase_NAME runs one, and adds its results to the totals.
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2153 # lab.sh defines LAB_PROGRAM
 
 GENERATED_MINUTES=5
 UNIT_PROGRAM=tests/unit/bin/Release/net10.0/IpvlanActors.Tests.Unit.dll

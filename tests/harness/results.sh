@@ -27,10 +27,15 @@ CPU_AT_START=$(machine_cpu_seconds)
 timed() (
   phase_name=$1 phase_start=$SECONDS
   touch "$RUN_DIRECTORY/$1.running"
-  trap 'echo $((SECONDS - phase_start)) > "$RUN_DIRECTORY/$phase_name.seconds"
-    rm "$RUN_DIRECTORY/$phase_name.running"' EXIT
+  trap 'record_end "$phase_name" "$phase_start"' EXIT
   "${@:2}"
 )
+
+# record_end PHASE START
+record_end() {
+  echo $((SECONDS - $2)) > "$RUN_DIRECTORY/$1.seconds"
+  rm "$RUN_DIRECTORY/$1.running"
+}
 
 # start_job PHASE COMMAND...: starts a phase in the background, in its own process group so that clean_up can end it.
 start_job() {
