@@ -44,14 +44,15 @@ public static class Composition
 
     /// <summary>Replays the journal, starts the actors, and returns when the kernel is in sync.</summary>
     /// <param name="daemon">Returns the context with the current settings, or null until the node has started.</param>
-    internal static async Task<Node> Start(DaemonSettings settings, Func<DaemonContext?>? daemon = null)
+    /// <param name="pluginCalled">Completes when dockerd calls the plugin, or immediately if that is off.</param>
+    internal static async Task<Node> Start(DaemonSettings settings, Func<DaemonContext?> daemon, Task pluginCalled)
     {
         StderrLogger.MinLevel = LogLine.ParseLevel(settings.LogLevel);
         Directory.CreateDirectory(settings.Data);
         var system = ActorSystem.Create("host", HostConfig(settings).Flatten());
         try
         {
-            return await Start(system, settings, daemon ?? (() => null));
+            return await Start(system, settings, daemon, pluginCalled);
         }
         catch
         {
@@ -60,7 +61,12 @@ public static class Composition
         }
     }
 
-    private static async Task<Node> Start(ActorSystem system, DaemonSettings settings, Func<DaemonContext?> daemon)
+    private static async Task<Node> Start(
+        ActorSystem system,
+        DaemonSettings settings,
+        Func<DaemonContext?> daemon,
+        Task pluginCalled
+    )
     {
         system.Log.Info("ipvland {Version} is starting", NodeApi.GetVersion().Version);
         var current = () => daemon()?.Settings ?? settings;
@@ -114,6 +120,7 @@ public static class Composition
 
         if (settings.Kubernetes is { EnforcesPolicies: var isEnforced })
             context.Writers.Workloads.Current = isEnforced ? WorkloadWatcher.Loading : Domain.Policy.Workloads.Ignored;
+        var dockerNetworks = new StartupNetworkQuery(settings.Docker.Api, pluginCalled, parts.Clock, system.Log);
         var machine = new NodeMachine(
             () => parts.Kernel(new LinuxKernel(asMacvlan: MacvlanOverride.IsEnabled)),
             MachineEnvironment.FindDefaultLink,
@@ -125,7 +132,7 @@ public static class Composition
             RegistryStore = settings is { Registry: true, Journal.IsShared: true } ? settings.Journal.Identify : null,
             Probe = CreateProbeSettings(current),
             DirectoryFolder = Path.Join(settings.Data, "endpoints"),
-            ListDockerNetworks = () => DockerNameWatcher.ListNetworks(settings.Docker.Api),
+            ListDockerNetworks = dockerNetworks.Run,
             OpenFilters = static () => new Netlink.Filters.FilterTables(),
             OpenServiceProbe = static (parent, family) => new Netlink.Services.ServiceProbe(parent, family),
             OpenHistory = () => new HostHistory(settings.JournalPath),

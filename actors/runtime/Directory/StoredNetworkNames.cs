@@ -3,8 +3,9 @@ using IpvlanActors.Domain.Feeds;
 
 namespace IpvlanActors.Runtime.Directory;
 
-/// <summary>Returns the names of Docker's networks by their IDs, or null if dockerd does not answer promptly.</summary>
-public delegate Task<Dictionary<string, string>?> DockerNetworkLister();
+/// <summary>Returns the names of Docker's networks by their IDs, or null if dockerd does not answer in time.</summary>
+/// <param name="isRequired">Whether rules may deny allowed packets without the names.</param>
+public delegate Task<Dictionary<string, string>?> DockerNetworkLister(bool isRequired);
 
 /// <summary>
 /// Keeps Docker's names for this host's networks across a restart. Rules select networks by them, here and on other
@@ -36,12 +37,18 @@ public static class StoredNetworkNames
     )
     {
         var names = Restore(cached, node.ReadModels);
-        var isIncomplete = node.View.Current.Networks.Any(n =>
-            n.Value.Binding is not null && !names.ContainsKey(n.Key)
-        );
-        return isIncomplete && node.RebootedAt is null && await listNetworks() is { } current
-            ? FromDocker(current, node.ReadModels)
-            : names;
+        var unnamed = node
+            .View.Current.Networks.Where(n => n.Value.Binding is not null && !names.ContainsKey(n.Key))
+            .Select(n => node.ReadModels.GetSpec(n.Key))
+            .ToList();
+        if (unnamed.Count == 0 || node.RebootedAt is not null)
+            return names;
+
+        // Rules use Docker's name only for a network whose own name is generated.
+        var isRequired =
+            !node.ReadModels.Catalogue.Current.Policy.Rules.IsEmpty
+            && unnamed.Exists(spec => spec is not null && DockerOrigin.IsGenerated(spec.Name));
+        return await listNetworks(isRequired) is { } current ? FromDocker(current, node.ReadModels) : names;
     }
 
     internal static Feed ToFeed(SortedMap<NetworkId, string> names) =>

@@ -47,7 +47,7 @@ public sealed record NodeMachine(
     public string? DirectoryFolder { get; init; }
 
     public DockerNetworkLister ListDockerNetworks { get; init; } =
-        static () => Task.FromResult<Dictionary<string, string>?>(null);
+        static _ => Task.FromResult<Dictionary<string, string>?>(null);
 
     /// <summary>Opens the tables of network policy. Called only if there is a policy.</summary>
     public required Func<IFilterTables> OpenFilters { get; init; }

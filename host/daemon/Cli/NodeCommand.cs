@@ -103,7 +103,7 @@ public static class NodeCommand
         await using var journal = new JournalShutdown(settings.JournalPath);
         await using var docker = await DockerIntegration.Open(settings.Docker, settings.Data);
         DaemonContext? daemon = null;
-        var node = await Composition.Start(settings, () => daemon);
+        var node = await Composition.Start(settings, () => daemon, docker?.PluginCalled ?? Task.CompletedTask);
         daemon = new DaemonContext(node, settings, started, DateTimeOffset.UtcNow);
         daemon.Reload = new(daemon, config, configFile, data, socket);
         daemon.Reload.ReportMistakes();

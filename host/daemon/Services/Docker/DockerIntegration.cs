@@ -11,9 +11,13 @@ internal sealed class DockerIntegration(DockerSettings settings, string data) : 
     private static readonly TimeSpan DetectionInterval = TimeSpan.FromSeconds(2);
 
     private readonly TaskCompletionSource<DockerService> _service = new();
+    private readonly TaskCompletionSource _pluginCalled = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>The plugin server, or null until Docker is detected.</summary>
     public WebApplication? Server { get; private set; }
+
+    /// <summary>Completes at the plugin's first request. It is complete while there is no plugin server.</summary>
+    public Task PluginCalled => Server is null ? Task.CompletedTask : _pluginCalled.Task;
 
     /// <summary>
     /// Opens the plugin socket before the journal is read, because a starting dockerd waits only a few seconds for it.
@@ -26,7 +30,7 @@ internal sealed class DockerIntegration(DockerSettings settings, string data) : 
             return null;
         var docker = new DockerIntegration(settings, data);
         if (settings.IsEnabled)
-            docker.Server = await DockerServer.Start(settings, docker._service);
+            docker.Server = await DockerServer.Start(settings, docker._service, docker._pluginCalled);
         return docker;
     }
 
@@ -48,7 +52,7 @@ internal sealed class DockerIntegration(DockerSettings settings, string data) : 
         {
             while (!settings.IsEnabled)
                 await Task.Delay(DetectionInterval, stop);
-            Server = await DockerServer.Start(settings, _service);
+            Server = await DockerServer.Start(settings, _service, _pluginCalled);
             StartServices(node, services);
             node.System.Log.Info("Docker was detected. Its driver listens on {Socket}", settings.Socket);
         }

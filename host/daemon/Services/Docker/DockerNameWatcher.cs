@@ -34,9 +34,6 @@ internal sealed class DockerNameWatcher(
     /// <summary>Limits the wake-ups on a busy host.</summary>
     private static readonly TimeSpan BindingsPause = TimeSpan.FromSeconds(1);
 
-    /// <summary>A dockerd that is starting answers only after the node is ready.</summary>
-    private static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(2);
-
     private static readonly TimeSpan MinRetryDelay = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(60);
 
@@ -50,20 +47,6 @@ internal sealed class DockerNameWatcher(
 
     /// <summary>Times its own retries, because an early request would start a socket-activated dockerd.</summary>
     public DaemonService Service => new("the Docker name watcher", Run);
-
-    /// <inheritdoc cref="DockerNetworkLister"/>
-    public static async Task<Dictionary<string, string>?> ListNetworks(string socket)
-    {
-        using var api = new DockerApi(socket, ListTimeout);
-        try
-        {
-            return api.HasSocket ? (await api.ListNetworks()).ToDictionary(n => n.Id!, n => n.Name) : null;
-        }
-        catch (Exception)
-        {
-            return null; // The watcher retries, and logs the cause.
-        }
-    }
 
     /// <summary>Reports that dockerd is running, so that a watcher without a connection retries immediately.</summary>
     public void OnPluginCalled() => _pluginCalled.TrySetResult();

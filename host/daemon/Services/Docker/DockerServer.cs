@@ -23,7 +23,12 @@ internal static class DockerServer
     private const long MaxBody = BodyBudget.MaxTotalForLarge;
 
     /// <param name="service">Requests wait for it. It is cancelled if the node fails to start.</param>
-    public static async Task<WebApplication> Start(DockerSettings settings, TaskCompletionSource<DockerService> service)
+    /// <param name="called">Is completed by the first request, before that waits for the service.</param>
+    public static async Task<WebApplication> Start(
+        DockerSettings settings,
+        TaskCompletionSource<DockerService> service,
+        TaskCompletionSource? called = null
+    )
     {
         SocketPath.Prepare(settings.Socket);
         var builder = MinimalWebHost.CreateBuilder();
@@ -37,6 +42,7 @@ internal static class DockerServer
         var bodies = app.Services.GetRequiredService<BodyBudget>();
         app.Run(async context =>
         {
+            called?.TrySetResult();
             await Task.WhenAny(service.Task).WaitAsync(context.RequestAborted);
             if (service.Task.IsCanceled)
             {
