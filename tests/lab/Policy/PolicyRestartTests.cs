@@ -30,15 +30,19 @@ public sealed class PolicyRestartTests
         await docker.RunChecked($"run -d --net shop --ip {Web} --stop-signal KILL --name web alpine sleep 1d");
         await host.Ctl.RunChecked("policy allow shop/web shop/db icmp");
         Assert.True(await docker.CanPing("web", Db));
-        using var fromWeb = new PingLoop($"/proc/{await docker.GetPid("web")}/ns/net", Db);
-        using var fromHost = new PingLoop(netns.Path, Db);
-        await Task.WhenAll(fromWeb.WaitForReplies(), fromHost.WaitForReplies());
+        using (var fromWeb = new PingLoop($"/proc/{await docker.GetPid("web")}/ns/net", Db))
+        using (var fromHost = new PingLoop(netns.Path, Db))
+        {
+            await Task.WhenAll(fromWeb.WaitForReplies(), fromHost.WaitForReplies());
 
-        await host.Daemon.Restart();
+            await host.Daemon.Restart();
 
-        await host.Ctl.RunChecked("policy allow shop/web shop/db 80"); // It returns once the filters are current.
-        await Task.WhenAll(fromWeb.WaitForReplies(), fromHost.WaitForReplies());
-        Assert.Equal((0, 0), (fromWeb.Lost.Count(), fromHost.Lost.Count()));
+            await host.Ctl.RunChecked("policy allow shop/web shop/db 80"); // It returns once the filters are current.
+            await Task.WhenAll(fromWeb.WaitForReplies(), fromHost.WaitForReplies());
+            Assert.Empty(fromWeb.Lost);
+            Assert.Empty(fromHost.Lost);
+        }
+
         Assert.False(await docker.CanPing("db", Web, seconds: 1));
 
         // Version 1.0 left no cache, and without a Docker container the journal lacks the name too.
@@ -46,13 +50,40 @@ public sealed class PolicyRestartTests
         var network = (await host.Ctl.RunChecked("network ls --format {{.name}}")).Trim();
         await host.RunContainer($"{network} --alias db --address {Db}");
         var web = await host.RunContainer($"{network} --alias web");
+        await web.AssertCanPing(Db); // A rule with a name applies shortly after the join has returned.
         using var withoutDocker = new PingLoop(web.Namespace.Path, Db);
         await withoutDocker.WaitForReplies();
+        Assert.Empty(withoutDocker.Lost);
 
-        await host.Daemon.Restart(() => Directory.Delete(Path.Join(host.Daemon.Data, "endpoints"), recursive: true));
+        await RestartWithoutCacheWhileDockerdIsSlow(host, docker);
 
         await host.Ctl.RunChecked("policy allow shop/web shop/db 81");
         await withoutDocker.WaitForReplies();
         Assert.Empty(withoutDocker.Lost);
+    }
+
+    /// <summary>Suspends dockerd until the daemon has logged that it is late, or has started without it.</summary>
+    private static async Task RestartWithoutCacheWhileDockerdIsSlow(LabHost host, Dockerd docker)
+    {
+        var pid = await File.ReadAllTextAsync(Path.Join(Path.GetDirectoryName(docker.Socket), "pid"));
+        (await Shell.Run("kill", ["-STOP", pid])).EnsureSuccess();
+        var restart = host.Daemon.Restart(() =>
+            Directory.Delete(Path.Join(host.Daemon.Data, "endpoints"), recursive: true)
+        );
+        try
+        {
+            await Eventually.IsTrue(
+                () => restart.IsCompleted || host.Daemon.Log.Contains("for dockerd to list", StringComparison.Ordinal),
+                "the daemon neither starts nor waits for dockerd",
+                30,
+                host
+            );
+        }
+        finally
+        {
+            await Shell.Run("kill", ["-CONT", pid]);
+        }
+
+        await restart;
     }
 }
