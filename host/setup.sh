@@ -32,37 +32,65 @@ quietly() {
   rm -f "$log"
 }
 
-# doing TEXT MEANING COMMAND...: as quietly, but says what it does, and on a terminal for how long it has been at it.
+# show_clock TEXT PID: prints the elapsed time until that process ends: every second on a terminal, otherwise every 30 s.
+show_clock() {
+  local started=$SECONDS next=30 elapsed
+  while kill -0 "$2" 2> /dev/null; do
+    elapsed=$((SECONDS - started))
+    if [ -t 1 ]; then
+      printf '\r%s, %d:%02d ' "$1" $((elapsed / 60)) $((elapsed % 60))
+    elif [ $elapsed -ge $next ]; then
+      printf '%s, %d:%02d\n' "$1" $((elapsed / 60)) $((elapsed % 60))
+      next=$((elapsed - elapsed % 30 + 30))
+    fi
+    sleep 1 > /dev/null 2>&1 # It outlives a killed clock, and must not keep the caller's pipe open.
+  done
+}
+
+# doing TEXT MEANING COMMAND...: as quietly, but prints the text and the elapsed time.
 doing() {
-  local text=$1 started=$SECONDS clock=""
+  local text=$1 started=$SECONDS caller=$BASHPID failed="" clock
   shift
-  if [ -t 1 ]; then
-    (while printf '\r%s, %d:%02d ' "$text" $(((SECONDS - started) / 60)) $(((SECONDS - started) % 60)); do sleep 1; done) &
-    clock=$!
-  else
-    say "$text"
-  fi
-  (quietly "$@") || { [ -z "$clock" ] || kill "$clock"; exit 1; }
-  [ -z "$clock" ] || { kill "$clock"; wait "$clock" 2> /dev/null || true; printf '\r%s: %d s     \n' "$text" $((SECONDS - started)); }
+  [ -t 1 ] || say "$text"
+  show_clock "$text" "$caller" &
+  clock=$!
+  (quietly "$@") || failed=1
+  # With SIGTERM, a clock that has only just started could run the caller's EXIT trap.
+  { kill -KILL "$clock" && wait "$clock"; } 2> /dev/null || true
+  [ -z "$failed" ] || exit 1
+  [ ! -t 1 ] || printf '\r%s: %d s     \n' "$text" $((SECONDS - started))
+}
+
+# Succeeds if out/bin has native programs without fault injection that are as new as the source.
+has_native_programs() {
+  [ -x out/bin/ipvlanctl ] && [ -x out/bin/ipvland ] && [ ! -e out/bin/ipvland.dll ] && [ ! -e out/bin/for-tests-alone ] &&
+    [ -z "$(find actors host hocon persistence Directory.* \( -name obj -o -name bin \) -prune -o -type f -newer out/bin/ipvlanctl -print -quit)" ]
 }
 
 # programs_to_try: sets BIN to a folder with ipvland and ipvlanctl. Native ones, if there are some that are as new as the source;
-# else such for the .NET that is installed here, which take seconds to build instead of minutes.
+# else such for the .NET that is installed here, which compile several times faster.
 programs_to_try() {
-  local program project number=0
   BIN=out/bin
-  if [ -x out/bin/ipvlanctl ] && [ -x out/bin/ipvland ] && [ ! -e out/bin/ipvland.dll ] && [ ! -e out/bin/for-tests-alone ] &&
-    [ -z "$(find actors host hocon persistence Directory.* \( -name obj -o -name bin \) -prune -o -type f -newer out/bin/ipvlanctl -print -quit)" ]; then
-    return
-  fi
+  ! has_native_programs || return 0
   BIN=out/managed
   need_dotnet
-  for program in ipvland:host/daemon ipvlanctl:host/ctl; do
-    project=${program#*:} number=$((number + 1))
-    doing "Building $number of 2, ${program%:*}" "Failed to build $project" \
-      dotnet publish "$project" -c Release -r "$RID" -o $BIN -v quiet -p:PublishAot=false --self-contained false -p:RunAnalyzers=false
-  done
-  say "Using development builds, which are slower and larger. Run 'host/build' for native binaries (a few minutes)."
+  doing "Building ipvland and ipvlanctl" "Failed to build ipvland and ipvlanctl" build_managed_programs
+  say "Using development builds, which are slower and larger. Run 'host/build' for native binaries (up to 15 minutes)."
+}
+
+# Builds both programs in one pass, and copies them into out/managed. The compiler skips analyzers, nullable analysis and
+# documentation. The intermediate files are kept apart, so that no other build mistakes them for its own.
+build_managed_programs() {
+  local build=out/managed/build project
+  mkdir -p $build
+  echo '{"solution": {"path": "../../../IpvlanActors.sln", "projects":
+    ["host/daemon/IpvlanActors.Daemon.csproj", "host/ctl/IpvlanActors.Ctl.csproj"]}}' > $build/programs.slnf
+  # The compiler runs too briefly to profit from profiling, and collects garbage after 128 MiB (the value is hexadecimal).
+  DOTNET_TieredPGO=0 DOTNET_gcServer=0 DOTNET_gcConcurrent=0 DOTNET_GCgen0size=8000000 \
+    dotnet build $build/programs.slnf -c Release -v quiet --artifacts-path $build -p:PublishAot=false \
+    -p:RunAnalyzers=false -p:Features=run-nullable-analysis=never -p:GenerateDocumentationFile=false \
+    -p:EmbedUntrackedSources=false -p:ProduceReferenceAssembly=false || return
+  for project in Ctl Daemon; do cp -R --remove-destination $build/bin/IpvlanActors.$project/release/. out/managed || return; done
 }
 
 need_root() {
