@@ -173,7 +173,7 @@ public sealed class SmokeTests(SmokeCluster cluster) : ClusterTestBase<SmokeClus
         await lab.AssertConnected();
         Assert.Equal(0, lab.CountPlaintext());
 
-        await lab.AddNetwork($"{Routed} plain", H1, H2);
+        await lab.AddNetwork("--subnet=10.7.0.0/16 -o ipvlan_mode=l3 plain", H1, H2);
         await lab.AssertArrives(lab.Peers[^2], lab.Peers[^1]);
         Assert.NotEqual(0, lab.CountPlaintext());
     }
