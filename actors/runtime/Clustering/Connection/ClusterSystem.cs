@@ -1,3 +1,4 @@
+using Akka.Actor.Internal;
 using Akka.Actor.Setup;
 using Akka.Cluster.Tools.Client;
 using Akka.Cluster.Tools.Singleton;
@@ -60,7 +61,9 @@ internal sealed record ClusterSystem(
         {
             HasResolver = config.GetString("akka.cluster.downing-provider-class") is { Length: > 0 },
         };
-        var system = ActorSystem.Create(Name, setup.And(access).And(BootstrapSetup.Create().WithConfig(config)));
+        // With a setup, ActorSystem.Create also loads App.config, through a library that does not survive trimming.
+        var system = new ActorSystemImpl(Name, config, setup.And(access));
+        system.Start();
 
         var locator = system.ActorOf(Props.Create<RegistryLocatorActor>(node.Clock, supervisor), "registry-locator");
         var gate = new CatalogueGate(node, host);
