@@ -133,7 +133,7 @@ public static class Composition
             Probe = CreateProbeSettings(current),
             DirectoryFolder = Path.Join(settings.Data, "endpoints"),
             ListDockerNetworks = dockerNetworks.Run,
-            OpenFilters = static () => new Netlink.Filters.FilterTables(),
+            OpenFilters = () => parts.Filters(new Netlink.Filters.FilterTables()),
             OpenServiceProbe = static (parent, family) => new Netlink.Services.ServiceProbe(parent, family),
             OpenHistory = () => new HostHistory(settings.JournalPath),
             OpenRegistryHistory = () => settings.Journal.OpenHistory(settings.JournalPath),

@@ -24,12 +24,16 @@ internal sealed partial record NodeParts
         ),
     ];
 
+    public static bool Has(string fault) => EnabledFaults.Contains(fault);
+
     static partial void Replace(ref NodeParts parts, ILoggingAdapter log)
     {
         log.Warning("this ipvland was built with --faults and is for tests only. Run 'host/build' to rebuild it.");
         parts = parts with { CrashPoint = CreateCrashHook(Environment.GetEnvironmentVariable(CrashVariable)) };
         if (!EnabledFaults.IsEmpty)
             parts = parts with { Kernel = static kernel => new FaultyKernel(kernel) };
+        if (Has("late-rules"))
+            parts = parts with { Filters = static tables => new LateFilterTables(tables) };
         if (Has("skip-fence")) // Deliberate bug: trust copied or restored journals and keep revoked blocks.
         {
             parts = parts with
@@ -40,8 +44,6 @@ internal sealed partial record NodeParts
             };
         }
     }
-
-    private static bool Has(string fault) => EnabledFaults.Contains(fault);
 
     private static ImmutableArray<HostNetworkCommand> KeepAllBlocks(
         Stamp now,

@@ -10,7 +10,7 @@ namespace IpvlanActors.Daemon.Http;
 /// Serves the API on a Unix socket restricted to root and <c>ipvland.api.group</c>. <see cref="TcpApi"/> and
 /// <see cref="ClusterPortApi"/> serve the same API to other callers.
 /// </summary>
-internal static class ApiServer
+internal static partial class ApiServer
 {
     public const long MaxBodyBytes = RequestLimits.MaxBodyBytes;
 
@@ -67,9 +67,13 @@ internal static class ApiServer
         var budget = app.Services.GetRequiredService<BodyBudget>();
         app.Use((context, next) => LimitBodies(context, next, budget));
         app.Use(RouteValues.DecodeSlashes);
+        InjectFaults(app, daemon);
         Map(app, daemon, isPublic: false);
         return app;
     }
+
+    /// <summary>Has a body only in test builds. See <see cref="NodeParts"/>.</summary>
+    static partial void InjectFaults(WebApplication app, DaemonContext daemon);
 
     /// <summary>
     /// Limits the total size of concurrent request bodies. Routes that take no body never read one and are exempt.

@@ -16,6 +16,9 @@ internal sealed partial record NodeParts
     /// <summary>Wraps the node's kernel interface.</summary>
     public Func<IKernel, IKernel> Kernel { get; init; } = static kernel => kernel;
 
+    /// <summary>Wraps the tables that enforce network policy.</summary>
+    public Func<IFilterTables, IFilterTables> Filters { get; init; } = static tables => tables;
+
     public Func<HostState, ClusterReadModel, RegistrationReadModel, Refusal?> Fence { get; init; } =
         Runtime.State.Fence.Evaluate;
 

@@ -4,7 +4,7 @@ namespace IpvlanActors.Daemon.Services.Dns;
 
 /// <summary>The zone and the UDP thread, which all listeners share. Thread-safe.</summary>
 /// <param name="onError">Receives unexpected exceptions. The query that caused one is dropped.</param>
-internal sealed class DnsServer(ReadModels models, int rateLimit, Action<Exception> onError) : IDisposable
+internal sealed partial class DnsServer(ReadModels models, int rateLimit, Action<Exception> onError) : IDisposable
 {
     private readonly Lock _lock = new();
     private readonly DnsZone _zone = new(models);
@@ -28,7 +28,11 @@ internal sealed class DnsServer(ReadModels models, int rateLimit, Action<Excepti
         try
         {
             lock (_lock)
-                return _zone.Respond(message, response, scope, isTcp, searchDomains);
+            {
+                var (length, outcome) = _zone.Respond(message, response, scope, isTcp, searchDomains);
+                InjectFaults(message, response, ref length);
+                return (length, outcome);
+            }
         }
         catch (Exception e)
         {
@@ -38,4 +42,7 @@ internal sealed class DnsServer(ReadModels models, int rateLimit, Action<Excepti
     }
 
     public void Dispose() => Datagrams.Dispose();
+
+    /// <summary>Has a body only in test builds. See <see cref="Machine.NodeParts"/>.</summary>
+    static partial void InjectFaults(ReadOnlySpan<byte> query, Span<byte> response, ref int length);
 }
