@@ -12,6 +12,10 @@ namespace IpvlanActors.Tests.Lab.Generated;
 public class GeneratedTests
 {
     private const int ShownViolations = 8;
+
+    /// <summary>Closes the first network of the short traffic run before any fault, and then audits it again.</summary>
+    private const string ShortRunClosure = "Update F2 987; Update F1 29";
+
     private static readonly Lock LogLock = new();
 
     private static bool IsDefaultRun =>
@@ -65,6 +69,7 @@ public class GeneratedTests
     {
         var options = new RunOptions();
         var failures = new List<string>();
+        var totals = new Dictionary<string, int>();
         foreach (var (name, schedule) in GetSchedules(limits, shortRunSeed))
         {
             Assert.True(
@@ -75,20 +80,38 @@ public class GeneratedTests
             Assert.True(run.Counts.ContainsKey("claims") || run.Violations.Count > 0, $"{name} checked nothing.");
             var counts = string.Join(", ", run.Counts.Where(c => c.Value > 0).Select(c => $"{c.Value} {c.Key}"));
             Log($"{name}: {run.Rounds} rounds, {counts}");
+            foreach (var (what, count) in run.Counts)
+                totals[what] = totals.GetValueOrDefault(what) + count;
             if (run.Violations.Count == 0)
-            {
-                Assert.True(
-                    !IsDefaultRun || run.Counts.GetValueOrDefault(ScheduleRun.HeldServices) > 0,
-                    $"{name} checked no service address. Choose another seed for the short run."
-                );
                 continue;
-            }
-
             Log(Describe(schedule, run));
             failures.Add(await Shrink(schedule, run, name, options));
         }
 
         Assert.True(failures.Count == 0, string.Join("\n", failures));
+        foreach (var (what, minimum) in GetMinimums(limits.HasTraffic))
+        {
+            var total = totals.GetValueOrDefault(what);
+            Assert.True(total >= minimum, $"The run checked {total} {what}, but must check at least {minimum}.");
+        }
+    }
+
+    /// <summary>
+    /// Returns how much a run must check, so that it cannot pass by predicting nothing. The short runs exceed their
+    /// figures without the commands and checks during faults, whose number depends on timing.
+    /// </summary>
+    private static (string What, int Minimum)[] GetMinimums(bool hasTraffic)
+    {
+        (string, int)[] common = [(ScheduleRun.Commands, 13), (ScheduleRun.Names, 12), (ScheduleRun.HeldServices, 1)];
+        (string, int)[] flows =
+        [
+            (ScheduleRun.AllowedFlows, 150),
+            (ScheduleRun.ForbiddenFlows, 150),
+            (ScheduleRun.NewlyForbiddenFlows, 20),
+        ];
+        return IsDefaultRun ? [.. common, .. hasTraffic ? flows : []]
+            : ReadText("IPVLAND_MINUTES") is null || ReadText("IPVLAND_SCHEDULE") is not null ? []
+            : [(ScheduleRun.Commands, 1), (ScheduleRun.AllowedFlows, hasTraffic ? 10 : 0)];
     }
 
     private static IEnumerable<(string Name, Schedule Schedule)> GetSchedules(Limits limits, int shortRunSeed)
@@ -109,9 +132,16 @@ public class GeneratedTests
                 1_000_000
             )
             .TakeWhile((_, index) => index == 0 || clock.Elapsed.TotalMinutes < minutes)
-            .Select(seed =>
-                ($"{(limits.HasTraffic ? "traffic" : "control")} seed {seed}", ScheduleGenerator.Generate(seed, limits))
-            );
+            .Select(seed => ($"{(limits.HasTraffic ? "traffic" : "control")} seed {seed}", Generate(seed)));
+
+        Schedule Generate(int seed)
+        {
+            var schedule = ScheduleGenerator.Generate(seed, limits);
+            if (!IsDefaultRun || !limits.HasTraffic)
+                return schedule;
+            var workload = schedule.Rounds[0].AddRange(Schedule.ParseRound(ShortRunClosure));
+            return schedule with { Rounds = schedule.Rounds.SetItem(0, workload) };
+        }
     }
 
     /// <summary>Shrinks for at most IPVLAND_SHRINK minutes, and describes the shortest failure.</summary>

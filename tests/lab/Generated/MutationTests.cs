@@ -34,11 +34,39 @@ public class MutationTests
     public async Task Injected_bug_is_detected(string bug, string round, string violation)
     {
         var schedule = Schedule.Parse($"3: Create h1 1; Join h1; Join h2; Join h3 / {round}");
-        var options = new RunOptions { Bugs = host => host == "h1" ? bug : null, Bound = TimeSpan.FromSeconds(15) };
+        var options = new RunOptions { Bugs = host => host == "h1" ? bug : null, MaxWait = TimeSpan.FromSeconds(15) };
 
         var run = await GeneratedTests.Run(schedule, bug, options);
 
         Assert.Matches(violation, string.Join('\n', run.Violations));
+    }
+
+    /// <summary>These bugs are in every host, and the run has its usual bounds.</summary>
+    [KernelTheory]
+    [InlineData("refuse-rules", "Create h1 8; Allow h2 9", "refused: h2 refused 'policy allow n1 n1 all'")]
+    [InlineData("refuse-updates", "Create h1 8 / Stop h3; Update h2 1", "refused: h2 refused 'network update ")]
+    [InlineData("outage", "Wait / Stop L; Check", @"liveness: h\d claims no block: .*injected")]
+    [InlineData("outage", "Wait / Promote F1", @"liveness: h\d claims no block: .*injected")]
+    [InlineData("wrong-condition", "Cut h3; Check", @"untruthful: h3 reports \[[^]]*certificate-renewal")]
+    [InlineData("stale-names", "Create h1 2; Join h1 1; Join h2 3 / Remove h2", @"wrong name: db\.n1\S* from c1 on h1")]
+    public async Task Injected_bug_in_a_service_is_detected(string bug, string rounds, string violation)
+    {
+        var name = $"{bug} {rounds.Replace('/', '-')}";
+
+        var run = await GeneratedTests.Run(Schedule.Parse($"3: {rounds}"), name, new() { Bugs = _ => bug });
+
+        Assert.Matches(violation, string.Join('\n', run.Violations));
+    }
+
+    /// <summary>The schedule allows all flows in a closed L2 network, and then removes that rule.</summary>
+    [LabFact]
+    public async Task Injected_delay_of_a_rule_change_is_detected_by_packets()
+    {
+        var schedule = Schedule.Parse("2 Traffic: Create h1 154; Join h1 1; Join h2 3; Allow h1 9 / Disallow h1");
+
+        var run = await GeneratedTests.Run(schedule, "late-rules", new() { Bugs = _ => "late-rules" });
+
+        Assert.Matches("passed: after 'Disallow h1' had returned, .* arrived", string.Join('\n', run.Violations));
     }
 
     /// <summary>
@@ -50,7 +78,7 @@ public class MutationTests
         var options = new RunOptions
         {
             Bugs = host => host == "h4" ? "skip-fence" : null,
-            Bound = TimeSpan.FromSeconds(15),
+            MaxWait = TimeSpan.FromSeconds(15),
         };
 
         var run = await GeneratedTests.Run(Schedule.Parse("3 Load: Clone h2 1; Wait 3; Check"), "skip-fence", options);
@@ -64,7 +92,7 @@ public class MutationTests
     {
         var options = new RunOptions
         {
-            Bound = TimeSpan.FromSeconds(8),
+            MaxWait = TimeSpan.FromSeconds(8),
             Sabotage = async hosts =>
             {
                 await hosts[1].Lab.Namespace.Ip("addr add 10.101.0.3/32 dev others");

@@ -51,10 +51,8 @@ internal sealed partial class ScheduleRun
         return await RecordSideEffects(target, $"garbage from {from.Name}", async () =>
         {
             await from.Lab.Namespace.Run("bash", "-c", script);
-            await Require(
-                "I9",
-                () => Task.FromResult(FindReport().Length > 0 ? null : $"{target.Name} logged no garbage"),
-                multiple: 0.2
+            await Require("I9", Bound.Change, () =>
+                Task.FromResult(FindReport().Length > 0 ? null : $"{target.Name} logged no garbage")
             );
             return FindReport();
         });
@@ -110,7 +108,7 @@ internal sealed partial class ScheduleRun
         host.Faults.Add(Act.Misfit);
         await host.Launch();
         string? problem = null;
-        await Require("I10", async () =>
+        await Require("I10", Bound.Failover, async () =>
         {
             problem = (await host.Ctl.Status()).Problems.FirstOrDefault(p =>
                 p.Contains(RegistrySetting, StringComparison.Ordinal)

@@ -1,10 +1,8 @@
 using System.Collections.Concurrent;
-using System.Net;
 using IpvlanActors.Tests.Lab.Generated.Hosts;
 using IpvlanActors.Tests.Lab.Generated.Invariants;
 using IpvlanActors.Tests.Lab.Generated.Model;
 using IpvlanActors.Tests.Lab.Generated.Plan;
-using IpvlanActors.Tests.Lab.Generated.Traffic;
 using IpvlanActors.Tests.Lab.Support;
 
 namespace IpvlanActors.Tests.Lab.Generated;
@@ -21,17 +19,24 @@ internal sealed partial class ScheduleRun
         var working = Members.FindAll(_conditions.MustWork);
         Log($"must work: {string.Join(' ', working.Select(h => h.Name))}");
         var others = _machines.Except(working).Where(m => m.ShouldRun && !m.Faults.Contains(Act.Pause));
-        var results = await Task.WhenAll([CheckClaims(working), .. others.Select(RequireComplaint)]);
+        var results = await Task.WhenAll([CheckClaims(working), .. others.Select(RequireExplanation)]);
         FindDuplicates().ToList().ForEach(Report);
         if (!results[0])
             return;
         await Task.WhenAll(
-            working.Select(host => Require("untruthful", () => CheckTolerance(host, working.Count), multiple: 2))
+            working.Select(host => Require("untruthful", Bound.Detection, () => CheckTolerance(host, working.Count)))
         );
-        await Task.WhenAll(working.Select(host => Require("untruthful", () => CheckBrokenPaths(host, working))));
+        await Task.WhenAll(
+            working.Select(host => Require("untruthful", Bound.Failover, () => CheckBrokenPaths(host, working)))
+        );
+        await Task.WhenAll(
+            Members
+                .Where(m => m.Responds)
+                .Select(host => Require("untruthful", Bound.Review, () => FindUnfounded(host)))
+        );
         if (working.Count > 0)
-            await Require("liveness", () => CheckSlowLeader(working), multiple: 2);
-        await CheckTraffic();
+            await Require("liveness", Bound.Detection, () => CheckSlowLeader(working));
+        await CheckTraffic(formerlyPending: []);
     }
 
     /// <summary>A leader whose disk is slow must hand over while the other voters are healthy and fast.</summary>
@@ -49,37 +54,18 @@ internal sealed partial class ScheduleRun
             : null;
     }
 
-    /// <summary>Voters are always in contact, so each notices a broken path to another.</summary>
-    private async Task<string?> CheckBrokenPaths(FaultyHost host, List<FaultyHost> working)
-    {
-        var voters = (await host.Ctl.Cluster()).Voters;
-        var other = working.Find(w => voters.Contains(w.Name) && _conditions.IsCut(host, w));
-        return
-            other is not null
-            && voters.Contains(host.Name)
-            && !(await host.Ctl.Status()).Conditions.Any(c =>
-                c.Code is "path-broken" or "host-unreachable"
-                && c.Text.Contains($"host {other.Name} ", StringComparison.Ordinal)
-            )
-            ? $"{host.Name} does not report its broken path to {other.Name}"
-            : null;
-    }
-
     /// <summary>Each host must claim a block, and get routes to those of the hosts that it can reach.</summary>
     private async Task<bool> CheckClaims(List<FaultyHost> hosts)
     {
-        var multiple = Members.Exists(m => m.SyncDelay > TimeSpan.Zero) ? 2 : 1;
         var claims = new ConcurrentDictionary<FaultyHost, WorkloadContainer>();
-        var holds = await RequireOfAll(Claim) && await RequireOfAll(FindMissingRoute);
+        var holds = await RequireOfAll(Bound.Outage, Claim) && await RequireOfAll(Bound.Failover, FindMissingRoute);
         Count("claims", claims.Count);
         _conditions.MayAwaitReports &= claims.IsEmpty;
         await Task.WhenAll(claims.Select(c => c.Key.Workload.Leave(c.Value)));
         return holds;
 
-        async Task<bool> RequireOfAll(Func<FaultyHost, Task<string?>> check) =>
-            !(await Task.WhenAll(hosts.Select(host => Require("liveness", () => check(host), multiple)))).Contains(
-                false
-            );
+        async Task<bool> RequireOfAll(Bound bound, Func<FaultyHost, Task<string?>> check) =>
+            !(await Task.WhenAll(hosts.Select(host => Require("liveness", bound, () => check(host))))).Contains(false);
 
         async Task<string?> Claim(FaultyHost host)
         {
@@ -109,112 +95,15 @@ internal sealed partial class ScheduleRun
         return host.Workload.Join(RegistryClient.ClaimNetwork, $"10.9.{100 + high}.{1 + low}", seconds: 20);
     }
 
-    /// <summary>
-    /// A host that need not work must either work anyway, or say in its status that something is wrong.
-    /// </summary>
-    private async Task<bool> RequireComplaint(FaultyHost host)
-    {
-        if (!host.IsMember) // A clone must not allocate from the blocks of its original.
-            Log($"join on the clone {host.Name}: {(await host.Workload.Join(ContainerWorkload.Flat)).Error ?? "done"}");
-        return await Require("untruthful", async () =>
-            !host.Damage.Contains(Act.Lose)
-            && !GetComplaints(await host.Ctl.Status()).Any()
-            && (await ClaimNewBlock(host)).Error is { } error
-            && !GetComplaints(await host.Ctl.Status()).Any()
-                ? $"{host.Name} reports nothing, but claims no block: {error}"
-                : null
-        );
-    }
-
-    private async Task<string?> CheckTolerance(FaultyHost host, int workingHosts)
-    {
-        var status = await host.Ctl.Cluster();
-        var failed = Members.Find(m =>
-            status.Voters.Contains(m.Name) && (!m.Responds || m.Faults.Contains(Act.Unplug))
-        );
-        return status.FailureTolerance > 0 && failed is not null
-                ? $"{host.Name} says that a failure is tolerated, but the voter {failed.Name} has failed"
-            : status.FailureTolerance > 0
-            && Members.Count == 3
-            && Members.Exists(a => Members.Exists(b => _conditions.IsCut(a, b)))
-                ? $"{host.Name} reports that a failure is tolerated, but two voters depend on the third"
-            : workingHosts >= 3 && _cluster.CanHaveVoters && status.Voters.Count < 3
-                ? $"{host.Name} lists {status.Voters.Count} voters, although {workingHosts} hosts work"
-            : null;
-    }
-
     private Task RequireHealthyVoters() =>
         Members.FindAll(_conditions.MustWork) is { Count: >= 3 } working && _cluster.CanHaveVoters
-            ? Require(
-                "liveness",
-                async () =>
-                    await working[0].Ctl.Cluster() is var status
-                    && status.Voters.Count(v => Members.Exists(m => m.Name == v && m.ShouldRun)) == 3
-                        ? null
-                        : $"the voters are still {string.Join(' ', status.Voters)}",
-                multiple: 3
+            ? Require("liveness", Bound.Replacement, async () =>
+                await working[0].Ctl.Cluster() is var status
+                && status.Voters.Count(v => Members.Exists(m => m.Name == v && m.ShouldRun)) == 3
+                    ? null
+                    : $"the voters are still {string.Join(' ', status.Voters)}"
             )
             : Task.CompletedTask;
-
-    /// <summary>Repeats only the flows that differ, until each has matched its prediction once.</summary>
-    private async Task<Dictionary<Flow, bool>> CheckTraffic()
-    {
-        var lookups = new NameModel(_model, _conditions).Predict().ToList();
-        Count("names", lookups.Count);
-        var names = Require(async () => (await Task.WhenAll(lookups.Select(Resolver.Compare))).OfType<Violation>());
-        var holders = await CheckServices();
-        await CheckDiscovery();
-        if (HasTraffic)
-            await ReadHostAddresses();
-        var predictions = HasTraffic ? new FlowModel(_model, _conditions).Predict(holders) : [];
-        Count("allowed flows", predictions.Count(p => p.Value));
-        Count("forbidden flows", predictions.Count(p => !p.Value));
-        Count("flows to service addresses", predictions.Count(p => p.Key.IsToService));
-        var open = predictions.Keys.ToList();
-        await Require(
-            async () =>
-            {
-                var differences = await _prober.Compare(
-                    open.Select(flow => KeyValuePair.Create(flow, predictions[flow]))
-                );
-                open = [.. differences.Select(d => d.Flow)];
-                return differences
-                    .DistinctBy(d => (d.Violation.Invariant, d.Flow.From.Party, d.Flow.To.Party))
-                    .Select(d => d.Violation);
-            },
-            multiple: 0.5
-        );
-        await names;
-        open.ForEach(flow => predictions.Remove(flow));
-        return predictions;
-    }
-
-    /// <summary>Reads the addresses that hosts have in networks with host_access.</summary>
-    private async Task ReadHostAddresses()
-    {
-        foreach (var host in Members.Where(m => m.Responds))
-        {
-            var addresses = _model.Machines.Find(m => m.Name == host.Name)!.Addresses;
-            var wanted = FindOwnContainers(host)
-                .SelectMany(c => c.Networks)
-                .Where(n => _model.Find(n)?.IsOn("host_access") == true)
-                .ToHashSet();
-            await Require("blocked", async () =>
-            {
-                var endpoints = (await host.Ctl.Endpoints())
-                    .Where(e => e.Name == "@host" && wanted.Contains(e.Network))
-                    .ToList();
-                addresses.RemoveAll(a => a.Network.Length > 0);
-                addresses.AddRange(
-                    endpoints.SelectMany(e => e.Addresses.Select(a => (e.Network, IPAddress.Parse(a.Split('/')[0]))))
-                );
-                return
-                    endpoints.Count < wanted.Count && _conditions.MustWork(host) && !_model.Outdated.Contains(host.Name)
-                    ? $"{host.Name} has no address in a network with host_access"
-                    : null;
-            });
-        }
-    }
 
     private IEnumerable<Violation> FindDuplicates() =>
         FindDuplicates(
@@ -283,41 +172,42 @@ internal sealed partial class ScheduleRun
         var members = Members;
         foreach (var host in members.Where(m => !m.Daemon.Running))
             Report(new("crash", $"the daemon of {host.Name} has exited"));
-        var hasRecovered = await Require(
-            "recovery",
-            async () =>
+
+        // Settling may take longer than an outage may last, so claims come first unless a host has lost its data.
+        var isIntact = _machines.TrueForAll(m => m.Damage.Count == 0);
+        var hasRecovered =
+            (!isIntact || await CheckClaims(members)) && await Require("recovery", Bound.Detection, async () =>
             {
                 await _cluster.AssertSettled([.. members.Select(m => m.Lab)]);
                 return null;
-            },
-            multiple: 2
-        );
+            });
         await StopClients();
         if (!hasRecovered)
             return false;
         var adopters = members.FindAll(m => m.Damage.Overlaps([Act.Lose, Act.Restore]));
         _machines.ForEach(m => m.Damage.Clear());
         await AssignRoles();
-        if (!await CheckClaims(members) || !await CheckDefinitions())
+        if ((!isIntact && !await CheckClaims(members)) || !await CheckDefinitions())
             return false;
-        await Task.WhenAll(members.Select(host => Require("lost", () => FindLostContainer(host))));
+        await Task.WhenAll(members.Select(host => Require("lost", Bound.Review, () => FindLostContainer(host))));
         FindDuplicates().ToList().ForEach(Report);
         // The previous release cannot replay, and has false alarms that have since been fixed.
         var upgraded = members.FindAll(m => !_model.OldHosts.Contains(m.Name));
         if (upgraded is [.., var last])
-            await Require("replay", () => FindReplayDifference(last));
+            await Require("replay", Bound.Detection, () => FindReplayDifference(last));
         foreach (var host in adopters)
             await RemoveEndpoints(host, _ => true); // An adopted container lacks its names until it restarts.
 
+        HashSet<string> pending = isIntact ? [.. _model.Outdated] : [.. members.Select(m => m.Name)];
         _model.Outdated.Clear();
         _conditions.Disturbed.Clear();
         _machines.ForEach(m => m.HasRestarted = false);
-        var confirmed = await CheckTraffic();
+        var confirmed = await CheckTraffic(pending);
         if (_recorder.ServiceAddresses.Count > 0)
-            await Require("service", CheckRedirects);
+            await Require("service", Bound.Change, CheckRedirects);
         _model.Ended.Clear();
         _model.Containers.ForEach(c => c.IsSettled = true);
-        await Task.WhenAll(upgraded.Select(host => Require(() => FindFalseAlarms(host))));
+        await Task.WhenAll(upgraded.Select(host => Require(Bound.Review, () => FindFalseAlarms(host))));
         await CheckOverview();
         await CheckHistory();
         await CheckRoutes();
@@ -332,7 +222,7 @@ internal sealed partial class ScheduleRun
     private async Task<bool> CheckDefinitions()
     {
         await Synchronize();
-        var holds = await Require("lost", async () =>
+        var holds = await Require("lost", Bound.Change, async () =>
         {
             foreach (var host in Members)
             {

@@ -18,7 +18,7 @@ internal sealed partial class ScheduleRun
         var working = Members.FindAll(_conditions.MustWork);
         Count("discovery listings", working.Count);
         Count("discovered containers", _model.Containers.Count(c => c.IsLabelled));
-        await Task.WhenAll(working.Select(host => Require("discovery", () => CheckListing(host))));
+        await Task.WhenAll(working.Select(host => Require("discovery", Bound.Change, () => CheckListing(host))));
     }
 
     /// <summary>A container may be missing, or listed after its end, only while the hosts are not in sync.</summary>

@@ -230,7 +230,7 @@ internal sealed partial class ScheduleRun
     private async Task ReloadFirewall(FaultyHost host)
     {
         await host.Lab.Namespace.Run("nft", "flush", "ruleset");
-        await Require("unrestored", FindLoneGuard);
+        await Require("unrestored", Bound.Review, FindLoneGuard);
 
         async Task<string?> FindLoneGuard()
         {
@@ -346,7 +346,7 @@ internal sealed partial class ScheduleRun
         if (!hasSameIds || _options.Bugs(spare.Name) is not null) // The invariants must find a deliberate bug.
             return;
         var id = (await original.Ctl.Status()).HostId;
-        await Require("safety", async () =>
+        await Require("safety", Bound.Failover, async () =>
             await spare.Ctl.Status() is var status && status.HostId != id && status.State == "fenced"
                 ? null
                 : $"the copy {spare.Name} is {status.State} with host ID {status.HostId}"

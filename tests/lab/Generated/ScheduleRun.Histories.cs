@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Tests.Lab.Generated.Histories;
@@ -27,8 +28,10 @@ internal sealed partial class ScheduleRun
 
     private async Task RequireService()
     {
-        if (!await WaitForService(2 * _options.Bound))
-            throw new LabException($"The registry served no client for {2 * _options.Bound.TotalSeconds} s.");
+        var (limit, waited) = (GetLimit(Bound.Outage), Stopwatch.StartNew());
+        if (!await WaitForService(limit))
+            throw new LabException($"The registry served no client for {limit.TotalSeconds} s.");
+        RecordWait("service to clients", Bound.Outage, waited.Elapsed);
     }
 
     /// <summary>Waits until the registry has acknowledged several new writes, and then a read.</summary>
@@ -87,7 +90,7 @@ internal sealed partial class ScheduleRun
             return;
         foreach (var member in Members.Where(_ => _schedule.Has(Traits.Load)))
         {
-            await Require("liveness", async () =>
+            await Require("liveness", Bound.Failover, async () =>
                 await member.Client.ReadAll() ? null : $"{member.Name} reads nothing from the registry"
             );
         }
@@ -147,7 +150,7 @@ internal sealed partial class ScheduleRun
     {
         if (!CanJudgeRoutes)
             return;
-        await Require(async () =>
+        await Require(Bound.Review, async () =>
             SteadyStateInvariants.Check(await _recorder.TakeSnapshot(keep: false), _recorder.GetHistories())
         );
     }
@@ -171,7 +174,7 @@ internal sealed partial class ScheduleRun
 
         if (Violations.Count > 0 || _schedule.Has(Traits.Docker))
             return;
-        await Require("left behind", async () =>
+        await Require("left behind", Bound.Detection, async () =>
         {
             foreach (var host in Members)
                 await RemoveEndpoints(host, _ => true);
@@ -202,33 +205,29 @@ internal sealed partial class ScheduleRun
     private async Task<Evidence?> RecordQuietPeriod()
     {
         Evidence? result = null;
-        await Require(
-            "I8",
-            async () =>
+        await Require("I8", Bound.Detection, async () =>
+        {
+            var events = await CountEvents();
+            await Task.WhenAll(Members.Select(Reconcile)); // Lets pending kernel writes finish.
+            var (from, writes) = (DateTimeOffset.UtcNow, await Task.WhenAll(Members.Select(CountKernelWrites)));
+            while (DateTimeOffset.UtcNow - from < QuietPeriod)
+                await Task.WhenAll(Members.Select(Reconcile).Append(Task.Delay(QuietPeriod / 4)));
+            await Task.WhenAll(Members.Select(Reconcile));
+            var (until, later) = (DateTimeOffset.UtcNow, await Task.WhenAll(Members.Select(CountKernelWrites)));
+            var settled = await _recorder.TakeSnapshot(settled: true, keep: false);
+            var evidence = _recorder.GetEvidence();
+            if (await CountEvents() != events)
+                return "the journals keep growing";
+            result = evidence with
             {
-                var events = await CountEvents();
-                await Task.WhenAll(Members.Select(Reconcile)); // Lets pending kernel writes finish.
-                var (from, writes) = (DateTimeOffset.UtcNow, await Task.WhenAll(Members.Select(CountKernelWrites)));
-                while (DateTimeOffset.UtcNow - from < QuietPeriod)
-                    await Task.WhenAll(Members.Select(Reconcile).Append(Task.Delay(QuietPeriod / 4)));
-                await Task.WhenAll(Members.Select(Reconcile));
-                var (until, later) = (DateTimeOffset.UtcNow, await Task.WhenAll(Members.Select(CountKernelWrites)));
-                var settled = await _recorder.TakeSnapshot(settled: true, keep: false);
-                var evidence = _recorder.GetEvidence();
-                if (await CountEvents() != events)
-                    return "the journals keep growing";
-                result = evidence with
-                {
-                    Observations = evidence.Observations.Add(settled),
-                    QuietTimes = [new(from, until)],
-                };
-                // The monitor sees neither containers nor nftables.
-                foreach (var host in Members.Where((_, index) => later[index] != writes[index]))
-                    Report(new("I8", $"the metrics of {host.Name} count kernel changes in steady state"));
-                return null;
-            },
-            multiple: 2
-        );
+                Observations = evidence.Observations.Add(settled),
+                QuietTimes = [new(from, until)],
+            };
+            // The monitor sees neither containers nor nftables.
+            foreach (var host in Members.Where((_, index) => later[index] != writes[index]))
+                Report(new("I8", $"the metrics of {host.Name} count kernel changes in steady state"));
+            return null;
+        });
         return result;
 
         async Task<long> CountEvents() =>

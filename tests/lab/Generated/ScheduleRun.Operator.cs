@@ -201,7 +201,7 @@ internal sealed partial class ScheduleRun
         await host.Client.Stop(); // When it returns, the host has a registry of its own until it is enrolled again.
         Damage(host, Act.Forget);
         File.Delete(host.BackupFile);
-        await Require("liveness", () => TryForget(other, host.Name), multiple: 2);
+        await Require("liveness", Bound.Detection, () => TryForget(other, host.Name));
     }
 
     /// <summary>The command is refused until the cluster has noticed that the host is off.</summary>
@@ -238,7 +238,7 @@ internal sealed partial class ScheduleRun
         });
         await CreateBaseNetworks();
         foreach (var member in Members)
-            await Require("liveness", async () => (await member.Workload.Join(Network)).Error);
+            await Require("liveness", Bound.Outage, async () => (await member.Workload.Join(Network)).Error);
     }
 
     /// <summary>An enrolled host follows its address by itself. With files, all hosts get the new seeds.</summary>
@@ -293,7 +293,7 @@ internal sealed partial class ScheduleRun
         }
 
         foreach (var name in _lost.Union(joined))
-            await Require("recovery", () => TryForget(keepers.FirstOrDefault(Members[0]), name), multiple: 2);
+            await Require("recovery", Bound.Detection, () => TryForget(keepers.FirstOrDefault(Members[0]), name));
         _lost.Clear();
         foreach (var host in Members.Except(keepers).Where(_ => IsEnrolled))
         {
@@ -339,8 +339,9 @@ internal sealed partial class ScheduleRun
         await CreateBaseNetworks();
     }
 
-    private Task StopClients() => Task.WhenAll(_machines.Select(m => m.Client.Stop()));
+    private Task StopClients() => Task.WhenAll(_machines.Select(m => m.Client.Stop()).Concat(_openClaims));
 
     /// <summary>Repeats a command of the operator, which must succeed once the cluster has recovered.</summary>
-    private Task Retry(Func<Task> command) => Eventually.Holds(command, 2 * _options.Bound / Machine.ScaleTimeout(1));
+    private Task Retry(Func<Task> command) =>
+        Eventually.Holds(command, GetLimit(Bound.Detection) / Machine.ScaleTimeout(1));
 }

@@ -12,8 +12,8 @@ internal sealed partial class ScheduleRun
         if (_model.OldHosts.Count > 0)
             return;
         var host = Members[Rounds % Members.Count];
-        await Require("overview", () => FindWrongHost(host));
-        await Require("overview", () => FindWrongBundle(host));
+        await Require("overview", Bound.Review, () => FindWrongHost(host));
+        await Require("overview", Bound.Review, () => FindWrongBundle(host));
     }
 
     private async Task<string?> FindWrongHost(FaultyHost host)

@@ -36,27 +36,23 @@ internal sealed partial class ScheduleRun
         foreach (var service in Services)
         {
             var isDecided = IsDecided(service, working);
-            await Require(
-                "service",
-                async () =>
-                {
-                    var places = FindPlaces(service, working);
-                    if (!isDecided)
-                        return FindRivals(service, places);
-                    if (!_model.Containers.Exists(c => service.IsReady(c) && working.Exists(h => h.Name == c.Host)))
-                        return await CheckVacancy(service, working, places);
-                    if (places is not [var place])
-                        return $"{service} is in the kernel of [{string.Join(", ", places.Select(p => p.Name))}]";
-                    var holder = (await FindListedHolders(service, place.Host, working)).FirstOrDefault();
-                    if (holder is null || !service.IsReady(holder) || (place.Container ?? holder) != holder)
-                        return $"{place.Name} has {service}, but its host lists '{holder}' as the ready holder";
-                    var problem = await CheckHolder(service, holder, working);
-                    if (problem is null)
-                        holders[service] = holder;
-                    return problem;
-                },
-                multiple: Members.Exists(m => m.SyncDelay > TimeSpan.Zero) ? 2 : 1
-            );
+            await Require("service", Bound.Takeover, async () =>
+            {
+                var places = FindPlaces(service, working);
+                if (!isDecided)
+                    return FindRivals(service, places);
+                if (!_model.Containers.Exists(c => service.IsReady(c) && working.Exists(h => h.Name == c.Host)))
+                    return await CheckVacancy(service, working, places);
+                if (places is not [var place])
+                    return $"{service} is in the kernel of [{string.Join(", ", places.Select(p => p.Name))}]";
+                var holder = (await FindListedHolders(service, place.Host, working)).FirstOrDefault();
+                if (holder is null || !service.IsReady(holder) || (place.Container ?? holder) != holder)
+                    return $"{place.Name} has {service}, but its host lists '{holder}' as the ready holder";
+                var problem = await CheckHolder(service, holder, working);
+                if (problem is null)
+                    holders[service] = holder;
+                return problem;
+            });
         }
 
         Count(HeldServices, holders.Count);

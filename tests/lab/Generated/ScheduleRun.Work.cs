@@ -15,6 +15,15 @@ internal sealed partial class ScheduleRun
     private const int MaxContainers = 9;
     private const string Skipped = "skipped";
 
+    private static readonly string[] RefusalsOfFixedAddresses =
+    [
+        "address-in-use",
+        "address-invalid",
+        "address-on-other-host",
+        "address-reserved",
+        "host-unreachable",
+    ];
+
     private readonly Dictionary<string, string> _modes = [];
 
     /// <summary>
@@ -59,7 +68,7 @@ internal sealed partial class ScheduleRun
             return Skipped;
         var network = Draw(random, ++_lastName % 100, HasTraffic, _modes);
         AddServices(network, number);
-        var result = await host.Ctl.Run($"network create {network.Arguments}");
+        var result = await RunCommand(host, $"network create {network.Arguments}");
         (Acknowledge(host, result, AcknowledgedOperation.NetworkCreated) ? _model.Networks : _doubtfulNetworks).Add(
             network
         );
@@ -91,8 +100,11 @@ internal sealed partial class ScheduleRun
     {
         if (_model.Networks.Count < 2 || Pick(random, _model.Networks) is not { Number: > 0 } network)
             return Skipped;
-        var result = await host.Ctl.Run($"network rm {network.Name}");
         var isInUse = _model.Containers.Exists(c => c.Networks.Contains(network.Name));
+        // An ended container's endpoint may remain, and the removal needs every host that has used the network.
+        var result = await RunCommand(host, $"network rm {network.Name}", code =>
+            code == "network-in-use" || (code == "host-unreachable" && !IsUndisturbed)
+        );
         if (!isInUse)
             _model.Networks.Remove(network);
         if (!isInUse && result.ExitCode != Support.Ctl.Success)
@@ -140,20 +152,6 @@ internal sealed partial class ScheduleRun
         return Describe(result);
     }
 
-    /// <summary>A change must be in force on every host that its command does not name.</summary>
-    private async Task<ShellResult> Change(FaultyHost host, string command, string doubt)
-    {
-        var result = await host.Ctl.Run(command);
-        var hasFailed = result.ExitCode != Support.Ctl.Success;
-        if (hasFailed)
-            _doubts.Add(doubt);
-        var words = result.Err.Split(' ', ',', ':', '.');
-        _model.Outdated.UnionWith(
-            _machines.Where(m => hasFailed || m.Damage.Count > 0 || words.Contains(m.Name)).Select(m => m.Name)
-        );
-        return result;
-    }
-
     private async Task<string> Join(FaultyHost host, Random random, bool isFixed)
     {
         if (_model.Networks.Count == 0 || _model.Containers.Count >= MaxContainers)
@@ -169,7 +167,7 @@ internal sealed partial class ScheduleRun
         var options =
             (isFixed && network.Number > 0 ? $" --ip 10.{100 + network.Number}.0.{random.Next(2, 62)}" : "")
             + (party.PublishedPort is { } port ? $" --publish {port}:80 --publish {port}:80/udp" : "");
-        var result = await Attach(host, party, network, options);
+        var result = await Attach(host, party, network, options, isFixed ? RefusalsOfFixedAddresses : []);
         if (result.ExitCode == Support.Ctl.Success)
             AddContainer(party);
         else
@@ -189,17 +187,27 @@ internal sealed partial class ScheduleRun
         }
 
         party.IsSettled = false;
-        var result = await Attach(host, party, Pick(random, networks), " --ifname eth1");
+        var result = await Attach(host, party, Pick(random, networks), " --ifname eth1", ["interface-exists"]);
         if (result.ExitCode != Support.Ctl.Success)
             await Delete(host, party); // The join may still complete.
         return Describe(result);
     }
 
-    private async Task<ShellResult> Attach(FaultyHost host, Party party, NetworkPlan network, string options)
+    /// <param name="refusals">The codes with which the host may refuse these options.</param>
+    private async Task<ShellResult> Attach(
+        FaultyHost host,
+        Party party,
+        NetworkPlan network,
+        string options,
+        string[] refusals
+    )
     {
-        var result = await host.Ctl.Run(
+        // A tiny network may have no free address, or only one that an absent host owns.
+        var result = await RunCommand(
+            host,
             $"endpoint join {network.Name} --netns {party.Space} --name {party.Name} "
-                + $"--alias {party.Alias} --label tier={party.Tier}{options}"
+                + $"--alias {party.Alias} --label tier={party.Tier}{options}",
+            code => refusals.Contains(code) || (network.IsTiny && code is "addresses-exhausted" or "host-unreachable")
         );
         if (!Acknowledge(host, result, AcknowledgedOperation.EndpointJoined))
             return result;
@@ -239,21 +247,17 @@ internal sealed partial class ScheduleRun
     {
         var name = $"billing{++_lastName}";
         var file = $"{host.Daemon.Data}.{name}";
-        if (!IsCalm || (await host.Ctl.Run($"access issue {name} --out {file}")).ExitCode != Support.Ctl.Success)
+        if (!IsCalm)
             return Skipped;
-        await Require("profile", async () => await Works() ? null : $"the profile {name} does not work");
+        var issued = await RunCommand(host, $"access issue {name} --out {file}", code => code == "ca-key-missing");
+        if (issued.ExitCode != Support.Ctl.Success)
+            return Skipped;
+        await Require("profile", Bound.Change, async () => await Works() ? null : $"the profile {name} does not work");
         var spelling = Pick(random, name, $"B{name[1..]}", $"{name}.ipvland");
         // Version 1.0 accepts only the exact name.
-        var result = await host.Ctl.Run($"access revoke {(_model.OldHosts.Contains(host.Name) ? name : spelling)}");
-        if (result is { ExitCode: Support.Ctl.Success, Err: "" })
-        {
-            await Require(
-                "passed",
-                async () => await Works() ? $"{name} still works after {Describe(result)}" : null,
-                multiple: 0.1
-            );
-        }
-
+        var result = await RunCommand(host, $"access revoke {(_model.OldHosts.Contains(host.Name) ? name : spelling)}");
+        if (result is { ExitCode: Support.Ctl.Success, Err: "" } && await Works())
+            Report(new("passed", $"{name} still works after {Describe(result)}"));
         return Describe(result);
 
         async Task<bool> Works() =>

@@ -18,8 +18,8 @@ internal sealed record RunOptions
     /// <summary>Returns a host's deliberate bugs, from tests/faults.</summary>
     public Func<string, string?> Bugs { get; init; } = _ => null;
 
-    /// <summary>How long a property may take to hold.</summary>
-    public TimeSpan Bound { get; init; } = TimeSpan.FromSeconds(Math.Max(45, Machine.ScaleTimeout(15).TotalSeconds));
+    /// <summary>Shortens every <see cref="Bound"/>, for a run whose violation would never end.</summary>
+    public TimeSpan MaxWait { get; init; } = TimeSpan.MaxValue;
 
     /// <summary>Damages the cluster after each repair, in a way that the checks must detect.</summary>
     public Func<IReadOnlyList<FaultyHost>, Task> Sabotage { get; init; } = _ => Task.CompletedTask;
@@ -29,7 +29,7 @@ internal sealed record RunOptions
 
 /// <summary>
 /// Runs a schedule on a new cluster. After each round it ends the faults, does what the manual asks of an operator, and
-/// checks everything. A step may be refused; only a violation fails the run, which continues if the cluster recovers.
+/// checks everything. After a violation, the run continues if the cluster recovers.
 /// </summary>
 internal sealed partial class ScheduleRun : IAsyncDisposable
 {
@@ -120,6 +120,7 @@ internal sealed partial class ScheduleRun : IAsyncDisposable
             run.Report(new("stuck", Summarize(failure)));
         }
 
+        run.Log($"-- longest waits: {run.DescribeWaits()}");
         if (run.Violations.Count > 0)
             await run.LogKernels();
         return run;
@@ -127,6 +128,7 @@ internal sealed partial class ScheduleRun : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        await Task.WhenAll(_openClaims).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _watch.Dispose();
         _prober.Dispose();
         _recorder.Dispose();
@@ -325,10 +327,13 @@ internal sealed partial class ScheduleRun : IAsyncDisposable
     {
         _steps.Add(step);
         var (hosts, started) = (step.Hosts.SelectMany(FindHosts).Distinct().ToList(), Stopwatch.StartNew());
+        var earlier = step.Act is Act.Update or Act.Disallow ? PredictFlows() : null;
         var outcome =
             hosts.Count == 0 && !step.Hosts.IsEmpty ? "skipped"
             : step.Act < Act.Restart ? await Work(step, hosts)
             : await Apply(step, hosts);
+        if (earlier is not null)
+            await CheckNewlyForbiddenFlows(earlier);
         Log($"{step} [{string.Join(' ', hosts.Select(h => h.Name))}] {started.Elapsed.TotalSeconds:0.0} s {outcome}");
         Count("skipped steps", outcome.StartsWith(Skipped, StringComparison.Ordinal) ? 1 : 0);
         _hasUsedTunnels |=
@@ -336,7 +341,7 @@ internal sealed partial class ScheduleRun : IAsyncDisposable
             || _model.Networks.Concat(_doubtfulNetworks).Any(n => n.IsOn("encrypted"))
             || _doubts.Any(d => d.Contains("encrypted", StringComparison.Ordinal));
         if (HasTraffic)
-            _watch.Update(new FlowModel(_model, _conditions).Predict());
+            _watch.Update(PredictFlows());
         await _recorder.TakeSnapshot();
     }
 
@@ -351,45 +356,6 @@ internal sealed partial class ScheduleRun : IAsyncDisposable
                 _ => _roles.Where((_, index) => role == $"F{index}"),
             }
         ).Where(m => m.IsMember);
-
-    /// <summary>Polls until a property holds. Otherwise reports its violations and returns false.</summary>
-    /// <param name="multiple">A multiple of <see cref="RunOptions.Bound"/>.</param>
-    private async Task<bool> Require(Func<Task<IEnumerable<Violation>>> check, double multiple = 1)
-    {
-        var waited = Stopwatch.StartNew();
-        while (true)
-        {
-            // The last attempt starts after the bound, so that a slow one cannot use up the time.
-            var isLast = waited.Elapsed > multiple * _options.Bound;
-            var violations = (await check()).Where(v => !_reported.ContainsKey(v)).ToList();
-            if (violations.Count == 0)
-                return true;
-            if (isLast)
-            {
-                violations.ForEach(Report);
-                return false;
-            }
-
-            await Task.Delay(TimeSpan.FromMilliseconds(200) + (waited.Elapsed / 20));
-        }
-    }
-
-    /// <param name="check">Returns or throws the reason why the property does not hold.</param>
-    private Task<bool> Require(string invariant, Func<Task<string?>> check, double multiple = 1) =>
-        Require(
-            async () =>
-            {
-                try
-                {
-                    return await check() is { } reason ? [new(invariant, reason)] : [];
-                }
-                catch (Exception failure) when (failure is LabException or XunitException)
-                {
-                    return [new(invariant, Summarize(failure))];
-                }
-            },
-            multiple
-        );
 
     private static string Summarize(Exception failure) =>
         failure.Message.Split("\n--- last lines")[0].ReplaceLineEndings(" ");

@@ -25,15 +25,29 @@ internal sealed class Conditions(LabCluster cluster, IReadOnlyList<FaultyHost> m
         BrokenPaths.Count == 0 && machines.All(m => m.IsMember ? m.IsHealthy : m.Damage.Count == 0);
 
     /// <summary>Whether the host is healthy and reaches a healthy, connected majority of the voters.</summary>
-    public bool MustWork(FaultyHost host) =>
-        host.IsHealthy
-        && (!MayAwaitReports || CanAllReport)
-        && VoterSets.TrueForAll(voters =>
-        {
-            var reached = voters.Select(Get).Where(v => v.IsHealthy && AreConnected(host, v)).ToList();
-            return reached.Exists(leader => 2 * reached.Count(v => AreConnected(leader, v)) > voters.Count)
-                && (voters.Count > 1 || CanRejoin(reached[0]));
-        });
+    public bool MustWork(FaultyHost host) => host.IsHealthy && ReachesRegistry(host);
+
+    /// <summary>Returns the codes in monitoring.md that explain why this host claims no block.</summary>
+    public List<string> GetExplanations(FaultyHost host)
+    {
+        var isOutsider = !host.IsMember || host.Damage.Count > 0;
+        var isDisconnected =
+            isOutsider
+            || !ReachesRegistry(host)
+            || host.Faults.Overlaps([Act.StepClock, Act.Unplug, Act.LoseParent, Act.Misfit]);
+        (bool Applies, string Codes)[] causes =
+        [
+            (host.HasHungDisk, "disk-hung"),
+            (host.SyncDelay > TimeSpan.Zero, "disk-slow disk-hung"),
+            (host.Faults.Contains(Act.Fill), "disk journal-unwritable"),
+            (host.Faults.Contains(Act.StepClock), "clock tls certificate-renewal"),
+            (host.Faults.Overlaps([Act.Unplug, Act.LoseParent]), "parent cluster-address-missing"),
+            (isOutsider, "registration-refused"),
+            (isDisconnected, "registry-missing registry-unavailable cluster fenced"),
+            (isDisconnected && cluster.Database is not null, "database database-lost-commits"),
+        ];
+        return [.. causes.Where(c => c.Applies).SelectMany(c => c.Codes.Split(' ')).Distinct()];
+    }
 
     public bool AreConnected(FaultyHost one, FaultyHost other) => !FindBreaks(one.Name, other.Name).Any();
 
@@ -56,6 +70,15 @@ internal sealed class Conditions(LabCluster cluster, IReadOnlyList<FaultyHost> m
     public bool IsOff(string host) => !Get(host).IsOn;
 
     public int GetRack(string host) => cluster.GetRack(Get(host).Lab);
+
+    private bool ReachesRegistry(FaultyHost host) =>
+        (!MayAwaitReports || CanAllReport)
+        && VoterSets.TrueForAll(voters =>
+        {
+            var reached = voters.Select(Get).Where(v => v.IsHealthy && AreConnected(host, v)).ToList();
+            return reached.Exists(leader => 2 * reached.Count(v => AreConnected(leader, v)) > voters.Count)
+                && (voters.Count > 1 || CanRejoin(reached[0]));
+        });
 
     /// <summary>
     /// After a restart, a single voter needs half of the hosts, because they may have promoted another.

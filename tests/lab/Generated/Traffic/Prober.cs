@@ -59,7 +59,11 @@ internal sealed class Prober : IDisposable
     }
 
     /// <summary>Tries all flows at once. A forbidden flow must not even deliver its first datagram.</summary>
-    public async Task<List<(Flow Flow, Violation Violation)>> Compare(IEnumerable<KeyValuePair<Flow, bool>> predictions)
+    /// <param name="timeout">How long to wait for a connection and for a reply, or null for the default.</param>
+    public async Task<List<(Flow Flow, Violation Violation)>> Compare(
+        IEnumerable<KeyValuePair<Flow, bool>> predictions,
+        TimeSpan? timeout = null
+    )
     {
         var probes = predictions
             .GroupBy(p => p.Key.From.Party)
@@ -74,7 +78,8 @@ internal sealed class Prober : IDisposable
             {
                 using var socket = probe.Socket;
                 var (flow, number) = (probe.Flow, NextNumber());
-                var echoes = await Connect(socket, flow) && await Echoes(socket, flow, number, MaxDelay);
+                var echoes =
+                    await Connect(socket, flow, timeout) && await Echoes(socket, flow, number, timeout ?? MaxDelay);
                 var passes = flow.IsUdp ? HasArrived(number, flow) : socket.Connected;
                 return (flow, probe.MustPass, echoes, passes);
             })
@@ -110,7 +115,8 @@ internal sealed class Prober : IDisposable
         return socket;
     }
 
-    public static Task<bool> Connect(Socket socket, Flow flow) => Try(MaxDelay, async token =>
+    public static Task<bool> Connect(Socket socket, Flow flow, TimeSpan? timeout = null) =>
+        Try(timeout ?? MaxDelay, async token =>
         {
             await socket.ConnectAsync(flow.Dialled, token);
             return true;
