@@ -59,7 +59,6 @@ phase_control() { ! can_fail_hosts control || run_control control "${1:-}"; }
 phase_control-seeds() { ! can_fail_hosts control-seeds || run_control control-seeds $GENERATED_MINUTES; }
 phase_traffic() { run_traffic traffic "${1:-}"; }
 phase_traffic-seeds() { run_traffic traffic-seeds $GENERATED_MINUTES; }
-phase_mutations() { ! can_fail_hosts mutations || run_on_this_kernel mutations MutationTests.Injected; }
 phase_guards() { ! can_fail_hosts guards || run_guards "$@"; }
 phase_install() { ! can_mount_overlay install || run_suite install 1 tests/package/install "$@"; }
 phase_release() { run_suite release 1 single_test tests/package/release; }
@@ -87,6 +86,13 @@ phase_agents() { IPVLAND_LAB_KERNELS=1 run_lab agents Enrolment.AgentTests; }
 phase_lab() {
   ! is_tier || set -- --without Enrolment.AgentTests --without Probe_suggests_modprobe
   run_lab lab "$@"
+}
+
+# Only real packets show that a rule is late.
+phase_mutations() {
+  can_fail_hosts mutations || return 0
+  run_on_this_kernel mutations --without MutationTests.Injected_delay MutationTests.Injected
+  IPVLAND_LAB_KERNELS=1 run_lab mutations-traffic MutationTests.Injected_delay
 }
 
 phase_binaries() {

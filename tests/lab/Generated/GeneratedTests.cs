@@ -29,7 +29,7 @@ public class GeneratedTests
     [Trait("run", "first")]
     public Task Traffic_matches_the_model() => Search(new(HasTraffic: true), shortRunSeed: 145);
 
-    /// <summary>Not part of the default run, so that the time limit for a test does not end it.</summary>
+    /// <summary>Not part of the ci tier, so that the time limit for a test does not end it.</summary>
     [EncryptionFact]
     [Trait("run", "by name")]
     public Task Selected_traffic_matches_the_model() => Traffic_matches_the_model();
