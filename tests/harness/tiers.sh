@@ -102,39 +102,42 @@ run_quick() {
   phase_web
 }
 
-# Runs everything that compiles, and no test that depends on timing. The daemon's compilation takes longest and mostly
-# uses one CPU, so it has precedence.
+# Runs everything that compiles, and no test of the daemon's timing. The daemon's compilation takes longest and mostly
+# uses one CPU. Only the web tests have precedence over it.
 compile_for_ci() {
   start_job analyzers single_test check_with_analyzers
   run_step packages install_packages || return
   start_job test-systems at_niceness 19 prepare_test_systems
   collect_suite analyzers
   ((FAILED == 0)) || return
-  start_job native-build build_faults
-  start_job format at_niceness 19 single_test check_format
-  start_job lint at_niceness 19 single_test check_scripts_and_site
+  start_job native-build at_niceness 10 build_faults
+  start_job format at_niceness 10 single_test check_format
+  start_job lint at_niceness 10 single_test check_scripts_and_site
+  collect_suite format lint
+  phase_web
   wait_for_step native-build || return
   phase_binaries
   start_job sample single_test tests/sample/run --built # after the native build, which rewrites the files that it packs
   # shellcheck disable=SC2119 # test names do not select its scenarios
   phase_install
-  collect_suite format lint sample
+  collect_suite sample
   wait_for_step test-systems
 }
 
+# Pairs the phases that need about one CPU each. The cluster and lab suites use two.
 run_ci() {
+  local other=${LAB_CPUS[-1]}
   compile_for_ci || return 0
   phase_cluster
-  # The phases up to the lab suite need about one CPU. The lab kernels of e2e and upgrade share the other.
-  start_job e2e single_test taskset -c "${LAB_CPUS[-1]}" "${E2E[@]}"
-  start_job upgrade taskset -c "${LAB_CPUS[-1]}" tests/upgrade/run --built
-  phase_web
   phase_missing-modules
+  start_job e2e single_test taskset -c "$other" "${E2E[@]}"
+  start_job upgrade taskset -c "$other" tests/upgrade/run --built
   phase_control
-  phase_kubernetes
-  phase_agents
-  phase_lab
   collect_suite e2e upgrade
+  ! can_run_kubernetes kubernetes || start_job kubernetes taskset -c "$other" tests/kubernetes/run --built
+  phase_agents
+  [ -z "${JOBS[kubernetes]:-}" ] || collect_suite kubernetes
+  phase_lab
   lab_kernel_has_nat || phase_nat
 }
 

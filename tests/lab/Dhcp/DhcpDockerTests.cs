@@ -46,6 +46,7 @@ public sealed class DhcpDockerTests(DockerHostFixture fixture) : DockerHostTestB
     }
 
     [DhcpDockerFact]
+    [Trait("run", "full")]
     public async Task Container_on_a_macvlan_parent_gets_the_reservation_of_that_MAC_address()
     {
         const string Section = "A container with its own MAC address";

@@ -6,6 +6,7 @@ using static IpvlanActors.Tests.Lab.Dns.DnsTools;
 namespace IpvlanActors.Tests.Lab.Dns;
 
 /// <summary>Tests names together with Docker's embedded resolver.</summary>
+[Trait("run", "first")]
 public sealed class DockerDnsTests() : DockerClusterTestBase(autoCreate: true, hosts: 3)
 {
     private const string Run = "run --net shop";

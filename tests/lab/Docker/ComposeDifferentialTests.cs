@@ -9,6 +9,7 @@ namespace IpvlanActors.Tests.Lab.Docker;
 /// Runs generated Compose projects on one host with Docker's bridge, and then on two hosts with the README's network.
 /// Each container must reach the same services under each name. h3 is the LAN's DNS server and client.
 /// </summary>
+[Trait("run", "first")]
 public sealed class ComposeDifferentialTests()
     : LabCluster(
         new(3)

@@ -6,6 +6,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Docker;
 
 /// <summary>Runs the Compose examples of the manual and the README on two hosts.</summary>
+[Trait("run", "first")]
 public sealed partial class ComposeTests() : DockerClusterTestBase(autoCreate: true)
 {
     [DockerFact]

@@ -7,6 +7,7 @@ namespace IpvlanActors.Tests.Lab.Docker;
 public partial class DockerTests
 {
     [DockerFact]
+    [Trait("run", "full")]
     public async Task Cluster_network_is_created_and_removed_in_Docker_automatically()
     {
         await Host.CreateNetwork("--subnet=10.5.0.0/16 --subnet=2001:db8:5::/64 -o parent=eth0 -o ipvlan_mode=l3 blue");

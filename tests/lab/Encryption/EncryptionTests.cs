@@ -93,6 +93,7 @@ public sealed class EncryptionTests(PodNetworkFixture racks) : IClassFixture<Pod
     }
 
     [EncryptionFact]
+    [Trait("run", "full")]
     public async Task Large_datagrams_arrive_from_the_same_host()
     {
         await using var lab = await EncryptionLab.Create(racks, $"{On} -o nat=on");

@@ -88,6 +88,7 @@ public sealed class OperatorTests : EnrolmentTestBase
     }
 
     [KernelFact]
+    [Trait("run", "full")]
     public async Task Scraped_host_starts_without_its_certificate_and_serves_metrics_once_it_has_rejoined()
     {
         await StartCluster(new(2));

@@ -39,6 +39,7 @@ public sealed class DiscoverySystemdTests
         """;
 
     [SystemdFact]
+    [Trait("run", "full")]
     public Task Request_during_a_restart_of_the_unit_waits_and_succeeds() => SystemdScript.AssertSucceeds(TestScript);
 
     private sealed class SystemdFactAttribute : FactAttribute

@@ -23,6 +23,7 @@ public sealed class BandwidthTests : IDisposable
     public void Dispose() => _host.Dispose();
 
     [KernelTheory(Needs.Ipvlan)]
+    [Trait("run", "full")]
     [InlineData(IpvlanMode.L2)]
     [InlineData(IpvlanMode.L3)]
     [InlineData(IpvlanMode.L3S)]

@@ -77,6 +77,7 @@ public sealed partial class BridgeBehaviourTests(NatHostFixture fixture) : IClas
     }
 
     [DnsCaptureFact(Dockerd.Program)]
+    [Trait("run", "full")]
     public async Task Doctor_names_what_L3S_mode_breaks_and_its_rules_work()
     {
         await Docker.RunChecked("network create -d ipvland --subnet 10.7.0.0/24 -o parent=eth0 -o nat=on shop");
@@ -133,6 +134,7 @@ public sealed partial class BridgeBehaviourTests(NatHostFixture fixture) : IClas
     }
 
     [NatFact]
+    [Trait("run", "full")]
     public async Task Range_of_a_TURN_server_is_one_rule()
     {
         await Docker.RunChecked("network create -d ipvland --subnet 10.6.0.0/24 -o parent=eth0 -o nat=full turn");

@@ -70,6 +70,7 @@ public sealed class NatTableTests : IDisposable
     }
 
     [NatFact(needsIpvlan: false)]
+    [Trait("run", "full")]
     public async Task Largest_port_range_is_applied_in_one_transaction()
     {
         var ports = PublishedPort.Parse("10001-11024:20001-21024")!;

@@ -12,6 +12,7 @@ public sealed class IdentityTests : OwnClusterTestBase
     private const string Fenced = "fenced";
 
     [LabFact]
+    [Trait("run", "full")]
     public async Task Host_restarted_without_the_registry_keeps_its_endpoints_and_can_allocate()
     {
         await StartWithNetwork(Formation.Enrolled);

@@ -35,6 +35,7 @@ public sealed class SlaacTests(SingleHostFixture fixture) : SingleHostTestBase(f
     }
 
     [DnsFact]
+    [Trait("run", "full")]
     public async Task Status_warns_until_a_router_advertises_a_prefix()
     {
         await Host.CreateNetwork($"{Lan} lan");

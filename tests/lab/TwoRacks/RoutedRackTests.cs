@@ -16,6 +16,7 @@ public sealed class RoutedRackTests : ServiceTestBase
     private static readonly string[] Addresses = ["10.7.0.9", "fd07::9"];
 
     [LabFact]
+    [Trait("run", "full")]
     public async Task Address_that_another_rack_has_borrowed_is_reachable_from_the_lenders_rack()
     {
         var clients = await Start(Network);

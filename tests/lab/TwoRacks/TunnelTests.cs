@@ -68,6 +68,7 @@ public sealed class TunnelTests(TwoRackCluster cluster) : ClusterTestBase<TwoRac
     }
 
     [LabFact]
+    [Trait("run", "full")]
     public async Task Unresponsive_next_hop_on_an_unnumbered_VLAN_falls_back_to_a_tunnel()
     {
         var (c1, c2, c3) = await Cluster.RunContainers(

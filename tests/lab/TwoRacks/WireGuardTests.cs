@@ -10,6 +10,7 @@ public sealed class WireGuardTests() : LabCluster(new(3) { HasTwoRacks = true })
     private const string Program = "/usr/bin/wireguard-go";
 
     [WireGuardFact]
+    [Trait("run", "full")]
     public async Task Tunnels_use_WireGuard_when_the_cluster_addresses_are_on_it()
     {
         var (c1, c2, c3) = await RunContainers(TunnelTests.NetworkArguments);

@@ -14,6 +14,7 @@ namespace IpvlanActors.Tests.Unit.Docker;
 
 /// <summary>Tests Compose's up and down on several hosts, with real actors, journals and connections.</summary>
 [Trait("run", "ci")]
+[Trait("run", "first")]
 public sealed class ComposeLifeCycleTests : MergeScenario
 {
     private const string Subnet = "10.8.0.0/24";

@@ -11,6 +11,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 [Trait("run", "ci")]
+[Trait("run", "first")]
 public sealed class MergeCommandTests : MergeScenario
 {
     [Fact]
