@@ -88,8 +88,15 @@ run_default() {
     # The unit tests use every CPU that they get, so keep them off the one that runs three daemons.
     start_job unit taskset -c "$(IFS=,; echo "${CPUS[*]:1}")" dotnet "$UNIT_PROGRAM"
     run_smoke
+    allow_all_cpus unit
     collect_suite unit
   fi
+}
+
+# allow_all_cpus PHASE: its processes and threads may end meanwhile.
+allow_all_cpus() {
+  ! has_ended "$1" || return 0
+  pgrep -g "${JOBS[$1]}" | xargs -rn 1 taskset --all-tasks -cp "$(IFS=,; echo "${CPUS[*]}")" > /dev/null 2>&1 || true
 }
 
 run_quick() {
