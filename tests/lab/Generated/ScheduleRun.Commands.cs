@@ -15,6 +15,7 @@ internal sealed partial class ScheduleRun
     [
         "credential-exists",
         "endpoint-exists",
+        "endpoint-unknown",
         "interface-exists",
         "network-exists",
         "network-removing",

@@ -40,15 +40,24 @@ internal sealed partial class ScheduleRun
         );
         if (Array.Exists(RefusalsOfEditedOptions, text => result.Err.Contains(text, StringComparison.Ordinal)))
             await Down(); // Otherwise status would report the unusable Docker network.
+        else
+            RequireSuccess(host, result);
         await ReadDocker(host, (project, options));
         return $"{project} {services}: {result.ExitCode} "
             + (result.ExitCode == 0 ? "" : result.Err.ReplaceLineEndings(" "));
 
-        Task Down()
+        async Task Down()
         {
             _model.Containers.FindAll(c => (c.Host, c.Project) == (host.Name, project)).ForEach(EndContainer);
-            return RunCompose(host, project, _editedOptions, "down --remove-orphans");
+            RequireSuccess(host, await RunCompose(host, project, _editedOptions, "down --remove-orphans"));
         }
+    }
+
+    /// <summary>Compose does not retry, so it must succeed only in an undisturbed round.</summary>
+    private void RequireSuccess(FaultyHost host, ShellResult result)
+    {
+        if (result.ExitCode != 0 && IsUndisturbed && _model.OldHosts.Count == 0 && !_mayHaveLostChanges)
+            Report(new("refused", $"Compose on {host.Name} failed at {Describe(result)}"));
     }
 
     /// <summary>

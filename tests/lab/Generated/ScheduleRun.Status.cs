@@ -98,7 +98,7 @@ internal sealed partial class ScheduleRun
             status.Voters.Contains(m.Name) && (!m.Responds || m.Faults.Contains(Act.Unplug))
         );
         return status.FailureTolerance > 0 && failed is not null
-                ? $"{host.Name} says that a failure is tolerated, but the voter {failed.Name} has failed"
+                ? $"{host.Name} reports that a failure is tolerated, but the voter {failed.Name} has failed"
             : status.FailureTolerance > 0
             && Members.Count == 3
             && Members.Exists(a => Members.Exists(b => _conditions.IsCut(a, b)))

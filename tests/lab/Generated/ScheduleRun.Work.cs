@@ -229,7 +229,7 @@ internal sealed partial class ScheduleRun
             {
                 Acknowledge(
                     host,
-                    await host.Ctl.Run($"endpoint rm {endpoint.Id}"),
+                    await RunCommand(host, $"endpoint rm {endpoint.Id}"),
                     AcknowledgedOperation.EndpointRemoved,
                     endpoint.Id
                 );
