@@ -34,11 +34,17 @@ internal sealed class Member(LabHost host, Container container) : IDisposable
         return member;
     }
 
-    /// <summary>Returns the server's reply, or null if there is none within a short time.</summary>
-    public static async Task<string?> Query(Netns client, string address, ProtocolType protocol, int port = Port)
+    /// <summary>Returns the server's reply, or null if there is none in time.</summary>
+    public static async Task<string?> Query(
+        Netns client,
+        string address,
+        ProtocolType protocol,
+        int port = Port,
+        double seconds = 0.1
+    )
     {
         using var socket = AddressEcho.Open(client.Path, protocol);
-        using var timeout = new CancellationTokenSource(Machine.ScaleTimeout(0.1));
+        using var timeout = new CancellationTokenSource(Machine.ScaleTimeout(seconds));
         try
         {
             await socket.ConnectAsync(IPAddress.Parse(address), port, timeout.Token);

@@ -162,7 +162,8 @@ public sealed class SmokeTests(SmokeCluster cluster) : ClusterTestBase<SmokeClus
         Assert.Null(await Query(ProtocolType.Udp));
         await H2.Ctl.RunChecked("policy rm shop/web shop/role=db");
 
-        Task<string?> Query(ProtocolType protocol) => Member.Query(web.Namespace, address, protocol);
+        // A slow reply must not count as a blocked flow.
+        Task<string?> Query(ProtocolType protocol) => Member.Query(web.Namespace, address, protocol, seconds: 0.5);
     }
 
     [EncryptionFact]
