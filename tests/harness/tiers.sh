@@ -39,6 +39,7 @@ selected() {
 # run_tier [PHASE... | --status]
 # shellcheck disable=SC2034 # the other files of the harness read these variables
 run_tier() {
+  local name names=()
   select_tier "$MODE"
   ARGUMENTS=()
   case $MODE in
@@ -47,6 +48,11 @@ run_tier() {
       ARGUMENTS=(--full) RESULTS=out/results/$(describe_source)
       [ "$*" != --status ] || { print_status; exit; } ;;
   esac
+  for name; do
+    [ "$name" != traffic ] || name=traffic-seeds
+    names+=("$name")
+  done
+  set -- "${names[@]}"
   check_phase_names "$@"
   need_dotnet
   if selected "${ROOT_SUITES[@]}"; then
