@@ -1,4 +1,4 @@
-using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Runtimes;
 
 namespace IpvlanActors.Cni;
 

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Runtimes;
 
 namespace IpvlanActors.Cni;
 

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Runtimes;
 
 namespace IpvlanActors.Cni;
 

@@ -3,7 +3,7 @@ using System.Text;
 using IpvlanActors.Cni.Node;
 using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Runtimes;
 
 namespace IpvlanActors.Cni;
 

@@ -9,16 +9,16 @@ using Akka.DistributedData;
 using IpvlanActors.Client;
 using IpvlanActors.Client.Remoting;
 using IpvlanActors.Daemon.Config;
+using IpvlanActors.Daemon.Enrolment;
+using IpvlanActors.Daemon.Features.Discovery;
+using IpvlanActors.Daemon.Features.Policy;
 using IpvlanActors.Daemon.Health.Probes;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Daemon.Logging;
 using IpvlanActors.Daemon.Machine;
+using IpvlanActors.Daemon.Runtimes.Docker;
 using IpvlanActors.Daemon.Security;
-using IpvlanActors.Daemon.Services.Discovery;
-using IpvlanActors.Daemon.Services.Docker;
-using IpvlanActors.Daemon.Services.Enrolment;
-using IpvlanActors.Daemon.Services.NetworkPolicies;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal;
 using IpvlanActors.Netlink;
@@ -133,8 +133,8 @@ public static class Composition
             Probe = CreateProbeSettings(current),
             DirectoryFolder = Path.Join(settings.Data, "endpoints"),
             ListDockerNetworks = dockerNetworks.Run,
-            OpenFilters = () => parts.Filters(new Netlink.Filters.FilterTables()),
-            OpenServiceProbe = static (parent, family) => new Netlink.Services.ServiceProbe(parent, family),
+            OpenFilters = () => parts.Filters(new Netlink.Policy.FilterTables()),
+            OpenServiceProbe = static (parent, family) => new Netlink.ServiceAddresses.ServiceProbe(parent, family),
             OpenHistory = () => new HostHistory(settings.JournalPath),
             OpenRegistryHistory = () => settings.Journal.OpenHistory(settings.JournalPath),
         };

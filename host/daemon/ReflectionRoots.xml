@@ -300,7 +300,7 @@
     <type fullname="IpvlanActors.Runtime.Hosting.HostActor"><method name=".ctor" /></type>
     <type fullname="IpvlanActors.Runtime.Hosting.NodeActor"><method name=".ctor" /></type>
     <type fullname="IpvlanActors.Runtime.Hosting.WatchdogActor"><method name=".ctor" /></type>
-    <type fullname="IpvlanActors.Runtime.Kernel.FilterActor"><method name=".ctor" /></type>
+    <type fullname="IpvlanActors.Runtime.Policy.FilterActor"><method name=".ctor" /></type>
     <type fullname="IpvlanActors.Runtime.Kernel.NetlinkActor"><method name=".ctor" /></type>
     <type fullname="IpvlanActors.Runtime.Kernel.ReconcilerActor"><method name=".ctor" /></type>
     <type fullname="IpvlanActors.Runtime.Kernel.ThreadPerActor"><method name=".ctor" /></type>
@@ -312,7 +312,7 @@
     <type fullname="IpvlanActors.Runtime.RequestAbortedException"><method name=".ctor" /></type>
     <type fullname="IpvlanActors.Runtime.Routes.PeerWatchActor"><method name=".ctor" /></type>
     <type fullname="IpvlanActors.Runtime.Routes.RouteTableActor"><method name=".ctor" /></type>
-    <type fullname="IpvlanActors.Runtime.Services.ServiceAddressActor"><method name=".ctor" /></type>
+    <type fullname="IpvlanActors.Runtime.ServiceAddresses.ServiceAddressActor"><method name=".ctor" /></type>
     <type fullname="IpvlanActors.Runtime.SleepingScheduler"><method name=".ctor" /></type>
     <type fullname="IpvlanActors.Runtime.SupervisingActor"><method name=".ctor" /></type>
     <type fullname="IpvlanActors.Runtime.Watching.WatchActor"><method name=".ctor" /></type>

@@ -1,17 +1,21 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
+using IpvlanActors.Domain.Dhcp;
+using IpvlanActors.Domain.Encryption;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.ServiceAddresses;
 using IpvlanActors.Netlink.Changes;
 using IpvlanActors.Netlink.Dhcp;
 using IpvlanActors.Netlink.Encryption;
-using IpvlanActors.Netlink.Filters;
 using IpvlanActors.Netlink.Links;
 using IpvlanActors.Netlink.Namespaces;
 using IpvlanActors.Netlink.Nat;
 using IpvlanActors.Netlink.Neighbours;
+using IpvlanActors.Netlink.Nftables;
 using IpvlanActors.Netlink.Occupancy;
 using IpvlanActors.Netlink.Routes;
-using IpvlanActors.Netlink.Services;
+using IpvlanActors.Netlink.ServiceAddresses;
 using IpvlanActors.Netlink.Tunnels;
 
 namespace IpvlanActors.Netlink;

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using IpvlanActors.Daemon.Machine;
 
-namespace IpvlanActors.Daemon.Services.Dns;
+namespace IpvlanActors.Daemon.Features.Dns;
 
 // A deliberate bug: a name keeps the address of a container that has left. See FaultInjection.cs.
 internal sealed partial class DnsServer

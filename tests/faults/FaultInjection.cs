@@ -1,7 +1,10 @@
+using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
+using IpvlanActors.Domain.ServiceAddresses;
 using Route = IpvlanActors.Domain.Kernel.Route;
 
 namespace IpvlanActors.Daemon.Machine;

@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Policy;
 
 namespace IpvlanActors.Daemon.Machine;
 

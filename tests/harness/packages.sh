@@ -10,7 +10,7 @@ may_select() { [[ -z ${ARGUMENTS[*]} || ${ARGUMENTS[*],,} =~ ^--|$1 ]]; }
 
 has_slow_tests() { [[ ${ARGUMENTS[*]} = *--full* ]]; }
 
-# Debian has no package of Traefik. tests/lab/Failover looks for it in this directory.
+# Debian has no package of Traefik. tests/lab/Discovery looks for it in this directory.
 TRAEFIK_PREFIX=${XDG_CACHE_HOME:-$HOME/.cache}/ipvland/traefik
 
 need_traefik() {

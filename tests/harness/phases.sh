@@ -111,7 +111,7 @@ phase_sample-cluster() {
   can_create_links sample-cluster || return 0
   { tests/sample/run --built && tests/sample/run --guide; } ||
     { record_failure "sample-cluster: the services were not built"; return; }
-  run_on_this_kernel sample-cluster Services.Sample
+  run_on_this_kernel sample-cluster Clients.Sample
 }
 
 phase_native() {

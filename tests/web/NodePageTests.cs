@@ -1,6 +1,7 @@
 using System.Net;
 using IpvlanActors.Daemon;
-using IpvlanActors.Daemon.Services.Retention;
+using IpvlanActors.Daemon.Journal;
+using IpvlanActors.Runtime.Policy;
 using IpvlanActors.Tests.Unit.Runtime;
 using IpvlanActors.Tests.Web.Support;
 using Microsoft.Playwright;

@@ -1,6 +1,7 @@
 using Deque.AxeCore.Playwright;
 using IpvlanActors.Daemon;
 using IpvlanActors.Domain.Listings;
+using IpvlanActors.Runtime.Policy;
 using IpvlanActors.Tests.Unit.Runtime;
 using IpvlanActors.Tests.Web.Support;
 using Microsoft.Playwright;

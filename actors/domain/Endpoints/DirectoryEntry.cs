@@ -1,4 +1,6 @@
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.ServiceAddresses;
+using IpvlanActors.Domain.Slaac;
 
 namespace IpvlanActors.Domain.Endpoints;
 

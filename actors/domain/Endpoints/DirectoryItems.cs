@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Text;
 using IpvlanActors.Domain.Feeds;
+using IpvlanActors.Domain.ServiceAddresses;
 
 namespace IpvlanActors.Domain.Endpoints;
 

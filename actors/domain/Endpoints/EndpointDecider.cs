@@ -2,7 +2,10 @@ using System.Diagnostics;
 using System.Text.Json.Serialization;
 using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.ServiceAddresses;
+using IpvlanActors.Domain.Slaac;
 
 namespace IpvlanActors.Domain.Endpoints;
 

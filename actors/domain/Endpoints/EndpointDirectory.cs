@@ -1,5 +1,8 @@
 using System.Text;
+using IpvlanActors.Domain.Discovery;
 using IpvlanActors.Domain.Feeds;
+using IpvlanActors.Domain.Runtimes;
+using IpvlanActors.Domain.ServiceAddresses;
 
 namespace IpvlanActors.Domain.Endpoints;
 

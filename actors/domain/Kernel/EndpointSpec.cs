@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using IpvlanActors.Domain.Nat;
 
 namespace IpvlanActors.Domain.Kernel;
 

@@ -1,3 +1,5 @@
+using IpvlanActors.Domain.Nat;
+
 namespace IpvlanActors.Domain.Kernel;
 
 /// <summary>

@@ -1,4 +1,7 @@
+using IpvlanActors.Domain.Encryption;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.ServiceAddresses;
 
 namespace IpvlanActors.Domain.Kernel;
 

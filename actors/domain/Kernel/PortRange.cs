@@ -108,3 +108,10 @@ public readonly record struct PortRange(byte Protocol, ushort First, ushort Last
             ? new(protocol, first, last)
             : null;
 }
+
+/// <summary>The values are the IP protocol numbers.</summary>
+public enum PortProtocol : byte
+{
+    Tcp = 6,
+    Udp = 17,
+}

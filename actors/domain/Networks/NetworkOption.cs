@@ -1,4 +1,5 @@
 using System.Globalization;
+using IpvlanActors.Domain.Runtimes;
 
 namespace IpvlanActors.Domain.Networks;
 

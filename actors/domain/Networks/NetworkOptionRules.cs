@@ -1,3 +1,5 @@
+using IpvlanActors.Domain.Policy;
+
 namespace IpvlanActors.Domain.Networks;
 
 /// <summary>Validates network options individually and in combination.</summary>

@@ -1,3 +1,8 @@
+using IpvlanActors.Domain.Encryption;
+using IpvlanActors.Domain.Policy;
+using IpvlanActors.Domain.Runtimes;
+using IpvlanActors.Domain.ServiceAddresses;
+
 namespace IpvlanActors.Domain.Networks;
 
 /// <summary>

@@ -1,4 +1,6 @@
 using System.Text.Json.Serialization;
+using IpvlanActors.Domain.Encryption;
+using IpvlanActors.Domain.ServiceAddresses;
 
 namespace IpvlanActors.Domain.Networks;
 

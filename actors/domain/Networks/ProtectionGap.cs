@@ -1,3 +1,6 @@
+using IpvlanActors.Domain.Encryption;
+using IpvlanActors.Domain.Policy;
+
 namespace IpvlanActors.Domain.Networks;
 
 /// <summary>

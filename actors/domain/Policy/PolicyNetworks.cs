@@ -1,5 +1,5 @@
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Runtimes;
 
 namespace IpvlanActors.Domain.Policy;
 

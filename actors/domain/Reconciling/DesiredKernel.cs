@@ -1,8 +1,12 @@
+using IpvlanActors.Domain.Encryption;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.ServiceAddresses;
+using IpvlanActors.Domain.Slaac;
 
 namespace IpvlanActors.Domain.Reconciling;
 

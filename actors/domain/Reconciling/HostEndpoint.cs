@@ -1,6 +1,7 @@
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Nat;
 
 namespace IpvlanActors.Domain.Reconciling;
 

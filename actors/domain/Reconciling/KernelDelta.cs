@@ -1,6 +1,9 @@
+using IpvlanActors.Domain.Encryption;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.ServiceAddresses;
 
 namespace IpvlanActors.Domain.Reconciling;
 

@@ -1,5 +1,6 @@
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
+using IpvlanActors.Domain.Runtimes;
 
 namespace IpvlanActors.Domain.Recovery;
 

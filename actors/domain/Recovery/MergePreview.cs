@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Policy;
 using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Recovery;

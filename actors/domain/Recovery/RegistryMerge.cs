@@ -1,3 +1,5 @@
+using IpvlanActors.Domain.Enrolment;
+using IpvlanActors.Domain.Policy;
 using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Recovery;

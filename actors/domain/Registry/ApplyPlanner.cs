@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Runtimes;
 
 namespace IpvlanActors.Domain.Registry;
 

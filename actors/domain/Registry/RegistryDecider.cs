@@ -1,5 +1,7 @@
 using System.Diagnostics;
+using IpvlanActors.Domain.Enrolment;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Policy;
 
 namespace IpvlanActors.Domain.Registry;
 

@@ -1,4 +1,4 @@
-using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Encryption;
 
 namespace IpvlanActors.Domain.Routes;
 

@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Encryption;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;

@@ -1,4 +1,4 @@
-using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Tracing;

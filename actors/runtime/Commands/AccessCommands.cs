@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using IpvlanActors.Domain.Enrolment;
 using IpvlanActors.Domain.Listings;
 using IpvlanActors.Runtime.Clustering.Protocol;
 

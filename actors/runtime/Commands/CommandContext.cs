@@ -2,8 +2,10 @@ using System.Diagnostics;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.Kernel;
+using IpvlanActors.Runtime.Nat;
 using IpvlanActors.Runtime.Networks;
 using IpvlanActors.Runtime.Networks.Lan;
+using IpvlanActors.Runtime.Runtimes;
 
 namespace IpvlanActors.Runtime.Commands;
 

@@ -3,7 +3,8 @@ using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Runtime.Clients;
 using IpvlanActors.Runtime.Clustering.Protocol;
-using IpvlanActors.Runtime.Kernel;
+using IpvlanActors.Runtime.Policy;
+using IpvlanActors.Runtime.Runtimes;
 using Wire = IpvlanActors.Client.Wire;
 
 namespace IpvlanActors.Runtime.Commands;

@@ -1,5 +1,7 @@
 using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Runtime.Networks;
+using IpvlanActors.Runtime.Runtimes;
 
 namespace IpvlanActors.Runtime.Commands;
 

@@ -1,5 +1,8 @@
 using System.Runtime.CompilerServices;
+using IpvlanActors.Domain.Nat;
+using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Runtime.Clients;
+using IpvlanActors.Runtime.Policy;
 using Wire = IpvlanActors.Client.Wire;
 
 namespace IpvlanActors.Runtime.Commands;

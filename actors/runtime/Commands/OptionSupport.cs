@@ -1,3 +1,6 @@
+using IpvlanActors.Domain.Policy;
+using IpvlanActors.Domain.ServiceAddresses;
+
 namespace IpvlanActors.Runtime.Commands;
 
 /// <summary>Refuses network options that a host of an older version would ignore.</summary>

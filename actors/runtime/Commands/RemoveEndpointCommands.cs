@@ -4,6 +4,7 @@ using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Runtime.Clients;
 using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.Kernel;
+using IpvlanActors.Runtime.Runtimes;
 using IpvlanActors.Runtime.Watching;
 using Wire = IpvlanActors.Client.Wire;
 

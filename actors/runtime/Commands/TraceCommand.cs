@@ -1,9 +1,10 @@
 using System.Runtime.CompilerServices;
+using IpvlanActors.Domain.Policy;
 using IpvlanActors.Domain.Tracing;
 using IpvlanActors.Runtime.Clients;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Directory;
-using IpvlanActors.Runtime.Health;
+using IpvlanActors.Runtime.ServiceAddresses;
 using IpvlanActors.Runtime.Watching;
 using Wire = IpvlanActors.Client.Wire;
 

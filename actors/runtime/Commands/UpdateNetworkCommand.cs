@@ -1,9 +1,10 @@
 using System.Runtime.CompilerServices;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Listings;
+using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Runtime.Clients;
 using IpvlanActors.Runtime.Clustering.Protocol;
-using IpvlanActors.Runtime.Kernel;
+using IpvlanActors.Runtime.Policy;
 using Wire = IpvlanActors.Client.Wire;
 
 namespace IpvlanActors.Runtime.Commands;

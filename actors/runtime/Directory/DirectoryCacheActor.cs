@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Feeds;
+using IpvlanActors.Runtime.Runtimes;
 
 namespace IpvlanActors.Runtime.Directory;
 

@@ -1,4 +1,6 @@
 using IpvlanActors.Domain.Dhcp;
+using IpvlanActors.Domain.Nat;
+using IpvlanActors.Domain.Slaac;
 
 namespace IpvlanActors.Runtime.Endpoints;
 
@@ -35,7 +37,7 @@ public sealed record Remove(NetworkId Network, EndpointId Endpoint)
         IEndpointMessage;
 
 /// <summary>Creates the endpoint's link for a container runtime to move into the sandbox.</summary>
-/// <param name="PicksDefault">See <see cref="Commands.HandOverEndpointCommand.PicksDefault"/>.</param>
+/// <param name="PicksDefault">See <see cref="Runtimes.HandOverEndpointCommand.PicksDefault"/>.</param>
 public sealed record HandOver(NetworkId Network, EndpointId Endpoint, Sandbox Sandbox, bool PicksDefault = false)
     : AuditedNetworkRequest<EndpointState>(Network),
         IEndpointMessage
@@ -49,7 +51,7 @@ public sealed record SetNames(NetworkId Network, EndpointId Endpoint, EndpointNa
     : AuditedNetworkRequest<EndpointState>(Network),
         IEndpointMessage;
 
-/// <inheritdoc cref="Commands.RecordSlaacCommand"/>
+/// <inheritdoc cref="Slaac.RecordSlaacCommand"/>
 public sealed record RecordSlaac(NetworkId Network, EndpointId Endpoint, Sandbox Sandbox, SlaacAddresses? Addresses)
     : AuditedNetworkRequest<EndpointState>(Network),
         IEndpointMessage;

@@ -1,3 +1,5 @@
+using IpvlanActors.Domain.Runtimes;
+
 namespace IpvlanActors.Runtime.Health;
 
 /// <summary>Reports the pods that the CNI plugin has connected without a requested bandwidth limit.</summary>

@@ -1,3 +1,5 @@
+using IpvlanActors.Domain.Runtimes;
+
 namespace IpvlanActors.Runtime.Health;
 
 /// <summary>

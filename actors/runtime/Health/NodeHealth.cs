@@ -1,3 +1,7 @@
+using IpvlanActors.Runtime.Dhcp;
+using IpvlanActors.Runtime.ServiceAddresses;
+using IpvlanActors.Runtime.Slaac;
+
 namespace IpvlanActors.Runtime.Health;
 
 /// <summary>The health conditions reported by status, doctor, metrics, /readyz and the web UI.</summary>

@@ -1,3 +1,5 @@
+using IpvlanActors.Domain.ServiceAddresses;
+
 namespace IpvlanActors.Runtime.Health;
 
 /// <summary>Reports hosts of an older version that joined after an option was set, and do not apply it.</summary>

@@ -1,3 +1,5 @@
+using IpvlanActors.Domain.Enrolment;
+
 namespace IpvlanActors.Runtime.Health;
 
 /// <summary>Warns before the newest certificate of a profile expires.</summary>

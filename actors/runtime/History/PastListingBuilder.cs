@@ -1,6 +1,9 @@
 using IpvlanActors.Domain.History;
 using IpvlanActors.Domain.Listings;
+using IpvlanActors.Domain.Policy;
+using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Policy;
 using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Runtime.History;

@@ -1,6 +1,8 @@
 using Akka.Actor.Setup;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Policy;
+using IpvlanActors.Domain.ServiceAddresses;
 using IpvlanActors.Runtime.Clients;
 using IpvlanActors.Runtime.Clustering.Connection;
 using IpvlanActors.Runtime.Clustering.Membership;
@@ -11,8 +13,10 @@ using IpvlanActors.Runtime.Directory;
 using IpvlanActors.Runtime.History;
 using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.Networks;
+using IpvlanActors.Runtime.Policy;
 using IpvlanActors.Runtime.Routes;
-using IpvlanActors.Runtime.Services;
+using IpvlanActors.Runtime.Runtimes;
+using IpvlanActors.Runtime.ServiceAddresses;
 using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Runtime.Hosting;

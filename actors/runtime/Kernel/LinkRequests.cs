@@ -1,4 +1,8 @@
+using IpvlanActors.Domain.Dhcp;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Reconciling;
+using IpvlanActors.Runtime.Encryption;
+using IpvlanActors.Runtime.Policy;
 using IpvlanActors.Runtime.Telemetry;
 
 namespace IpvlanActors.Runtime.Kernel;

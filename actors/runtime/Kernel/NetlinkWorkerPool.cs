@@ -1,3 +1,7 @@
+using IpvlanActors.Domain.Dhcp;
+using IpvlanActors.Domain.Nat;
+using IpvlanActors.Domain.ServiceAddresses;
+
 namespace IpvlanActors.Runtime.Kernel;
 
 /// <summary>

@@ -1,7 +1,14 @@
 using System.Diagnostics;
+using IpvlanActors.Domain.Encryption;
 using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Nat;
+using IpvlanActors.Domain.Policy;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Domain.Routes;
+using IpvlanActors.Domain.ServiceAddresses;
+using IpvlanActors.Runtime.Encryption;
+using IpvlanActors.Runtime.Policy;
+using IpvlanActors.Runtime.ServiceAddresses;
 using IpvlanActors.Runtime.Telemetry;
 
 namespace IpvlanActors.Runtime.Kernel;

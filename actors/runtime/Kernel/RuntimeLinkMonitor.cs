@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using IpvlanActors.Domain.Encryption;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Reconciling;
 

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net.Sockets;
-using IpvlanActors.Domain.Reconciling;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Tracing;
 using IpvlanActors.Runtime.Clustering.Protocol;
 

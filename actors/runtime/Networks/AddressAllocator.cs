@@ -1,4 +1,4 @@
-using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Routes;
 using IpvlanActors.Runtime.EventSourcing;

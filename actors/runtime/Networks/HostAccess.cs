@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.EventSourcing;

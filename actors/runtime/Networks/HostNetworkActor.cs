@@ -2,12 +2,13 @@ using Akka.Persistence;
 using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Reconciling;
+using IpvlanActors.Runtime.Dhcp;
 using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.Networks.Lan;
-using IpvlanActors.Runtime.Networks.Leases;
 using IpvlanActors.Runtime.Routes;
 using IpvlanActors.Runtime.Telemetry;
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Endpoints;
@@ -80,7 +81,7 @@ public sealed record Bind(NetworkId Network, string Key, bool IsCreator) : Audit
     /// <inheritdoc cref="Domain.Ipam.NetworkBound.Pools"/>
     public ImmutableArray<Prefix> Pools { get; init; } = [];
 
-    /// <inheritdoc cref="Commands.BindNetworkCommand.ExpectsContainers"/>
+    /// <inheritdoc cref="Runtimes.BindNetworkCommand.ExpectsContainers"/>
     public bool ClaimsFirstBlocks { get; init; }
 }
 

@@ -1,5 +1,6 @@
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.EventSourcing;

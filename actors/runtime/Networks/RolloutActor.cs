@@ -1,4 +1,4 @@
-using IpvlanActors.Runtime.Kernel;
+using IpvlanActors.Runtime.Policy;
 
 namespace IpvlanActors.Runtime.Networks;
 

@@ -1,4 +1,4 @@
-using IpvlanActors.Domain.Reconciling;
+using IpvlanActors.Domain.Encryption;
 using IpvlanActors.Domain.Routes;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Kernel;

@@ -1,4 +1,6 @@
+using IpvlanActors.Domain.Encryption;
 using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Reconciling;
 
 namespace IpvlanActors.Runtime.State;

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using IpvlanActors.Domain.Runtimes;
 
 namespace IpvlanActors.Runtime.State;
 

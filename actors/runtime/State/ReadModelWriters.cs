@@ -1,6 +1,7 @@
 using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Domain.Recovery;
+using IpvlanActors.Domain.Runtimes;
 
 namespace IpvlanActors.Runtime.State;
 

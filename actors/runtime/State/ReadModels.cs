@@ -1,9 +1,13 @@
 using IpvlanActors.Client.Security;
 using IpvlanActors.Domain.Dhcp;
+using IpvlanActors.Domain.Encryption;
 using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Domain.Recovery;
 using IpvlanActors.Domain.Routes;
+using IpvlanActors.Domain.Runtimes;
+using IpvlanActors.Runtime.Discovery;
+using IpvlanActors.Runtime.Dns;
+using IpvlanActors.Runtime.Policy;
 
 namespace IpvlanActors.Runtime.State;
 

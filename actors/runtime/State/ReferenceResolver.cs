@@ -1,3 +1,5 @@
+using IpvlanActors.Domain.Runtimes;
+
 namespace IpvlanActors.Runtime.State;
 
 /// <summary>Resolves user-supplied references to networks and endpoints: a name, an ID or a unique ID prefix.</summary>

@@ -1,7 +1,9 @@
 using IpvlanActors.Domain.Listings;
+using IpvlanActors.Domain.Policy;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Runtime.Directory;
 using IpvlanActors.Runtime.Health;
+using IpvlanActors.Runtime.Policy;
 
 namespace IpvlanActors.Runtime.Watching;
 

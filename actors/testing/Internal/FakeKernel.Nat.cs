@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Nat;
 
 namespace IpvlanActors.Testing.Internal;
 

@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 

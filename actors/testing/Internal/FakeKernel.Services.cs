@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.ServiceAddresses;
 
 namespace IpvlanActors.Testing.Internal;
 

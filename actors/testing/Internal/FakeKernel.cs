@@ -1,4 +1,7 @@
+using IpvlanActors.Domain.Encryption;
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Nat;
+using IpvlanActors.Domain.ServiceAddresses;
 
 namespace IpvlanActors.Testing.Internal;
 

@@ -1,6 +1,6 @@
 using System.Text.Json;
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Runtimes;
 
 namespace IpvlanActors.Cni.Netavark;
 

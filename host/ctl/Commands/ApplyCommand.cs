@@ -2,7 +2,7 @@ using System.Text.Json;
 using IpvlanActors.Ctl.Node;
 using IpvlanActors.Ctl.Yaml;
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Policy;
 
 namespace IpvlanActors.Ctl.Commands;
 

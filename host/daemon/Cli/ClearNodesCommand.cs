@@ -1,5 +1,5 @@
 using System.CommandLine;
-using IpvlanActors.Daemon.Services.Kubernetes;
+using IpvlanActors.Daemon.Runtimes.Kubernetes;
 
 namespace IpvlanActors.Daemon.Cli;
 

@@ -5,6 +5,7 @@ using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Reconciling;
+using IpvlanActors.Domain.ServiceAddresses;
 using IpvlanActors.Journal;
 using IpvlanActors.Netlink;
 

@@ -1,10 +1,10 @@
 using System.Net;
 using IpvlanActors.Daemon.Cli;
+using IpvlanActors.Daemon.Enrolment;
 using IpvlanActors.Daemon.Identity;
 using IpvlanActors.Daemon.Logging;
 using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Daemon.Security;
-using IpvlanActors.Daemon.Services.Enrolment;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Registry;
 

@@ -1,5 +1,5 @@
 using System.Net;
-using IpvlanActors.Daemon.Services.Enrolment;
+using IpvlanActors.Daemon.Enrolment;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Daemon.Config;

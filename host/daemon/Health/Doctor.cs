@@ -1,6 +1,10 @@
 using IpvlanActors.Daemon.Config;
+using IpvlanActors.Daemon.Features.Encryption;
+using IpvlanActors.Daemon.Features.Nat;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Machine;
+using IpvlanActors.Daemon.Runtimes.Docker;
+using IpvlanActors.Daemon.Runtimes.Podman;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Journal;

@@ -1,5 +1,6 @@
+using IpvlanActors.Daemon.Features.Encryption;
 using IpvlanActors.Daemon.Http;
-using IpvlanActors.Daemon.Services;
+using IpvlanActors.Daemon.Jobs;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Runtime.Health;

@@ -1,4 +1,4 @@
-using IpvlanActors.Daemon.Services.Enrolment;
+using IpvlanActors.Daemon.Enrolment;
 
 namespace IpvlanActors.Daemon.Http;
 

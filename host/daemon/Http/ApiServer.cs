@@ -1,4 +1,6 @@
 using System.Text.Json.Serialization.Metadata;
+using IpvlanActors.Daemon.Enrolment;
+using IpvlanActors.Daemon.Features.Policy;
 using IpvlanActors.Daemon.Machine;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;

@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using IpvlanActors.Daemon.Config;
+using IpvlanActors.Daemon.Enrolment;
+using IpvlanActors.Daemon.Journal;
+using IpvlanActors.Daemon.Runtimes.Kubernetes;
 using IpvlanActors.Daemon.Security;
-using IpvlanActors.Daemon.Services.Enrolment;
-using IpvlanActors.Daemon.Services.Kubernetes;
-using IpvlanActors.Daemon.Services.Retention;
 
 namespace IpvlanActors.Daemon.Http;
 

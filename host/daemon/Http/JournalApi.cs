@@ -1,7 +1,6 @@
 using System.Text.Json;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Journal;
-using IpvlanActors.Daemon.Services.Retention;
 using IpvlanActors.Journal;
 using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Sqlite;

@@ -1,7 +1,7 @@
 using System.Reflection;
 using System.Runtime.InteropServices;
+using IpvlanActors.Daemon.Enrolment;
 using IpvlanActors.Daemon.Health;
-using IpvlanActors.Daemon.Services.Enrolment;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Watching;
 

@@ -1,6 +1,6 @@
 using System.Net;
 using IpvlanActors.Daemon.Config;
-using IpvlanActors.Daemon.Services;
+using IpvlanActors.Daemon.Jobs;
 using IpvlanActors.Daemon.Web;
 using IpvlanActors.Runtime.Health;
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using IpvlanActors.Daemon.Services.Enrolment;
+using IpvlanActors.Daemon.Enrolment;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Journal;
 using IpvlanActors.Journal.Transfer;

@@ -1,6 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using IpvlanActors.Daemon.Services.Enrolment;
+using IpvlanActors.Daemon.Enrolment;
 
 namespace IpvlanActors.Daemon.Identity;
 

@@ -1,4 +1,4 @@
-using IpvlanActors.Daemon.Services;
+using IpvlanActors.Daemon.Jobs;
 
 namespace IpvlanActors.Daemon.Journal;
 

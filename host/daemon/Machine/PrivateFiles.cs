@@ -63,7 +63,7 @@ internal static class PrivateFiles
         var entries = folder.GetFileSystemInfos();
         var journalFiles = entries
             .Where(e =>
-                e.Name == Services.Enrolment.EnrolmentStore.FolderName
+                e.Name == Enrolment.EnrolmentStore.FolderName
                 || e.Name.StartsWith(Path.GetFileName(journal), StringComparison.Ordinal)
             )
             .ToList();

@@ -1,8 +1,10 @@
 using System.Diagnostics.Metrics;
 using IpvlanActors.Client.Security;
+using IpvlanActors.Daemon.Features.ServiceAddresses;
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Security;
+using IpvlanActors.Domain.Enrolment;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Routes;
 using IpvlanActors.Runtime.Health;
@@ -353,8 +355,8 @@ internal sealed class NodeGauges : IDisposable
     private IEnumerable<Measurement<double>> ObserveProfiles()
     {
         var now = TimeProvider.System.GetUtcNow();
-        return Domain
-            .Registry.CredentialRules.GetNewest(ReadModels.Catalogue.Current, now)
+        return CredentialRules
+            .GetNewest(ReadModels.Catalogue.Current, now)
             .Select(c => new Measurement<double>(
                 (c.Expires - now).TotalSeconds,
                 new KeyValuePair<string, object?>(ProfileTag, c.Name)

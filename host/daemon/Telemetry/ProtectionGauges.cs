@@ -1,5 +1,5 @@
 using System.Diagnostics.Metrics;
-using IpvlanActors.Daemon.Health;
+using IpvlanActors.Daemon.Features.Encryption;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Daemon.Telemetry;

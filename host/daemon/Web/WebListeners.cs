@@ -1,7 +1,7 @@
 using System.Net;
 using IpvlanActors.Client.Security;
 using IpvlanActors.Daemon.Http;
-using IpvlanActors.Daemon.Services;
+using IpvlanActors.Daemon.Jobs;
 using IpvlanActors.Daemon.Telemetry;
 
 namespace IpvlanActors.Daemon.Web;

@@ -1,3 +1,5 @@
+using IpvlanActors.Domain.Slaac;
+
 namespace IpvlanActors.Netlink.Addresses;
 
 /// <summary>Parses the IPv6 addresses in RTM_NEWADDR and RTM_DELADDR messages, with their states.</summary>

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net.Sockets;
+using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Netlink.Occupancy;
 
 namespace IpvlanActors.Netlink.Dhcp;

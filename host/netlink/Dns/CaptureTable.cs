@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using IpvlanActors.Netlink.Nftables;
 using static IpvlanActors.Netlink.Uapi.NfTables;
 
 namespace IpvlanActors.Netlink.Dns;
@@ -38,7 +39,7 @@ internal static class CaptureTable
     private const uint DnsFlagsOffset = 10;
 
     /// <summary>The zone's chain sees every packet, and not only the first of a connection.</summary>
-    private static readonly Filters.NftRule SkipOtherProtocols = new Filters.RuleBuilder()
+    private static readonly NftRule SkipOtherProtocols = new RuleBuilder()
         .MetaNot(NFT_META_L4PROTO, (byte)PortProtocol.Udp)
         .Accept();
 

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net.Sockets;
 using IpvlanActors.Netlink.Icmp;
 using IpvlanActors.Netlink.Namespaces;
+using IpvlanActors.Netlink.Serving;
 using static Tmds.Linux.LibC;
 
 namespace IpvlanActors.Netlink.Dns;

@@ -1,4 +1,4 @@
-using IpvlanActors.Netlink.Nat;
+using IpvlanActors.Netlink.Nftables;
 
 namespace IpvlanActors.Netlink.Dns;
 

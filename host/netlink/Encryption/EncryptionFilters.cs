@@ -1,3 +1,5 @@
+using IpvlanActors.Domain.Encryption;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Netlink.Nat;
 using IpvlanActors.Netlink.Traffic;
 using IpvlanActors.Netlink.Tunnels;

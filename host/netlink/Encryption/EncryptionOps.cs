@@ -1,6 +1,8 @@
 using System.Globalization;
-using IpvlanActors.Netlink.Filters;
+using IpvlanActors.Domain.Encryption;
+using IpvlanActors.Domain.Policy;
 using IpvlanActors.Netlink.Links;
+using IpvlanActors.Netlink.Nftables;
 using IpvlanActors.Netlink.Traffic;
 
 namespace IpvlanActors.Netlink.Encryption;

@@ -1,5 +1,6 @@
 using System.Text;
-using IpvlanActors.Netlink.Filters;
+using IpvlanActors.Domain.Encryption;
+using IpvlanActors.Netlink.Nftables;
 using static IpvlanActors.Netlink.Uapi.NfFilters;
 using static IpvlanActors.Netlink.Uapi.NfTables;
 

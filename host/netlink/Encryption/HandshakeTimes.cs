@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Encryption;
 using IpvlanActors.Domain.Feeds;
 
 namespace IpvlanActors.Netlink.Encryption;

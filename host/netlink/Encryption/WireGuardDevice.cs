@@ -2,8 +2,9 @@ using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
+using IpvlanActors.Domain.Encryption;
 using IpvlanActors.Domain.Feeds;
-using static IpvlanActors.Netlink.Filters.NftReader;
+using static IpvlanActors.Netlink.Nftables.NftReader;
 using static IpvlanActors.Netlink.Uapi.WireGuard;
 
 namespace IpvlanActors.Netlink.Encryption;

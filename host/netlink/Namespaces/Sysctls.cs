@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text;
+using IpvlanActors.Domain.Slaac;
 using static Tmds.Linux.LibC;
 
 namespace IpvlanActors.Netlink.Namespaces;

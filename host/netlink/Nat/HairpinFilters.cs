@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Netlink.Traffic;
 using IpvlanActors.Netlink.Tunnels;
 using static IpvlanActors.Netlink.Uapi.TrafficControl;

@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Netlink.Traffic;
 
 namespace IpvlanActors.Netlink.Nat;

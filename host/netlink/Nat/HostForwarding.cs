@@ -1,3 +1,6 @@
+using IpvlanActors.Domain.Nat;
+using IpvlanActors.Netlink.Nftables;
+
 namespace IpvlanActors.Netlink.Nat;
 
 /// <summary>

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
-using IpvlanActors.Netlink.Filters;
+using IpvlanActors.Domain.Nat;
+using IpvlanActors.Netlink.Policy;
 
 namespace IpvlanActors.Netlink.Nat;
 

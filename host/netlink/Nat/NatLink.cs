@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Netlink.Links;
 using IpvlanActors.Netlink.Tunnels;
 

@@ -1,3 +1,6 @@
+using IpvlanActors.Domain.Encryption;
+using IpvlanActors.Domain.Nat;
+
 namespace IpvlanActors.Netlink.Nat;
 
 /// <summary>

@@ -1,4 +1,5 @@
-using IpvlanActors.Netlink.Filters;
+using IpvlanActors.Domain.Nat;
+using IpvlanActors.Netlink.Nftables;
 
 namespace IpvlanActors.Netlink.Nat;
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using IpvlanActors.Domain.Nat;
 
 namespace IpvlanActors.Netlink.Nat;
 

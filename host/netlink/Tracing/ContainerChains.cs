@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using System.Text;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Netlink.Namespaces;
 using static IpvlanActors.Netlink.Uapi.NfTables;
 using static Tmds.Linux.LibC;

@@ -1,3 +1,5 @@
+using IpvlanActors.Domain.Encryption;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Tracing;
 using IpvlanActors.Netlink.Encryption;

@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Enrolment;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Journal.Mapping;
 using static IpvlanActors.Journal.Events.EventText;

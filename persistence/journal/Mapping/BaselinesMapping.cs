@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Google.Protobuf;
+using IpvlanActors.Domain.Enrolment;
 using static IpvlanActors.Journal.Mapping.ValuesMapping;
 
 namespace IpvlanActors.Journal.Mapping;

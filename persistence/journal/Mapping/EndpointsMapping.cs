@@ -1,5 +1,6 @@
 using Google.Protobuf.Collections;
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Nat;
 using static IpvlanActors.Journal.Mapping.ValuesMapping;
 
 namespace IpvlanActors.Journal.Mapping;

@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Tests.Lab.Kernel;
 using IpvlanActors.Tests.Lab.Support;
 using Xunit;

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Tests.Lab.Support;
 using IpvlanActors.Tests.Lab.TwoRacks;
 using Xunit;

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Netlink.Nat;
+using IpvlanActors.Netlink.Nftables;
 using IpvlanActors.Netlink.Sockets;
 using IpvlanActors.Netlink.Uapi;
 using IpvlanActors.Tests.Lab.Nat;

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
 using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Netlink.Filters;
+using IpvlanActors.Domain.Policy;
+using IpvlanActors.Netlink.Policy;
 using IpvlanActors.Tests.Lab.Nat;
 using IpvlanActors.Tests.Lab.Support;
 using Xunit;

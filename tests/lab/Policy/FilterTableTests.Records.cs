@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Policy;
 using IpvlanActors.Tests.Lab.Nat;
 using IpvlanActors.Tests.Lab.Support;
 using Xunit;

@@ -1,7 +1,8 @@
 using System.Net;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Netlink.Filters;
+using IpvlanActors.Domain.Policy;
+using IpvlanActors.Netlink.Policy;
 using IpvlanActors.Tests.Lab.Kernel;
 using IpvlanActors.Tests.Lab.Nat;
 using IpvlanActors.Tests.Lab.Support;

@@ -1,10 +1,9 @@
 using System.Globalization;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Policy;
-using IpvlanActors.Netlink.Filters;
+using IpvlanActors.Netlink.Policy;
 using IpvlanActors.Tests.Lab.Nat;
 using IpvlanActors.Tests.Lab.Support;
 using IpvlanActors.Tests.Policy.Model;

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using IpvlanActors.Runtime.Policy;
 using IpvlanActors.Runtime.State;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;

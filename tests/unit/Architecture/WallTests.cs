@@ -33,6 +33,7 @@ public class WallTests
 
     /// <summary>
     /// A domain folder may depend only on the folders listed before it. The first two are imported by every file.
+    /// <see cref="FeatureWallTests"/> covers the folders of features.
     /// </summary>
     [Fact]
     public void Domain_folders_have_no_dependency_cycles()
@@ -45,9 +46,7 @@ public class WallTests
             "Feeds",
             "Networks",
             "Kernel",
-            "Dhcp",
             "Endpoints",
-            "Policy",
             "Registry",
             "History",
             "Ipam",
@@ -56,12 +55,11 @@ public class WallTests
             "Recovery",
             "Reconciling",
             "Routes",
-            "Services",
             "Tracing",
         ];
         var sources = Path.Combine(Repository.Root, "actors", "domain");
         var folders = Directory.GetDirectories(sources).Select(f => Path.GetFileName(f)!).Except(["bin", "obj"]);
-        Assert.Equal(order.Order(), folders.Order());
+        Assert.Equal(order.Order(), folders.Except(FeatureWallTests.Folders).Order());
         foreach (var (index, folder) in order.Index())
         {
             foreach (var file in Directory.GetFiles(Path.Combine(sources, folder), "*.cs"))
@@ -91,7 +89,7 @@ public class WallTests
             ["Kernel"],
             ["Routes"],
             ["Endpoints"],
-            ["Networks", "Services"],
+            ["Networks"],
             ["Clustering.Replication"],
             ["Clustering.Membership"],
             ["Clustering.Registry"],
@@ -105,7 +103,9 @@ public class WallTests
         var folders = Repository
             .Files("*.cs")
             .Where(f => f.StartsWith(sources + "/", StringComparison.Ordinal))
-            .ToLookup(f => Path.GetDirectoryName(Path.GetRelativePath(sources, f))!.Replace('/', '.'));
+            .ToLookup(f => Path.GetDirectoryName(Path.GetRelativePath(sources, f))!.Replace('/', '.'))
+            .ExceptBy(FeatureWallTests.Folders, folder => folder.Key)
+            .ToList();
         Assert.All(folders, folder => Assert.True(GetLayer(folder.Key) >= 0, $"{folder.Key} is in no layer"));
 
         // Also detect qualified names such as Watching.Cursor, which need no using directive.

@@ -325,7 +325,7 @@ internal static partial class ClusterSamples
             [
                 new(Ip.Parse("192.0.2.1"), Ip.Parse("10.1.0.3"), new(112, 0, 65535), false, 30, TimeSpan.Zero)
                 {
-                    Kind = Domain.Kernel.DenialKind.Clients,
+                    Kind = Domain.Policy.DenialKind.Clients,
                     Summary = "any@internet",
                     SummaryCount = 20,
                     Recorder = Holder.Endpoint,

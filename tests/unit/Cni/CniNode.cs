@@ -47,7 +47,7 @@ internal sealed class CniNode : IAsyncDisposable
     {
         Node = await Host.Start();
         var settings = DaemonSettings.Read(HoconFiles.Load(null, new Dictionary<string, string>()), _folder, Socket);
-        var removals = new IpvlanActors.Daemon.Services.Cni.DeferredCniRemovals(Socket, Node.DaemonNode.Commands);
+        var removals = new IpvlanActors.Daemon.Runtimes.Cni.DeferredCniRemovals(Socket, Node.DaemonNode.Commands);
         await removals.Apply();
         _api = await ApiServer.Start(new(Node.DaemonNode, settings, Stopwatch.GetTimestamp(), DateTimeOffset.UtcNow));
         await removals.Apply();

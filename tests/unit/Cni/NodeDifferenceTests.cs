@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Runtime;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;

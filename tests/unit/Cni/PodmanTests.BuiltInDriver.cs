@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using IpvlanActors.Daemon.Health;
+using IpvlanActors.Daemon.Runtimes.Podman;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;

@@ -1,6 +1,9 @@
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Runtime.Health;
+using IpvlanActors.Runtime.Policy;
+using IpvlanActors.Runtime.Runtimes;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
 

@@ -2,6 +2,7 @@ extern alias cni;
 using System.Text;
 using System.Text.Json.Nodes;
 using IpvlanActors.Daemon.Health;
+using IpvlanActors.Daemon.Runtimes.Podman;
 using IpvlanActors.Runtime;
 using Xunit;
 using CniEnvironment = cni::IpvlanActors.Cni.CniEnvironment;

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Policy;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Cni;

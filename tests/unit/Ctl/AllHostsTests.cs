@@ -4,6 +4,7 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Listings;
 using IpvlanActors.Runtime.Clustering.Replication;
+using IpvlanActors.Runtime.Runtimes;
 using IpvlanActors.Runtime.State;
 using IpvlanActors.Tests.Unit.Http;
 using IpvlanActors.Tests.Unit.Runtime;

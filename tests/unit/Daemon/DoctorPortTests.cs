@@ -1,8 +1,9 @@
-using IpvlanActors.Daemon.Health;
+using IpvlanActors.Daemon.Features.Nat;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Tests.Unit.Routes;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;

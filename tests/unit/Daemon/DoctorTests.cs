@@ -1,5 +1,6 @@
 using IpvlanActors.Daemon.Cli;
 using IpvlanActors.Daemon.Health;
+using IpvlanActors.Daemon.Runtimes.Kubernetes;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime;
 using Microsoft.Data.Sqlite;

@@ -4,7 +4,7 @@ using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Http.Contract;
-using IpvlanActors.Daemon.Services;
+using IpvlanActors.Daemon.Jobs;
 using IpvlanActors.Daemon.Telemetry;
 using IpvlanActors.Daemon.Web;
 using IpvlanActors.Domain.Deciding;

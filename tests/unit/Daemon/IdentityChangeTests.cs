@@ -1,7 +1,7 @@
 using IpvlanActors.Daemon.Config;
+using IpvlanActors.Daemon.Enrolment;
 using IpvlanActors.Daemon.Identity;
 using IpvlanActors.Daemon.Machine;
-using IpvlanActors.Daemon.Services.Enrolment;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Journal;

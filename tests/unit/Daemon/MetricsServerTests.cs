@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Http;
-using IpvlanActors.Daemon.Services;
+using IpvlanActors.Daemon.Jobs;
 using IpvlanActors.Daemon.Telemetry;
 using IpvlanActors.Daemon.Web;
 using IpvlanActors.Runtime.Health;

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using Akka.Event;
 using IpvlanActors.Daemon.Health;
-using IpvlanActors.Daemon.Services;
-using IpvlanActors.Daemon.Services.Kubernetes;
+using IpvlanActors.Daemon.Jobs;
+using IpvlanActors.Daemon.Runtimes.Kubernetes;
 using IpvlanActors.Runtime;
 using IpvlanActors.Tests.Unit.Runtime;
 using Microsoft.Extensions.Time.Testing;

@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;

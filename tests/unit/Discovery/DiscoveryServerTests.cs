@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
-using IpvlanActors.Daemon.Services.Discovery;
-using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Daemon.Features.Discovery;
+using IpvlanActors.Domain.Discovery;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
 using Xunit;

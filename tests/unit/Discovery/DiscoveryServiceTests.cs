@@ -1,10 +1,11 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using IpvlanActors.Daemon.Config;
-using IpvlanActors.Daemon.Services;
-using IpvlanActors.Daemon.Services.Discovery;
-using IpvlanActors.Daemon.Services.Docker;
+using IpvlanActors.Daemon.Features.Discovery;
+using IpvlanActors.Daemon.Jobs;
+using IpvlanActors.Daemon.Runtimes.Podman;
 using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Discovery;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Runtime;

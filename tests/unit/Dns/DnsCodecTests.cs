@@ -1,5 +1,5 @@
 using CsCheck;
-using IpvlanActors.Daemon.Services.Dns;
+using IpvlanActors.Daemon.Features.Dns;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Dns.DnsMessages;

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
 using Akka.Event;
-using IpvlanActors.Daemon.Services;
-using IpvlanActors.Daemon.Services.Dns;
+using IpvlanActors.Daemon.Features.Dns;
+using IpvlanActors.Daemon.Jobs;
 using IpvlanActors.Tests.Unit.Runtime;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;

@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
-using IpvlanActors.Daemon.Services.Dns;
+using IpvlanActors.Daemon.Features.Dns;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Runtimes;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 

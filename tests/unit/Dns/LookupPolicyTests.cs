@@ -1,6 +1,7 @@
-using IpvlanActors.Daemon.Services.Dns;
+using IpvlanActors.Daemon.Features.Dns;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Policy;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 

@@ -1,4 +1,4 @@
-using IpvlanActors.Daemon.Services.Dns;
+using IpvlanActors.Daemon.Features.Dns;
 using IpvlanActors.Netlink.Namespaces;
 using Xunit;
 

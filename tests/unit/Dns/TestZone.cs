@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using IpvlanActors.Daemon.Services.Dns;
+using IpvlanActors.Daemon.Features.Dns;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Feeds;

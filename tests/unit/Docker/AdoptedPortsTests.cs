@@ -1,6 +1,6 @@
 using System.Text.Json;
-using IpvlanActors.Daemon.Services.Docker;
-using IpvlanActors.Daemon.Services.Docker.Engine;
+using IpvlanActors.Daemon.Runtimes.Docker;
+using IpvlanActors.Daemon.Runtimes.Docker.Engine;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Docker;

@@ -1,4 +1,4 @@
-using IpvlanActors.Daemon.Services.Docker;
+using IpvlanActors.Daemon.Runtimes.Docker;
 using IpvlanActors.Domain.Networks;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using IpvlanActors.Daemon.Cli;
-using IpvlanActors.Daemon.Health;
-using IpvlanActors.Daemon.Services.Docker;
+using IpvlanActors.Daemon.Runtimes.Docker;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.State;

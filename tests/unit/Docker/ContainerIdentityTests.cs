@@ -1,9 +1,10 @@
 using Akka.Event;
-using IpvlanActors.Daemon.Services.Docker;
+using IpvlanActors.Daemon.Runtimes.Docker;
 using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
+using IpvlanActors.Runtime.Runtimes;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
 

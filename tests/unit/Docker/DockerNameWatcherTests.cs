@@ -1,8 +1,8 @@
-using IpvlanActors.Daemon.Services;
-using IpvlanActors.Daemon.Services.Docker;
-using IpvlanActors.Daemon.Services.Docker.Engine;
+using IpvlanActors.Daemon.Jobs;
+using IpvlanActors.Daemon.Runtimes.Docker;
+using IpvlanActors.Daemon.Runtimes.Docker.Engine;
 using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Runtime.Directory;
+using IpvlanActors.Runtime.Runtimes;
 using IpvlanActors.Tests.Unit.Ctl;
 using IpvlanActors.Tests.Unit.Runtime;
 using Microsoft.AspNetCore.Http;

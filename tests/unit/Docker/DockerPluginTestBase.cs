@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using IpvlanActors.Daemon.Services.Docker;
-using IpvlanActors.Daemon.Services.Docker.Engine;
+using IpvlanActors.Daemon.Runtimes.Docker;
+using IpvlanActors.Daemon.Runtimes.Docker.Engine;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;

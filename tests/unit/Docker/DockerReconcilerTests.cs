@@ -1,6 +1,6 @@
-using IpvlanActors.Daemon.Services;
-using IpvlanActors.Daemon.Services.Docker;
-using IpvlanActors.Daemon.Services.Docker.Engine;
+using IpvlanActors.Daemon.Jobs;
+using IpvlanActors.Daemon.Runtimes.Docker;
+using IpvlanActors.Daemon.Runtimes.Docker.Engine;
 using IpvlanActors.Tests.Unit.Ctl;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;

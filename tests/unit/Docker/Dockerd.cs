@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using IpvlanActors.Daemon.Services.Docker;
+using IpvlanActors.Daemon.Runtimes.Docker;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
 

@@ -1,9 +1,9 @@
-using IpvlanActors.Daemon.Services;
-using IpvlanActors.Daemon.Services.Docker;
-using IpvlanActors.Daemon.Services.Docker.Engine;
+using IpvlanActors.Daemon.Jobs;
+using IpvlanActors.Daemon.Runtimes.Docker;
+using IpvlanActors.Daemon.Runtimes.Docker.Engine;
 using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Registry;
+using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.State;
 using IpvlanActors.Tests.Unit.Ctl;

@@ -1,10 +1,10 @@
 using System.Text.Json.Nodes;
-using IpvlanActors.Daemon.Services.Docker;
-using IpvlanActors.Daemon.Services.Docker.Engine;
+using IpvlanActors.Daemon.Runtimes.Docker;
+using IpvlanActors.Daemon.Runtimes.Docker.Engine;
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Journal.Mapping;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;

@@ -1,7 +1,8 @@
 using System.Net.Sockets;
 using IpvlanActors.Daemon.Config;
-using IpvlanActors.Daemon.Services.Docker;
+using IpvlanActors.Daemon.Runtimes.Docker;
 using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Runtime.Runtimes;
 using IpvlanActors.Tests.Unit.Runtime;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;

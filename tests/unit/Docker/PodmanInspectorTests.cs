@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
-using IpvlanActors.Daemon.Services;
-using IpvlanActors.Daemon.Services.Docker;
-using IpvlanActors.Daemon.Services.Docker.Engine;
+using IpvlanActors.Daemon.Jobs;
+using IpvlanActors.Daemon.Runtimes.Docker.Engine;
+using IpvlanActors.Daemon.Runtimes.Podman;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Listings;
 using IpvlanActors.Runtime.Health;

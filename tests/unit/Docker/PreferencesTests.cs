@@ -1,10 +1,9 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
-using IpvlanActors.Daemon.Health;
-using IpvlanActors.Daemon.Services.Docker;
+using IpvlanActors.Daemon.Runtimes.Docker;
 using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
 

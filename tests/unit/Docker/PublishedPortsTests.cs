@@ -1,5 +1,5 @@
 using System.Text.Json;
-using IpvlanActors.Daemon.Services.Docker;
+using IpvlanActors.Daemon.Runtimes.Docker;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Docker;

@@ -1,12 +1,12 @@
 using IpvlanActors.Daemon.Config;
-using IpvlanActors.Daemon.Services;
-using IpvlanActors.Daemon.Services.Docker;
-using IpvlanActors.Daemon.Services.Docker.Engine;
+using IpvlanActors.Daemon.Jobs;
+using IpvlanActors.Daemon.Runtimes.Docker;
+using IpvlanActors.Daemon.Runtimes.Docker.Engine;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
+using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Clustering.Protocol.Mapping;
 using IpvlanActors.Tests.Unit.Ctl;

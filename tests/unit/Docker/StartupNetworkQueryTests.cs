@@ -1,5 +1,5 @@
 using Akka.Event;
-using IpvlanActors.Daemon.Services.Docker;
+using IpvlanActors.Daemon.Runtimes.Docker;
 using IpvlanActors.Tests.Unit.Ctl;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Time.Testing;

@@ -2,6 +2,7 @@ using System.Text.Json;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Journal;
 using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Tests.Unit.Journal;

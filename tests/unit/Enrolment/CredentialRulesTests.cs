@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Enrolment;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;

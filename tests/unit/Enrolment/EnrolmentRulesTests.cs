@@ -1,5 +1,6 @@
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Enrolment;
 using IpvlanActors.Domain.Registry;
 using Xunit;
 

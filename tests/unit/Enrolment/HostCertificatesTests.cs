@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using IpvlanActors.Client.Security;
-using IpvlanActors.Daemon.Services.Enrolment;
+using IpvlanActors.Daemon.Enrolment;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Enrolment;

@@ -8,7 +8,7 @@ using IpvlanActors.Client;
 using IpvlanActors.Client.Connections;
 using IpvlanActors.Client.Events;
 using IpvlanActors.Client.Security;
-using IpvlanActors.Daemon.Services.Enrolment;
+using IpvlanActors.Daemon.Enrolment;
 using IpvlanActors.Tests.Unit.Ctl;
 using IpvlanActors.Tests.Unit.Runtime;
 using IpvlanActors.Tests.Unit.Support;

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Http;
-using IpvlanActors.Daemon.Services;
+using IpvlanActors.Daemon.Jobs;
 using IpvlanActors.Tests.Unit.Runtime;
 using Microsoft.AspNetCore.Builder;
 

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Akka.Event;
 using IpvlanActors.Daemon.Cli;
-using IpvlanActors.Daemon.Services.Kubernetes;
+using IpvlanActors.Daemon.Runtimes.Kubernetes;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Kubernetes.FakeApiServer;

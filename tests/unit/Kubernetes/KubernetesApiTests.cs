@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using IpvlanActors.Daemon.Config;
-using IpvlanActors.Daemon.Services.Kubernetes;
+using IpvlanActors.Daemon.Runtimes.Kubernetes;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Kubernetes.FakeApiServer;
 

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using IpvlanActors.Daemon.Services.Kubernetes;
+using IpvlanActors.Daemon.Runtimes.Kubernetes;
 using IpvlanActors.Runtime;
 using Xunit;
-using static IpvlanActors.Daemon.Services.Kubernetes.LifecycleStep;
+using static IpvlanActors.Daemon.Runtimes.Kubernetes.LifecycleStep;
 
 namespace IpvlanActors.Tests.Unit.Kubernetes;
 

@@ -1,7 +1,7 @@
 using System.IO.Pipelines;
 using System.Text;
-using IpvlanActors.Daemon.Services.Kubernetes;
-using IpvlanActors.Daemon.Services.NetworkPolicies;
+using IpvlanActors.Daemon.Features.Policy;
+using IpvlanActors.Daemon.Runtimes.Kubernetes;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Kubernetes.FakeApiServer;

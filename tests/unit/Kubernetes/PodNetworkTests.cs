@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using IpvlanActors.Daemon.Config;
-using IpvlanActors.Daemon.Services.Kubernetes;
+using IpvlanActors.Daemon.Runtimes.Kubernetes;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Kernel;

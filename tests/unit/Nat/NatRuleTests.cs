@@ -1,7 +1,7 @@
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;

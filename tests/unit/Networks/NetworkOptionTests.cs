@@ -1,5 +1,6 @@
 using System.Globalization;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Encryption;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;

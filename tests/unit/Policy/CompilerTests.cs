@@ -3,7 +3,6 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Tests.Policy.Model;
 using Xunit;

@@ -1,5 +1,6 @@
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Policy;
 
 namespace IpvlanActors.Tests.Unit.Policy;
 

@@ -1,7 +1,6 @@
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Policy;
-using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Domain.Tracing;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using IpvlanActors.Daemon.Services.NetworkPolicies;
+using IpvlanActors.Daemon.Features.Policy;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Policy;

@@ -1,5 +1,5 @@
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime.Health;
+using IpvlanActors.Runtime.Policy;
 using IpvlanActors.Runtime.State;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;

@@ -3,6 +3,8 @@ using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
+using IpvlanActors.Runtime.Policy;
+using IpvlanActors.Runtime.Runtimes;
 using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Tests.Unit.Ctl;
 using IpvlanActors.Tests.Unit.Http;

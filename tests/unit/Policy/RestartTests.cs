@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Runtime.Directory;
+using IpvlanActors.Runtime.Policy;
 using IpvlanActors.Tests.Unit.Docker;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;

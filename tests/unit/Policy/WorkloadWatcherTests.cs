@@ -1,5 +1,5 @@
-using IpvlanActors.Daemon.Services.Kubernetes;
-using IpvlanActors.Daemon.Services.NetworkPolicies;
+using IpvlanActors.Daemon.Features.Policy;
+using IpvlanActors.Daemon.Runtimes.Kubernetes;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Tests.Unit.Kubernetes;
 using Xunit;

@@ -1,5 +1,6 @@
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Domain.Routes;

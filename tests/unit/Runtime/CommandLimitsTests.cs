@@ -4,6 +4,7 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Runtime.Runtimes;
 using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;

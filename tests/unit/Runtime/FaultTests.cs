@@ -3,6 +3,7 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Runtimes;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;

@@ -2,8 +2,11 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.ServiceAddresses;
 using IpvlanActors.Tests.Unit.Support;
 
 namespace IpvlanActors.Tests.Unit.Runtime;

@@ -5,6 +5,7 @@ using IpvlanActors.Domain.Listings;
 using IpvlanActors.Domain.Recovery;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering.Merge;
+using IpvlanActors.Runtime.Policy;
 using IpvlanActors.Tests.Unit.Clustering;
 using Xunit;
 

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Enrolment;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Clustering.Connection;
 using IpvlanActors.Runtime.Clustering.Protocol;

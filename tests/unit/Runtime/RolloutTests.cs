@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Listings;
+using IpvlanActors.Domain.Policy;
 using IpvlanActors.Runtime.Health;
+using IpvlanActors.Runtime.Policy;
 using IpvlanActors.Tests.Unit.Policy;
 using Xunit;
 

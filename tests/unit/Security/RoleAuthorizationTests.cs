@@ -11,6 +11,7 @@ using IpvlanActors.Daemon.Security;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Policy;
 using IpvlanActors.Tests.Unit.Http;
 using IpvlanActors.Tests.Unit.Runtime;
 using Microsoft.AspNetCore.Routing;

@@ -1,9 +1,9 @@
 using System.Net;
 using IpvlanActors.Client.Security;
 using IpvlanActors.Daemon.Security;
+using IpvlanActors.Tests.Unit.Clients;
 using IpvlanActors.Tests.Unit.Clustering;
 using IpvlanActors.Tests.Unit.Runtime;
-using IpvlanActors.Tests.Unit.Services;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Security;

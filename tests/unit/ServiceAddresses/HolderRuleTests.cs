@@ -1,5 +1,5 @@
 using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Services;
+using IpvlanActors.Domain.ServiceAddresses;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.ServiceAddresses;

@@ -1,5 +1,5 @@
 using IpvlanActors.Domain.Addressing;
-using IpvlanActors.Domain.Services;
+using IpvlanActors.Domain.ServiceAddresses;
 
 namespace IpvlanActors.Tests.Unit.ServiceAddresses;
 

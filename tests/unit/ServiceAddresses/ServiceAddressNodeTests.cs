@@ -1,5 +1,5 @@
 using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.ServiceAddresses;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;

@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.ServiceAddresses;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 

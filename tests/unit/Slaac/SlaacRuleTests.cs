@@ -3,6 +3,7 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Slaac;
 using IpvlanActors.Tests.Unit.Endpoints;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Slaac.SlaacScene;

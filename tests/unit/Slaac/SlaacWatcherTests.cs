@@ -1,9 +1,11 @@
-using IpvlanActors.Daemon.Services.Slaac;
+using IpvlanActors.Daemon.Features.Slaac;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Slaac;
+using IpvlanActors.Runtime.Slaac;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Slaac.SlaacScene;
 using static IpvlanActors.Tests.Unit.Support.Domains;

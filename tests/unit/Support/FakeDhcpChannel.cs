@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Threading.Channels;
 using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Tests.Unit.Support;

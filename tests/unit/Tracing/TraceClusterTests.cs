@@ -5,8 +5,8 @@ using IpvlanActors.Domain.Tracing;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Kernel;
+using IpvlanActors.Tests.Unit.Clients;
 using IpvlanActors.Tests.Unit.Runtime;
-using IpvlanActors.Tests.Unit.Services;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 

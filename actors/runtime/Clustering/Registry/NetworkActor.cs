@@ -1,4 +1,5 @@
 using Akka.Persistence;
+using IpvlanActors.Domain.ServiceAddresses;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.EventSourcing;
 

@@ -1,4 +1,5 @@
 using IpvlanActors.Client.Security;
+using IpvlanActors.Domain.Enrolment;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering.Registry;

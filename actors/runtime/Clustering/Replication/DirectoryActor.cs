@@ -1,6 +1,7 @@
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Runtime.Directory;
 using IpvlanActors.Runtime.Health;
+using IpvlanActors.Runtime.Runtimes;
 using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Runtime.Clustering.Replication;

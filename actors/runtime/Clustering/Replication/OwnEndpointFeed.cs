@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Discovery;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;

@@ -1,6 +1,6 @@
 using IpvlanActors.Client.Events;
+using IpvlanActors.Tests.Unit.Clients;
 using IpvlanActors.Tests.Unit.Runtime;
-using IpvlanActors.Tests.Unit.Services;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Journal.Postgres;

@@ -1,5 +1,4 @@
 using IpvlanActors.Daemon.Journal;
-using IpvlanActors.Daemon.Services.Retention;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Domain.Deciding;

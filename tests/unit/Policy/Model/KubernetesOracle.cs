@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Text.Json.Nodes;
-using IpvlanActors.Daemon.Services.NetworkPolicies;
+using IpvlanActors.Daemon.Features.Policy;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Policy;
 

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.Serialization;
 using Google.Protobuf;
+using IpvlanActors.Domain.Encryption;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Routes;
 

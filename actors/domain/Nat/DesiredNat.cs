@@ -1,0 +1,144 @@
+using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Reconciling;
+using IpvlanActors.Domain.ServiceAddresses;
+
+namespace IpvlanActors.Domain.Nat;
+
+/// <summary>
+/// Derives the kernel objects of NAT networks: the nftables table, one link per parent (see
+/// <see cref="CreateNatLink"/>), and a route through that link to each local address.
+/// </summary>
+public static class DesiredNat
+{
+    /// <param name="leaving">Endpoints that the journal still shows as joined, but whose ports must be closed.</param>
+    /// <returns>The rules, or null if no network on this host uses NAT.</returns>
+    public static NatRules? GetRules(HostView view, Fabric? fabric = null, IReadOnlySet<EndpointId>? leaving = null)
+    {
+        var sources = GetSubnets(GetNetworks(view));
+        if (sources.IsEmpty)
+            return null;
+        var forwards = view
+            .Endpoints.Values.Where(e => e is { IsJoined: true, Spec.Published: not null })
+            .Where(e => leaving?.Contains(e.Endpoint) != true)
+            .Where(e => view.Networks.GetValueOrDefault(e.Network) is { Spec.HasNat: true } n && n.Owns(e.Addresses))
+            .OrderBy(e => e.Created)
+            .SelectMany(GetForwards);
+        // L2 subnets are masqueraded too, because the machines on them have no route back to L3S containers.
+        return new(sources, GetSubnets(view.Networks.Values.Where(n => n.Spec is { IsRouted: true })), [.. forwards])
+        {
+            TunnelPort = fabric?.LocalVtep?.Port,
+            Hairpins = GetHairpins(view),
+            ServiceAddresses = [.. DesiredServices.GetHolders(view).Where(h => h.Spec.HasNat).Select(h => h.Address)],
+            Confined = [.. WithParents(GetNetworks(view)).Where(s => s.Subnet.Family == IpFamily.V6)],
+            Forwarded = [.. WithParents(GetNetworks(view).Where(n => n.Spec!.HasFullNat))],
+        };
+    }
+
+    /// <summary>Returns whether the rules masquerade a connection between these addresses.</summary>
+    public static bool IsMasqueraded(HostView view, Ip source, Ip destination) =>
+        GetRules(view) is { } rules
+        && rules.Sources.Any(s => s.Contains(source))
+        && !rules.Routed.Any(s => s.Contains(destination));
+
+    public static ImmutableArray<LinkName> GetParents(HostView view) =>
+        [.. GetNetworks(view).Select(n => n.Parent!.Name).Distinct()];
+
+    public static ImmutableArray<Hairpin> GetHairpins(HostView view) =>
+        [
+            .. GetNetworks(view)
+                .Where(n => n.Spec!.HasHairpin)
+                .GroupBy(n => n.Parent!.Name, (parent, networks) => new Hairpin(parent, GetSubnets(networks))),
+        ];
+
+    public static IEnumerable<Route> GetRoutes(HostView view) =>
+        from network in GetNetworks(view)
+        from holder in network.Holders.Values
+        where !holder.IsReservation
+        from address in holder.Addresses
+        select RouteTo(network, address);
+
+    public static Route RouteTo(HostNetworkState network, Ip address) =>
+        HostEndpoint.RouteTo(network.Network, address) with
+        {
+            Device = CreateNatLink.GetName(network.Parent!.Name),
+        };
+
+    /// <summary>Returns the operations for NAT links that are missing or down.</summary>
+    /// <param name="available">The links that exist or are about to be created.</param>
+    internal static IEnumerable<KernelOp> CreateLinks(
+        DesiredKernel desired,
+        ObservedKernel observed,
+        HashSet<LinkName> available
+    ) =>
+        desired
+            .NatParents.Where(available.Contains)
+            .Select(parent => new CreateNatLink(parent)
+            {
+                HasHairpin = desired.Nat?.Hairpins.Any(h => h.Parent == parent) == true,
+            })
+            .Where(op => observed.Link(op.Name) is not { Up: true });
+
+    /// <inheritdoc cref="CreateLinks" path="/param"/>
+    internal static IEnumerable<KernelOp> DiffHairpins(
+        DesiredKernel desired,
+        ObservedKernel observed,
+        HashSet<LinkName> available
+    )
+    {
+        var wanted = desired.Nat?.Hairpins ?? [];
+        return wanted
+            .Where(h => available.Contains(h.Parent))
+            .Except(observed.Hairpins)
+            .Concat(
+                observed
+                    .Hairpins.ExceptBy(wanted.Select(h => h.Parent), h => h.Parent)
+                    .Select(h => new Hairpin(h.Parent, []))
+            )
+            .Select(h => new SetHairpin(h));
+    }
+
+    /// <summary>
+    /// Returns the operations that update the table and then delete unused links. The links are deleted last, because
+    /// they tell a restarted daemon that a table may exist.
+    /// </summary>
+    internal static IEnumerable<KernelOp> UpdateTableAndDeleteLinks(DesiredKernel desired, ObservedKernel observed)
+    {
+        if (!Equals(desired.Nat, observed.Nat))
+            yield return new SetNat(desired.Nat);
+        var names = desired.NatParents.Select(CreateNatLink.GetName).ToHashSet();
+        foreach (var link in observed.Links.Where(l => l.Alias == CreateNatLink.Alias && !names.Contains(l.Name)))
+            yield return new DeleteLink(link.Name, link.Alias);
+    }
+
+    private static IEnumerable<HostNetworkState> GetNetworks(HostView view) =>
+        view.Networks.Values.Where(n => n is { Spec.HasNat: true, Parent: not null });
+
+    private static IEnumerable<(Prefix Subnet, LinkName Parent)> WithParents(IEnumerable<HostNetworkState> networks) =>
+        networks
+            .SelectMany(n => n.Spec!.Subnets, (n, subnet) => (subnet.Prefix, n.Parent!.Name))
+            .OrderBy(s => s.Prefix.First);
+
+    /// <summary>Returns the subnets in order. Omits nested ones, which nftables rejects in a set.</summary>
+    private static ImmutableArray<Prefix> GetSubnets(IEnumerable<HostNetworkState> networks)
+    {
+        var result = ImmutableArray.CreateBuilder<Prefix>();
+        var subnets = networks.SelectMany(n => n.Spec!.Subnets, (_, subnet) => subnet.Prefix);
+        foreach (var subnet in subnets.OrderBy(s => s.First).ThenBy(s => s.Length))
+        {
+            if (result.Count == 0 || !result[^1].Contains(subnet))
+                result.Add(subnet);
+        }
+
+        return result.DrainToImmutable();
+    }
+
+    /// <summary>Forwards each port to the endpoint's first address in each family that the port covers.</summary>
+    private static IEnumerable<PortForward> GetForwards(EndpointState endpoint) =>
+        from port in PublishedPort.Merge(endpoint.Spec.Published!.All)
+        from target in endpoint.Addresses.Select(a => a.Address).DistinctBy(a => a.Family)
+        where port.HostAddress is not { } address || address.Family == target.Family
+        select new PortForward(port, target);
+}

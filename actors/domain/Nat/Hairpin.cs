@@ -1,0 +1,30 @@
+using IpvlanActors.Domain.Kernel;
+
+namespace IpvlanActors.Domain.Nat;
+
+/// <summary>
+/// The tc filters that give the NAT networks on a parent in L3 mode what L3S mode would provide, without its bypass of
+/// the containers' own netfilter hooks. See actors/design/reconciling.md#nat-in-l3-mode.
+/// </summary>
+/// <param name="Subnets">The networks' subnets in ascending order, or empty if the parent has no such filters.</param>
+public sealed record Hairpin(LinkName Parent, ImmutableArray<Prefix> Subnets)
+{
+    /// <summary>Whether an observed filter is missing, surplus or outdated.</summary>
+    public bool NeedsRepair { get; init; }
+
+    public LinkName NatLink => CreateNatLink.GetName(Parent);
+
+    public bool Equals(Hairpin? other) =>
+        other is not null
+        && (Parent, NeedsRepair) == (other.Parent, other.NeedsRepair)
+        && Subnets.SequenceEqual(other.Subnets);
+
+    public override int GetHashCode() => HashCode.Combine(Parent, Subnets.Length);
+}
+
+/// <summary>Installs a parent's hairpin from any partial state, or removes it if it has no subnets.</summary>
+public sealed record SetHairpin(Hairpin Hairpin) : KernelOp
+{
+    public override string ToString() =>
+        $"tc filter {(Hairpin.Subnets.IsEmpty ? "del" : "add")} dev {Hairpin.Parent} ingress (pref 210 to 212)";
+}

@@ -1,0 +1,138 @@
+using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Domain.Networks;
+
+namespace IpvlanActors.Domain.Nat;
+
+/// <summary>Validates the ports that an endpoint publishes.</summary>
+public static class PortRules
+{
+    /// <summary>Docker and CNI pass a range as one mapping per port and protocol.</summary>
+    private const int MaxMappings = 50_000;
+
+    private static readonly string TooMany =
+        $"an endpoint can publish at most {PortList.MaxEntries} ports or ranges. A range counts as one only if its "
+        + "ports keep their numbers, as in 10000-20000:10000-20000/udp.";
+
+    public static Refusal? CheckLimits(ImmutableArray<string> ports) =>
+        InputLimits.CheckList(RefusalCodes.PortInvalid, "ports", ports, MaxMappings, "Publish fewer ports", "8080:80");
+
+    /// <returns>The ports, or null if there are none or an error was added to <paramref name="refusals"/>.</returns>
+    public static PortList? Read(ImmutableArray<string> values, List<Refusal> refusals)
+    {
+        var ports = new List<PublishedPort>();
+        foreach (var text in values)
+        {
+            if (PublishedPort.Parse(text) is not { } parsed)
+                return Refuse($"cannot publish port '{text}'. {ExplainSyntax(text)}");
+            ports.AddRange(parsed);
+            if (ports.Count > MaxMappings)
+                return Refuse(TooMany);
+        }
+
+        var merged = PublishedPort.Merge(ports);
+        if (merged.Count > PortList.MaxEntries)
+            return Refuse(TooMany);
+        foreach (var (index, port) in merged.Index())
+        {
+            if (port.HostAddress is { IsV6: true, IsLoopback: true })
+                return Refuse($"cannot publish port {port}: the kernel cannot forward from ::1. Use 127.0.0.1.");
+            if (merged.FindIndex(0, index, port.Overlaps) is >= 0 and var other)
+                return Refuse($"ports {merged[other]} and {port} use the same host port. Remove one of them.");
+        }
+
+        return ports.Count == 0 ? null : PortList.Create(ports);
+
+        PortList? Refuse(string text)
+        {
+            refusals.Add(new(RefusalCodes.PortInvalid, text));
+            return null;
+        }
+    }
+
+    /// <summary>Returns why the network cannot publish the ports, or null if it can.</summary>
+    public static Refusal? CheckNetwork(PortList ports, NetworkSpec network)
+    {
+        if (!network.HasNat)
+        {
+            return new(
+                RefusalCodes.PortInvalid,
+                $"cannot publish port {ports.All[0]}: network {network.Name} does not use NAT. Connect directly to the "
+                    + "container's address, or use a network that was created with '-o nat=on'."
+            );
+        }
+
+        return ports
+            .All.Where(p => p.HostAddress is { } address && !network.GetSubnets(address.Family).Any())
+            .Select(p => new Refusal(
+                RefusalCodes.PortInvalid,
+                $"cannot publish port {p}: network {network.Name} has no subnet of that address family. Omit the "
+                    + "host address."
+            ))
+            .FirstOrDefault();
+    }
+
+    /// <summary>
+    /// Returns an error if another endpoint has one of the host ports, or null. A container may publish the same
+    /// mapping twice, because runtimes pass its ports to each of its networks.
+    /// </summary>
+    /// <param name="sandbox">The path of the namespace that the new endpoint joins.</param>
+    /// <param name="others">The other endpoints on this host.</param>
+    public static Refusal? FindConflict(PortList ports, string sandbox, IEnumerable<EndpointState> others)
+    {
+        var singles = ports.All.Where(p => p.Following == 0).ToLookup(p => p.HostPort);
+        var ranges = ports.All.RemoveAll(p => p.Following == 0);
+        return (
+            from other in others
+            where other.IsJoined
+            from taken in other.Spec.Published?.All ?? []
+            from port in taken.Following == 0 ? singles[taken.HostPort].Concat(ranges) : ports.All
+            where port.Overlaps(taken) && (port != taken || other.Sandbox!.Path != sandbox)
+            select new Refusal(
+                RefusalCodes.PortInUse,
+                $"cannot publish port {port}: {DescribeOwner(other)} already publishes {taken}. Use another host "
+                    + "port, or remove that endpoint."
+            )
+        ).FirstOrDefault();
+    }
+
+    /// <summary>Names an endpoint, together with its pod or container if that is known.</summary>
+    public static string DescribeOwner(EndpointState endpoint) =>
+        endpoint.Names switch
+        {
+            { Pod.Length: > 0 } names => $"pod {names.QualifiedPod} (endpoint {endpoint.Name})",
+            { Container.Length: > 0 } names => $"container {names.Container} (endpoint {endpoint.Name})",
+            _ => $"endpoint {endpoint.Name}",
+        };
+
+    /// <summary>Explains the part of the syntax that an invalid port violates.</summary>
+    private static string ExplainSyntax(string text) =>
+        text.Split('/') switch
+        {
+            [var ports, not ("tcp" or "udp")] when PublishedPort.Parse(ports) is not null =>
+                "The protocol must be 'tcp' or 'udp', in lower case.",
+            [var ports, ..]
+                when ports.Split(':') is [_, .., var hostPort, var port]
+                    && PublishedPort.Parse($"{hostPort}:{port}") is not null
+                    && PublishedPort.Parse(ports) is null =>
+                "The host address must be an IPv4 address or an IPv6 address in brackets, as in 127.0.0.1:8080:80 or "
+                    + "[2001:db8::1]:8080:80.",
+            _ => "Use [ADDRESS:]HOST_PORT:PORT[/tcp|/udp], as in 8080:80, with ports from 1 to 65535. The host port is "
+                + "required, and port ranges must have the same length.",
+        };
+}
+
+/// <summary>
+/// Explains that <c>docker run -p</c> has no effect on a network without NAT, and where to reach the container instead.
+/// </summary>
+public static class PublishedPorts
+{
+    /// <returns>The notice, or null if no ports were requested.</returns>
+    public static string? GetNotice(EndpointState endpoint) => GetNotice(endpoint.Ports, endpoint.Addresses);
+
+    /// <param name="ports">See <see cref="EndpointCreated.Ports"/>.</param>
+    public static string? GetNotice(string ports, ImmutableArray<InterfaceAddress> addresses) =>
+        ports.Length == 0
+            ? null
+            : $"-p {ports} has no effect on this network. Connect directly to the container's own ports at "
+                + $"{string.Join(" or ", addresses.Select(a => a.Address))}.";
+}

@@ -1,0 +1,197 @@
+using IpvlanActors.Domain.Kernel;
+
+namespace IpvlanActors.Domain.Policy;
+
+/// <summary>What happens to a connection, from the least to the most restrictive.</summary>
+public enum FilterVerdict : byte
+{
+    Allow,
+
+    /// <summary>The connection is recorded, and passes.</summary>
+    Audit,
+
+    /// <summary>The connection is recorded, and its packets are dropped.</summary>
+    Deny,
+}
+
+/// <summary>The filter for the connections in one direction.</summary>
+/// <param name="Default">The verdict for other connections, unless their peer has a stricter one.</param>
+public sealed record DirectionFilter(ImmutableArray<Grant> Grants, FilterVerdict Default)
+{
+    public IEnumerable<GroupId> Groups => Grants.SelectMany(grant => grant.Peers.Groups);
+
+    public bool Allows(Ip peer, PortRange ports, GroupMembers members) =>
+        Grants.Any(grant => grant.Allows(peer, ports, members));
+
+    public bool Equals(DirectionFilter? other) =>
+        ReferenceEquals(this, other)
+        || (other is not null && Default == other.Default && Grants.SequenceEqual(other.Grants));
+
+    public override int GetHashCode() => Grants.Length;
+}
+
+/// <summary>The filter for an address of an endpoint, or for a prefix from which the endpoint may send.</summary>
+/// <param name="ClosedPeers">The peers for which a connection that is not allowed is denied.</param>
+/// <param name="AuditedPeers">The peers for which such a connection is recorded.</param>
+public sealed record AddressFilter(
+    Prefix Local,
+    DirectionFilter Inbound,
+    DirectionFilter Outbound,
+    PeerSet ClosedPeers,
+    PeerSet AuditedPeers
+)
+{
+    /// <summary>Whether a rule lets the endpoint use the prefix, which ipvland has not assigned to it.</summary>
+    public bool IsDelegated { get; init; }
+
+    /// <summary>Whether it is a service address that the endpoint may take, and that another can hold now.</summary>
+    public bool IsStandby { get; init; }
+
+    /// <summary>The addresses whose records are kept apart from those of other machines.</summary>
+    public PeerSet ClusterAddresses { get; init; } = PeerSet.Empty;
+
+    public IEnumerable<GroupId> Groups =>
+        [
+            .. Inbound.Groups,
+            .. Outbound.Groups,
+            .. ClosedPeers.Groups,
+            .. AuditedPeers.Groups,
+            .. ClusterAddresses.Groups,
+        ];
+
+    public FilterVerdict Evaluate(DirectionFilter direction, Ip peer, PortRange ports, GroupMembers members) =>
+        direction.Allows(peer, ports, members) ? FilterVerdict.Allow
+        : direction.Default == FilterVerdict.Deny || ClosedPeers.Contains(peer, members) ? FilterVerdict.Deny
+        : AuditedPeers.Contains(peer, members) ? FilterVerdict.Audit
+        : direction.Default;
+}
+
+/// <summary>The filters of one endpoint. It can send only from the prefixes that they name.</summary>
+/// <param name="IsClosed">Whether traffic that belongs to none of the addresses is dropped.</param>
+public sealed record EndpointFilter(EndpointId Endpoint, ImmutableArray<AddressFilter> Addresses, bool IsClosed)
+{
+    /// <summary>Whether the host's table checks only the connections that it masquerades to the endpoint.</summary>
+    public bool ChecksOnlyMasqueraded { get; init; }
+
+    /// <summary>Whether packets from other source addresses pass. They are recorded either way.</summary>
+    public bool AuditsSources { get; init; }
+
+    public IEnumerable<GroupId> Groups => Addresses.SelectMany(address => address.Groups);
+
+    public bool Equals(EndpointFilter? other) =>
+        ReferenceEquals(this, other)
+        || (
+            other is not null
+            && (Endpoint, IsClosed) == (other.Endpoint, other.IsClosed)
+            && (ChecksOnlyMasqueraded, AuditsSources) == (other.ChecksOnlyMasqueraded, other.AuditsSources)
+            && Addresses.SequenceEqual(other.Addresses)
+        );
+
+    public override int GetHashCode() => Endpoint.GetHashCode();
+}
+
+/// <summary>The desired contents of an endpoint's nftables tables in its container.</summary>
+/// <param name="Sandbox">The namespace. An inode of 0 matches any namespace at the path.</param>
+/// <param name="Filter">The filters, or null to delete the tables.</param>
+public sealed record ContainerFilter(NetworkId Network, EndpointId Endpoint, Sandbox Sandbox, EndpointFilter? Filter)
+{
+    /// <summary>The members of the groups that <see cref="Filter"/> names.</summary>
+    public GroupMembers Members { get; init; } = GroupMembers.None;
+
+    /// <summary>Whether the members that a previous process installed remain, because some peers are unknown.</summary>
+    public bool KeepsPeers { get; init; }
+
+    /// <summary>The name that the link will have, or null if a container runtime chooses it.</summary>
+    public LinkName? Link { get; init; }
+
+    /// <summary>False if the host filters outbound packets, after it has translated their destination.</summary>
+    public bool FiltersOutbound { get; init; } = true;
+
+    /// <summary>Whether the host masquerades the connections that leave the cluster.</summary>
+    public bool HasNat { get; init; }
+
+    /// <summary>The filter for the DNS relay, or null if the endpoint's queries need no rule.</summary>
+    public DnsFilter? Dns { get; init; }
+
+    /// <summary>Null unless the endpoint is a closed one of Docker.</summary>
+    public ResolverBlock? Resolver { get; init; }
+}
+
+/// <summary>The desired contents of the host's table.</summary>
+/// <param name="KeepsOthers">Whether installed filters of endpoints that are not listed remain.</param>
+public sealed record HostFilter(ImmutableArray<EndpointFilter> Endpoints, bool KeepsOthers)
+{
+    /// <summary>The table's name. A container's tables have this name followed by the endpoint's ID.</summary>
+    public const string Table = "ipvland_policy";
+
+    public static HostFilter Empty { get; } = new([], KeepsOthers: false);
+
+    /// <summary>The members of at least the groups that the endpoints' filters name.</summary>
+    public GroupMembers Members { get; init; } = GroupMembers.None;
+
+    /// <inheritdoc cref="ContainerFilter.KeepsPeers"/>
+    public bool KeepsPeers { get; init; }
+
+    public bool Equals(HostFilter? other) =>
+        other is not null
+        && (KeepsOthers, KeepsPeers, Members) == (other.KeepsOthers, other.KeepsPeers, other.Members)
+        && Endpoints.SequenceEqual(other.Endpoints);
+
+    public override int GetHashCode() => Endpoints.Length;
+}
+
+public enum FilterMode : byte
+{
+    /// <summary>Writes the difference from the last write. A container without its link is left alone.</summary>
+    Update,
+
+    /// <summary>Like <see cref="Update"/>, but reads the installed tables first.</summary>
+    Verify,
+
+    /// <summary>Like <see cref="Update"/>, but the link is about to arrive.</summary>
+    Prepare,
+}
+
+/// <param name="Fault">The error, or null. A namespace that does not exist is none.</param>
+public sealed record FilterResult(KernelFault? Fault)
+{
+    /// <summary>Whether the container's namespace was found.</summary>
+    public bool HasSandbox { get; init; }
+
+    /// <summary>Whether the link was found, so that its source addresses are checked too.</summary>
+    public bool HasLink { get; init; }
+
+    /// <summary>Whether the table was missing although the link was up.</summary>
+    public bool WasMissing { get; init; }
+
+    public bool HasChanged { get; init; }
+
+    /// <summary>Why connections that were open before the filters may stall, or null.</summary>
+    public KernelFault? TrackingFault { get; init; }
+}
+
+/// <summary>Writes and reads the nftables tables that enforce network policy. Not thread-safe.</summary>
+public interface IFilterTables : IDisposable
+{
+    /// <summary>Updates each of the container's tables atomically.</summary>
+    FilterResult Apply(ContainerFilter container, FilterMode mode);
+
+    /// <summary>Updates the host's table atomically, and deletes it if it is empty.</summary>
+    FilterResult Apply(HostFilter host, FilterMode mode);
+
+    /// <summary>Writes a sample of a closed container's tables in a temporary namespace.</summary>
+    /// <returns>The error, or null if the kernel accepts them.</returns>
+    KernelFault? Probe();
+
+    /// <summary>
+    /// Returns whether the host's conntrack table has been flushed since the last call. Verifying a container then
+    /// restores its connections there.
+    /// </summary>
+    bool HasLostConnections();
+
+    /// <summary>Reads the recent denials in a container, or on the host if it is null.</summary>
+    ImmutableArray<Denial> ReadDenials(ContainerFilter? container);
+
+    /// <summary>Reports the deletion of the host's table on another thread. Returns null if it cannot.</summary>
+    IDisposable? Watch(Action onDeleted);
+}

@@ -1,0 +1,37 @@
+namespace IpvlanActors.Domain.Runtimes;
+
+/// <summary>The names on which the CNI plugin and the daemon agree. The plugin compiles this file too.</summary>
+public static class CniConventions
+{
+    /// <summary>
+    /// The label that marks a network definition as coming from a CNI file. Its value is the source of the addresses. A
+    /// network keeps the label, which permits later CNI calls to adapt it. Version 0.9 only stores it.
+    /// </summary>
+    public const string Label = "ipvland.cni";
+
+    /// <summary>
+    /// The label of an endpoint that was joined without a requested limit. Its value is <c>ingress</c>, <c>egress</c>
+    /// or <c>both</c>.
+    /// </summary>
+    public const string UnenforcedBandwidthLabel = "ipvland.bandwidth-unenforced";
+
+    /// <summary>The IPAM type that selects cluster allocation instead of a delegated plugin.</summary>
+    public const string BuiltInIpam = "ipvland";
+
+    /// <summary>The value of the option <c>nat</c> that selects L3 mode and sets up forwarding.</summary>
+    public const string FullNat = "full";
+
+    /// <summary>The start of an endpoint's name if its network has the name of the CNI configuration.</summary>
+    public const string EndpointPrefix = "cni.";
+
+    /// <summary>Returns the start of an endpoint's name if its network has another name.</summary>
+    public static string GetQualifiedPrefix(string configuration) => $"cni-{EscapeDots(configuration)}.";
+
+    /// <summary>Converts an endpoint's name for use in a network with another name than the configuration.</summary>
+    public static string Qualify(string endpoint, string configuration) =>
+        endpoint.StartsWith(EndpointPrefix, StringComparison.Ordinal)
+            ? GetQualifiedPrefix(configuration) + endpoint[EndpointPrefix.Length..]
+            : endpoint;
+
+    public static string EscapeDots(string text) => text.Replace(".", "..", StringComparison.Ordinal);
+}

@@ -1,0 +1,112 @@
+using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Reconciling;
+
+namespace IpvlanActors.Domain.ServiceAddresses;
+
+/// <summary>A service address that an endpoint of this host holds.</summary>
+public sealed record LocalHolder(Ip Address, EndpointState Endpoint, HostNetworkState Network)
+{
+    public NetworkSpec Spec => Network.Spec!;
+
+    /// <param name="sandbox">The container's namespace, with its inode.</param>
+    public ServiceBinding GetBinding(Sandbox? sandbox) =>
+        Spec.HasNat
+            ? new(Address, null, Network.Parent!.Name.Value)
+            : new(Address, sandbox, Ownership.SlaveAlias(Endpoint.Network, Endpoint.Endpoint));
+}
+
+/// <summary>Derives the kernel objects of the service addresses that this host's endpoints hold.</summary>
+public static class DesiredServices
+{
+    public static IEnumerable<LocalHolder> GetHolders(HostView view) =>
+        from endpoint in view.Networks.Values.Any(HasAddresses) ? view.Endpoints.Values : []
+        from held in endpoint.GetHeldAddresses(view.Host.BootId)
+        let network = view.Networks.GetValueOrDefault(endpoint.Network)
+        where HasAddresses(network) && ServiceAddressOption.GetAll(network.Spec).Any(s => s.Address == held.Address)
+        select new LocalHolder(held.Address, endpoint, network);
+
+    /// <summary>Returns the endpoints whose container may have or need objects.</summary>
+    public static IEnumerable<EndpointState> GetCandidates(HostView view)
+    {
+        var services = view
+            .Networks.Values.Where(HasAddresses)
+            .SelectMany(n => ServiceAddressOption.GetAll(n.Spec), (n, service) => (n.Network, service))
+            .ToLookup(s => s.Network, s => s.service);
+        return view.Endpoints.Values.Where(e =>
+            (e.Held is not null || services[e.Network].Any(service => ServiceRole.IsMember(e, service)))
+            && e.Sandbox!.BootId == view.Host.BootId
+            && view.Networks.GetValueOrDefault(e.Network)?.Spec is { HasNat: false }
+        );
+    }
+
+    /// <param name="sandboxes">The namespace of each candidate whose link is there and up.</param>
+    public static ServiceObjects GetObjects(
+        HostView view,
+        IReadOnlyDictionary<EndpointId, Sandbox> sandboxes,
+        ObservedKernel observed
+    )
+    {
+        var holders = GetHolders(view)
+            .Where(h =>
+                h.Spec.HasNat
+                    ? observed.Link(h.Network.Parent!.Name) is { Up: true }
+                    : sandboxes.ContainsKey(h.Endpoint.Endpoint)
+            )
+            .Select(h => (Holder: h, Sandbox: sandboxes.GetValueOrDefault(h.Endpoint.Endpoint)))
+            .ToList();
+        return new(
+            [.. holders.Select(h => h.Holder.GetBinding(h.Sandbox))],
+            [.. holders.Where(h => !h.Holder.Spec.HasNat).SelectMany(h => GetRedirects(h.Holder, h.Sandbox!))]
+        );
+    }
+
+    /// <summary>Returns the routes that announce held addresses by BGP, and those of <c>host_access</c>.</summary>
+    public static IEnumerable<Route> GetRoutes(HostView view)
+    {
+        foreach (var (address, _, network) in GetHolders(view))
+        {
+            if (ServiceAddressOption.IsRouted(network.Spec!))
+                yield return DesiredKernel.GetUnreachableRoute(Prefix.Single(address));
+            if (network.Spec!.HasHostAccess && HostEndpoint.IsJoined(network, view))
+                yield return HostEndpoint.RouteTo(network.Network, address);
+        }
+    }
+
+    /// <summary>Removals precede additions, because ipvlan refuses an address that another link has.</summary>
+    internal static IEnumerable<KernelOp> Remove(ServiceObjects desired, ObservedKernel observed) =>
+        [
+            .. GetBindings(observed).Except(desired.Bindings).Select(b => new SetServiceBinding(b, IsPresent: false)),
+            .. observed.Services.Redirects.Except(desired.Redirects).Select(r => new SetServiceRedirect(r, false)),
+        ];
+
+    /// <summary>A redirect precedes its address, because only the first packet of a flow is translated.</summary>
+    internal static IEnumerable<KernelOp> Add(ServiceObjects desired, ObservedKernel observed) =>
+        [
+            .. desired.Redirects.Except(observed.Services.Redirects).Select(r => new SetServiceRedirect(r, true)),
+            .. desired.Bindings.Except(GetBindings(observed)).Select(b => new SetServiceBinding(b, IsPresent: true)),
+        ];
+
+    private static bool HasAddresses(HostNetworkState? network) =>
+        network is { Spec.HasServiceAddresses: true, Parent: not null };
+
+    private static IEnumerable<ServiceBinding> GetBindings(ObservedKernel observed) =>
+        observed.Services.Bindings.Concat(
+            from address in observed.Addresses
+            where address.IsService
+            join link in observed.Links on address.LinkIndex equals link.Index
+            select new ServiceBinding(address.Address.Address, null, link.Name.Value)
+        );
+
+    /// <summary>In L3S mode, packets from other machines pass the host's hooks instead of the container's.</summary>
+    private static IEnumerable<ServiceRedirect> GetRedirects(LocalHolder holder, Sandbox sandbox) =>
+        from own in holder
+            .Endpoint.Addresses.Concat(holder.Endpoint.Slaac?.Primary ?? [])
+            .Where(a => a.Address.Family == holder.Address.Family)
+            .Take(1)
+        from place in holder.Spec.Mode == IpvlanMode.L3S ? [sandbox, null] : new Sandbox?[] { sandbox }
+        select new ServiceRedirect(holder.Address, own.Address, place);
+}

@@ -1,0 +1,50 @@
+using IpvlanActors.Runtime.Health;
+
+namespace IpvlanActors.Runtime.Policy;
+
+/// <summary>Reports configurations in which the policy cannot be enforced completely.</summary>
+internal static class PolicyConditions
+{
+    public static IEnumerable<HealthCondition> Evaluate(ReadModels models)
+    {
+        if (!models.Policy.IsActive)
+            yield break;
+        if (models.Policy.FindOlderHosts() is { IsEmpty: false } older)
+        {
+            yield return HealthCondition.Error(
+                HealthCodes.PolicyUnenforced,
+                $"the version of ipvland on {string.Join(", ", older)} ignores network policy, so containers there "
+                    + "are open",
+                "Upgrade ipvland there."
+            );
+        }
+
+        if (
+            KnownMembers.GetNamesLacking(Capability.ExtendedPolicy, models) is [_, ..] skipping
+            && models.Policy.GetInput().Rules.FirstExtended is { } rule
+        )
+        {
+            yield return HealthCondition.Error(
+                HealthCodes.PolicyUnenforced,
+                $"the version of ipvland on {string.Join(", ", skipping)} skips rules such as '{rule}', so their "
+                    + "connections are denied there",
+                "Upgrade ipvland there, or write these rules with addresses and ports."
+            );
+        }
+
+        var workloads = models.Policy.Workloads.Current;
+        if (
+            workloads.Policies.Any(p => p.Egress is not null)
+            && models.FindNetworksByName(workloads.Network) is [var id, ..]
+            && models.GetSpec(id) is { Mode: IpvlanMode.L3S } spec
+        )
+        {
+            yield return HealthCondition.Error(
+                HealthCodes.PolicyUnenforced,
+                $"network {spec.Name} is in L3S mode, where the egress rules of NetworkPolicies do not apply between "
+                    + "pods on the same node",
+                "Re-create the network with ipvlan_mode=l3 and ipvlan_flag=vepa."
+            );
+        }
+    }
+}

@@ -1,0 +1,95 @@
+using IpvlanActors.Runtime.Commands;
+using IpvlanActors.Runtime.Networks;
+
+namespace IpvlanActors.Runtime.Runtimes;
+
+// Commands for container runtimes that request a subnet before creating a network, and an address before creating an
+// endpoint.
+
+/// <summary>Chooses a default subnet for a new network, without contacting the registry.</summary>
+/// <param name="Avoid">Subnets returned earlier that are not in use yet.</param>
+public sealed record ChooseSubnetCommand(IpFamily Family, ImmutableArray<Prefix> Avoid)
+    : AdminCommand<SubnetReply>(CommandQueue.Networks, IsMutating: false)
+{
+    public override Refusal? CheckLimits() => null;
+
+    public override async Task<Result<SubnetReply>> Handle(CommandContext context)
+    {
+        var node = context.Node;
+
+        // No network can be created in an outage, but one that the runtime has just removed can be used again.
+        if (node.ReadModels.IsRegistryDown && FindReusable(context) is { } reusable)
+            return new SubnetReply(reusable);
+        var networks = node
+            .ReadModels.Catalogue.Current.Networks.Values.Select(n => n.Spec)
+            .Concat(node.View.Current.Networks.Values.Select(n => n.Spec!));
+        ImmutableArray<Prefix> taken =
+        [
+            .. networks.SelectMany(n => n.Subnets).Select(s => s.Prefix),
+            .. context.GetLocalPrefixes(await context.Kernel.GetLinks()),
+            .. Avoid,
+        ];
+        return node.Pools.FindFirstFree(Family, taken) is { } subnet
+            ? new SubnetReply(subnet)
+            : new Refusal(RefusalCodes.PoolsExhausted, node.Pools.FormatExhaustedError(Family));
+    }
+
+    private Prefix? FindReusable(CommandContext context) =>
+        context
+            .Bindings.GetRemoved()
+            .SelectMany(n => n.Spec!.GetSubnets(Family))
+            .Select(s => s.Prefix)
+            .Where(s => context.Node.Pools.Contains(s) && !Avoid.Contains(s))
+            .Min(s => (Prefix?)s);
+}
+
+public sealed record SubnetReply(Prefix Subnet);
+
+/// <summary>
+/// Reserves an address until an endpoint is created with it. The reservation expires after a minute or when the node
+/// restarts.
+/// </summary>
+/// <param name="RequestedAddress">The requested address, or null to select one.</param>
+public sealed record ReserveAddressCommand(string Network, IpFamily Family, Ip? RequestedAddress)
+    : AdminCommand<AddressReply>(CommandQueue.Endpoints)
+{
+    /// <inheritdoc cref="Domain.Ipam.AllocateAddresses.Identity"/>
+    public string? Identity { get; init; }
+
+    /// <inheritdoc cref="Domain.Ipam.AllocateAddresses.HostName"/>
+    public string? HostName { get; init; }
+
+    public override Refusal? CheckLimits() =>
+        InputLimits.CheckLength(("network", Network), ("container name", Identity), ("host name", HostName));
+
+    public override async Task<Result<AddressReply>> Handle(CommandContext context)
+    {
+        var (id, notFound) = ReferenceResolver.ResolveNetwork(Network, context.Models);
+        if (notFound is not null)
+            return notFound;
+        await context.AddedAddresses.Search(id);
+        var reserved = await context.AskNetwork(
+            new Reserve(id, Family, RequestedAddress) { Identity = Identity, HostName = HostName }
+        );
+        return reserved.Map(address => new AddressReply(address));
+    }
+}
+
+/// <summary>Releases an unused reservation. An address held by an endpoint is unaffected.</summary>
+public sealed record ReleaseReservationCommand(string Network, Ip Address)
+    : AdminCommand<AddressReply>(CommandQueue.Removals)
+{
+    public override Refusal? CheckLimits() => InputLimits.CheckLength(("network", Network));
+
+    /// <summary>Releases a reservation. Also succeeds if the network has been removed.</summary>
+    public override async Task<Result<AddressReply>> Handle(CommandContext context)
+    {
+        var (id, notFound) = ReferenceResolver.ResolveNetwork(Network, context.Models);
+        if (notFound is null)
+            await context.AskNetwork(new FreeReservation(id, Address));
+        return new AddressReply(new(Address, Address.BitWidth));
+    }
+}
+
+/// <summary>An address with the prefix length of its subnet.</summary>
+public sealed record AddressReply(InterfaceAddress Address);

@@ -1,0 +1,74 @@
+using IpvlanActors.Runtime.Health;
+
+namespace IpvlanActors.Daemon.Enrolment;
+
+/// <summary>Keeps this host's cluster address and stored seeds up to date.</summary>
+internal sealed class AddressFollower(EnrolmentService enrolment)
+{
+    public const int MaxSeeds = 3;
+
+    public bool IsAddressMissing =>
+        Current is { IsLoopback: false, IsUnspecified: false }
+        && enrolment.Models.OwnAddresses is { IsEmpty: false } own
+        && !own.Contains(Current);
+
+    private Ip Current => Ip.FromNetworkBytes(enrolment.Settings.Bind.GetAddressBytes());
+
+    /// <summary>Moves to a new address if the current one is gone. Returns the problem if it cannot, or null.</summary>
+    public async Task<HealthCondition?> Check()
+    {
+        if (!IsAddressMissing)
+            return null;
+        if (enrolment.Settings.Enrolment is not { } record)
+        {
+            return HealthCondition.Error(
+                HealthCodes.AddressMissing,
+                $"ipvland.cluster.bind = {Current} is not an address of this host, so other hosts cannot reach it",
+                "Restore the address, or change the setting and restart ipvland."
+            );
+        }
+
+        var lost = new AdvertisedAddress(Current, record.Interface);
+        if (lost.FindReplacement(enrolment.Models.Kernel.Current.Observed) is not { } replacement)
+        {
+            return HealthCondition.Error(
+                HealthCodes.AddressMissing,
+                $"this host's cluster address {lost} is gone, and the interface has no other",
+                "Assign one, or run 'ipvlanctl cluster join HOST --advertise INTERFACE' to use another interface."
+            );
+        }
+
+        await MoveTo(replacement);
+        return null;
+    }
+
+    public Task MoveTo(AdvertisedAddress next) =>
+        next.Address == Current
+            ? Task.CompletedTask
+            : enrolment.Reconnect($"this host's cluster address is changing from {Current} to {next}.", () =>
+                enrolment.Store.Save(
+                    enrolment.Record with
+                    {
+                        Address = next.Address.ToString(),
+                        Interface = next.Interface,
+                    }
+                )
+            );
+
+    /// <summary>Stores current members as seeds, which find the cluster if the journal is lost or outdated.</summary>
+    public Refusal? UpdateSeeds()
+    {
+        if (enrolment.Settings.Enrolment is not { } record || !enrolment.IsRegistered || IsAddressMissing)
+            return null;
+        var peers = enrolment
+            .OtherHosts.Select(m => m.Address)
+            .Except(["", enrolment.Self])
+            .OrderByDescending(a => a == enrolment.Registry)
+            .Take(MaxSeeds)
+            .ToList();
+        return
+            !peers.SequenceEqual(record.Peers) && (peers.Count > 0 || enrolment.Models.Cluster.Current.IsRegistryHere)
+            ? enrolment.Update(() => enrolment.Store.Save(enrolment.Record with { Peers = peers }))
+            : null;
+    }
+}

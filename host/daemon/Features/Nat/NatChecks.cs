@@ -1,0 +1,102 @@
+using IpvlanActors.Daemon.Health;
+using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Nat;
+
+namespace IpvlanActors.Daemon.Features.Nat;
+
+/// <summary>Checks published ports, and the host settings that <c>nat=on</c> needs but does not change.</summary>
+internal static class NatChecks
+{
+    /// <summary>
+    /// Warns if the default route is not on a NAT network's parent and forwarding is off. Replies then arrive on
+    /// another link, where ipvlan does not receive them. In L3 mode, it does not receive them on the parent either.
+    /// </summary>
+    public static IEnumerable<HealthCondition> CheckForwarding(MachineFiles machine, HostView view) =>
+        from network in view.Networks.Values
+        where network is { Spec.HasNat: true, Parent: not null }
+        from family in network.Spec!.Subnets.Select(s => s.Prefix.Family).Distinct()
+        let links = GetDefaultLinks(machine, family)
+        where links.Count > 0 && (network.Spec!.HasHairpin || links[0] != network.Parent!.Name.Value)
+        let cause = network.Spec!.HasHairpin
+            ? "the network uses L3 mode"
+            : $"the default route uses {links[0]}, not the parent {network.Parent!.Name}"
+        let setting = family == IpFamily.V4 ? $"ipv4/conf/{links[0]}/forwarding" : "ipv6/conf/all/forwarding"
+        where machine.ReadNumber($"/proc/sys/net/{setting}") == 0
+        let acceptRa = $"net/ipv6/conf/{links[0]}/accept_ra"
+        let keepRouters = family == IpFamily.V6 && machine.ReadNumber($"/proc/sys/{acceptRa}") == 1
+            ? $"{acceptRa}=2 "
+            : ""
+        select CheckResult.Warning(
+            "nat",
+            $"containers in network {network.Spec!.Name} receive no {family.Name()} replies from outside: {cause}, "
+                + "and forwarding is off",
+            $"Run 'sysctl -w {keepRouters}net/{setting}=1', add that to a file in /etc/sysctl.d, and allow the "
+                + "network's subnets in the firewall's forward chain."
+                + (
+                    keepRouters.Length > 0
+                        ? " With forwarding on, links ignore router advertisements unless accept_ra is 2."
+                        : ""
+                )
+        );
+
+    /// <summary>
+    /// Warns of ports on an address that the host lacks. A join accepts them, because the address may appear later.
+    /// </summary>
+    public static IEnumerable<HealthCondition> CheckHostAddresses(HostView view, ObservedKernel kernel) =>
+        from endpoint in GetPublishers(view)
+        from port in endpoint.Spec.Published!.All.DistinctBy(p => p.HostAddress)
+        where port.HostAddress is { IsUnspecified: false, IsLoopback: false }
+        where !kernel.Addresses.Any(a => a.Address.Address == port.HostAddress)
+        select CheckResult.Warning(
+            "nat",
+            $"{PortRules.DescribeOwner(endpoint)} publishes {port}, but this host does not have the address "
+                + $"{port.HostAddress}",
+            "Publish the port on one of the host's addresses. If this is a floating address, the port works whenever "
+                + "the host has it."
+        );
+
+    /// <summary>
+    /// Warns of a host port with two owners. This can happen if a join times out and then completes after another
+    /// join has taken its port. The older endpoint's rule comes first, so that endpoint receives the connections.
+    /// </summary>
+    public static IEnumerable<HealthCondition> CheckConflicts(HostView view)
+    {
+        var publishers = GetPublishers(view);
+        return from item in publishers.Index()
+            let endpoint = item.Item
+            let older = publishers.Take(item.Index)
+            let conflict = PortRules.FindConflict(endpoint.Spec.Published!, endpoint.Sandbox!.Path, older)
+            where conflict is not null
+            select CheckResult.Warning(
+                "nat",
+                $"{PortRules.DescribeOwner(endpoint)} {conflict.Text.TrimEnd('.')}",
+                "Until then, only the older endpoint receives connections on that port."
+            );
+    }
+
+    /// <summary>Returns the links of the default routes, which the kernel lists in order of preference.</summary>
+    public static List<string> GetDefaultLinks(MachineFiles machine, IpFamily family) =>
+        [
+            .. machine
+                .ReadLines(family == IpFamily.V4 ? "/proc/net/route" : "/proc/net/ipv6_route")
+                .Select(line =>
+                    line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries) switch
+                    {
+                        [var link, "00000000", _, _, _, _, _, "00000000", ..] => link,
+                        [{ Length: 32 }, "00", _, _, _, _, _, _, _, var link] => link,
+                        _ => null,
+                    }
+                )
+                .OfType<string>()
+                .Where(link => link is not ("lo" or "*")), // unreachable routes
+        ];
+
+    private static List<EndpointState> GetPublishers(HostView view) =>
+        [
+            .. view
+                .Endpoints.Values.Where(e => e is { IsJoined: true, Spec.Published: not null })
+                .OrderBy(e => e.Created),
+        ];
+}

@@ -1,0 +1,35 @@
+using System.Diagnostics.Metrics;
+using IpvlanActors.Daemon.Telemetry;
+using IpvlanActors.Domain.ServiceAddresses;
+using IpvlanActors.Runtime.Directory;
+using IpvlanActors.Runtime.ServiceAddresses;
+
+namespace IpvlanActors.Daemon.Features.ServiceAddresses;
+
+/// <summary>The gauges of service addresses.</summary>
+internal static class ServiceGauges
+{
+    public static void Add(Meter meter, ReadModels models)
+    {
+        meter.CreateObservableGauge(
+            "ipvland.service_address.held",
+            () => Count(models, m => m.Role.IsHolder && m.Endpoint.Host == models.View.Current.Host.Id),
+            "{container}",
+            "1 if a container on this host holds the service address, otherwise 0."
+        );
+        meter.CreateObservableGauge(
+            "ipvland.service_address.ready",
+            () => Count(models, m => m.Role.IsReady && DirectoryListing.IsCurrent(m.Endpoint.Host, models)),
+            "{container}",
+            "Ready members of the service address on all reachable hosts, including the holder."
+        );
+    }
+
+    private static IEnumerable<Measurement<int>> Count(ReadModels models, Func<ServiceMember, bool> predicate) =>
+        from service in ServiceConditions.GetAll(models)
+        select new Measurement<int>(
+            models.Directory.Current.FindMembers(service.Service.Address).Count(predicate),
+            Tags.Network(service.Spec.Name),
+            new("ipvland.address", service.Service.Address.ToString())
+        );
+}

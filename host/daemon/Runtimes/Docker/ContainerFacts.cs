@@ -1,0 +1,49 @@
+using System.Globalization;
+using IpvlanActors.Daemon.Runtimes.Docker.Engine;
+using IpvlanActors.Domain.Discovery;
+using IpvlanActors.Domain.Endpoints;
+
+namespace IpvlanActors.Daemon.Runtimes.Docker;
+
+/// <summary>Reads what service addresses and discovery need from a container's inspection.</summary>
+internal static class ContainerFacts
+{
+    public const int KillSignal = 9;
+
+    private const int TerminateSignal = 15;
+    private const int FirstRealTimeSignal = 34;
+
+    private static readonly Dictionary<string, int> Signals = new(StringComparer.Ordinal)
+    {
+        ["HUP"] = 1,
+        ["INT"] = 2,
+        ["QUIT"] = 3,
+        ["KILL"] = KillSignal,
+        ["USR1"] = 10,
+        ["USR2"] = 12,
+        ["WINCH"] = 28,
+        ["PWR"] = 30,
+        ["RTMIN+3"] = FirstRealTimeSignal + 3,
+    };
+
+    /// <summary>Returns the number of the signal that <c>docker stop</c> sends.</summary>
+    public static int GetStopSignal(DockerContainer container)
+    {
+        var text = container.Config?.StopSignal?.ToUpperInvariant() ?? "";
+        return int.TryParse(text, CultureInfo.InvariantCulture, out var number)
+            ? number
+            : Signals.GetValueOrDefault(text is ['S', 'I', 'G', .. var name] ? name : text, TerminateSignal);
+    }
+
+    /// <summary>Returns the container for discovery, or null if it has no label for a proxy or scraper.</summary>
+    public static DiscoveredContainer? Discover(DockerContainer container) =>
+        container.Config is { Labels: { } all } config && DiscoveredContainer.SelectLabels(all) is { } labels
+            ? new(
+                container.Id,
+                container.Name.TrimStart('/'),
+                container.State?.Status == DirectoryEntry.Paused ? "unhealthy" : DockerInspector.GetHealth(container),
+                [.. (config.ExposedPorts ?? []).Keys.Order(StringComparer.Ordinal)],
+                labels
+            )
+            : null;
+}

@@ -1,0 +1,98 @@
+using IpvlanActors.Daemon.Runtimes.Docker.Engine;
+using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Runtime.Runtimes;
+
+namespace IpvlanActors.Daemon.Runtimes.Docker;
+
+/// <summary>
+/// Supplies the addresses on networks with <c>addresses=dhcp</c>. An IPAM driver would have to name the subnet before
+/// any lease exists. Such networks therefore use Docker's null IPAM driver, and CreateEndpoint returns the addresses.
+/// </summary>
+internal sealed class DockerLeases(DockerCommands commands, StartingContainers? starting)
+{
+    public const string NullIpamDriver = "null";
+
+    /// <summary>The endpoint's driver option that names its container, which Docker itself does not.</summary>
+    private const string NameKey = "dhcp_name";
+
+    /// <summary>Returns the pools without the null driver's 0.0.0.0/0.</summary>
+    /// <exception cref="RefusedException">Another IPAM driver would assign the IPv4 addresses.</exception>
+    public static IpamData[] RemoveIpv4Pool(CreateNetworkCall call) =>
+        call.IPv4Data?.Any(d => !Prefix.TryParse(d.Pool, out var pool) || !pool.IsDefault) == true
+            ? throw CreateIpamError()
+            : [.. call.IPv6Data ?? []];
+
+    public static RefusedException CreateIpamError() =>
+        Refuse(
+            "the network has addresses=dhcp, so an IPAM driver must not assign its addresses. Use '--ipam-driver "
+                + $"{NullIpamDriver}', and omit --subnet, --gateway, --ip-range and --ipam-opt."
+        );
+
+    /// <summary>Reserves a lease and any IPv6 address, and creates the endpoint with them.</summary>
+    /// <returns>The addresses that Docker did not supply.</returns>
+    public async Task<ImmutableArray<InterfaceAddress>> CreateEndpoint(
+        CreateEndpointCall call,
+        CreateEndpointCommand command,
+        HostNetworkState network
+    )
+    {
+        if (call.Options?.Keys.FirstOrDefault(IsMisspelledNameKey) is { } key)
+            throw Refuse($"unknown --driver-opt {key}. Use {NameKey} to set the DHCP host name.");
+        var needsIpv6 = command.Ip6 is null && network.Spec!.GetSubnets(IpFamily.V6).Any();
+        if (network.GetAddresses(command.Endpoint) is { IsEmpty: false } existing) // A retry after a lost response.
+            return existing.RemoveAll(a => !a.Address.IsV4 && !needsIpv6);
+
+        var (identity, hostName) = await Identify(call);
+        var reserved = new List<InterfaceAddress>();
+        try
+        {
+            var (ip4, ip6) = (await Reserve(IpFamily.V4), needsIpv6 ? await Reserve(IpFamily.V6) : command.Ip6);
+            await commands.SendOrThrow(command with { Ip = ip4, Ip6 = ip6 });
+            return [.. reserved];
+        }
+        catch (RefusedException)
+        {
+            foreach (var address in reserved)
+                await commands.Send(new ReleaseReservationCommand(command.Network, address.Address));
+            throw;
+        }
+
+        async Task<string> Reserve(IpFamily family)
+        {
+            var reply = await commands.SendOrThrow(
+                new ReserveAddressCommand(command.Network, family, null) { Identity = identity, HostName = hostName }
+            );
+            reserved.Add(reply.Address);
+            return reply.Address.Address.ToString();
+        }
+    }
+
+    private async Task<(string? Identity, string? HostName)> Identify(CreateEndpointCall call)
+    {
+        if (ReadName(call) is { } name)
+            return (ContainerIdentity.OfDocker(name), null);
+        return starting is not null && await starting.Identify(call.NetworkID, HasNoName, _ => true) is { } container
+            ? (ContainerIdentity.OfDocker(container.Name), starting.FindHostName(container))
+            : default;
+
+        static bool HasNoName(DockerEndpoint e) => string.IsNullOrEmpty(e.DriverOpts?.GetValueOrDefault(NameKey));
+    }
+
+    private static string? ReadName(CreateEndpointCall call) =>
+        call.Options?.GetValueOrDefault(NameKey).ToString() switch
+        {
+            null or "" => null,
+            var name when NameSyntax.IsValid(name) && !name.Contains('/', StringComparison.Ordinal) => name,
+            var name => throw Refuse(
+                $"--driver-opt {NameKey}={name} is not a valid name. Use letters, digits, '_', '.' and '-', starting "
+                    + $"with a letter or digit, and at most {NameSyntax.MaxLength} characters."
+            ),
+        };
+
+    /// <summary>Matches only by prefix, because dockerd sends its own options in the same object.</summary>
+    private static bool IsMisspelledNameKey(string key) =>
+        key != NameKey && key.StartsWith("dhcp", StringComparison.OrdinalIgnoreCase);
+
+    private static RefusedException Refuse(string text) => new(new(new Refusal(RefusalCodes.OptionInvalid, text)));
+}

@@ -1,0 +1,184 @@
+using IpvlanActors.Daemon.Jobs;
+using IpvlanActors.Daemon.Runtimes.Docker;
+using IpvlanActors.Daemon.Runtimes.Docker.Engine;
+using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.ServiceAddresses;
+using IpvlanActors.Runtime.Runtimes;
+
+namespace IpvlanActors.Daemon.Runtimes.Podman;
+
+/// <summary>
+/// Reads the Compose project, service and health of Podman's containers, and the names of adopted ones. Podman passes
+/// none of them to its plugin, so they come from the Docker API of Podman's socket, which Compose also needs.
+/// </summary>
+internal sealed class PodmanInspector(
+    DockerCommands commands,
+    ReadModels models,
+    Latest<SortedMap<EndpointId, string>> health,
+    string socket
+)
+{
+    public const string DefaultSocket = "/run/podman/podman.sock";
+
+    /// <summary>Limits the wake-ups on a busy host.</summary>
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Health is polled, because a subscription would keep Podman's service running on every host.</summary>
+    private static readonly TimeSpan HealthInterval = TimeSpan.FromSeconds(3);
+
+    private readonly HashSet<EndpointId> _inspectedAdoptions = [];
+    private volatile HostView _inspected = HostView.Empty;
+    private Task _healthDue = Task.CompletedTask;
+
+    public DaemonService Service =>
+        new("inspecting Podman's containers", Run)
+        {
+            Interval = Pause,
+            MaxRetryDelay = TimeSpan.FromMinutes(10),
+            RetryTrigger = () => models.View.NextChange,
+        };
+
+    /// <summary>Returns whether the endpoint's Compose project, if it has one, is still to be read.</summary>
+    public bool IsPending(EndpointId id) =>
+        models.View.Current.Endpoints.GetValueOrDefault(id) is { Names.Project: "" } endpoint
+        && IsOfPodman(endpoint)
+        && _inspected.Endpoints.GetValueOrDefault(id) is not { IsJoined: true }
+        && File.Exists(socket);
+
+    /// <exception cref="HttpRequestException">Podman's service failed.</exception>
+    public async Task Inspect(bool includesHealth)
+    {
+        var view = models.View.Current;
+        if (!File.Exists(socket))
+        {
+            SetHealth(SortedMap<EndpointId, string>.Empty);
+            return;
+        }
+
+        using var api = new DockerApi(socket);
+        IEnumerable<EndpointId> due = view.Endpoints.ChangedSince(_inspected.Endpoints);
+        foreach (var network in view.Networks.ChangedSince(_inspected.Networks))
+        {
+            if (
+                !GetServices(view, network).SequenceEqual(GetServices(_inspected, network))
+                || HasDiscovery(view, network) != HasDiscovery(_inspected, network)
+            )
+            {
+                due = due.Union(view.GetEndpoints(network).Select(e => e.Endpoint));
+            }
+        }
+
+        foreach (var id in includesHealth ? due.Union(health.Current.Keys) : due)
+            await Inspect(api, id, view);
+        _inspected = view;
+        var adopted = models.Adopted.GetIncomplete(view).Where(e => e is { IsHandedOver: false, Names.IsEmpty: true });
+        foreach (var endpoint in adopted.Where(e => !_inspectedAdoptions.Contains(e.Endpoint)))
+        {
+            if (await FindNames(api, endpoint) is { } names)
+                await commands.Send(new NameEndpointCommand(endpoint.Endpoint, names));
+            _inspectedAdoptions.Add(endpoint.Endpoint);
+        }
+    }
+
+    public static bool IsOfPodman(EndpointState endpoint) =>
+        endpoint is { IsJoined: true, Names: { Runtime: EndpointNames.Podman, ContainerId.Length: > 0 } };
+
+    private static ImmutableArray<ServiceAddress> GetServices(HostView view, NetworkId network) =>
+        ServiceAddressOption.GetAll(view.Networks.GetValueOrDefault(network)?.Spec);
+
+    private static bool HasDiscovery(HostView view, NetworkId network) =>
+        view.Networks.GetValueOrDefault(network)?.Spec is { HasDiscovery: true };
+
+    /// <summary>
+    /// Adds the Compose project and service, and the labels that select members of a service address. Other labels are
+    /// left out, because rules would start to match them some time after each start.
+    /// </summary>
+    private static EndpointNames Complete(EndpointState endpoint, DockerContainer container, HostView view)
+    {
+        var found = DockerInspector.GetNames(container, "", new());
+        var selected = found.Labels.Intersect(GetServices(view, endpoint.Network).Select(s => s.Member));
+        var names = endpoint.Names with { Labels = [.. endpoint.Names.Labels.Union(selected)] };
+        return names.Project.Length == 0 && found.Project.Length > 0
+            ? names with
+            {
+                Project = found.Project,
+                Service = found.Service,
+            }
+            : names;
+    }
+
+    private async Task Run(CancellationToken stop)
+    {
+        var change = Task.WhenAny(models.View.NextChange, models.Adopted.NextChange);
+        var includesHealth = _healthDue.IsCompleted;
+        await Inspect(includesHealth).WaitAsync(stop);
+        if (includesHealth && health.Current.Count > 0)
+            _healthDue = Task.Delay(HealthInterval, stop);
+        await (health.Current.Count > 0 ? Task.WhenAny(change, _healthDue) : change).WaitAsync(stop);
+    }
+
+    private async Task Inspect(DockerApi api, EndpointId id, HostView view)
+    {
+        if (
+            view.Endpoints.GetValueOrDefault(id) is not { } endpoint
+            || !IsOfPodman(endpoint)
+            || await api.InspectContainer(endpoint.Names.ContainerId) is not { } container
+        )
+        {
+            SetHealth(id, null);
+            return;
+        }
+
+        var discovered = ContainerFacts.Discover(container);
+        models.Discovery.Set(id, discovered, models.View.Current);
+        var (names, result) = (Complete(endpoint, container, view), DockerInspector.GetHealth(container));
+        // A listed container or a member is polled even without a health check, so that a pause is noticed.
+        var isListed = discovered is not null && HasDiscovery(view, endpoint.Network);
+        var services = GetServices(view, endpoint.Network);
+        if (isListed || services.Any(s => ServiceRole.IsMember(endpoint with { Names = names }, s)))
+            SetHealth(id, container.State?.Status == DirectoryEntry.Paused ? DirectoryEntry.Paused : result);
+        else
+            SetHealth(id, result.Length > 0 ? result : null);
+        if (names != endpoint.Names)
+            await commands.Send(new NameEndpointCommand(id, names));
+    }
+
+    /// <param name="result">The health, or null if the container need not be polled.</param>
+    private void SetHealth(EndpointId id, string? result)
+    {
+        if (result != health.Current.GetValueOrDefault(id))
+            SetHealth(result is null ? health.Current.Remove(id) : health.Current.SetItem(id, result));
+    }
+
+    private void SetHealth(SortedMap<EndpointId, string> results)
+    {
+        if (results.Count > 0 || health.Current.Count > 0)
+            health.Current = results;
+    }
+
+    /// <summary>Identifies an adopted container by the namespace and address that Podman records.</summary>
+    private static async Task<EndpointNames?> FindNames(DockerApi api, EndpointState endpoint)
+    {
+        var addresses = endpoint.Addresses.Select(a => a.Address.ToString()).ToList();
+        foreach (var summary in await api.ListContainers("""{"status":["running"]}"""))
+        {
+            foreach (var (network, settings) in summary.NetworkSettings?.Networks ?? [])
+            {
+                if (
+                    settings.Addresses.All.Intersect(addresses).Any()
+                    && await api.InspectContainer(summary.Id) is { } container
+                    && container.NetworkSettings.SandboxKey == endpoint.Sandbox!.Path
+                    && container.NetworkSettings.Networks?.GetValueOrDefault(network) is { } inspected
+                )
+                {
+                    // Without labels, which the container's next start would not have either.
+                    var names = DockerInspector.GetNames(container, network, inspected);
+                    return names with { Runtime = EndpointNames.Podman, Labels = [] };
+                }
+            }
+        }
+
+        return null;
+    }
+}

@@ -1,0 +1,66 @@
+using System.Text.RegularExpressions;
+using IpvlanActors.Tests.Unit.Support;
+using Xunit;
+
+namespace IpvlanActors.Tests.Unit.Architecture;
+
+/// <summary>Keeps each feature in its own folders, and limits which features know of each other.</summary>
+public sealed class FeatureWallTests
+{
+    /// <summary>Each feature, and the others whose types it may use.</summary>
+    private static readonly Dictionary<string, string[]> MayUse = new()
+    {
+        ["Dhcp"] = [],
+        ["Discovery"] = ["ServiceAddresses"],
+        ["Dns"] = ["Policy"],
+        ["Encryption"] = ["Nat", "Policy", "ServiceAddresses"],
+        ["Nat"] = ["Encryption", "Policy", "ServiceAddresses"],
+        ["Policy"] = ["Dhcp"],
+        ["ServiceAddresses"] = ["Nat", "Policy"],
+        ["Slaac"] = [],
+    };
+
+    /// <summary>The folders that span the layers of a project. The runtimes integrate all features.</summary>
+    public static IEnumerable<string> Folders => [.. MayUse.Keys, "Runtimes", "Enrolment"];
+
+    [Fact]
+    public void Feature_uses_exactly_the_features_that_it_lists()
+    {
+        var uses =
+            from file in Repository.Files("*.cs", "actors").Concat(Repository.Files("*.cs", "host"))
+            let feature = Path.GetFileName(Path.GetDirectoryName(file))
+            where MayUse.ContainsKey(feature)
+            from other in FindFeatures(file)
+            where other != feature
+            select $"{feature} uses {other}";
+
+        Assert.Equal(
+            MayUse.SelectMany(f => f.Value, (f, other) => $"{f.Key} uses {other}").Order(),
+            uses.Distinct().Order()
+        );
+    }
+
+    [Fact]
+    public void Feature_has_at_most_one_folder_in_each_project()
+    {
+        var projects = Repository.Files("*.csproj").Select(f => Path.GetDirectoryName(f) + "/").ToList();
+        var folders = Repository
+            .Files("*.cs")
+            .Select(f => Path.GetDirectoryName(f)!)
+            .Where(folder => MayUse.ContainsKey(Path.GetFileName(folder)))
+            .Distinct()
+            .ToLookup(f => (projects.Find(p => f.StartsWith(p, StringComparison.Ordinal)), Path.GetFileName(f)));
+
+        Assert.NotEmpty(folders);
+        Assert.DoesNotContain(folders, same => same.Count() > 1);
+    }
+
+    /// <summary>Finds the features in using directives and in qualified names.</summary>
+    private static IEnumerable<string> FindFeatures(string file) =>
+        Regex
+            .Matches(
+                Regex.Replace(File.ReadAllText(file), "//.*", ""),
+                $@"\b(?:Domain|Runtime|Netlink|Features)\.({string.Join('|', MayUse.Keys)})\b"
+            )
+            .Select(use => use.Groups[1].Value);
+}
