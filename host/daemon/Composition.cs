@@ -10,8 +10,7 @@ using IpvlanActors.Client;
 using IpvlanActors.Client.Remoting;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Enrolment;
-using IpvlanActors.Daemon.Features.Discovery;
-using IpvlanActors.Daemon.Features.Policy;
+using IpvlanActors.Daemon.Features;
 using IpvlanActors.Daemon.Health.Probes;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Journal;
@@ -28,8 +27,8 @@ using IpvlanActors.Runtime.Clustering.Connection;
 using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Hosting;
-using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.Routes;
+using IpvlanActors.Runtime.Tracing;
 using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Daemon;
@@ -90,7 +89,6 @@ public static class Composition
             Reported = { Log = system.Log },
         };
         StderrLogger.Models = models;
-        new DiscoveryFile(settings.Data).Load(models);
         var context = new NodeContext(
             host,
             settings.HostName,
@@ -118,8 +116,6 @@ public static class Composition
             FindNetworks = isKnown => settings.Journal.FindNetworks(settings.JournalPath, isKnown),
         };
 
-        if (settings.Kubernetes is { EnforcesPolicies: var isEnforced })
-            context.Writers.Workloads.Current = isEnforced ? WorkloadWatcher.Loading : Domain.Policy.Workloads.Ignored;
         var dockerNetworks = new StartupNetworkQuery(settings.Docker.Api, pluginCalled, parts.Clock, system.Log);
         var machine = new NodeMachine(
             () => parts.Kernel(new LinuxKernel(asMacvlan: MacvlanOverride.IsEnabled)),
@@ -133,8 +129,7 @@ public static class Composition
             Probe = CreateProbeSettings(current),
             DirectoryFolder = Path.Join(settings.Data, "endpoints"),
             ListDockerNetworks = dockerNetworks.Run,
-            OpenFilters = () => parts.Filters(new Netlink.Policy.FilterTables()),
-            OpenServiceProbe = static (parent, family) => new Netlink.ServiceAddresses.ServiceProbe(parent, family),
+            Features = [.. Feature.All.Select(f => f.Load(context, settings, parts))],
             OpenHistory = () => new HostHistory(settings.JournalPath),
             OpenRegistryHistory = () => settings.Journal.OpenHistory(settings.JournalPath),
         };

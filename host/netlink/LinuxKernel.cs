@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
-using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Encryption;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Networks;
@@ -189,27 +188,19 @@ public sealed class LinuxKernel : IKernel
     public ImmutableArray<ShadowedRoute> FindShadowedRoutes(ImmutableArray<Route> ownRoutes) =>
         new RouteLookup(_connection).FindShadowedRoutes(ownRoutes);
 
-    public ObservedServices ObserveServices(Sandbox? sandbox) => new ServiceOps(_connection).Observe(sandbox);
-
-    public IDhcpChannel OpenDhcp(LinkName link) => DhcpChannel.Open(_connection, link);
-
     /// <summary>Returns the key, port and peers of the WireGuard link, or null if it does not exist.</summary>
     public HostEncryption? ReadEncryptedPeers() =>
         Find(HostEncryption.Link) is { } link ? new EncryptionOps(_connection).ReadDevice(link) : null;
 
-    public NatRules? ReadNat() => _nat.Read();
-
     public ImmutableArray<string> ListTables() => _connection.RunInHost(HostTables.List);
 
-    public IDisposable? WatchNat(Action onChanged) => NatMonitor.Start(_connection, onChanged);
+    public IDisposable? WatchTables(Action onChanged) => NatMonitor.Start(_connection, onChanged);
 
-    public PublishedPort? FindBoundPort(PortList ports) => _connection.RunInHost(() => HostPorts.FindBound(ports));
-
-    public bool HasWireGuard()
-    {
-        using var device = WireGuardDevice.Open(_connection);
-        return device is not null;
-    }
+    public T For<T>()
+        where T : class =>
+        new object[] { _nat, new EncryptionOps(_connection), new ServiceOps(_connection), new DhcpKernel(_connection) }
+            .OfType<T>()
+            .Single();
 
     public KernelFeatures Probe() => _creator.AsMacvlan ? KernelProbe.Run() with { Ipvlan = true } : KernelProbe.Run();
 

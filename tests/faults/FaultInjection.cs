@@ -1,10 +1,7 @@
-using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Domain.ServiceAddresses;
 using Route = IpvlanActors.Domain.Kernel.Route;
 
 namespace IpvlanActors.Daemon.Machine;
@@ -125,22 +122,15 @@ internal sealed partial record NodeParts
 
         public ImmutableArray<LinkAddress> FindAddresses(AddressSearch search) => kernel.FindAddresses(search);
 
-        public IDhcpChannel OpenDhcp(LinkName link) => kernel.OpenDhcp(link);
-
         public ImmutableArray<ShadowedRoute> FindShadowedRoutes(ImmutableArray<Route> ownRoutes) =>
             kernel.FindShadowedRoutes(ownRoutes);
 
-        public NatRules? ReadNat() => kernel.ReadNat();
-
         public ImmutableArray<string> ListTables() => kernel.ListTables();
 
-        public IDisposable? WatchNat(Action onChanged) => kernel.WatchNat(onChanged);
+        public IDisposable? WatchTables(Action onChanged) => kernel.WatchTables(onChanged);
 
-        public PublishedPort? FindBoundPort(PortList ports) => kernel.FindBoundPort(ports);
-
-        public ObservedServices ObserveServices(Sandbox? sandbox) => kernel.ObserveServices(sandbox);
-
-        public bool HasWireGuard() => kernel.HasWireGuard();
+        public T For<T>()
+            where T : class => kernel.For<T>();
 
         public KernelFeatures Probe() => kernel.Probe();
 

@@ -47,7 +47,6 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
     [BrowserFact]
     public async Task Policy_tabs_list_the_rules_and_the_denials()
     {
-        _node.StartDirectory();
         await _node.Create("shop", "10.1.0.0/24", [.. L3, ("policy", "closed")]);
         var address = (await _node.Join("shop", _host.Container("db"))).Addresses[0].Address;
         await _node.AssertSuccess<Domain.Listings.RuleChanges>(
@@ -65,7 +64,6 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
     [BrowserFact]
     public async Task Time_control_lists_a_removed_endpoint_and_explains_an_invalid_time()
     {
-        _node.ServeHistory();
         await _node.Create("web", "10.1.0.0/24", L3);
         var endpoint = await _node.Join("web", _host.Container("c1"));
         var then = DateTime.Now.AddSeconds(1);

@@ -22,7 +22,6 @@ public sealed class PolicyPageTests(Browser browser) : IAsyncLifetime
     public async Task InitializeAsync()
     {
         _node = await _host.Start();
-        _node.StartDirectory();
         await _listener.Open(
             new Node(_node.System, _node.Context, _node.Commands, _node.View.Host.Incarnation),
             Path.GetDirectoryName(_host.Journal)!

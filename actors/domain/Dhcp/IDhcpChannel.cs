@@ -2,6 +2,13 @@ using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Domain.Dhcp;
 
+/// <summary>DHCP's part of <see cref="IKernel"/>.</summary>
+public interface IDhcpKernel
+{
+    /// <summary>Opens a channel on a host link, or throws. The channel may be used from any thread.</summary>
+    IDhcpChannel OpenDhcp(LinkName link);
+}
+
 /// <summary>
 /// Sends frames on a parent link and receives those for the DHCP client port. It binds no UDP port and consumes no
 /// packets, so the host's own DHCP client is unaffected. Failures are reported as <c>IOException</c>.

@@ -1,6 +1,7 @@
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Reconciling;
 
 namespace IpvlanActors.Domain.Encryption;
 
@@ -37,10 +38,8 @@ public sealed record DesiredEncryption(ushort Port, EncryptedHosts Hosts, DateTi
         GetSubnets(network).All(s => installed is { NeedsRepair: false } && installed.Subnets.Contains(s));
 
     /// <summary>Returns the MTU for the routes of an endpoint's link, or 0 if they need none.</summary>
-    /// <param name="linkMtu">The MTU that is configured for the link, or null.</param>
-    public static int GetRouteMtu(int? linkMtu, HostNetworkState? network, ObservedKernel kernel) =>
-        linkMtu is null
-        && network is { Spec.IsEncrypted: true, Parent: { } parent }
+    public static int GetRouteMtu(HostNetworkState? network, ObservedKernel kernel) =>
+        network is { Spec.IsEncrypted: true, Parent: { } parent }
         && (kernel.Link(parent.Name) ?? (parent.Base is { } lower ? kernel.Link(lower) : null)) is { } link
             ? EncryptionOption.GetMtu(link.Mtu)
             : 0;
@@ -83,5 +82,21 @@ public sealed record DesiredEncryption(ushort Port, EncryptedHosts Hosts, DateTi
             );
             return peer with { Prefixes = peer.Prefixes.Except(ServiceHosts.Keys).Union(held.Select(s => s.Key)) };
         }
+    }
+}
+
+/// <param name="State">The result of <see cref="DesiredEncryption.Create"/>.</param>
+public sealed record DesiredWireGuard(HostEncryption? State) : IDesiredFeature
+{
+    public FeatureOps Diff(ObservedKernel observed, IReadOnlySet<LinkName> available)
+    {
+        if (State is null)
+        {
+            var hasLeftovers = observed.Encryption is not null || observed.Tables.Contains(HostEncryption.Table);
+            return new() { AfterSlaves = hasLeftovers ? [new SetEncryption(null)] : [] };
+        }
+
+        var wanted = State with { Subnets = [.. State.Subnets.Where(s => available.Contains(s.Parent))] };
+        return new() { BeforeRoutes = wanted.Equals(observed.Encryption) ? [] : [new SetEncryption(wanted)] };
     }
 }

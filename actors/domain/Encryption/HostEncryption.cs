@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Nat;
+using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Encryption;
 
@@ -99,6 +100,17 @@ public sealed record EncryptedPeer(PeerKey Key, ImmutableHashSet<Prefix> Prefixe
 /// <summary>Sets up encryption from any partial state, or removes it.</summary>
 public sealed record SetEncryption(HostEncryption? Encryption) : KernelOp
 {
+    public override KernelStage GetStage() => Encryption is null ? KernelStage.Teardown : KernelStage.Setup;
+
+    public override bool IsNeededBy(NetworkSpec? spec, LinkName? parent) => spec is { IsEncrypted: true };
+
     public override string ToString() =>
         Encryption is null ? $"ip link del {HostEncryption.Link}" : $"ip link add {HostEncryption.Link} type wireguard";
+}
+
+/// <summary>Encryption's part of <see cref="IKernel"/>.</summary>
+public interface IEncryptionKernel
+{
+    /// <summary>Returns whether the kernel has WireGuard, and loads the module if necessary.</summary>
+    bool HasWireGuard();
 }

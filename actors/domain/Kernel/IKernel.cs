@@ -1,7 +1,4 @@
-using IpvlanActors.Domain.Dhcp;
-using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Networks;
-using IpvlanActors.Domain.ServiceAddresses;
 
 namespace IpvlanActors.Domain.Kernel;
 
@@ -74,34 +71,18 @@ public interface IKernel : IDisposable
         ProbeOptions options
     );
 
-    /// <summary>Opens a channel for DHCP on a host link, or throws. The channel may be used from any thread.</summary>
-    IDhcpChannel OpenDhcp(LinkName link);
-
-    /// <summary>Reads the objects of service addresses in a container, or the redirects on the host.</summary>
-    /// <param name="sandbox">The namespace, or null for the host's. One that no longer exists has no objects.</param>
-    ObservedServices ObserveServices(Sandbox? sandbox);
-
     /// <summary>Returns the given routes that are shadowed by third-party routes.</summary>
     ImmutableArray<ShadowedRoute> FindShadowedRoutes(ImmutableArray<Route> ownRoutes);
-
-    /// <summary>Reads ipvland's nftables table, which <see cref="Observe"/> omits because it starts nft.</summary>
-    /// <returns>
-    /// The rules that this instance last applied, <see cref="NatRules.Unknown"/> if the table has other contents, or
-    /// null if it does not exist or nftables is unavailable.
-    /// </returns>
-    NatRules? ReadNat();
 
     /// <summary>Lists the host's nftables tables that have one of ipvland's names, whoever has created them.</summary>
     ImmutableArray<string> ListTables();
 
-    /// <summary>Reports changes to the nftables table on another thread. Returns null if that is impossible.</summary>
-    IDisposable? WatchNat(Action onChanged);
+    /// <summary>Reports changes to those tables on another thread. Returns null if that is impossible.</summary>
+    IDisposable? WatchTables(Action onChanged);
 
-    /// <summary>Returns a port whose host side is bound by a socket on the host, or null if there is none.</summary>
-    PublishedPort? FindBoundPort(PortList ports);
-
-    /// <summary>Returns whether the kernel has WireGuard, and loads the module if necessary.</summary>
-    bool HasWireGuard();
+    /// <summary>Returns a feature's own interface to this kernel. The same threading rules apply to it.</summary>
+    T For<T>()
+        where T : class;
 
     /// <summary>Detects the supported link types by creating each in a temporary namespace.</summary>
     KernelFeatures Probe();

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Kernel;
 
@@ -9,6 +10,28 @@ namespace IpvlanActors.Domain.Kernel;
 public abstract record KernelOp
 {
     private protected KernelOp() { }
+
+    /// <summary>Returns when a reconciliation applies a feature's operation.</summary>
+    public virtual KernelStage GetStage() => KernelStage.Change;
+
+    /// <summary>Returns whether it has succeeded if its object is not found.</summary>
+    public virtual bool IsRemoval() => false;
+
+    /// <summary>Returns whether a network on this parent does not work if the operation fails.</summary>
+    public virtual bool IsNeededBy(NetworkSpec? spec, LinkName? parent) => false;
+
+    /// <summary>Returns whether it creates this host link, so that routes can use the link.</summary>
+    public virtual bool Creates(LinkName link) => false;
+}
+
+public enum KernelStage
+{
+    /// <summary>The kernel is read again after it, because the links of containers depend on its result.</summary>
+    Setup,
+    Change,
+
+    /// <summary>It follows the deletion of containers' links, and precedes that of their parents.</summary>
+    Teardown,
 }
 
 /// <summary>Creates a dummy link in the host namespace, sets its alias and brings it up.</summary>

@@ -31,13 +31,13 @@ public sealed record ObservedKernel(
     /// </summary>
     public ImmutableArray<Route> ForeignRoutes { get; init; } = [];
 
-    /// <summary>The result of <see cref="IKernel.ReadNat"/>, or null if the table was not read.</summary>
+    /// <summary>The result of <see cref="INatKernel.ReadNat"/>, or null if the table was not read.</summary>
     public NatRules? Nat { get; init; }
 
     /// <summary>The hairpins of the parents that have a NAT link.</summary>
     public ImmutableArray<Hairpin> Hairpins { get; init; } = [];
 
-    /// <summary>The results of <see cref="IKernel.ObserveServices"/>, without the host's own bindings.</summary>
+    /// <summary>The results of <see cref="IServiceKernel.ObserveServices"/>, without the host's own bindings.</summary>
     public ServiceObjects Services { get; init; } = ServiceObjects.None;
 
     public static ObservedKernel Empty { get; } = new([], [], [], []);

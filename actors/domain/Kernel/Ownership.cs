@@ -104,6 +104,9 @@ public static class Ownership
 
     public static bool IsOurAlias(string? alias) => alias?.StartsWith(AliasPrefix, StringComparison.Ordinal) == true;
 
+    public static bool IsParentAlias(string alias) =>
+        alias == VlanAlias || (IsOurAlias(alias) && NetworkId.TryParse(alias[AliasPrefix.Length..], out _));
+
     public static bool IsTunnelAlias(string alias) => alias.StartsWith(TunnelAlias, StringComparison.Ordinal);
 
     public static bool IsTemporaryName(string name) =>

@@ -11,7 +11,9 @@ namespace IpvlanActors.Domain.Nat;
 /// Derives the kernel objects of NAT networks: the nftables table, one link per parent (see
 /// <see cref="CreateNatLink"/>), and a route through that link to each local address.
 /// </summary>
-public static class DesiredNat
+/// <param name="Rules">The table, or null if no network uses NAT.</param>
+/// <param name="Parents">The parents that need a NAT link.</param>
+public sealed record DesiredNat(NatRules? Rules, ImmutableArray<LinkName> Parents) : IDesiredFeature
 {
     /// <param name="leaving">Endpoints that the journal still shows as joined, but whose ports must be closed.</param>
     /// <returns>The rules, or null if no network on this host uses NAT.</returns>
@@ -66,51 +68,32 @@ public static class DesiredNat
             Device = CreateNatLink.GetName(network.Parent!.Name),
         };
 
-    /// <summary>Returns the operations for NAT links that are missing or down.</summary>
-    /// <param name="available">The links that exist or are about to be created.</param>
-    internal static IEnumerable<KernelOp> CreateLinks(
-        DesiredKernel desired,
-        ObservedKernel observed,
-        HashSet<LinkName> available
-    ) =>
-        desired
-            .NatParents.Where(available.Contains)
-            .Select(parent => new CreateNatLink(parent)
-            {
-                HasHairpin = desired.Nat?.Hairpins.Any(h => h.Parent == parent) == true,
-            })
-            .Where(op => observed.Link(op.Name) is not { Up: true });
-
-    /// <inheritdoc cref="CreateLinks" path="/param"/>
-    internal static IEnumerable<KernelOp> DiffHairpins(
-        DesiredKernel desired,
-        ObservedKernel observed,
-        HashSet<LinkName> available
-    )
+    /// <summary>Unused links are deleted last, because they tell a restarted daemon that a table may exist.</summary>
+    public FeatureOps Diff(ObservedKernel observed, IReadOnlySet<LinkName> available)
     {
-        var wanted = desired.Nat?.Hairpins ?? [];
-        return wanted
-            .Where(h => available.Contains(h.Parent))
-            .Except(observed.Hairpins)
-            .Concat(
-                observed
-                    .Hairpins.ExceptBy(wanted.Select(h => h.Parent), h => h.Parent)
-                    .Select(h => new Hairpin(h.Parent, []))
-            )
-            .Select(h => new SetHairpin(h));
-    }
-
-    /// <summary>
-    /// Returns the operations that update the table and then delete unused links. The links are deleted last, because
-    /// they tell a restarted daemon that a table may exist.
-    /// </summary>
-    internal static IEnumerable<KernelOp> UpdateTableAndDeleteLinks(DesiredKernel desired, ObservedKernel observed)
-    {
-        if (!Equals(desired.Nat, observed.Nat))
-            yield return new SetNat(desired.Nat);
-        var names = desired.NatParents.Select(CreateNatLink.GetName).ToHashSet();
-        foreach (var link in observed.Links.Where(l => l.Alias == CreateNatLink.Alias && !names.Contains(l.Name)))
-            yield return new DeleteLink(link.Name, link.Alias);
+        var (hairpins, names) = (Rules?.Hairpins ?? [], Parents.Select(CreateNatLink.GetName).ToHashSet());
+        var surplus = observed.Hairpins.ExceptBy(hairpins.Select(h => h.Parent), h => h.Parent);
+        var unused = observed.Links.Where(l => l.Alias == CreateNatLink.Alias && !names.Contains(l.Name));
+        return new()
+        {
+            BeforeRoutes =
+            [
+                .. Parents
+                    .Where(available.Contains)
+                    .Select(parent => new CreateNatLink(parent) { HasHairpin = hairpins.Any(h => h.Parent == parent) })
+                    .Where(op => observed.Link(op.Name) is not { Up: true }),
+                .. hairpins
+                    .Where(h => available.Contains(h.Parent))
+                    .Except(observed.Hairpins)
+                    .Concat(surplus.Select(h => new Hairpin(h.Parent, [])))
+                    .Select(h => new SetHairpin(h)),
+            ],
+            AfterSlaves =
+            [
+                .. Equals(Rules, observed.Nat) ? [] : new[] { new SetNat(Rules) },
+                .. unused.Select(l => new DeleteLink(l.Name, l.Alias)),
+            ],
+        };
     }
 
     private static IEnumerable<HostNetworkState> GetNetworks(HostView view) =>

@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Nat;
 
@@ -25,6 +26,8 @@ public sealed record Hairpin(LinkName Parent, ImmutableArray<Prefix> Subnets)
 /// <summary>Installs a parent's hairpin from any partial state, or removes it if it has no subnets.</summary>
 public sealed record SetHairpin(Hairpin Hairpin) : KernelOp
 {
+    public override bool IsNeededBy(NetworkSpec? spec, LinkName? parent) => parent == Hairpin.Parent;
+
     public override string ToString() =>
         $"tc filter {(Hairpin.Subnets.IsEmpty ? "del" : "add")} dev {Hairpin.Parent} ingress (pref 210 to 212)";
 }

@@ -4,12 +4,28 @@ using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Nat;
 
+/// <summary>NAT's part of <see cref="IKernel"/>.</summary>
+public interface INatKernel
+{
+    /// <summary>Reads the table, which <see cref="IKernel.Observe"/> omits because that would load nftables.</summary>
+    /// <returns>
+    /// The rules that this instance last applied, <see cref="NatRules.Unknown"/> if the table has other contents, or
+    /// null if it does not exist or nftables is unavailable.
+    /// </returns>
+    NatRules? ReadNat();
+
+    /// <summary>Returns a port whose host side is bound by a socket on the host, or null if there is none.</summary>
+    PublishedPort? FindBoundPort(PortList ports);
+}
+
 /// <summary>
 /// Replaces ipvland's nftables table in one transaction, or deletes it if null. Also deletes the conntrack entries that
 /// would bypass the new rules.
 /// </summary>
 public sealed record SetNat(NatRules? Rules) : KernelOp
 {
+    public override bool IsNeededBy(NetworkSpec? spec, LinkName? parent) => spec is { HasNat: true };
+
     public override string ToString() => $"nft {(Rules is null ? "delete" : "add")} table inet {NatRules.Table}";
 }
 
@@ -45,6 +61,10 @@ public sealed record CreateNatLink(LinkName Parent) : KernelOp
         var hash = parent.Value.Aggregate(2166136261u, (sum, c) => (sum ^ c) * 16777619u);
         return LinkName.Parse(NamePrefix + hash.ToString("x8", CultureInfo.InvariantCulture));
     }
+
+    public override bool IsNeededBy(NetworkSpec? spec, LinkName? parent) => spec is { HasNat: true };
+
+    public override bool Creates(LinkName link) => link == Name;
 
     public override string ToString() =>
         $"ip link add link {Parent} name {Name} type ipvlan mode {(HasHairpin ? "l3 vepa" : "l3s bridge")}";

@@ -1,11 +1,8 @@
-using IpvlanActors.Domain.Encryption;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Networks;
-using IpvlanActors.Domain.ServiceAddresses;
 using IpvlanActors.Domain.Slaac;
 
 namespace IpvlanActors.Domain.Reconciling;
@@ -34,20 +31,11 @@ public sealed record DesiredKernel(
     /// <summary>The tunnels to hosts on other segments.</summary>
     public HostTunnels? Tunnels { get; init; }
 
-    /// <summary>The result of <see cref="DesiredEncryption"/>, or null if no network is encrypted.</summary>
-    public HostEncryption? Encryption { get; init; }
-
     /// <summary>The policy rules, from <see cref="PolicyRouting"/>.</summary>
     public ImmutableHashSet<PolicyRule> Rules { get; init; } = [];
 
-    /// <summary>The nftables table, or null if no network uses NAT.</summary>
-    public NatRules? Nat { get; init; }
-
-    /// <summary>The parents that need a NAT link.</summary>
-    public ImmutableArray<LinkName> NatParents { get; init; } = [];
-
-    /// <summary>The result of <see cref="DesiredServices.GetObjects"/>.</summary>
-    public ServiceObjects Services { get; init; } = ServiceObjects.None;
+    /// <summary>The objects that features have added. Those of a feature that is not listed are left alone.</summary>
+    public ImmutableArray<IDesiredFeature> Features { get; init; } = [];
 
     /// <summary>The state without any ipvland objects.</summary>
     public static DesiredKernel Empty { get; } = From(HostView.Empty, []);
@@ -62,14 +50,10 @@ public sealed record DesiredKernel(
             [
                 .. UnreachableRoutes(view, fabric),
                 .. view.Networks.Values.Where(n => HostEndpoint.IsJoined(n, view)).SelectMany(HostEndpoint.Routes),
-                .. DesiredNat.GetRoutes(view),
-                .. DesiredServices.GetRoutes(view),
                 .. peerRoutes,
             ]
         )
         {
-            Nat = DesiredNat.GetRules(view),
-            NatParents = DesiredNat.GetParents(view),
             RuntimeLinks = [.. view.Endpoints.Values.Select(e => GetRuntimeLink(e, view)).OfType<RuntimeLink>()],
             EndpointsToRepair =
             [
@@ -161,15 +145,13 @@ public sealed record DesiredKernel(
     /// <summary>Returns the tunnels that the routes require.</summary>
     public static HostTunnels? GetTunnels(Fabric fabric, IEnumerable<Route> routes, HostView view) =>
         fabric.LocalVtep is { } self
-            ? HostTunnels
-                .Create(
-                    self,
-                    routes,
-                    view.Networks.Values.Where(n => n is { Spec.IsRouted: true, Parent: not null })
-                        .SelectMany(n => n.Spec!.Subnets.Select(s => (s.Prefix, n.Parent!.Name))),
-                    fabric.HasIPv6
-                )
-                ?.WithHairpins(DesiredNat.GetHairpins(view))
+            ? HostTunnels.Create(
+                self,
+                routes,
+                view.Networks.Values.Where(n => n is { Spec.IsRouted: true, Parent: not null })
+                    .SelectMany(n => n.Spec!.Subnets.Select(s => (s.Prefix, n.Parent!.Name))),
+                fabric.HasIPv6
+            )
             : null;
 
     private static bool IsAlwaysRepaired(EndpointState endpoint, HostView view) =>

@@ -1,7 +1,6 @@
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Nat;
 
 namespace IpvlanActors.Domain.Reconciling;
 
@@ -53,7 +52,7 @@ public static class HostEndpoint
     /// </summary>
     public static bool HasLink(AddRoute op, ObservedKernel observed, IEnumerable<KernelOp> planned) =>
         observed.Link(op.Route.Device!.Value) is not null
-        || planned.OfType<CreateNatLink>().Any(l => l.Name == op.Route.Device)
+        || planned.Any(p => p.Creates(op.Route.Device.Value))
         || planned.OfType<PlugSlave>().Any(p => p.Slave.Sandbox.IsHost && p.Slave.Name == op.Route.Device);
 
     public static Route RouteTo(NetworkId network, Ip address) =>

@@ -1,9 +1,6 @@
-using IpvlanActors.Domain.Encryption;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Networks;
-using IpvlanActors.Domain.ServiceAddresses;
 
 namespace IpvlanActors.Domain.Reconciling;
 
@@ -20,9 +17,9 @@ public sealed record KernelDelta(
     public ImmutableArray<SlaveDelta> Slaves { get; init; } = [];
 
     /// <summary>
-    /// Computes the delta. Creates parents, NAT links, encryption, tunnels, routes, slaves and routes over the host's
-    /// own slaves in that order, and deletes routes, tunnels, slaves, encryption and parents in that order. Objects
-    /// that are already correct or not owned by ipvland are left alone.
+    /// Computes the delta. Creates parents, the features' links, tunnels, routes, slaves and routes over the host's own
+    /// slaves in that order, and deletes routes, tunnels, slaves, the features' links and parents in that order.
+    /// Objects that are already correct or not owned by ipvland are left alone.
     /// </summary>
     public static KernelDelta Between(DesiredKernel desired, ObservedKernel observed)
     {
@@ -32,27 +29,23 @@ public sealed record KernelDelta(
         var available = GetAvailableLinks(parents, observed);
         var (slaves, unplug, gone) = DiffSlaves(desired, observed, available, problems);
         var plug = slaves.Select(s => s.Op).OfType<KernelOp>().ToList();
-        var natLinks = DesiredNat.CreateLinks(desired, observed, available).ToList();
+        var features = desired.Features.Select(f => f.Diff(observed, available)).ToList();
+        var links = features.SelectMany(f => f.BeforeRoutes).ToList();
         KernelOp[] tunnels = Equals(desired.Tunnels, observed.Tunnels) ? [] : [new SetTunnels(desired.Tunnels)];
-        var encryption = DiffEncryption(desired, observed, available).ToLookup(op => op.Encryption is null);
         var routeOps = DiffRoutes(desired.Routes, observed).ToLookup(HostEndpoint.IsAddingRoute);
         var routes = routeOps[false];
         return new(
             [
-                .. DesiredServices.Remove(desired.Services, observed),
+                .. features.SelectMany(f => f.BeforeParents),
                 .. parents,
-                .. natLinks,
-                .. DesiredNat.DiffHairpins(desired, observed, available),
-                .. encryption[false],
+                .. links,
                 .. desired.Tunnels is null ? routes.Concat(tunnels) : tunnels.Concat(routes),
                 .. PolicyRouting.DiffRules(desired, observed),
                 .. plug,
-                .. routeOps[true].Where(op => HostEndpoint.HasLink((AddRoute)op, observed, plug.Concat(natLinks))),
+                .. routeOps[true].Where(op => HostEndpoint.HasLink((AddRoute)op, observed, plug.Concat(links))),
                 .. slaves.Select(s => s.Limit).OfType<KernelOp>(),
                 .. unplug,
-                .. encryption[true],
-                .. DesiredNat.UpdateTableAndDeleteLinks(desired, observed),
-                .. DesiredServices.Add(desired.Services, observed),
+                .. features.SelectMany(f => f.AfterSlaves),
                 .. DeleteUnusedLinks(desired, observed),
             ],
             [.. problems],
@@ -61,22 +54,6 @@ public sealed record KernelDelta(
         {
             Slaves = [.. slaves],
         };
-    }
-
-    private static IEnumerable<SetEncryption> DiffEncryption(
-        DesiredKernel desired,
-        ObservedKernel observed,
-        HashSet<LinkName> available
-    )
-    {
-        var wanted = desired.Encryption is { } all
-            ? all with
-            {
-                Subnets = [.. all.Subnets.Where(s => available.Contains(s.Parent))],
-            }
-            : null;
-        var hasLeftovers = wanted is null && observed.Tables.Contains(HostEncryption.Table);
-        return Equals(wanted, observed.Encryption) && !hasLeftovers ? [] : [new(wanted)];
     }
 
     private static List<KernelOp> DiffParents(
@@ -339,8 +316,7 @@ public sealed record KernelDelta(
             .Links.Where(l =>
                 l.Kind switch
                 {
-                    "dummy" or "vlan" => Ownership.IsOurAlias(l.Alias)
-                        && !HostEncryption.IsAlias(l.Alias)
+                    "dummy" or "vlan" => Ownership.IsParentAlias(l.Alias)
                         && !desired.Parents.ContainsKey(l.Name)
                         && !desired.ExternalParents.ContainsKey(l.Name)
                         && !desired.Orphans.DependOn(l)

@@ -20,7 +20,7 @@ public sealed record LocalHolder(Ip Address, EndpointState Endpoint, HostNetwork
 }
 
 /// <summary>Derives the kernel objects of the service addresses that this host's endpoints hold.</summary>
-public static class DesiredServices
+public sealed record DesiredServices(ServiceObjects Objects) : IDesiredFeature
 {
     public static IEnumerable<LocalHolder> GetHolders(HostView view) =>
         from endpoint in view.Networks.Values.Any(HasAddresses) ? view.Endpoints.Values : []
@@ -76,19 +76,27 @@ public static class DesiredServices
         }
     }
 
-    /// <summary>Removals precede additions, because ipvlan refuses an address that another link has.</summary>
-    internal static IEnumerable<KernelOp> Remove(ServiceObjects desired, ObservedKernel observed) =>
-        [
-            .. GetBindings(observed).Except(desired.Bindings).Select(b => new SetServiceBinding(b, IsPresent: false)),
-            .. observed.Services.Redirects.Except(desired.Redirects).Select(r => new SetServiceRedirect(r, false)),
-        ];
-
-    /// <summary>A redirect precedes its address, because only the first packet of a flow is translated.</summary>
-    internal static IEnumerable<KernelOp> Add(ServiceObjects desired, ObservedKernel observed) =>
-        [
-            .. desired.Redirects.Except(observed.Services.Redirects).Select(r => new SetServiceRedirect(r, true)),
-            .. desired.Bindings.Except(GetBindings(observed)).Select(b => new SetServiceBinding(b, IsPresent: true)),
-        ];
+    /// <summary>
+    /// Removals precede additions, because ipvlan refuses an address that another link has. A redirect precedes its
+    /// address, because only the first packet of a flow is translated.
+    /// </summary>
+    public FeatureOps Diff(ObservedKernel observed, IReadOnlySet<LinkName> available)
+    {
+        var (bindings, redirects) = (GetBindings(observed).ToList(), observed.Services.Redirects);
+        return new()
+        {
+            BeforeParents =
+            [
+                .. bindings.Except(Objects.Bindings).Select(b => new SetServiceBinding(b, IsPresent: false)),
+                .. redirects.Except(Objects.Redirects).Select(r => new SetServiceRedirect(r, IsPresent: false)),
+            ],
+            AfterSlaves =
+            [
+                .. Objects.Redirects.Except(redirects).Select(r => new SetServiceRedirect(r, IsPresent: true)),
+                .. Objects.Bindings.Except(bindings).Select(b => new SetServiceBinding(b, IsPresent: true)),
+            ],
+        };
+    }
 
     private static bool HasAddresses(HostNetworkState? network) =>
         network is { Spec.HasServiceAddresses: true, Parent: not null };

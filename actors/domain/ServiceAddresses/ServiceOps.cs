@@ -53,14 +53,26 @@ public sealed record ServiceObjects(ImmutableArray<ServiceBinding> Bindings, Imm
 /// <summary>The objects in one namespace, and the aliases of the links there that could take an address.</summary>
 public sealed record ObservedServices(ServiceObjects Objects, ImmutableArray<string> Links);
 
+/// <summary>The part of <see cref="IKernel"/> for service addresses.</summary>
+public interface IServiceKernel
+{
+    /// <summary>Reads the objects in a container, or the redirects on the host.</summary>
+    /// <param name="sandbox">The namespace, or null for the host's. One that no longer exists has no objects.</param>
+    ObservedServices ObserveServices(Sandbox? sandbox);
+}
+
 /// <summary>Adds a service address to a link or removes it. On the host, it also deletes the UDP flows to it.</summary>
 public sealed record SetServiceBinding(ServiceBinding Binding, bool IsPresent) : KernelOp
 {
+    public override bool IsRemoval() => true; // A container whose link is gone needs no address either.
+
     public override string ToString() => Binding.Format(IsPresent ? "add" : "del");
 }
 
 /// <summary>Creates or deletes a redirect's table. On the host, it also deletes the UDP flows to the address.</summary>
 public sealed record SetServiceRedirect(ServiceRedirect Redirect, bool IsPresent) : KernelOp
 {
+    public override bool IsRemoval() => !IsPresent;
+
     public override string ToString() => $"nft {(IsPresent ? "add" : "delete")} table inet {Redirect.Table}";
 }

@@ -3,7 +3,6 @@ using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Runtime.Clients;
 using IpvlanActors.Runtime.Clustering.Protocol;
-using IpvlanActors.Runtime.Policy;
 using IpvlanActors.Runtime.Runtimes;
 using Wire = IpvlanActors.Client.Wire;
 
@@ -154,7 +153,7 @@ internal sealed class CreateNetworkHandler(CommandContext context)
         if (await context.Attach(granted.Value) is not { } reason)
         {
             if (PolicyNetworks.GetVerdict(spec) != FilterVerdict.Allow)
-                await context.Models.Policy.Sync(); // Probes the kernel for the warnings.
+                await context.Services.Steps.Sync(); // Probes the kernel for the warnings.
             return new NetworkReply(id, spec.Name)
             {
                 Warnings = ListNetworkHostsCommand.GetWarnings(id, spec, context.Node),

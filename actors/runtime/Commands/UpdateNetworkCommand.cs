@@ -1,10 +1,10 @@
 using System.Runtime.CompilerServices;
+using IpvlanActors.Domain.Encryption;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Listings;
 using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Runtime.Clients;
 using IpvlanActors.Runtime.Clustering.Protocol;
-using IpvlanActors.Runtime.Policy;
 using Wire = IpvlanActors.Client.Wire;
 
 namespace IpvlanActors.Runtime.Commands;
@@ -181,7 +181,11 @@ internal sealed class UpdateNetworkHandler(CommandContext context)
         var view = context.Models.View.Current;
         if (!view.Networks.ContainsKey(id) && !UpdateImpact.ChangesParent(current, next, context.Node.HostName))
             return null;
-        if (next.IsEncrypted && !current.IsEncrypted && !await context.Kernel.HasWireGuard())
+        if (
+            next.IsEncrypted
+            && !current.IsEncrypted
+            && !await context.Kernel.Read(k => k.For<IEncryptionKernel>().HasWireGuard())
+        )
         {
             return new(
                 RefusalCodes.KernelLacks,
@@ -202,10 +206,9 @@ internal sealed class UpdateNetworkHandler(CommandContext context)
     /// <summary>The update stands even if this host cannot apply it, so a failure is only a warning.</summary>
     private async Task<Result<NetworkUpdatedReply>> ApplyHere(NetworkGranted granted, NetworkUpdatedReply reply)
     {
-        var models = context.Models;
         var isListed = await context.WaitForCatalogue(granted.Version);
         reply = reply with { Revision = granted.Spec.Revision };
-        var failure = (await context.Attach(granted))?.Text ?? (await models.Policy.Sync())?.Text;
+        var failure = (await context.Attach(granted))?.Text ?? (await context.Services.Steps.Sync())?.Text;
         if (!isListed)
         {
             return new Refusal(

@@ -31,7 +31,7 @@ internal sealed class DhcpClient(NetlinkWorkerPool kernel, TimeProvider clock)
         bool probes
     )
     {
-        using var channel = await kernel.OpenDhcp(parent);
+        using var channel = await Open(parent);
         var now = StartClock();
         var acquisition = create(channel, now());
         while (true)
@@ -51,7 +51,7 @@ internal sealed class DhcpClient(NetlinkWorkerPool kernel, TimeProvider clock)
 
     public async Task<ImmutableArray<LeaseRenewal>> Renew(LinkName parent, ImmutableArray<LeaseRenewal> renewals)
     {
-        using var channel = await kernel.OpenDhcp(parent);
+        using var channel = await Open(parent);
         await Run(channel, renewals, StartClock());
         return renewals;
     }
@@ -59,7 +59,7 @@ internal sealed class DhcpClient(NetlinkWorkerPool kernel, TimeProvider clock)
     /// <summary>Releases a lease, unless the host has that address and may be using the same lease.</summary>
     public async Task Release(LinkName parent, Lease lease)
     {
-        using var channel = await kernel.OpenDhcp(parent);
+        using var channel = await Open(parent);
         if (!channel.HostAddresses.Contains(lease.Address.Address))
             Send(channel, DhcpRequest.CreateRelease(lease, NewTransaction()));
     }
@@ -118,4 +118,6 @@ internal sealed class DhcpClient(NetlinkWorkerPool kernel, TimeProvider clock)
         var (start, timestamp) = (clock.GetUtcNow(), clock.GetTimestamp());
         return () => start + clock.GetElapsedTime(timestamp);
     }
+
+    private Task<IDhcpChannel> Open(LinkName link) => kernel.Read(k => k.For<IDhcpKernel>().OpenDhcp(link));
 }

@@ -7,7 +7,7 @@ namespace IpvlanActors.Runtime.Dhcp;
 /// Reports a static range that contains leased addresses. This is a warning, because joins avoid the addresses that
 /// are in use.
 /// </summary>
-internal static class LeaseOverlapConditions
+public static class LeaseOverlapConditions
 {
     public static IEnumerable<HealthCondition> Evaluate(ReadModels models)
     {

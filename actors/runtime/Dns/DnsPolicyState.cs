@@ -13,18 +13,10 @@ public sealed class DnsPolicyState
     private static readonly TimeSpan AuditLifetime = TimeSpan.FromHours(24);
 
     private readonly ConcurrentDictionary<EndpointId, Entry> _entries = [];
+    private readonly ChangeSignal _changed = new();
 
-    /// <summary>Called after a filter has changed.</summary>
-    public Action? OnFilterChanged { get; set; }
-
-    /// <summary>Returns whether dockerd is known to query only loopback servers from the host.</summary>
-    public Func<bool> IsDockerBefore28 { get; set; } = () => false;
-
-    /// <summary>Returns whether Podman is about to report the Compose project of an endpoint's container.</summary>
-    public Func<EndpointId, bool> AwaitsPodman { get; set; } = _ => false;
-
-    /// <summary>Called after the relay has changed its decision about an endpoint.</summary>
-    internal Action<EndpointId>? OnBlockChanged { get; set; }
+    /// <summary>Completes when a filter is removed, or when that of a Docker container changes.</summary>
+    public Task NextChange => _changed.Next;
 
     /// <summary>Returns the endpoint's filter, or null if its queries need no rule.</summary>
     public DnsFilter? GetFilter(EndpointId endpoint) => _entries.GetValueOrDefault(endpoint)?.Filter;
@@ -48,23 +40,23 @@ public sealed class DnsPolicyState
         var entry = _entries.GetOrAdd(endpoint.Endpoint, static (_, first) => new() { Filter = first }, filter);
         entry.Filter = filter;
         if (isChanged && endpoint.IsHandedOver) // The relay has a decision to make only about Docker.
-            OnFilterChanged?.Invoke();
+            _changed.Raise();
         return endpoint.IsHandedOver && filter.V4.Default == FilterVerdict.Deny ? entry.Block : null;
     }
 
     internal void Remove(EndpointId endpoint)
     {
         if (_entries.TryRemove(endpoint, out _))
-            OnFilterChanged?.Invoke();
+            _changed.Raise();
     }
 
-    /// <summary>Records the relay's decision, and has the filter reconciler apply it.</summary>
-    public void SetBlock(EndpointId endpoint, ResolverBlock block)
+    /// <summary>Records the relay's decision. Returns the event to publish, or null if nothing has changed.</summary>
+    public ResolverBlockChanged? SetBlock(EndpointId endpoint, ResolverBlock block)
     {
         if (!_entries.TryGetValue(endpoint, out var entry) || entry.Block == block)
-            return;
+            return null;
         entry.Block = block;
-        OnBlockChanged?.Invoke(endpoint);
+        return new(endpoint);
     }
 
     /// <summary>Counts a query that no rule allows and that the kernel's filters do not see.</summary>
@@ -113,3 +105,6 @@ public sealed class DnsPolicyState
         public Dictionary<Denial, (long Queries, DateTimeOffset Last)> Records { get; } = [];
     }
 }
+
+/// <summary>Has the filter reconciler apply the relay's new decision about an endpoint.</summary>
+public sealed record ResolverBlockChanged(EndpointId Endpoint);

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Akka.Persistence;
 using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Reconciling;
+using IpvlanActors.Runtime.Dhcp;
 using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.Telemetry;
@@ -242,7 +243,8 @@ internal sealed class EndpointActor(NodeContext node, EndpointId endpoint, IActo
     {
         if (
             State.IsJoined
-            && await AskKernel(new ReaddressLink(State, lease)) is { Class: not FaultClass.NotFound } fault
+            && await AskKernel(LeasedLinkChange.Create(node.View, State, lease))
+                is { Class: not FaultClass.NotFound } fault
         )
         {
             return new(KernelRefusal.FromFault(fault));

@@ -1,7 +1,3 @@
-using IpvlanActors.Runtime.Dhcp;
-using IpvlanActors.Runtime.ServiceAddresses;
-using IpvlanActors.Runtime.Slaac;
-
 namespace IpvlanActors.Runtime.Health;
 
 /// <summary>The health conditions reported by status, doctor, metrics, /readyz and the web UI.</summary>
@@ -18,11 +14,9 @@ public static class NodeHealth
             .Concat(RolloutConditions.Evaluate(models))
             .Concat(NetworkConditions.Evaluate(models))
             .Concat(NamesakeConditions.Evaluate(models))
-            .Concat(ServiceConditions.Evaluate(models))
             .Concat(OptionConditions.Evaluate(models))
             .Concat(LanConditions.Evaluate(models))
-            .Concat(LeaseOverlapConditions.Evaluate(models))
-            .Concat(SlaacConditions.Evaluate(models.View.Current, TimeProvider.System.GetUtcNow()))
+            .Concat(models.FeatureConditions)
             .Concat(BandwidthConditions.Evaluate(models))
             .Concat(ProfileConditions.Evaluate(models.Catalogue.Current, TimeProvider.System.GetUtcNow()))
             .Concat(RouteConditions.Evaluate(models))

@@ -1,8 +1,6 @@
 using Akka.Actor.Setup;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Policy;
-using IpvlanActors.Domain.ServiceAddresses;
 using IpvlanActors.Runtime.Clients;
 using IpvlanActors.Runtime.Clustering.Connection;
 using IpvlanActors.Runtime.Clustering.Membership;
@@ -13,10 +11,8 @@ using IpvlanActors.Runtime.Directory;
 using IpvlanActors.Runtime.History;
 using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.Networks;
-using IpvlanActors.Runtime.Policy;
 using IpvlanActors.Runtime.Routes;
 using IpvlanActors.Runtime.Runtimes;
-using IpvlanActors.Runtime.ServiceAddresses;
 using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Runtime.Hosting;
@@ -53,11 +49,11 @@ public sealed record NodeMachine(
     public DockerNetworkLister ListDockerNetworks { get; init; } =
         static _ => Task.FromResult<Dictionary<string, string>?>(null);
 
-    /// <summary>Opens the tables of network policy. Called only if there is a policy.</summary>
-    public required Func<IFilterTables> OpenFilters { get; init; }
+    /// <summary>The features, in the order of their steps in the reconciler.</summary>
+    public required ImmutableArray<NodeFeature> Features { get; init; }
 
-    /// <summary>Opens the probe of a service address of a family on a parent link.</summary>
-    public required Func<LinkName, IpFamily, IServiceProbe> OpenServiceProbe { get; init; }
+    /// <summary>Replaces the cluster connection, so that a test can run one host with a local registry.</summary>
+    internal Props? LocalCluster { get; init; }
 
     /// <summary>Opens the host's journal for event subscribers.</summary>
     public required Func<IHistory> OpenHistory { get; init; }
@@ -68,7 +64,11 @@ public sealed record NodeMachine(
 
 /// <summary>The node is in sync with its journal and its kernel.</summary>
 /// <param name="Commands">Answers <see cref="INodeCommand"/>s.</param>
-public sealed record NodeReady(IActorRef Commands, long Incarnation);
+public sealed record NodeReady(IActorRef Commands, long Incarnation)
+{
+    /// <summary>The node's inner actors, for tests.</summary>
+    internal (IActorRef Networks, IActorRef Reconciler, IActorRef Cluster) Actors { get; init; }
+}
 
 /// <summary>Starts the node. The reply is a single <see cref="NodeReady"/>.</summary>
 public sealed record StartNode;
@@ -115,8 +115,8 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
             case Started started:
                 StartActors(started.Result.Value.Incarnation, started.Host, started.Catalogue, started.ReplyTo);
                 break;
-            case ServicesNeeded needed:
-                Context.ActorOf(needed.Props.WithDispatcher(NetlinkDispatcher), "services");
+            case ActorNeeded needed:
+                StartWorker(needed.Props, needed.Name);
                 break;
             case StartFailed failed:
                 _log.Error(failed.Cause, "the node cannot start");
@@ -158,23 +158,26 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
         );
         Context.ActorOf(Props.Create<DeadLetterReplyActor>(false), "undelivered");
         _watchedKernel = machine.OpenKernel();
-        node.ReadModels.Policy.LinksAtStart = _watchedKernel.ObserveLinks();
-        node.ReadModels.Policy.Enforcer = Context.ActorOf(
-            Props.Create<FilterActor>(node, machine.OpenFilters).WithDispatcher(NetlinkDispatcher),
-            "filters"
-        );
-        var reconciler = ReconcilerActor.Supervised(node, netlink).Start(Context, "kernel");
-        var cluster = Cluster.Start(Context, "cluster");
+        var features = new FeatureContext(node, netlink, _watchedKernel.ObserveLinks(), StartWorker);
+        var steps = new ReconcilerSteps([
+            .. machine.Features.Select(f => f.Step?.Invoke(features)).OfType<ReconcilerStep>(),
+        ]);
+        node.Writers.FeatureConditions.Current = [.. machine.Features.Select(f => f.Conditions)];
+        var reconciler = ReconcilerActor.Supervised(node, netlink, steps).Start(Context, "kernel");
+        var cluster = machine.LocalCluster is { } local
+            ? Context.ActorOf(local, "cluster")
+            : Cluster.Start(Context, "cluster");
         var routes = Context.ActorOf(Props.Create<RouteTableActor>(node, reconciler, cluster), "routes");
         Context.ActorOf(Props.Create<PeerWatchActor>(node, netlink, machine.Probe), "peers");
         var services = new NetworkServices(netlink, reconciler, cluster, routes, machine.DefaultLink)
         {
+            Steps = steps,
             Host = host,
             Catalogue = catalogue,
         };
         var networks = NetworksActor.Supervised(node, services).Start(Context, "networks");
         Context.ActorOf(Props.Create<AdoptionActor>(node, networks, reconciler), "adoption");
-        Context.ActorOf(Props.Create<RolloutActor>(node, networks, catalogue), "rollout");
+        Context.ActorOf(Props.Create<RolloutActor>(node, networks, catalogue, steps), "rollout");
         var ownEndpoints = new Latest<Feed>(Feed.Empty);
         var directory = Context.ActorOf(Props.Create<DirectoryActor>(node, ownEndpoints), "directory");
         if (_directoryCache is { } cache)
@@ -209,10 +212,13 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
             node.View.Current.Events
         );
         var reconciled = reconciler.Ask<KernelReport>(new Reconcile(WithSandboxes: true), StartTimeout);
-        reconciled.PipeTo(replyTo, success: _ => new NodeReady(commands, incarnation));
-        var addresses = Props.Create<ServiceAddressActor>(node, networks, reconciler, machine.OpenServiceProbe);
-        Task.WhenAll(Task.WhenAny(reconciled), ServiceAddressActor.WhenNeeded(node.ReadModels))
-            .PipeTo(Self, success: () => new ServicesNeeded(addresses));
+        var ready = new NodeReady(commands, incarnation) { Actors = (networks, reconciler, cluster) };
+        reconciled.PipeTo(replyTo, success: _ => ready);
+        foreach (var actor in machine.Features.Select(f => f.Actor).OfType<FeatureActor>())
+        {
+            Task.WhenAll(Task.WhenAny(reconciled), actor.WhenNeeded(node.ReadModels))
+                .PipeTo(Self, success: () => new ActorNeeded(actor.Create(node, networks, reconciler), actor.Name));
+        }
     }
 
     /// <summary>The cluster supervisor. After a restart, it is given the host's one-time messages again.</summary>
@@ -228,11 +234,14 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
         };
 
     private IActorRef StartNetlinkWorker(string name) =>
-        Context.ActorOf(Props.Create<NetlinkActor>(machine.OpenKernel).WithDispatcher(NetlinkDispatcher), name);
+        StartWorker(Props.Create<NetlinkActor>(machine.OpenKernel), name);
+
+    private static IActorRef StartWorker(Props props, string name) =>
+        Context.ActorOf(props.WithDispatcher(NetlinkDispatcher), name);
 
     private sealed record Started(IActorRef ReplyTo, IActorRef Host, IActorRef Catalogue, Result<HostState> Result);
 
-    private sealed record ServicesNeeded(Props Props);
+    private sealed record ActorNeeded(Props Props, string Name);
 
     private sealed record StartFailed(IActorRef ReplyTo, Exception Cause);
 }

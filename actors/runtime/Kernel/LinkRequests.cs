@@ -1,18 +1,19 @@
-using IpvlanActors.Domain.Dhcp;
-using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Reconciling;
-using IpvlanActors.Runtime.Encryption;
-using IpvlanActors.Runtime.Policy;
 using IpvlanActors.Runtime.Telemetry;
 
 namespace IpvlanActors.Runtime.Kernel;
 
 /// <summary>
-/// Creates, changes and deletes individual links without a full scan, and keeps the nftables table and conntrack in
-/// step. Runs inside <see cref="ReconcilerActor"/>, which receives a <see cref="SlaveHandled"/> for each completed
-/// request. A <see cref="ReconcileRun"/> uses this object without a lock, because runs and requests never overlap.
+/// Creates, changes and deletes individual links without a full scan, and lets each step follow. Runs inside
+/// <see cref="ReconcilerActor"/>, which receives a <see cref="SlaveHandled"/> for each completed request. A
+/// <see cref="ReconcileRun"/> uses this object without a lock, because runs and requests never overlap.
 /// </summary>
-internal sealed class LinkRequests(NodeContext node, NetlinkWorkerPool netlink, IActorRef reconciler)
+internal sealed class LinkRequests(
+    NodeContext node,
+    NetlinkWorkerPool netlink,
+    ReconcilerSteps steps,
+    IActorRef reconciler
+)
 {
     private readonly Dictionary<EndpointId, IActorRef> _callers = [];
 
@@ -21,9 +22,7 @@ internal sealed class LinkRequests(NodeContext node, NetlinkWorkerPool netlink, 
 
     public ConfiguredLinks Configured { get; set; } = ConfiguredLinks.From(node.View.Current);
 
-    public RuntimeLinkMonitor RuntimeLinks { get; } = new(node, netlink);
-
-    public EncryptionGuard Encryption { get; } = new(node, netlink, reconciler);
+    public RuntimeLinkMonitor RuntimeLinks { get; } = new(node, netlink, steps);
 
     public bool HasPending => _callers.Count > 0;
 
@@ -33,7 +32,7 @@ internal sealed class LinkRequests(NodeContext node, NetlinkWorkerPool netlink, 
     public void Create(PlugSlave plug, bool isFresh, IActorRef replyTo)
     {
         var observed = node.ReadModels.Kernel.Current.Observed;
-        var slave = EncryptionGuard.WithRouteMtu(plug.Slave, node.View.Current, observed);
+        var slave = steps.WithRouteMtu(plug.Slave, node.View.Current, observed);
         if (!IsJoined(slave))
         {
             var text = $"endpoint {slave.Endpoint.Short} is no longer joined to {slave.Sandbox.Path}";
@@ -56,7 +55,7 @@ internal sealed class LinkRequests(NodeContext node, NetlinkWorkerPool netlink, 
     {
         _leaving.Remove(request.Slave.Endpoint);
         var work = request.OnlyPorts
-            ? SetTable()
+            ? Republish(request.Slave.Endpoint)
             : Publish(request.Slave.Network, request.Slave.Endpoint, () => CreateForRuntime(request));
         Track(request.Slave.Endpoint, replyTo, work);
     }
@@ -73,15 +72,13 @@ internal sealed class LinkRequests(NodeContext node, NetlinkWorkerPool netlink, 
                     Discards = ContainerRoutes.GetUnsharedDiscards(unplug.Endpoint, node.View.Current),
                 },
             ]);
-        Track(
-            unplug.Endpoint,
-            replyTo,
-            Withdraw(unplug.Endpoint, node.ReadModels.Policy.ReleaseAfter(unplug.Endpoint, deletion))
-        );
+        foreach (var step in steps.All.Reverse())
+            deletion = step.Withdraw(unplug.Endpoint, _leaving, deletion);
+        Track(unplug.Endpoint, replyTo, deletion);
     }
 
-    public void Readdress(ReaddressLink request, IActorRef replyTo) =>
-        Track(request.Endpoint.Endpoint, replyTo, Readdress(request));
+    public void Change(ChangeLink request, IActorRef replyTo) =>
+        Track(request.Endpoint, replyTo, request.Apply(netlink));
 
     /// <returns>True if the link was or is being deleted, so the reconciler must re-create it.</returns>
     public bool CancelDelete(EndpointId endpoint) => _leaving.Remove(endpoint);
@@ -100,18 +97,6 @@ internal sealed class LinkRequests(NodeContext node, NetlinkWorkerPool netlink, 
         _leaving.RemoveWhere(e => node.View.Current.Endpoints.GetValueOrDefault(e) is not { IsJoined: true });
         return [.. _leaving];
     }
-
-    /// <summary>
-    /// Reads the nftables table if one is desired or may remain. Other hosts never run nft or load its kernel
-    /// modules.
-    /// </summary>
-    public async Task<NatRules?> ObserveNat(DesiredKernel desired, ObservedKernel observed) =>
-        desired.Nat is not null
-        || node.ReadModels.Kernel.Current.HasNat
-        || observed.Tables.Contains(NatRules.Table)
-        || observed.Links.Any(l => l.Alias == CreateNatLink.Alias)
-            ? await netlink.ReadNat(reconciler)
-            : null;
 
     /// <summary>
     /// Notifies the reconciler when the link operation ends, even on failure. Full reconciliations wait until then.
@@ -149,29 +134,6 @@ internal sealed class LinkRequests(NodeContext node, NetlinkWorkerPool netlink, 
         if (!IsJoined(slave)) // the caller gave up while the link was being created
             await netlink.Unplug([new UnplugSlave(slave.Network, slave.Endpoint, slave.Sandbox)]);
         return applied;
-    }
-
-    private async Task<OpsApplied> Readdress(ReaddressLink request)
-    {
-        var (endpoint, lease) = request;
-        var (sandbox, fault) = (endpoint.Sandbox, (KernelFault?)null);
-        if (endpoint.IsHandedOver && await netlink.Identify(sandbox!.Path) is var found)
-            (sandbox, fault) = (found.Sandbox, found.Fault);
-        if (sandbox is null) // The container may be running, with a namespace path that the daemon cannot see.
-            return new([], [fault! with { Class = FaultClass.Transient }]);
-        var update = LeasedLinks.GetUpdate(endpoint, lease, await netlink.ReadSandbox(sandbox), node.View.Current);
-        if (update is null)
-            return new([], []);
-
-        // Add the routes separately. One that another link provides is no failure, but must not hide one.
-        var applied = await netlink.Apply([
-            update with
-            {
-                Routes = [],
-            },
-            .. update.Routes.Select(route => new UpdateSlave(update.Slave, null, [route])),
-        ]);
-        return new([], [.. applied.Faults.Where((f, n) => n == 0 || f?.Class != FaultClass.Exists)]);
     }
 
     private async Task<OpsApplied> CreateOrRepair(Slave slave)
@@ -217,45 +179,22 @@ internal sealed class LinkRequests(NodeContext node, NetlinkWorkerPool netlink, 
         (await netlink.Identify(request.Sandbox.Path)).Sandbox is { } sandbox
         && (await netlink.ReadSandbox(sandbox)).Slaves.Any(s => s.Link.Alias == request.Slave.Alias);
 
-    /// <summary>
-    /// Publishes an endpoint's ports and installs its filters, and creates its link unless either fails or the
-    /// network's encryption is not in place.
-    /// </summary>
-    private async Task<OpsApplied> Publish(NetworkId network, EndpointId endpoint, Func<Task<OpsApplied>> createLink) =>
-        Encryption.Check(network, node.ReadModels.Kernel.Current.Observed) is { } unprotected ? new([], [unprotected])
-        : HasPorts(endpoint) && await SetTable() is { Faults: [not null] } failed ? failed
-        : await node.ReadModels.Policy.Guard(endpoint, createLink);
-
-    /// <summary>
-    /// Closes a leaving endpoint's ports and, once its link is deleted, deletes its conntrack entries. Only the link
-    /// determines the result: the next reconciliation retries the table, and conntrack entries expire.
-    /// </summary>
-    private Task<OpsApplied> Withdraw(EndpointId endpoint, Task<OpsApplied> deletion)
+    /// <summary>Creates a link unless a step prevents it.</summary>
+    private async Task<OpsApplied> Publish(NetworkId network, EndpointId endpoint, Func<Task<OpsApplied>> createLink)
     {
-        var view = node.View.Current;
-        return
-            view.Endpoints.GetValueOrDefault(endpoint) is { } state
-            && view.Networks.GetValueOrDefault(state.Network) is { Spec.HasNat: true }
-            ? Run([.. state.Addresses.Select(a => a.Address)])
-            : deletion;
+        var fault = steps.Check(network, node.ReadModels.Kernel.Current.Observed)
+            ?? await steps.Run(s => s.Publish(endpoint, _leaving, isEdit: false))
+            ?? await steps.Run(s => s.Prepare(endpoint));
+        if (fault is not null)
+            return new([], [fault]);
+        var applied = await createLink();
 
-        async Task<OpsApplied> Run(ImmutableArray<Ip> addresses)
-        {
-            if (HasPorts(endpoint))
-                await SetTable();
-            var result = await deletion;
-            await netlink.Unplug([new DeleteConnections(addresses)]);
-            return result;
-        }
+        // A transient fault has the caller delete the link.
+        return applied.Faults.All(f => f is null) && await steps.Run(s => s.Complete(endpoint, false)) is { } incomplete
+            ? new([], [incomplete with { Class = FaultClass.Transient }])
+            : applied;
     }
 
-    private bool HasPorts(EndpointId endpoint) =>
-        node.View.Current.Endpoints.GetValueOrDefault(endpoint) is { Spec.Published: not null };
-
-    /// <summary>
-    /// Sends the nftables table. Call this before the first await, so that the netlink worker applies tables in the
-    /// order in which they were derived.
-    /// </summary>
-    private Task<OpsApplied> SetTable() =>
-        netlink.Apply([new SetNat(DesiredNat.GetRules(node.View.Current, node.Fabric, _leaving))]);
+    private async Task<OpsApplied> Republish(EndpointId endpoint) =>
+        new([], [await steps.Run(s => s.Publish(endpoint, _leaving, isEdit: true))]);
 }

@@ -12,14 +12,8 @@ internal sealed record KernelQuery(Func<IKernel, object?> Read, bool FollowsOps)
 
 internal sealed record QueryResult(object? Value);
 
-/// <summary>
-/// Reads the nftables table. The reply is <see cref="QueryResult"/>. The first request also subscribes
-/// <paramref name="Subscriber"/> to changes of the table.
-/// </summary>
-internal sealed record ObserveNat(IActorRef Subscriber);
-
-/// <summary>Subscribes like <see cref="ObserveNat"/>, without reading or replying.</summary>
-internal sealed record WatchTables(IActorRef Subscriber);
+/// <summary>Has changes to the host's nftables tables published as <see cref="KernelChanged"/> from now on.</summary>
+internal sealed record WatchTables;
 
 public sealed record NeighboursObserved(ImmutableArray<(Hop Hop, NeighbourState State)> Neighbours);
 
@@ -49,7 +43,7 @@ public sealed class NetlinkActor(Func<IKernel> openKernel) : UntypedActor
 {
     private readonly List<(IActorRef ReplyTo, ImmutableArray<KernelOp> Ops)> _pending = [];
     private readonly IKernel _kernel = openKernel();
-    private IDisposable? _natWatch;
+    private IDisposable? _tableWatch;
 
     protected override void OnReceive(object message)
     {
@@ -72,13 +66,10 @@ public sealed class NetlinkActor(Func<IKernel> openKernel) : UntypedActor
             case AddressProbeRequest probe:
                 ProbeAddresses(probe).PipeTo(Sender);
                 break;
-            case ObserveNat(var subscriber):
-                ApplyPending();
-                Watch(subscriber);
-                Sender.Tell(Read(static kernel => kernel.ReadNat()));
-                break;
-            case WatchTables watch:
-                Watch(watch.Subscriber);
+            case WatchTables:
+                // The reconciler treats the tables like routes: it reads the host, but not the containers.
+                var events = Context.System.EventStream;
+                _tableWatch ??= _kernel.WatchTables(() => events.Publish(new KernelChanged(KernelChanges.Routes)));
                 break;
             case IdentifySandbox identify:
                 var (sandbox, fault) = _kernel.ResolveSandbox(identify.Path);
@@ -103,7 +94,7 @@ public sealed class NetlinkActor(Func<IKernel> openKernel) : UntypedActor
 
     protected override void PostStop()
     {
-        _natWatch?.Dispose();
+        _tableWatch?.Dispose();
         _kernel.Dispose();
     }
 
@@ -122,10 +113,6 @@ public sealed class NetlinkActor(Func<IKernel> openKernel) : UntypedActor
 
     private async Task<AddressProbeResult> ProbeAddresses(AddressProbeRequest probe) =>
         new(await _kernel.ProbeAddresses(probe.Link, probe.Mode, probe.Addresses, probe.Options));
-
-    /// <summary>The reconciler treats the tables like routes: it reads the host, but not the containers.</summary>
-    private void Watch(IActorRef subscriber) =>
-        _natWatch ??= _kernel.WatchNat(() => subscriber.Tell(new KernelChanged(KernelChanges.Routes), null));
 
     private void ApplyPending()
     {

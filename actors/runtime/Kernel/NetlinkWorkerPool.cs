@@ -1,7 +1,3 @@
-using IpvlanActors.Domain.Dhcp;
-using IpvlanActors.Domain.Nat;
-using IpvlanActors.Domain.ServiceAddresses;
-
 namespace IpvlanActors.Runtime.Kernel;
 
 /// <summary>
@@ -50,27 +46,19 @@ public sealed class NetlinkWorkerPool(IActorRef requestWorker, ImmutableArray<IA
     public Task<ParentObstacle?> FindObstacle(LinkName parent) =>
         Read(deleteWorkers[0], kernel => kernel.FindObstacles([parent]).FirstOrDefault());
 
-    /// <summary>Reads the nftables table on the worker that writes it, which remembers its contents.</summary>
-    public Task<NatRules?> ReadNat(IActorRef subscriber) =>
-        Query<NatRules?>(requestWorker, new ObserveNat(subscriber), RequestTimeout);
-
     public Task<ImmutableArray<string>> ListTables() => ReadAfterOps(requestWorker, kernel => kernel.ListTables());
 
-    /// <summary>Has the subscriber told of changes to the host's nftables tables from now on.</summary>
-    public void WatchTables(IActorRef subscriber) =>
-        requestWorker.Tell(new WatchTables(subscriber), ActorRefs.NoSender);
+    /// <inheritdoc cref="Kernel.WatchTables"/>
+    public void WatchTables() => requestWorker.Tell(new WatchTables(), ActorRefs.NoSender);
 
-    /// <summary>Finds a port that a process on the host has bound, or returns null.</summary>
-    public Task<PublishedPort?> FindBoundPort(PortList ports) =>
-        Read(NextDeleteWorker(), kernel => kernel.FindBoundPort(ports));
+    /// <summary>Runs a feature's query on the worker that applies operations, after those already sent.</summary>
+    public Task<T> ReadAfterOps<T>(Func<IKernel, T> read) => ReadAfterOps(requestWorker, read);
 
-    public Task<bool> HasWireGuard() => Read(NextDeleteWorker(), kernel => kernel.HasWireGuard());
+    /// <summary>Runs a feature's query on a deletion worker, so that joins do not wait for it.</summary>
+    public Task<T> Read<T>(Func<IKernel, T> read) => Read(NextDeleteWorker(), read);
 
     public Task<ObservedSandbox> ReadSandbox(Sandbox sandbox) =>
         ReadAfterOps(requestWorker, kernel => kernel.ObserveSandbox(sandbox));
-
-    public Task<ObservedServices> ReadServices(Sandbox? sandbox) =>
-        ReadAfterOps(requestWorker, kernel => kernel.ObserveServices(sandbox));
 
     /// <summary>Scans all namespaces for our ipvlan links.</summary>
     public Task<ImmutableArray<ObservedSandbox>> ScanNamespaces(ImmutableHashSet<ulong> excludedInodes) =>
@@ -124,8 +112,6 @@ public sealed class NetlinkWorkerPool(IActorRef requestWorker, ImmutableArray<IA
     /// <summary>Searches containers for addresses. It runs on a deletion worker, so that joins do not wait.</summary>
     public Task<ImmutableArray<LinkAddress>> FindAddresses(AddressSearch search) =>
         Read(NextDeleteWorker(), kernel => kernel.FindAddresses(search), ProbeTimeout);
-
-    public Task<IDhcpChannel> OpenDhcp(LinkName parent) => Read(NextDeleteWorker(), kernel => kernel.OpenDhcp(parent));
 
     /// <summary>Deletes links, spread across the deletion workers.</summary>
     public async Task<OpsApplied> Unplug(ImmutableArray<KernelOp> ops)

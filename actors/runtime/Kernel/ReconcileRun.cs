@@ -1,14 +1,7 @@
 using System.Diagnostics;
-using IpvlanActors.Domain.Encryption;
 using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Nat;
-using IpvlanActors.Domain.Policy;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Domain.Routes;
-using IpvlanActors.Domain.ServiceAddresses;
-using IpvlanActors.Runtime.Encryption;
-using IpvlanActors.Runtime.Policy;
-using IpvlanActors.Runtime.ServiceAddresses;
 using IpvlanActors.Runtime.Telemetry;
 
 namespace IpvlanActors.Runtime.Kernel;
@@ -22,6 +15,7 @@ internal sealed class ReconcileRun(
     ILoggingAdapter log,
     PeerRouteTable peerRoutes,
     LinkRequests links,
+    ReconcilerSteps steps,
     ImmutableHashSet<EndpointId> repairs
 )
 {
@@ -47,98 +41,20 @@ internal sealed class ReconcileRun(
             node.ReadModels.Kernel.Current.Stale,
             node.View.Current
         );
-        var observed = await netlink.Observe(
-            withSandboxes ? [.. GetSandboxesToScan(node.View.Current, destroyed)] : []
-        );
-
+        var observed = await netlink.Observe(withSandboxes ? [.. GetSandboxesToScan(previous, destroyed)] : []);
         if (withSandboxes)
             stale ??= previous.Host.MustConfirm ? StaleEndpoints.Find(previous, observed.Sandboxes) : [];
-        var found = await OrphanScanner.Scan(netlink, node, observed.Sandboxes, withSandboxes);
-
-        // Read the journaled state after the kernel state, so that every newly created link has a known endpoint.
-        var view = node.View.Current;
-        observed = observed with
-        {
-            Sandboxes = [.. observed.Sandboxes, .. OrphanScanner.ExcludeKnownLinks(found, view)],
-        };
-        var installed = observed.Routes.Where(r => r.Metric == Ownership.PeerMetric);
-        var services = new ServiceScanner(netlink, node, view);
-        var toLoans = await netlink.FindLoanRoutes(node.ReadModels.Routes.Current, observed);
-        var toServices = await services.FindRoutes((peerRoutes.ActiveRoutes ?? installed).Concat(toLoans), observed);
-        var desired = DesiredKernel.From(
-            view,
-            (peerRoutes.ActiveRoutes ?? installed)
-                .Concat(toLoans)
-                .Concat(toServices.Select(s => s.Route).OfType<Route>()),
-            node.Fabric
-        );
-        var toBlocklessHosts = RemoteHostRoutes.SelectWithoutBlocks(
-            node.ReadModels.Routes.Current.HostRoutes ?? RemoteHostRoutes.GetInstalled(observed),
-            peerRoutes.All ?? installed,
-            view
-        );
-        desired = desired with
-        {
-            Tunnels = DesiredKernel
-                .GetTunnels(node.Fabric, (peerRoutes.All ?? installed).Concat(toBlocklessHosts), view)
-                ?.WithHostAddresses(observed),
-            Slaves =
-            [
-                .. desired
-                    .Slaves.Where(s => !_leaving.Contains(s.Endpoint) && stale?.Contains(s.Endpoint) != true)
-                    .Select(s => EncryptionGuard.WithRouteMtu(s, view, observed)),
-            ],
-            Routes = node.Announcements.Apply(desired.Routes),
-            Nat = desired.Nat is null ? null : DesiredNat.GetRules(view, node.Fabric, _leaving),
-            Configured = links.Configured,
-            EndpointsToRepair = desired.EndpointsToRepair.Union(repairs),
-        };
-        desired = desired with
-        {
-            Orphans = await OrphanScanner.FindOrphans(observed.Sandboxes, node, view, withSandboxes),
-        };
-        var (wanted, present) = await services.Read(observed, withSandboxes);
-        observed = observed with { Services = present };
-        desired = desired with
-        {
-            Encryption = links.Encryption.GetDesired(view, observed, desired.Orphans, toServices),
-            Services = wanted,
-        };
-        var toHosts = GetRemoteHostRoutes(desired, observed).Concat(toBlocklessHosts);
-        desired = PolicyRouting.AddTo(desired, view, observed, toHosts);
-        observed = observed with { Tables = withSandboxes ? await netlink.ListTables() : [] };
-        if (observed.Tables.Contains(HostFilter.Table))
-            node.ReadModels.Policy.Enforcer?.Tell(new HostTableFound(), ActorRefs.NoSender);
-        observed = observed with { Nat = await links.ObserveNat(desired, observed) };
-        var delta = KernelDelta.Between(desired, observed);
+        var plan = await Plan(observed, withSandboxes, stale ?? []);
+        var (view, desired) = (plan.View, plan.Desired);
+        var delta = KernelDelta.Between(desired, plan.Observed);
         if (withSandboxes)
-            delta = await AddRuntimeLinks(delta, desired, view, observed);
+            delta = await AddRuntimeLinks(delta, desired, view, plan.Observed);
         if (desired.Orphans.OutliveJournal(view, node.ReadModels.Catalogue.Current))
             delta = delta with { Ops = delta.Ops.RemoveAll(op => op is not UnplugSlave) };
 
         var (ops, deferred) = backoff.Select(delta.Ops, clock.Now);
         var failed = new List<(KernelOp Op, KernelFault Fault)>();
-        var setup = ops.TakeWhile(o => o is not SetEncryption).Count() + 1;
-        if (setup <= ops.Length && ops[setup - 1] is SetEncryption { Encryption: not null })
-        {
-            // Joins and advertisements depend on the result, which includes the key and may include a new parent.
-            await Apply(ops.Take(setup), netlink.Apply, failed);
-            var after = await netlink.Observe([]);
-            observed = observed with { Links = after.Links, Encryption = after.Encryption };
-        }
-        else
-        {
-            setup = 0;
-        }
-
-        await ApplyWithFilters(
-            [.. ops.Skip(setup).Where(o => o is not (UnplugSlave or DeleteLink or SetEncryption))],
-            observed,
-            failed
-        );
-        await Apply(ops.Where(o => o is UnplugSlave), netlink.Unplug, failed);
-        await Apply(ops.Where(o => o is SetEncryption { Encryption: null }), netlink.Apply, failed);
-        await Apply(ops.Where(o => o is DeleteLink), netlink.Unplug, failed);
+        observed = await Execute(ops, plan.Observed, failed);
         failed.ForEach(f => backoff.RecordFailure(f.Op, f.Fault));
         var report = new KernelReport(
             observed,
@@ -150,9 +66,7 @@ internal sealed class ReconcileRun(
             VanishedEndpoints = delta.Gone,
             Orphans = desired.Orphans,
             IsScanComplete = true,
-            HasNat = (desired.Nat ?? observed.Nat) is not null,
             Stale = stale,
-            ServiceSandboxes = [.. wanted.With(present).Sandboxes],
             DestroyedSandboxes = withSandboxes ? GetDestroyedSandboxes(view, destroyed, observed, delta) : destroyed,
             ShadowedRoutes = withSandboxes
                 ? await FindShadowedRoutes(desired.Routes)
@@ -162,34 +76,104 @@ internal sealed class ReconcileRun(
         return withSandboxes ? RecordContainerLinks(report, delta, view) : report;
     }
 
-    /// <summary>Creates or repairs a container's link only once its filters and encryption are installed.</summary>
-    private async Task ApplyWithFilters(
+    /// <summary>Derives the desired state, and completes the observed one.</summary>
+    private async Task<ReconcilePlan> Plan(
+        ObservedKernel observed,
+        bool withSandboxes,
+        ImmutableHashSet<EndpointId> stale
+    )
+    {
+        var found = await OrphanScanner.Scan(netlink, node, observed.Sandboxes, withSandboxes);
+
+        // Read the journaled state after the kernel state, so that every newly created link has a known endpoint.
+        var view = node.View.Current;
+        observed = observed with
+        {
+            Sandboxes = [.. observed.Sandboxes, .. OrphanScanner.ExcludeKnownLinks(found, view)],
+            Tables = withSandboxes ? await netlink.ListTables() : [],
+        };
+        var installed = observed.Routes.Where(r => r.Metric == Ownership.PeerMetric);
+        var toLoans = await netlink.FindLoanRoutes(node.ReadModels.Routes.Current, observed);
+        var toPeers = (peerRoutes.ActiveRoutes ?? installed).Concat(toLoans);
+        var desired = DesiredKernel.From(view, toPeers, node.Fabric);
+        var toBlocklessHosts = RemoteHostRoutes.SelectWithoutBlocks(
+            node.ReadModels.Routes.Current.HostRoutes ?? RemoteHostRoutes.GetInstalled(observed),
+            peerRoutes.All ?? installed,
+            view
+        );
+        var plan = new ReconcilePlan(view, withSandboxes, _leaving, toPeers)
+        {
+            Observed = observed,
+            Desired = desired with
+            {
+                Tunnels = DesiredKernel
+                    .GetTunnels(node.Fabric, (peerRoutes.All ?? installed).Concat(toBlocklessHosts), view)
+                    ?.WithHostAddresses(observed),
+                Slaves =
+                [
+                    .. desired
+                        .Slaves.Where(s => !_leaving.Contains(s.Endpoint) && !stale.Contains(s.Endpoint))
+                        .Select(s => steps.WithRouteMtu(s, view, observed)),
+                ],
+                Configured = links.Configured,
+                EndpointsToRepair = desired.EndpointsToRepair.Union(repairs),
+                Orphans = await OrphanScanner.FindOrphans(observed.Sandboxes, node, view, withSandboxes),
+            },
+        };
+        foreach (var step in steps.All)
+            await step.Plan(plan);
+        desired = plan.Desired with { Routes = node.Announcements.Apply(plan.Desired.Routes) };
+        var toHosts = GetRemoteHostRoutes(desired, plan.Observed).Concat(toBlocklessHosts);
+        return plan with { Desired = PolicyRouting.AddTo(desired, view, plan.Observed, toHosts) };
+    }
+
+    /// <summary>Applies the operations by stage, and returns the observed state that follows the setup.</summary>
+    private async Task<ObservedKernel> Execute(
+        ImmutableArray<KernelOp> ops,
+        ObservedKernel observed,
+        List<(KernelOp Op, KernelFault Fault)> failed
+    )
+    {
+        var setup = ops.Length - ops.Reverse().TakeWhile(o => o.GetStage() != KernelStage.Setup).Count();
+        if (setup > 0)
+        {
+            // Joins and advertisements depend on the result, which may include a new parent.
+            await Apply(ops.Take(setup), netlink.Apply, failed);
+            var after = await netlink.Observe([]);
+            observed = steps.All.Aggregate(observed with { Links = after.Links }, (all, s) => s.Refresh(all, after));
+        }
+
+        var changes = ops.Skip(setup).Where(o => o is not (UnplugSlave or DeleteLink));
+        await ApplyChanges([.. changes.Where(o => o.GetStage() == KernelStage.Change)], observed, failed);
+        await Apply(ops.Where(o => o is UnplugSlave), netlink.Unplug, failed);
+        await Apply(ops.Where(o => o.GetStage() == KernelStage.Teardown), netlink.Apply, failed);
+        await Apply(ops.Where(o => o is DeleteLink), netlink.Unplug, failed);
+        return observed;
+    }
+
+    /// <summary>Creates or repairs a container's link only once every step is prepared for it.</summary>
+    private async Task ApplyChanges(
         List<KernelOp> ops,
         ObservedKernel observed,
         List<(KernelOp Op, KernelFault Fault)> failed
     )
     {
-        var policy = node.ReadModels.Policy;
         var guarded = ops.FindAll(op => op is PlugSlave or RepairSlave);
         foreach (var op in guarded)
         {
             var slave = GetSlave(op)!;
-            if (
-                (links.Encryption.Check(slave.Network, observed) ?? await policy.Prepare(slave.Endpoint)) is { } fault
-                && ops.Remove(op)
-            )
-            {
+            var fault = steps.Check(slave.Network, observed) ?? await steps.Run(s => s.Prepare(slave.Endpoint));
+            if (fault is not null && ops.Remove(op))
                 failed.Add((op, fault));
-            }
         }
 
         await Apply(ops, netlink.Apply, failed);
 
-        // The policy's own health conditions report a failure of these.
+        // A feature's own health conditions report a failure of these.
         foreach (var op in guarded)
-            await policy.Bind(GetSlave(op)!.Endpoint);
+            await steps.Run(s => s.Complete(GetSlave(op)!.Endpoint, verifies: false));
         foreach (var endpoint in repairs)
-            await policy.Repair(endpoint);
+            await steps.Run(s => s.Complete(endpoint, verifies: true));
     }
 
     /// <summary>Skips hosts whose tunnel is not in use because a routing daemon has a route to their blocks.</summary>
@@ -356,12 +340,5 @@ internal sealed class ReconcileRun(
 
     private static bool IsAlreadyDeleted(KernelOp op, KernelFault fault) =>
         fault.Class == FaultClass.NotFound
-        && op
-            is DeleteLink
-                or DeleteRoute
-                or DeleteRule
-                or UnplugSlave
-                or LimitRoutes
-                or SetServiceBinding
-                or SetServiceRedirect { IsPresent: false };
+        && (op is DeleteLink or DeleteRoute or DeleteRule or UnplugSlave or LimitRoutes || op.IsRemoval());
 }

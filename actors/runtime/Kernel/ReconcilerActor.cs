@@ -21,6 +21,7 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
 
     private readonly NodeContext _node;
     private readonly NetlinkWorkerPool _netlink;
+    private readonly ReconcilerSteps _steps;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly LinkRequests _links;
     private readonly PeerRouteTable _peerRoutes;
@@ -50,15 +51,15 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
     /// </summary>
     private bool _requestsFirst;
 
-    public ReconcilerActor(NodeContext node, NetlinkWorkerPool netlink)
+    public ReconcilerActor(NodeContext node, NetlinkWorkerPool netlink, ReconcilerSteps steps)
     {
-        (_node, _netlink) = (node, netlink);
-        _links = new(node, netlink, Self);
+        (_node, _netlink, _steps) = (node, netlink, steps);
+        _links = new(node, netlink, steps, Self);
         _peerRoutes = new(node);
     }
 
-    internal static Supervised Supervised(NodeContext node, NetlinkWorkerPool netlink) =>
-        new(Props.Create<ReconcilerActor>(node, netlink))
+    internal static Supervised Supervised(NodeContext node, NetlinkWorkerPool netlink, ReconcilerSteps steps) =>
+        new(Props.Create<ReconcilerActor>(node, netlink, steps))
         {
             ShouldRedeliver = static message =>
                 message is Reconcile or PlugSlave or (IKernelRequest and not (PeerRoutes or OwnRoute)),
@@ -82,6 +83,7 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
         Context.System.EventStream.Subscribe(Self, typeof(PeersChanged));
         Context.System.EventStream.Subscribe(Self, typeof(FenceChanged));
         Context.System.EventStream.Subscribe(Self, typeof(NamespaceDeleted));
+        Context.System.EventStream.Subscribe(Self, typeof(KernelChanged));
         // Read after subscribing, so that no update is missed.
         _peerRoutes.UpdateDeadHops(_node.ReadModels.Peers.Current.Dead);
         if (_node.ReadModels.Kernel.Current == KernelReport.Empty)
@@ -122,8 +124,8 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
             case UnplugEndpoint unplug:
                 _links.Delete(unplug, Sender);
                 break;
-            case ReaddressLink readdress:
-                _links.Readdress(readdress, Sender);
+            case ChangeLink change:
+                _links.Change(change, Sender);
                 break;
             case CancelUnplug keep:
                 if (_links.CancelDelete(keep.Endpoint))
@@ -235,10 +237,8 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
         var network = request.DetachedState ?? _node.View.Current.Networks.GetValueOrDefault(request.Network);
         if (network?.Spec is not { } spec || (request.DetachedState is not null && HasManagedParent(network)))
             return null;
-        if (spec.IsEncrypted)
+        if (_steps.All.Any(step => step.NeedsRun(spec)))
             return null;
-        if (spec.HasNat || (spec.IsRouted && _node.ReadModels.Kernel.Current.HasNat))
-            return null; // The nftables table lists the subnets of all routed networks.
         if (request.DetachedState is not null)
             _attached.Remove(request.Network);
         else if (_attached.TryGetValue(request.Network, out var existing))
@@ -326,7 +326,7 @@ public sealed class ReconcilerActor : ReplyOnFailureActor, IWithTimers, IWithSta
         _desired = (view, _peerRoutes.Version);
 
         var repairs = _currentRunCallers.SelectMany(c => c.Request.Repairs).ToImmutableHashSet();
-        var run = new ReconcileRun(_netlink, _node, _log, _peerRoutes, _links, repairs);
+        var run = new ReconcileRun(_netlink, _node, _log, _peerRoutes, _links, _steps, repairs);
         run.Run(_currentRunCallers.Exists(c => c.Request.WithSandboxes), _backoff, Context.System.Scheduler)
             .PipeTo(Self);
     }

@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Ipam;
 
 namespace IpvlanActors.Runtime.Kernel;
@@ -25,7 +24,7 @@ public sealed record RestoreLink(PlugSlave Plug) : IKernelRequest;
 public sealed record UnplugEndpoint(NetworkId Network, EndpointId Endpoint, Sandbox Sandbox, bool IsHandedOver = false)
     : IKernelRequest
 {
-    /// <summary>Whether the link is known to be gone, so that only the endpoint's NAT state is removed.</summary>
+    /// <summary>Whether the link is known to be gone, so that only the features' objects are removed.</summary>
     public bool IsLinkGone { get; init; }
 }
 
@@ -44,10 +43,10 @@ public sealed record PrepareRuntimeLink(RuntimeLink Slave, Sandbox Sandbox, bool
 }
 
 /// <summary>
-/// Removes a lost lease's address from a joined endpoint's link, or adds a valid lease's address and routes. The reply
-/// is <see cref="SlaveHandled"/>.
+/// Runs a feature's change of a joined endpoint's link between two reconciliations. The reply is
+/// <see cref="SlaveHandled"/>.
 /// </summary>
-public sealed record ReaddressLink(EndpointState Endpoint, Lease Lease) : IKernelRequest;
+public sealed record ChangeLink(EndpointId Endpoint, Func<NetlinkWorkerPool, Task<OpsApplied>> Apply) : IKernelRequest;
 
 public sealed record SlaveHandled(EndpointId Endpoint, KernelFault? Fault);
 

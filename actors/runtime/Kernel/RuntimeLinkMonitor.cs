@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using IpvlanActors.Domain.Encryption;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Reconciling;
 
@@ -13,7 +12,7 @@ namespace IpvlanActors.Runtime.Kernel;
 /// Every Docker join triggers a reconciliation, which later joins wait for. A container is therefore read only when its
 /// parent has been replaced, while its link is missing, once per <see cref="ScanInterval"/>, or to limit its routes.
 /// </remarks>
-internal sealed class RuntimeLinkMonitor(NodeContext node, NetlinkWorkerPool netlink)
+internal sealed class RuntimeLinkMonitor(NodeContext node, NetlinkWorkerPool netlink, ReconcilerSteps steps)
 {
     private static readonly TimeSpan ScanInterval = TimeSpan.FromSeconds(30);
 
@@ -119,7 +118,7 @@ internal sealed class RuntimeLinkMonitor(NodeContext node, NetlinkWorkerPool net
                 || (isKnown && (isDue || last.IsMissing || last.ParentIndex != parent));
 
             // Docker's link keeps its MTU while the container runs, so a configured one goes on the routes too.
-            var routeMtu = DesiredEncryption.GetRouteMtu(linkMtu: null, view.Networks[link.Network], observed);
+            var routeMtu = steps.GetRouteMtu(view.Networks[link.Network], observed);
             routeMtu = routeMtu == 0 ? 0 : link.Mtu ?? routeMtu;
             if (isSuspect || routeMtu != last.RouteMtu)
                 suspects.Add(new(endpoint, link, parent, routeMtu, MayBeAbsent: !isSuspect));

@@ -60,7 +60,7 @@ internal sealed class PortAdmission(NodeContext node, NetlinkWorkerPool kernel)
                 var others = node.View.Current.Endpoints.Values.Where(e => (e.Network, e.Name) != endpoint);
                 if (PortRules.FindConflict(ports, sandbox.Path, others) is { } conflict)
                     return conflict;
-                return checksSockets && await kernel.FindBoundPort(ports) is { } bound ? InUse(bound) : await work();
+                return checksSockets && await FindBoundPort(ports) is { } bound ? InUse(bound) : await work();
             });
 
     private async Task<Result<ImmutableArray<string>>> Choose(ImmutableArray<string> mappings)
@@ -92,7 +92,7 @@ internal sealed class PortAdmission(NodeContext node, NetlinkWorkerPool kernel)
         {
             foreach (var port in candidates.Where(p => taken.Add((p.Protocol, p.HostPort))))
             {
-                if (await kernel.FindBoundPort(new([port])) is null)
+                if (await FindBoundPort(new([port])) is null)
                     return port.ToString();
             }
 
@@ -106,4 +106,7 @@ internal sealed class PortAdmission(NodeContext node, NetlinkWorkerPool kernel)
             $"cannot publish port {bound}: a process on this host is using port {bound.HostPort}. Use another host "
                 + $"port, or find the process with 'ss -tulpn sport = {bound.HostPort}'."
         );
+
+    private Task<PublishedPort?> FindBoundPort(PortList ports) =>
+        kernel.Read(k => k.For<INatKernel>().FindBoundPort(ports));
 }

@@ -19,6 +19,8 @@ public sealed record NetworkServices(
 {
     internal static readonly TimeSpan KernelTimeout = TimeSpan.FromSeconds(60);
 
+    public ReconcilerSteps Steps { get; init; } = ReconcilerSteps.None;
+
     /// <summary>The actor that journals this host's cluster state.</summary>
     public IActorRef Host { get; init; } = ActorRefs.Nobody;
 

@@ -1,4 +1,4 @@
-using IpvlanActors.Runtime.Policy;
+using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.Networks;
 
@@ -6,7 +6,9 @@ namespace IpvlanActors.Runtime.Networks;
 /// Maintains <see cref="RolloutState.Applied"/>. After a change of the configuration, it waits until the actors that
 /// own the networks, the filters and the cached catalogue have finished their work, and records the result.
 /// </summary>
-internal sealed class RolloutActor(NodeContext node, IActorRef networks, IActorRef cache) : UntypedActor, IWithTimers
+internal sealed class RolloutActor(NodeContext node, IActorRef networks, IActorRef cache, ReconcilerSteps steps)
+    : UntypedActor,
+        IWithTimers
 {
     /// <summary>How long reachable hosts may take before <c>status</c> reports them.</summary>
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(5);
@@ -83,7 +85,7 @@ internal sealed class RolloutActor(NodeContext node, IActorRef networks, IActorR
         var saving = cache.Request(new CatalogueCacheActor.Flush(), StepTimeout);
         await networks.Request(new AwaitUpdates(), StepTimeout);
         var failures = new List<ConfigurationFailure>();
-        if (await _models.Policy.Sync() is { } fault)
+        if (await steps.Sync() is { } fault)
             failures.AddRange(ForParts(fault.Text, ConfigurationPart.Rules, ConfigurationPart.Networks));
         if ((await saving).Refusal is { } unsaved)
             failures.AddRange(ForParts(unsaved.Text, ConfigurationPart.Rules, ConfigurationPart.Revocations));

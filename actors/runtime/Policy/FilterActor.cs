@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Dns;
 
 namespace IpvlanActors.Runtime.Policy;
 
@@ -42,7 +43,7 @@ internal sealed class FilterActor(NodeContext node, Func<IFilterTables> openTabl
         node.Queries.Register<DenialsQuery, DenialsReply>(
             (query, cancel) => self.Ask<Result<DenialsReply>>(query, QueryTimeout, cancel)
         );
-        _models.Dns.Policy.OnBlockChanged = id => _ = _models.Policy.Bind(id); // The next tick covers a failure.
+        Context.System.EventStream.Subscribe(self, typeof(ResolverBlockChanged));
         self.Tell(Signal.Changed);
     }
 
@@ -61,6 +62,10 @@ internal sealed class FilterActor(NodeContext node, Func<IFilterTables> openTabl
         {
             case FilterEndpoint request:
                 Sender.Tell(new FiltersApplied(_filters.Update(request.Endpoint, request.Mode)));
+                break;
+            case ResolverBlockChanged changed:
+                if (_models.Policy.IsUsed)
+                    _filters.Update(changed.Endpoint, FilterMode.Update); // The next tick covers a failure.
                 break;
             case ReleaseFilters release:
                 Sender.Tell(new FiltersApplied(_filters.Release(release.Endpoint)));
@@ -136,7 +141,7 @@ internal sealed class FilterActor(NodeContext node, Func<IFilterTables> openTabl
             _models.Compared.NextChange,
             _models.Policy.Workloads.NextChange,
         ];
-        var isActive = _models.Policy.IsUsed();
+        var isActive = _models.Policy.IsUsed;
         if (_watch.Change is { IsCompleted: false } && _watch.IsActive == isActive)
             return;
         Task[] inputs = isActive ? [_models.Directory.NextChange, _models.Kernel.NextChange] : [];

@@ -95,7 +95,7 @@ internal sealed partial class FilterReconciler : IDisposable
     public bool BeginRound(bool checksConnections)
     {
         CheckKernelSupport();
-        if (!_models.Policy.IsUsed())
+        if (!_models.Policy.IsUsed)
         {
             (_plan, _remote) = (null, (null, []));
             _changed.Clear();

@@ -111,7 +111,7 @@ public sealed record ChangePolicyCommand(ImmutableArray<RuleRequest> Allow, Immu
             return new(new Refusal(RefusalCodes.NotReady, Text));
         }
 
-        return await models.Policy.Sync() is { } fault
+        return await context.Services.Steps.Sync() is { } fault
             ? new(
                 new Refusal(
                     RefusalCodes.KernelRefused,

@@ -32,8 +32,7 @@ public sealed class PolicyState(ReadModels models)
         set => _hasFilters = value;
     }
 
-    /// <summary>The actor that applies the filters, or null until the node has started it.</summary>
-    internal IActorRef? Enforcer { get; set; }
+    internal bool IsUsed => HasFilters || IsActive;
 
     /// <summary>Provides the host's addresses for the filters that precede the first reconciliation.</summary>
     internal ObservedKernel LinksAtStart { get; set; } = ObservedKernel.Empty;

@@ -13,7 +13,7 @@ namespace IpvlanActors.Runtime.ServiceAddresses;
 /// The node starts it when a network first has such an address. It has a thread of its own, so that other work cannot
 /// delay a failover.
 /// </summary>
-internal sealed class ServiceAddressActor(
+public sealed class ServiceAddressActor(
     NodeContext node,
     IActorRef networks,
     IActorRef reconciler,
@@ -39,8 +39,13 @@ internal sealed class ServiceAddressActor(
 
     public ITimerScheduler Timers { get; set; } = null!;
 
+    public static FeatureActor Describe(Func<LinkName, IpFamily, IServiceProbe> openProbe) =>
+        new("services", WhenNeeded, (node, networks, reconciler) =>
+            Props.Create<ServiceAddressActor>(node, networks, reconciler, openProbe)
+        );
+
     /// <summary>Completes when the actor is needed, which includes releasing an address that was removed.</summary>
-    public static async Task WhenNeeded(ReadModels models)
+    private static async Task WhenNeeded(ReadModels models)
     {
         if (models.View.Current.Endpoints.Values.Any(e => e.Held is { IsEmpty: false }))
             return;

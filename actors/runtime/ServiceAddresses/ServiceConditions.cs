@@ -19,7 +19,7 @@ public static class ServiceConditions
         from service in ServiceAddressOption.GetAll(spec)
         select (id, spec, service);
 
-    internal static IEnumerable<HealthCondition> Evaluate(ReadModels models) =>
+    public static IEnumerable<HealthCondition> Evaluate(ReadModels models) =>
         GetAll(models)
             .Select(s => Evaluate(s.Spec, s.Service, models))
             .OfType<HealthCondition>()

@@ -4,7 +4,7 @@ using IpvlanActors.Runtime.Health;
 namespace IpvlanActors.Runtime.Slaac;
 
 /// <summary>Reports containers that have IPv6 enabled, but no address from a router advertisement.</summary>
-internal static class SlaacConditions
+public static class SlaacConditions
 {
     private const int MaxListed = 5;
 

@@ -1,6 +1,4 @@
-using IpvlanActors.Domain.Encryption;
 using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Reconciling;
 
 namespace IpvlanActors.Runtime.State;
@@ -42,12 +40,6 @@ public sealed record KernelReport(
     /// </summary>
     public ImmutableHashSet<EndpointId>? Stale { get; init; }
 
-    /// <summary>Whether the nftables table was desired or present.</summary>
-    public bool HasNat { get; init; }
-
-    /// <summary>The namespaces that had or needed objects of service addresses. Null is the host's.</summary>
-    public ImmutableArray<Sandbox?> ServiceSandboxes { get; init; } = [];
-
     /// <summary>Why the last run was aborted, or null if it completed.</summary>
     public string? Failure { get; init; }
 
@@ -78,11 +70,8 @@ public sealed record KernelReport(
                 {
                     CreateDummy op => op.Name == network.Parent?.Name,
                     CreateVlan op => op.Name == network.Parent?.Name,
-                    SetNat or CreateNatLink => network.Spec is { HasNat: true },
-                    SetEncryption => network.Spec is { IsEncrypted: true },
-                    SetHairpin op => op.Hairpin.Parent == network.Parent?.Name,
                     AddRoute op => network.Spec?.Subnets.Any(s => s.Prefix.Overlaps(op.Route.Destination)) == true,
-                    _ => false,
+                    var op => op.IsNeededBy(network.Spec, network.Parent?.Name),
                 }
             )
             .Fault;

@@ -35,6 +35,8 @@ public sealed class ReadModelWriters
 
     public Latest<ImmutableHashSet<(EndpointId Endpoint, Ip Address)>> ReadyMembers { get; } = new([]);
 
+    public Latest<ImmutableArray<Func<ReadModels, IEnumerable<HealthCondition>>>> FeatureConditions { get; } = new([]);
+
     public Latest<AppliedConfiguration> Applied { get; } = new(AppliedConfiguration.None);
 
     // The actors of the networks. Each changes only its own entries, with Update.
@@ -66,6 +68,7 @@ public sealed class ReadModelWriters
     public Latest<TermLoss?> LostTerm { get; } = new(null);
     public Latest<SortedMap<NetworkId, string>> DockerNetworkNames { get; } = new(SortedMap<NetworkId, string>.Empty);
 
+    public Latest<Version?> DockerApi { get; } = new(null);
     public Latest<DockerContainers?> DockerContainers { get; } = new(null);
 
     public Latest<SortedMap<EndpointId, string>> PodmanHealth { get; } = new(SortedMap<EndpointId, string>.Empty);

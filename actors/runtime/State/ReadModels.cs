@@ -144,6 +144,9 @@ public sealed record ReadModels(HostViewStore View)
     /// <summary>The local Docker's name for each network, where it differs from the network's own.</summary>
     public ILatest<SortedMap<NetworkId, string>> DockerNetworkNames => Writers.DockerNetworkNames;
 
+    /// <summary>The Engine API version of the local dockerd, or null if it is unknown.</summary>
+    public ILatest<Version?> DockerApi => Writers.DockerApi;
+
     /// <summary>The local Docker's containers, or null if ipvland cannot inspect them.</summary>
     public ILatest<DockerContainers?> DockerContainers => Writers.DockerContainers;
 
@@ -239,6 +242,9 @@ public sealed record ReadModels(HostViewStore View)
     /// Conditions found by the daemon's own checks. <see cref="Runtime.Health.NodeHealth"/> has the full list.
     /// </summary>
     public ReportedConditions Reported { get; } = new();
+
+    /// <summary>The conditions that the node's features derive from these models.</summary>
+    public IEnumerable<HealthCondition> FeatureConditions => Writers.FeatureConditions.Current.SelectMany(f => f(this));
 
     /// <summary>
     /// The reason this host must not allocate addresses or advertise routes, or null if it may. Existing allocations

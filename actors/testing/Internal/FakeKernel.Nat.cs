@@ -24,7 +24,7 @@ public sealed partial class FakeKernel
         return _nat;
     }
 
-    public IDisposable? WatchNat(Action onChanged)
+    public IDisposable? WatchTables(Action onChanged)
     {
         _natWatcher = onChanged;
         return null;

@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Encryption;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Nat;
@@ -14,7 +15,7 @@ namespace IpvlanActors.Testing.Internal;
 /// <remarks>
 /// See FakeKernel.Setup.cs for test setup, FakeKernel.Rules.cs for validation and FakeKernel.Text.cs for rendering.
 /// </remarks>
-public sealed partial class FakeKernel : IKernel
+public sealed partial class FakeKernel : IKernel, INatKernel, IEncryptionKernel, IServiceKernel, IDhcpKernel
 {
     public const string BootId = "11111111-2222-3333-4444-555555555555";
 
@@ -267,6 +268,9 @@ public sealed partial class FakeKernel : IKernel
             DeleteRule o => SetRule(o, o.Rule),
             _ => throw new ArgumentException($"The fake kernel does not support {op}.", nameof(op)),
         };
+
+    public T For<T>()
+        where T : class => (T)(object)this;
 
     public bool LacksWireGuard { get; set; }
 

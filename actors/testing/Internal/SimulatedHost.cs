@@ -6,13 +6,21 @@ using Akka.DistributedData;
 using IpvlanActors.Client;
 using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Policy;
 using IpvlanActors.Journal;
 using IpvlanActors.Journal.Retention;
 using IpvlanActors.Raft;
 using IpvlanActors.Runtime.Clustering.Connection;
 using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Dhcp;
+using IpvlanActors.Runtime.Encryption;
 using IpvlanActors.Runtime.Hosting;
+using IpvlanActors.Runtime.Kernel;
+using IpvlanActors.Runtime.Nat;
+using IpvlanActors.Runtime.Policy;
+using IpvlanActors.Runtime.ServiceAddresses;
+using IpvlanActors.Runtime.Slaac;
 using IpvlanActors.Runtime.State;
 using IpvlanActors.Sqlite;
 
@@ -89,6 +97,22 @@ public class SimulatedHost(string name, string address, int port, params int[] s
     /// <summary>The actor system of the cluster connection, or null if it has not started yet.</summary>
     protected virtual ActorSystem? ClusterSystem => _replicaSystem;
 
+    /// <summary>Returns the daemon's features, on a simulated kernel.</summary>
+    public static ImmutableArray<NodeFeature> CreateFeatures(FakeKernel kernel, IFilterTables filters) =>
+        [
+            new() { Step = c => new NatStep(c.Node, c.Netlink) },
+            new()
+            {
+                Step = c => new ServiceAddressStep(c.Node, c.Netlink),
+                Conditions = ServiceConditions.Evaluate,
+                Actor = ServiceAddressActor.Describe((_, _) => kernel.OpenServiceProbe()),
+            },
+            new() { Step = c => new EncryptionStep(c.Node, c.Netlink) },
+            new() { Step = c => FilterStep.Start(c, () => filters) },
+            new() { Conditions = LeaseOverlapConditions.Evaluate },
+            new() { Conditions = m => SlaacConditions.Evaluate(m.View.Current, TimeProvider.System.GetUtcNow()) },
+        ];
+
     public async Task Start()
     {
         if (Incarnation == 0)
@@ -164,8 +188,7 @@ public class SimulatedHost(string name, string address, int port, params int[] s
         };
         return new(() => Kernel, static () => null, static () => [], () => options)
         {
-            OpenFilters = () => Filters,
-            OpenServiceProbe = (_, _) => Kernel.OpenServiceProbe(),
+            Features = CreateFeatures(Kernel, Filters),
             OpenHistory = () => new HostHistory(Journal),
             OpenRegistryHistory = () => new SqliteRegistryHistory(Journal),
         };

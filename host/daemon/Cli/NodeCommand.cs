@@ -3,10 +3,7 @@ using System.Globalization;
 using Akka.Actor;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Enrolment;
-using IpvlanActors.Daemon.Features.Dhcp;
-using IpvlanActors.Daemon.Features.Discovery;
-using IpvlanActors.Daemon.Features.Dns;
-using IpvlanActors.Daemon.Features.Slaac;
+using IpvlanActors.Daemon.Features;
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Health.Probes;
 using IpvlanActors.Daemon.Http;
@@ -18,7 +15,6 @@ using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Daemon.Runtimes.Cni;
 using IpvlanActors.Daemon.Runtimes.Docker;
 using IpvlanActors.Daemon.Runtimes.Kubernetes;
-using IpvlanActors.Daemon.Runtimes.Podman;
 using IpvlanActors.Daemon.Security;
 using IpvlanActors.Daemon.Telemetry;
 using IpvlanActors.Daemon.Web;
@@ -110,70 +106,58 @@ public static class NodeCommand
         daemon.Reload = new(daemon, config, configFile, data, socket);
         daemon.Reload.ReportMistakes();
 
-        // The runner stops everything in reverse order. The services of containers run until the node has stopped.
-        await using var services = new ServiceRunner(node);
-        var dns = new DnsService(node.Context.ReadModels, settings.Dns, node.System.Log)
-        {
-            OnNamespaceDeleted = () => node.System.EventStream.Publish(new Runtime.Kernel.NamespaceDeleted()),
-        };
-        services.Start(dns.Service);
-        services.Start(
+        // The runner stops everything in reverse order. The jobs for containers run until the node has stopped.
+        await using var jobs = new JobRunner(node);
+        foreach (var feature in Feature.All)
+            feature.StartContainerJobs(daemon, jobs);
+        jobs.Start(
             new("the neighbour responder", new HostNeighbourResponder(node.Context.ReadModels, node.System.Log).Run)
         );
-        services.Start(new SlaacService(node).Service);
-        services.Start(new AdoptionFile(node.Context.ReadModels, settings.Data).Service);
-        var podman = new PodmanInspector(
-            new(node, "podman"),
-            node.Context.ReadModels,
-            node.Context.Writers.PodmanHealth,
-            PodmanInspector.DefaultSocket
-        );
-        node.Context.ReadModels.Dns.Policy.AwaitsPodman = podman.IsPending;
-        services.Start(podman.Service);
-        services.Start(new PodmanSidecarFinder(node.Context.ReadModels, PodmanInspector.DefaultSocket).Service);
-        services.OnShutdown(async () =>
+        jobs.Start(new AdoptionFile(node.Context.ReadModels, settings.Data).Job);
+        daemon.Podman.Start(jobs);
+        jobs.OnShutdown(async () =>
         {
             await node.Stop();
             journal.IsNodeStopped = true;
         });
-        daemon.Kubernetes = settings.Kubernetes is null ? null : new(daemon, services);
-        services.Start(new DiscoveryService(node.Context, settings).Service);
-        await OpenApis(daemon, docker, services);
-        services.Start(new LeaseFile(node.Context, settings.Socket).Service); // The socket's directory now exists.
+        daemon.Kubernetes = settings.Kubernetes is null ? null : new(daemon, jobs);
+        foreach (var feature in Feature.All)
+            feature.StartJobs(daemon, jobs);
+        await OpenApis(daemon, docker, jobs);
         using var telemetry = new NodeTelemetry(daemon, enableScraping: settings.ServesMetrics);
-        await WebListeners.Open(daemon, telemetry, services);
+        await WebListeners.Open(daemon, telemetry, jobs);
         node.System.ActorOf(Props.Create<WatchdogActor>((Action)Systemd.NotifyWatchdog), "pulse");
         node.System.ActorOf(Props.Create<TunnelEchoActor>(node.Context), "tunnel-echo");
         Systemd.NotifyReady();
         reloads.Start(daemon.Reload);
-        services.Start(StartReserve.CreateService(settings.Data));
-        new HealthMonitor(daemon, Doctor.ProbeKernel).Start(services);
+        jobs.Start(StartReserve.CreateJob(settings.Data));
+        new HealthMonitor(daemon, Doctor.ProbeKernel).Start(jobs);
         if (settings.JournalKeep is { } keep)
-            services.Start(daemon.Retention.CreateService(keep));
-        new EnrolmentMonitor(daemon.Enrolment).Start(services);
-        daemon.Kubernetes?.Start(services);
+            jobs.Start(daemon.Retention.CreateJob(keep));
+        new EnrolmentMonitor(daemon.Enrolment).Start(jobs);
+        daemon.Kubernetes?.Start(jobs);
 
         var ended = node.Context.Ended.Task;
         var isStopping = await WaitForShutdown(Task.WhenAny(daemon.Enrolment.WhenLeft, ended), cancellationToken);
         if (isStopping)
             Systemd.NotifyStopping();
-        await services.DisposeAsync();
+        await jobs.DisposeAsync();
         if (ended.IsCompleted && !daemon.Enrolment.WhenLeft.IsCompleted)
             identity.End(node.Context.View.Current, await ended);
         return isStopping || cancellationToken.IsCancellationRequested ? null : daemon.Reload.ActiveConfig;
     }
 
     /// <summary>Starts to serve Docker, the API socket and the TCP API, and prints that the node is ready.</summary>
-    private static async Task OpenApis(DaemonContext daemon, DockerIntegration? docker, ServiceRunner services)
+    private static async Task OpenApis(DaemonContext daemon, DockerIntegration? docker, JobRunner jobs)
     {
         var settings = daemon.Settings;
-        docker?.Serve(daemon.Node, services);
+        docker?.Serve(daemon.Node, jobs);
         var removals = new DeferredCniRemovals(settings.Socket, daemon.Node.Commands);
         await removals.Apply();
         var api = await ApiServer.Start(daemon);
-        services.OnShutdown(() => api.DisposeAsync().AsTask());
-        var tcp = await TcpApi.Open(daemon, services);
-        services.OnShutdown(() =>
+        jobs.OnShutdown(() => api.DisposeAsync().AsTask());
+        var tcp = await TcpApi.Open(daemon, jobs);
+        jobs.OnShutdown(() =>
             Task.WhenAll(ServerShutdown.Drain(api, tcp?.App, docker?.Server), daemon.ClusterPort.Close())
         );
         await Console.Out.WriteLineAsync(

@@ -2,8 +2,10 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Machine;
+using IpvlanActors.Domain.Encryption;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Domain.ServiceAddresses;
 using IpvlanActors.Journal;
@@ -21,6 +23,11 @@ public static class UninstallCommand
 
     /// <summary>The directories of named network namespaces created by users and by Docker.</summary>
     private static readonly string[] NamedNamespaces = ["/run/netns", "/run/docker/netns"];
+
+    private static readonly DesiredKernel Nothing = DesiredKernel.Empty with
+    {
+        Features = [new DesiredNat(null, []), new DesiredServices(ServiceObjects.None), new DesiredWireGuard(null)],
+    };
 
     public static Command Build()
     {
@@ -63,15 +70,17 @@ public static class UninstallCommand
             var view = LoadView(data, error);
             var observed = kernel.Observe(FindSandboxes(view, kernel)) with
             {
-                Nat = kernel.ReadNat(),
+                Nat = kernel.For<INatKernel>().ReadNat(),
                 Services = DesiredServices
                     .GetCandidates(view)
                     .Select(e => kernel.ResolveSandbox(e.Sandbox!.Path).Sandbox)
                     .Append(null)
                     .Distinct()
-                    .Aggregate(ServiceObjects.None, (all, place) => all.With(kernel.ObserveServices(place).Objects)),
+                    .Aggregate(ServiceObjects.None, (all, place) =>
+                        all.With(kernel.For<IServiceKernel>().ObserveServices(place).Objects)
+                    ),
             };
-            var ops = KernelDelta.Between(DesiredKernel.Empty, observed).Ops;
+            var ops = KernelDelta.Between(Nothing, observed).Ops;
             var remaining = dryRun ? ops.Length : Apply(kernel, ops, error);
             if (json)
             {

@@ -43,23 +43,19 @@ internal sealed class EnrolmentMonitor(EnrolmentService enrolment)
             _ => null,
         };
 
-    public void Start(ServiceRunner services)
+    public void Start(JobRunner jobs)
     {
         var renewal = new CertificateRenewal(enrolment);
-        services.Start(CreateService(HealthCodes.AddressMissing, "update the cluster address", FollowAddress));
-        services.Start(CreateService(HealthCodes.CaKey, "copy the CA key", CopyKey));
-        services.Start(CreateService(HealthCodes.CertificateRenewal, "renew the certificate", renewal.Check));
-        services.Start(CreateService(HealthCodes.MergeFailed, "follow a merge", new MergePreparation(enrolment).Check));
+        jobs.Start(CreateJob(HealthCodes.AddressMissing, "update the cluster address", FollowAddress));
+        jobs.Start(CreateJob(HealthCodes.CaKey, "copy the CA key", CopyKey));
+        jobs.Start(CreateJob(HealthCodes.CertificateRenewal, "renew the certificate", renewal.Check));
+        jobs.Start(CreateJob(HealthCodes.MergeFailed, "follow a merge", new MergePreparation(enrolment).Check));
         if (enrolment.Settings.Kubernetes is null) // A Kubernetes node decides itself whether the file applies.
-            services.Start(CreateService(HealthCodes.JoinFailed, "join the cluster", JoinFromFile));
+            jobs.Start(CreateJob(HealthCodes.JoinFailed, "join the cluster", JoinFromFile));
     }
 
     /// <summary>Repeats a task. Backs off after failures, until the settings change or the clock is set.</summary>
-    private DaemonService CreateService(
-        string code,
-        string action,
-        Func<CancellationToken, Task<Result<TaskReport>>> task
-    )
+    private Job CreateJob(string code, string action, Func<CancellationToken, Task<Result<TaskReport>>> task)
     {
         return new(code, Run)
         {

@@ -1,12 +1,12 @@
 using IpvlanActors.Daemon.Config;
-using IpvlanActors.Daemon.Features.Encryption;
-using IpvlanActors.Daemon.Features.Nat;
+using IpvlanActors.Daemon.Features;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Daemon.Runtimes.Docker;
 using IpvlanActors.Daemon.Runtimes.Podman;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Journal;
 using IpvlanActors.Netlink;
 using IpvlanActors.Runtime.Health;
@@ -42,7 +42,7 @@ internal static class Doctor
         var firewall = FirewallChecks.Run(
             models.View.Current,
             FirewallChecks.ListRuleset,
-            kernel: models.Kernel.Current.HasNat ? ObserveKernel() : null,
+            kernel: !DesiredNat.GetParents(models.View.Current).IsEmpty ? ObserveKernel() : null,
             hasPeers: models.Catalogue.Current.Hosts.Count > 1
         );
         var (seeds, database) = (ClusterChecks.CheckSeeds(daemon.Settings.Seeds), HealthChecks.RefreshDatabase(daemon));
@@ -58,14 +58,12 @@ internal static class Doctor
             .. HealthChecks.RefreshMachine(daemon),
             .. LinkChecks.Check(view, observed, new("/"), FindObstacles),
             .. NeighbourMtuChecks.Run(view, observed),
-            .. NatChecks.CheckHostAddresses(view, observed),
-            .. NatChecks.CheckConflicts(view),
             .. DockerChecks.CheckNamesakes(models),
             .. await seeds,
             .. await database,
             .. await paths,
             .. await tunnels,
-            .. EncryptionChecks.Run(models),
+            .. Feature.All.SelectMany(f => f.Diagnose(models, observed)),
             .. await routers,
             .. await sources,
             .. await firewall,

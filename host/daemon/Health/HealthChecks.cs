@@ -1,6 +1,5 @@
 using IpvlanActors.Daemon.Config;
-using IpvlanActors.Daemon.Features.Encryption;
-using IpvlanActors.Daemon.Features.Nat;
+using IpvlanActors.Daemon.Features;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Daemon.Runtimes.Docker;
@@ -57,11 +56,6 @@ internal static class HealthChecks
             FirewallChecks.RunForForwardedNat(models.View.Current, FirewallChecks.ListRuleset, Files)
         );
 
-    public static void RefreshEncryption(ReadModels models, EncryptionChecks checks) =>
-        Record(models, HealthCodes.Encryption, () =>
-            checks.SelectLasting(EncryptionChecks.Run(models), DateTimeOffset.UtcNow)
-        );
-
     /// <summary>Probes the kernel's features. Returns true if none is missing.</summary>
     public static async Task<bool> RefreshKernel(DaemonContext daemon, Func<KernelFeatures> probe)
     {
@@ -113,7 +107,7 @@ internal static class HealthChecks
             .. MachineChecks.CheckCloud(Files, view),
             .. MachineChecks.CheckReversePathFilter(Files, view),
             .. SavedFirewallChecks.Check(Files),
-            .. NatChecks.CheckForwarding(Files, view),
+            .. Feature.All.SelectMany(f => f.CheckMachine(Files, view)),
             .. PodmanChecks.Check(Files, view, Environment.MachineName, rules),
             .. DockerChecks.CheckPublishedPorts(view),
             .. KubernetesChecks.Check(Files, view, watchesPolicies: settings.Kubernetes?.EnforcesPolicies == true),
@@ -121,7 +115,8 @@ internal static class HealthChecks
             .. ClusterChecks.CheckListeners(settings, DateTime.Now),
         ];
 
-    private static IReadOnlyList<HealthCondition> Record(
+    /// <summary>Runs a check, and replaces the conditions of its source with the warnings and errors.</summary>
+    public static IReadOnlyList<HealthCondition> Record(
         ReadModels models,
         string source,
         Func<IEnumerable<HealthCondition>> check

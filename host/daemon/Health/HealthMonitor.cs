@@ -1,4 +1,3 @@
-using IpvlanActors.Daemon.Features.Encryption;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Jobs;
 using IpvlanActors.Domain.Kernel;
@@ -11,12 +10,11 @@ namespace IpvlanActors.Daemon.Health;
 /// <summary>Periodically checks the disk, the journal, the kernel, the database and the machine.</summary>
 internal sealed class HealthMonitor(DaemonContext daemon, Func<KernelFeatures> probeKernel)
 {
-    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
     /// <summary>While nothing is wrong and nothing changes, the more expensive checks run once a minute.</summary>
     private const int IntervalsPerFullCheck = 12;
 
-    private readonly EncryptionChecks _encryption = new();
     private readonly ClockSteps _clockSteps = new(daemon.Node.Context.Clock);
     private readonly Queue<TimeRange> _unrecordedPeriods = [];
     private long _tick;
@@ -29,13 +27,13 @@ internal sealed class HealthMonitor(DaemonContext daemon, Func<KernelFeatures> p
         Models.Registration.Current is { IsPending: true } or { IsRegistryAvailable: false }
         || !Models.Reported.Get(HealthCodes.Database).IsEmpty;
 
-    public void Start(ServiceRunner services, TimeSpan? interval = null)
+    public void Start(JobRunner jobs, TimeSpan? interval = null)
     {
-        var journal = services.Own(SqliteDatabase.Open(daemon.Settings.JournalPath));
+        var journal = jobs.Own(SqliteDatabase.Open(daemon.Settings.JournalPath));
         journal.Written += OnWritten;
-        services.OnShutdown(() => journal.Written -= OnWritten);
-        services.Start(new("the revocation list check", WatchRevocationList));
-        services.Start(
+        jobs.OnShutdown(() => journal.Written -= OnWritten);
+        jobs.Start(new("the revocation list check", WatchRevocationList));
+        jobs.Start(
             new("the health check", stop => Task.Run(() => Check(journal, stop), stop))
             {
                 Interval = interval ?? Interval,
@@ -43,7 +41,7 @@ internal sealed class HealthMonitor(DaemonContext daemon, Func<KernelFeatures> p
         );
 
         // This check has its own service, because the other checks may wait for the disk.
-        services.Start(new("the disk check", CheckDisk) { Interval = interval ?? DiskChecks.Interval });
+        jobs.Start(new("the disk check", CheckDisk) { Interval = interval ?? DiskChecks.Interval });
 
         Task CheckDisk(CancellationToken stop)
         {
@@ -92,7 +90,6 @@ internal sealed class HealthMonitor(DaemonContext daemon, Func<KernelFeatures> p
             Models.View.Current.Networks,
         ];
         HealthChecks.RefreshDisk(daemon);
-        HealthChecks.RefreshEncryption(Models, _encryption);
         if (isFull || !inputs.SequenceEqual(_previousInputs, ReferenceEqualityComparer.Instance))
             HealthChecks.RefreshMachine(daemon);
         if (isFull || !ReferenceEquals(inputs[^1], _previousInputs[^1]))

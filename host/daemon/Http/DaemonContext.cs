@@ -3,6 +3,7 @@ using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Enrolment;
 using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Daemon.Runtimes.Kubernetes;
+using IpvlanActors.Daemon.Runtimes.Podman;
 using IpvlanActors.Daemon.Security;
 
 namespace IpvlanActors.Daemon.Http;
@@ -37,6 +38,8 @@ internal sealed class DaemonContext(Node node, DaemonSettings settings, long sta
 
     /// <summary>The Kubernetes services, or null if this host does not run in the DaemonSet.</summary>
     public KubernetesIntegration? Kubernetes { get; set; }
+
+    public PodmanObserver Podman { get; } = new(new(node, "podman"), node.Context, PodmanObserver.DefaultSocket);
 
     public ClusterPortApi ClusterPort => LazyInitializer.EnsureInitialized(ref field, () => new(this));
 

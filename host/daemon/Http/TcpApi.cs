@@ -21,13 +21,13 @@ internal sealed class TcpApi(DaemonContext daemon, ApiTcp tcp)
 
     /// <summary>Tries to start the listener once. The runner retries on failure, and closes it on shutdown.</summary>
     /// <returns>The API, or null if it is not configured.</returns>
-    public static async Task<TcpApi?> Open(DaemonContext daemon, ServiceRunner services, TimeSpan? retryInterval = null)
+    public static async Task<TcpApi?> Open(DaemonContext daemon, JobRunner jobs, TimeSpan? retryInterval = null)
     {
         if (daemon.Settings.ApiTcp is not { } tcp)
             return null;
         var api = new TcpApi(daemon, tcp);
-        services.OnShutdown(() => api.App?.DisposeAsync().AsTask() ?? Task.CompletedTask);
-        await services.StartAndWait(
+        jobs.OnShutdown(() => api.App?.DisposeAsync().AsTask() ?? Task.CompletedTask);
+        await jobs.StartAndWait(
             new(nameof(TcpApi), _ => api.Listen())
             {
                 RetryDelay = retryInterval ?? RetryInterval,

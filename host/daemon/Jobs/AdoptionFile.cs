@@ -7,7 +7,7 @@ internal sealed class AdoptionFile(ReadModels models, string data)
 {
     private readonly string _path = Path.Combine(data, "adopted");
 
-    public DaemonService Service => new("saving the list of adopted containers", Run);
+    public Job Job => new("saving the list of adopted containers", Run);
 
     /// <summary>Skips a damaged line, which only costs a warning.</summary>
     public void Load()

@@ -3,7 +3,7 @@ using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Daemon.Jobs;
 
-/// <summary>Supports the services that work inside the containers of networks that have a certain option.</summary>
+/// <summary>Supports the jobs that work inside the containers of networks that have a certain option.</summary>
 internal static class NetworkWorker
 {
     /// <summary>Waits for a network that matches. It watches the catalogue, so that joins do not wake it.</summary>
@@ -23,10 +23,10 @@ internal static class NetworkWorker
     }
 
     /// <summary>Runs a loop on a thread of its own, because entering a namespace blocks.</summary>
-    /// <param name="wake">Interrupts the loop's wait. Called when the host's state changes, and when stopping.</param>
-    public static async Task Run(ReadModels models, Action loop, Action wake, CancellationToken stop)
+    /// <param name="wake">Interrupts the loop's wait. Called after each change of its inputs, and when stopping.</param>
+    public static async Task Run(Func<Task> nextChange, Action loop, Action wake, CancellationToken stop)
     {
-        var change = models.View.NextChange;
+        var change = nextChange();
         var worker = Task.Factory.StartNew(
             loop,
             CancellationToken.None,
@@ -37,7 +37,7 @@ internal static class NetworkWorker
         {
             Task next = Task.WhenAny(change, worker);
             await next.WaitAsync(stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            change = models.View.NextChange;
+            change = nextChange();
             wake();
         }
 

@@ -40,7 +40,7 @@ internal sealed class JournalRetention(Node node, string path)
         );
 
     /// <summary>Returns the service that applies <c>ipvland.journal.keep</c> periodically.</summary>
-    public DaemonService CreateService(TimeSpan keep) =>
+    public Job CreateJob(TimeSpan keep) =>
         new(HealthCodes.JournalRetention, stop => Apply(keep, stop))
         {
             Interval = Interval,

@@ -21,7 +21,7 @@ internal static class StartReserve
             }
         });
 
-    public static DaemonService CreateService(string data) =>
+    public static Job CreateJob(string data) =>
         new("the disk reserve", stop => Task.Run(() => Replenish(data), stop).WaitAsync(stop))
         {
             Interval = TimeSpan.FromMinutes(1),

@@ -21,13 +21,7 @@ internal static class SocketPath
     /// </exception>
     public static void Prepare(string path)
     {
-        var folder = Path.GetDirectoryName(path)!;
-        if (!Directory.Exists(folder))
-        {
-            Directory.CreateDirectory(folder);
-            File.SetUnixFileMode(folder, DirectoryMode);
-        }
-
+        CreateFolder(path);
         if (FileStatus.Read(path) is { IsSocket: false })
         {
             throw new ConfigException(
@@ -36,5 +30,12 @@ internal static class SocketPath
         }
 
         File.Delete(path);
+    }
+
+    /// <summary>Creates the directory of a socket, or of a file next to one.</summary>
+    public static void CreateFolder(string path)
+    {
+        if (Path.GetDirectoryName(path) is { } folder && !Directory.Exists(folder))
+            Directory.CreateDirectory(folder).UnixFileMode = DirectoryMode;
     }
 }

@@ -1,14 +1,11 @@
 using System.Diagnostics.Metrics;
-using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Daemon.Telemetry;
 
-/// <summary>The gauges of subnet capacity and DHCP leases.</summary>
-internal sealed class AddressGauges(ReadModels models, TimeProvider clock)
+/// <summary>The gauges of subnet capacity.</summary>
+internal sealed class AddressGauges(ReadModels models)
 {
-    private static readonly string[] LeaseStates = ["current", "unrenewed", "lost"];
-
     /// <summary>The subnets from which ipvland allocates, with the range that it uses.</summary>
     private IEnumerable<(NetworkId Id, string Name, SubnetSpec Subnet, AddressRange Range)> Subnets =>
         from network in models.Catalogue.Current.Networks
@@ -30,12 +27,6 @@ internal sealed class AddressGauges(ReadModels models, TimeProvider clock)
             ObserveUse,
             "{address}",
             "Those of the subnet's allocatable addresses that endpoints on any host have."
-        );
-        meter.CreateObservableGauge(
-            "ipvland.leases",
-            ObserveLeases,
-            "{lease}",
-            "DHCP leases of this host's endpoints that are current, past their time of renewal, or lost."
         );
     }
 
@@ -64,16 +55,4 @@ internal sealed class AddressGauges(ReadModels models, TimeProvider clock)
                 Tags.Subnet(s.Subnet.Prefix)
             );
     }
-
-    private IEnumerable<Measurement<int>> ObserveLeases() =>
-        from network in models.View.Current.Networks.Values
-        where network.Spec is { UsesDhcp: true }
-        let states = network.Holders.Values.Select(h => h.Lease).OfType<Lease>().Select(GetState).ToList()
-        from state in LeaseStates
-        select new Measurement<int>(states.Count(s => s == state), Tags.Network(network.Spec!.Name), Tags.State(state));
-
-    private string GetState(Lease lease) =>
-        lease.Loss is not null ? "lost"
-        : lease.Term.RenewAt < clock.GetUtcNow() ? "unrenewed"
-        : "current";
 }

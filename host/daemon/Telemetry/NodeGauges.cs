@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
 using IpvlanActors.Client.Security;
-using IpvlanActors.Daemon.Features.ServiceAddresses;
+using IpvlanActors.Daemon.Features;
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Security;
@@ -35,11 +35,11 @@ internal sealed class NodeGauges : IDisposable
         _journal = SqliteDatabase.Open(daemon.Settings.JournalPath);
         AddNetworkMetrics();
         AddRouteMetrics();
-        ServiceGauges.Add(_meter, ReadModels);
         AddHealthMetrics();
         new ClusterGauges(ReadModels, daemon.Settings.Journal.IsShared).AddTo(_meter);
-        new AddressGauges(ReadModels, daemon.Node.Context.Clock).AddTo(_meter);
-        new ProtectionGauges(daemon.Node.Context).AddTo(_meter);
+        new AddressGauges(ReadModels).AddTo(_meter);
+        foreach (var feature in Feature.All)
+            feature.AddMetrics(_meter, daemon.Node.Context);
         AddJournalMetrics();
     }
 

@@ -15,7 +15,7 @@ internal static class WebListeners
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(30);
 
     /// <summary>Completes after one attempt for each listener. The runner closes them on shutdown.</summary>
-    public static async Task Open(DaemonContext daemon, NodeTelemetry telemetry, ServiceRunner services)
+    public static async Task Open(DaemonContext daemon, NodeTelemetry telemetry, JobRunner jobs)
     {
         await Serve("ipvland.web", daemon.Settings.Web, "the web page and metrics are unavailable", WebServer.Start);
         await Serve("ipvland.metrics", daemon.Settings.Metrics, "remote scrapes fail", MetricsServer.Start);
@@ -28,8 +28,8 @@ internal static class WebListeners
         )
         {
             WebApplication? app = null;
-            services.OnShutdown(() => app?.DisposeAsync().AsTask() ?? Task.CompletedTask);
-            return services.StartAndWait(
+            jobs.OnShutdown(() => app?.DisposeAsync().AsTask() ?? Task.CompletedTask);
+            return jobs.StartAndWait(
                 new(setting, async _ => app = await start(daemon, telemetry))
                 {
                     MaxRetryDelay = MaxRetryDelay,

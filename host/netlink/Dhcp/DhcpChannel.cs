@@ -79,3 +79,8 @@ internal sealed class DhcpChannel : IDhcpChannel
     private static Socket OpenSocket(int link) =>
         PacketSocket.OpenFiltered(link, TrafficControl.ETH_P_ALL, Filter).Detach();
 }
+
+internal sealed class DhcpKernel(NetlinkConnection connection) : IDhcpKernel
+{
+    public IDhcpChannel OpenDhcp(LinkName link) => DhcpChannel.Open(connection, link);
+}

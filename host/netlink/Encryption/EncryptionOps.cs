@@ -11,7 +11,7 @@ namespace IpvlanActors.Netlink.Encryption;
 /// Reads encryption, and applies <see cref="SetEncryption"/>. The link is created first and deleted last, because it
 /// tells a restarted daemon that filters and tables may exist. Without WireGuard, a dummy link takes its place.
 /// </summary>
-internal sealed class EncryptionOps(NetlinkConnection connection)
+internal sealed class EncryptionOps(NetlinkConnection connection) : IEncryptionKernel
 {
     private const string Kind = "wireguard";
 
@@ -23,6 +23,12 @@ internal sealed class EncryptionOps(NetlinkConnection connection)
     private static volatile bool _hidesLink = true;
 
     private NetlinkSocket Routing => connection.Host;
+
+    public bool HasWireGuard()
+    {
+        using var device = WireGuardDevice.Open(connection);
+        return device is not null;
+    }
 
     /// <returns>Null if the link does not exist.</returns>
     public HostEncryption? Read(IReadOnlyList<ObservedLink> links)

@@ -7,14 +7,15 @@ namespace IpvlanActors.Netlink.Nat;
 /// Writes and verifies ipvland's nftables table. nft lists rules in a form that differs from its input and between
 /// versions, so the table is compared with the listing taken after the last write. A new process rewrites it once.
 /// </summary>
-internal sealed class NatTable(NetlinkConnection connection) : IDisposable
+internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisposable
 {
     private readonly GuardTable _guard = new(connection, NatRules.Table);
     private readonly HostForwarding _forwarding = new(connection);
     private (NatRules Rules, string Listing)? _written;
 
-    /// <returns>The rules last written, <see cref="NatRules.Unknown"/> for other contents, or null.</returns>
-    public NatRules? Read()
+    public PublishedPort? FindBoundPort(PortList ports) => connection.RunInHost(() => HostPorts.FindBound(ports));
+
+    public NatRules? ReadNat()
     {
         var listing = List();
         if (_written is not var (rules, written) || listing != written || !_forwarding.IsSet(rules))

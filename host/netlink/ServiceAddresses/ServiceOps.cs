@@ -8,7 +8,7 @@ using static IpvlanActors.Netlink.Uapi.NfTables;
 namespace IpvlanActors.Netlink.ServiceAddresses;
 
 /// <summary>Reads and changes the addresses and redirects of service addresses.</summary>
-internal sealed class ServiceOps(NetlinkConnection connection)
+internal sealed class ServiceOps(NetlinkConnection connection) : IServiceKernel
 {
     private const string Chain = "prerouting";
 
@@ -24,7 +24,7 @@ internal sealed class ServiceOps(NetlinkConnection connection)
             ? KernelTables.FindLink(socket, LinkName.Parse(binding.Link))?.Link
             : KernelTables.Links(socket).Find(l => l.Link.Alias == binding.Link)?.Link;
 
-    public ObservedServices Observe(Sandbox? sandbox)
+    public ObservedServices ObserveServices(Sandbox? sandbox)
     {
         if (sandbox is null)
             return new(new([], ParseRedirects(connection.RunInHost(HostTables.ListAll), null)), []);

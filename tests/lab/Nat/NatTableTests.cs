@@ -19,24 +19,26 @@ public sealed class NatTableTests : IDisposable
 
     private readonly KernelHost _host = new();
 
+    private INatKernel Nat => _host.Kernel.For<INatKernel>();
+
     public void Dispose() => _host.Dispose();
 
     [NatFact(needsIpvlan: false)]
     public async Task Table_is_read_back_until_another_program_changes_it()
     {
         using var changed = new SemaphoreSlim(0);
-        Assert.Null(_host.Kernel.ReadNat());
+        Assert.Null(Nat.ReadNat());
         await Nft("add table inet other");
         _host.ApplyChecked(new SetNat(Rules));
-        Assert.Equal(Rules, _host.Kernel.ReadNat());
+        Assert.Equal(Rules, Nat.ReadNat());
 
-        using (_host.Kernel.WatchNat(() => changed.Release()))
+        using (_host.Kernel.WatchTables(() => changed.Release()))
         {
             await Nft("flush chain inet ipvland ports");
             Assert.True(await changed.WaitAsync(Machine.ScaleTimeout(10)));
         }
 
-        Assert.Equal(NatRules.Unknown, _host.Kernel.ReadNat());
+        Assert.Equal(NatRules.Unknown, Nat.ReadNat());
         _host.ApplyChecked(new SetNat(null), new SetNat(null));
         Assert.Equal("table inet other\n", await Nft("list tables"));
     }
@@ -104,8 +106,8 @@ public sealed class NatTableTests : IDisposable
     {
         var ports = new PortList([.. PublishedPort.Parse("79-81:79-81")!]);
         using (new AddressEcho(_host.Path))
-            Assert.Equal(ports.All[0].At(80), _host.Kernel.FindBoundPort(ports));
-        Assert.Null(_host.Kernel.FindBoundPort(ports));
+            Assert.Equal(ports.All[0].At(80), Nat.FindBoundPort(ports));
+        Assert.Null(Nat.FindBoundPort(ports));
     }
 
     private static PortForward Forward(string port, string target) =>

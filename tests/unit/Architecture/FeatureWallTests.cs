@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using IpvlanActors.Daemon.Features;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
@@ -13,9 +14,9 @@ public sealed class FeatureWallTests
         ["Dhcp"] = [],
         ["Discovery"] = ["ServiceAddresses"],
         ["Dns"] = ["Policy"],
-        ["Encryption"] = ["Nat", "Policy", "ServiceAddresses"],
+        ["Encryption"] = ["Nat", "Policy"],
         ["Nat"] = ["Encryption", "Policy", "ServiceAddresses"],
-        ["Policy"] = ["Dhcp"],
+        ["Policy"] = ["Dhcp", "Dns"],
         ["ServiceAddresses"] = ["Nat", "Policy"],
         ["Slaac"] = [],
     };
@@ -54,6 +55,21 @@ public sealed class FeatureWallTests
         Assert.NotEmpty(folders);
         Assert.DoesNotContain(folders, same => same.Count() > 1);
     }
+
+    [Fact]
+    public void Reconciler_uses_no_feature() =>
+        Assert.Empty(
+            from file in Repository.Files("*.cs", "actors")
+            where
+                file.Contains("/runtime/Kernel/", StringComparison.Ordinal)
+                || Path.GetFileName(file) is "IKernel.cs" or "KernelDelta.cs" or "NodeActor.cs"
+            from feature in FindFeatures(file)
+            select $"{Path.GetFileName(file)} uses {feature}"
+        );
+
+    [Fact]
+    public void Every_feature_has_an_entry_class() =>
+        Assert.Equal(MayUse.Keys.Order(), Feature.All.Select(f => f.GetType().Namespace!.Split('.')[^1]).Order());
 
     /// <summary>Finds the features in using directives and in qualified names.</summary>
     private static IEnumerable<string> FindFeatures(string file) =>

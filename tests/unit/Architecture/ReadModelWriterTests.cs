@@ -16,7 +16,7 @@ public sealed class ReadModelWriterTests
         "PolicyState.cs",
         "RolloutState.cs",
         "NodeContext.cs",
-        "Composition.cs",
+        "PolicyFeature.cs",
     ];
 
     [Fact]

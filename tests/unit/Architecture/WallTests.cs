@@ -87,7 +87,7 @@ public class WallTests
             ["Clustering.Protocol", "Clustering.Compatibility"],
             ["Health", "Watching", "Directory"],
             ["Kernel"],
-            ["Routes"],
+            ["Routes", "Tracing"],
             ["Endpoints"],
             ["Networks"],
             ["Clustering.Replication"],

@@ -1,11 +1,7 @@
-using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Listings;
-using IpvlanActors.Runtime.Clustering.Replication;
 using IpvlanActors.Runtime.Runtimes;
-using IpvlanActors.Runtime.State;
 using IpvlanActors.Tests.Unit.Http;
 using IpvlanActors.Tests.Unit.Runtime;
 using IpvlanActors.Tests.Unit.Support;
@@ -36,7 +32,6 @@ public sealed class AllHostsTests
         Assert.Contains("already joined with different names", changed.Error, StringComparison.Ordinal);
 
         await node.Restart();
-        StartDirectory(node);
         await Eventually.True(() => node.Node.Context.ReadModels.Directory.Current.Count == 1, "it is published");
         var listed = await Tool.Run("endpoint ls --all-hosts --network blue", node.Socket);
         Assert.Matches(@"h1 +pg1 +blue +10\.1\.0\.2/16 +joined +db, ?sql", listed.Out);
@@ -52,7 +47,6 @@ public sealed class AllHostsTests
     public async Task Docker_names_are_shown_and_accepted_while_JSON_keeps_the_generated_names()
     {
         await using var node = await HttpNode.Start();
-        StartDirectory(node);
         var (models, id) = (node.Node.Context.ReadModels, Domains.Endpoint('c'));
         var network = await node.Node.Create(
             "docker-d0ffb595faa9",
@@ -132,7 +126,4 @@ public sealed class AllHostsTests
         Assert.Matches(@"h2 +web +blue +10\.1\.0\.2/16 +stale", result.Out);
         Assert.Equal((0, "ipvlanctl: note: host h3 is old.\n"), (result.Code, result.Error));
     }
-
-    private static void StartDirectory(HttpNode node) =>
-        node.Node.System.ActorOf(Props.Create<DirectoryActor>(node.Node.Context, new Latest<Feed>(Feed.Empty)));
 }

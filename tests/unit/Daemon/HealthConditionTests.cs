@@ -61,8 +61,8 @@ public sealed class HealthConditionTests : IAsyncLifetime
         using var telemetry = new NodeTelemetry(_daemon, enableScraping: true);
         await using var web = await WebServer.Start(_daemon, telemetry);
         using var http = new HttpClient { BaseAddress = new($"http://{_daemon.Settings.Web}") };
-        await using var services = new ServiceRunner(_daemon.Node);
-        new HealthMonitor(_daemon, () => new(true, true, true, [])).Start(services, TimeSpan.FromMilliseconds(20));
+        await using var jobs = new JobRunner(_daemon.Node);
+        new HealthMonitor(_daemon, () => new(true, true, true, [])).Start(jobs, TimeSpan.FromMilliseconds(20));
 
         await Execute("PRAGMA max_page_count = 1");
         await Assert.ThrowsAsync<SqliteException>(() => Execute("CREATE TABLE large AS SELECT zeroblob(99999)"));
@@ -92,8 +92,8 @@ public sealed class HealthConditionTests : IAsyncLifetime
         var file = $"{_host.Journal}.repeated-times";
         var obstacle = System.IO.Directory.CreateDirectory(file);
         var pauses = new PauseClock();
-        await using var services = new ServiceRunner(Models.Reported, _node.System.Log, pauses);
-        new HealthMonitor(_daemon, () => new(true, true, true, [])).Start(services, TimeSpan.FromMilliseconds(20));
+        await using var jobs = new JobRunner(Models.Reported, _node.System.Log, pauses);
+        new HealthMonitor(_daemon, () => new(true, true, true, [])).Start(jobs, TimeSpan.FromMilliseconds(20));
 
         _clock.WallOffset = TimeSpan.FromMinutes(-1);
         await Eventually.True(() => pauses.HasRetried, "the write fails");
@@ -106,12 +106,11 @@ public sealed class HealthConditionTests : IAsyncLifetime
     public async Task Hung_disk_shows_in_status_metrics_readyz_and_the_feed_until_it_completes_the_write()
     {
         const string Code = HealthCodes.DiskHung;
-        _node.StartDirectory();
         using var telemetry = new NodeTelemetry(_daemon, enableScraping: true);
         await using var web = await WebServer.Start(_daemon, telemetry);
         using var http = new HttpClient { BaseAddress = new($"http://{_daemon.Settings.Web}") };
-        await using var services = new ServiceRunner(_daemon.Node);
-        new HealthMonitor(_daemon, () => new(true, true, true, [])).Start(services, TimeSpan.FromMilliseconds(20));
+        await using var jobs = new JobRunner(_daemon.Node);
+        new HealthMonitor(_daemon, () => new(true, true, true, [])).Start(jobs, TimeSpan.FromMilliseconds(20));
 
         using (new Voting.DiskStall(_host.Journal))
         {
@@ -173,8 +172,8 @@ public sealed class HealthConditionTests : IAsyncLifetime
     {
         const string Problem = "no ipvlan: modprobe ipvlan";
         var features = new KernelFeatures(false, true, true, [Problem]);
-        await using var services = new ServiceRunner(_daemon.Node);
-        new HealthMonitor(_daemon, () => Volatile.Read(ref features)).Start(services, TimeSpan.FromMilliseconds(10));
+        await using var jobs = new JobRunner(_daemon.Node);
+        new HealthMonitor(_daemon, () => Volatile.Read(ref features)).Start(jobs, TimeSpan.FromMilliseconds(10));
         await Eventually.True(() => NodeProblems.List(Models).Count(p => p == Problem) == 1, "it is reported");
         var created = await _node.AssertSuccess<NetworkReply>(
             TestNode.BuildCreate("lan", "10.1.0.0/24", ("parent", "eth0"))

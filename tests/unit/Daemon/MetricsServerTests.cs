@@ -53,8 +53,8 @@ public sealed class MetricsServerTests : IAsyncLifetime
         var daemon = CreateDaemon("127.0.0.1", _port);
         using var telemetry = new NodeTelemetry(daemon, enableScraping: true);
 
-        await using var services = new ServiceRunner(daemon.Node);
-        await WebListeners.Open(daemon, telemetry, services);
+        await using var jobs = new JobRunner(daemon.Node);
+        await WebListeners.Open(daemon, telemetry, jobs);
         var failure = Assert.Single(daemon.Node.Context.ReadModels.Reported.Get("ipvland.metrics"));
         Assert.Equal(HealthCodes.ListenerFailed, failure.Code);
         Assert.Contains($"127.0.0.1:{_port}", failure.Text, StringComparison.Ordinal);

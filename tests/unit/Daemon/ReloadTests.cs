@@ -127,8 +127,8 @@ public sealed class ReloadTests : IAsyncLifetime
     [Fact]
     public async Task Renewed_certificate_is_used_for_new_connections()
     {
-        await using var services = new ServiceRunner(_daemon.Node);
-        var api = await TcpApi.Open(_daemon, services);
+        await using var jobs = new JobRunner(_daemon.Node);
+        var api = await TcpApi.Open(_daemon, jobs);
         var uri = new Uri(api!.App!.Urls.Single());
         var before = await GetServerThumbprint(uri);
         Assert.Equal(before, await GetServerThumbprint(uri));

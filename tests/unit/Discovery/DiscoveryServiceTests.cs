@@ -27,7 +27,7 @@ public sealed class DiscoveryServiceTests : IAsyncLifetime
     private readonly TestHost _host = new();
     private readonly DiscoveryClient _client = new();
     private TestNode _node = null!;
-    private ServiceRunner _services = null!;
+    private JobRunner _jobs = null!;
     private FakeNode _podman = null!;
 
     private ReadModels Models => _node.Context.ReadModels;
@@ -44,7 +44,7 @@ public sealed class DiscoveryServiceTests : IAsyncLifetime
 
     public async Task DisposeAsync()
     {
-        await _services.DisposeAsync();
+        await _jobs.DisposeAsync();
         await _podman.DisposeAsync();
         await _host.DisposeAsync();
         _client.Dispose();
@@ -94,7 +94,7 @@ public sealed class DiscoveryServiceTests : IAsyncLifetime
     {
         await Run("app", "web", Enable);
         await WaitForNames("app");
-        var finder = new PodmanSidecarFinder(Models, _podman.Socket);
+        var finder = new PodmanObserver(new(_node.DaemonNode, "podman"), _node.Context, _podman.Socket);
         var running = """[{"Id": "side", "Names": ["/side"], "Labels": {"traefik.enable": "true"} }]""";
         // The network mode has the full ID, of which the endpoint records the start.
         _podman.On(
@@ -103,7 +103,7 @@ public sealed class DiscoveryServiceTests : IAsyncLifetime
         );
         _podman.Fallback = (http, _) => http.Response.WriteAsync(running);
 
-        await finder.Refresh(CancellationToken.None);
+        await finder.FindSidecars();
         await Eventually.True(() => FindOmissions().Any(), "the sidecar is reported");
         Assert.StartsWith(
             "container side is not listed for discovery, because it shares the network of ",
@@ -113,7 +113,7 @@ public sealed class DiscoveryServiceTests : IAsyncLifetime
         Assert.Contains("'podman pod create'", Assert.Single(FindOmissions()).Advice, StringComparison.Ordinal);
 
         running = "[]";
-        await finder.Refresh(CancellationToken.None);
+        await finder.FindSidecars();
         await Eventually.True(() => !FindOmissions().Any(), "the warning clears");
     }
 
@@ -140,7 +140,7 @@ public sealed class DiscoveryServiceTests : IAsyncLifetime
         await Run("db", "web", Enable);
         await Eventually.True(() => File.ReadAllLines(SavedFile).Length == 2, "both are saved");
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(SavedFile));
-        await _services.DisposeAsync();
+        await _jobs.DisposeAsync();
         await File.AppendAllTextAsync(SavedFile, $"damaged\n{Endpoint('e').Value} AAAA\n");
 
         var names = _client.ListNames();
@@ -152,7 +152,7 @@ public sealed class DiscoveryServiceTests : IAsyncLifetime
     [Fact]
     public async Task Unusable_file_is_reported_and_prevents_neither_the_start_nor_the_listing()
     {
-        await _services.DisposeAsync();
+        await _jobs.DisposeAsync();
         File.Delete(SavedFile);
         File.CreateSymbolicLink(SavedFile, SavedFile);
         Directory.CreateDirectory(SavedFile + ".new");
@@ -210,11 +210,8 @@ public sealed class DiscoveryServiceTests : IAsyncLifetime
         );
         _node = await _host.Start();
         new DiscoveryFile(_client.Folder).Load(Models);
-        _node.StartDirectory();
-        _services = new(_node.DaemonNode);
-        _services.Start(
-            new DiscoveryService(_node.Context, defaults with { DiscoverySocket = _client.Socket }).Service
-        );
+        _jobs = new(_node.DaemonNode);
+        _jobs.Start(new DiscoveryService(_node.Context, defaults with { DiscoverySocket = _client.Socket }).Job);
     }
 
     private Task WaitForNames(string names) =>
@@ -251,11 +248,8 @@ public sealed class DiscoveryServiceTests : IAsyncLifetime
                 Names = names,
             }
         );
-        await new PodmanInspector(
-            new(_node.DaemonNode, "podman"),
-            Models,
-            _node.Context.Writers.PodmanHealth,
-            _podman.Socket
-        ).Inspect(includesHealth: false);
+        await new PodmanObserver(new(_node.DaemonNode, "podman"), _node.Context, _podman.Socket).Inspect(
+            includesHealth: false
+        );
     }
 }

@@ -75,10 +75,8 @@ public sealed class DnsListenerTests : IDisposable
     {
         var reported = _zone.Models.Reported;
         using var occupant = new UdpClient(_address);
-        await using var services = new ServiceRunner(reported, NoLogger.Instance, TimeProvider.System);
-        services.Start(
-            new DnsService(_zone.Models, new([I("127.0.0.1")], _address.Port, 0), NoLogger.Instance).Service
-        );
+        await using var jobs = new JobRunner(reported, NoLogger.Instance, TimeProvider.System);
+        jobs.Start(new DnsService(_zone.Models, new([I("127.0.0.1")], _address.Port, 0), NoLogger.Instance).Job);
         await Eventually.True(() => reported.All.Any(), "the failure is reported");
         Assert.Contains($"127.0.0.1 port {_address.Port}", Assert.Single(reported.All).Text, StringComparison.Ordinal);
         occupant.Close();

@@ -18,7 +18,7 @@ public class DockerReconcilerTests
         await using var dockerd = await FakeNode.Start();
         dockerd.On("GET /networks", "[null]"); // never sent by dockerd, so it causes an unexpected error
         var (api, log) = (new DockerApi(dockerd.Socket), node.System.Log);
-        await using var services = new ServiceRunner(node.DaemonNode);
+        await using var jobs = new JobRunner(node.DaemonNode);
         var reconciler = new DockerReconciler(
             new(node.DaemonNode),
             node.Context.ReadModels,
@@ -30,7 +30,7 @@ public class DockerReconcilerTests
         {
             IsMirroring = true,
         };
-        services.Start(reconciler.Service);
+        jobs.Start(reconciler.Job);
         await Eventually.True(
             () => dockerd.Requests.Count(r => r.Request == "GET /networks") > 1,
             "dockerd is polled again"

@@ -133,12 +133,12 @@ public sealed class LostBindingTests : DockerPluginTestBase
         return (await FakeNode.Start()).On("GET /networks", $"[{network}]").On($"GET /networks/{Id('a')}", network);
     }
 
-    private ServiceRunner StartReconciler(FakeNode engine)
+    private JobRunner StartReconciler(FakeNode engine)
     {
-        var services = new ServiceRunner(Node.DaemonNode);
-        var api = services.Own(new DockerApi(engine.Socket));
-        services.Start(CreateReconciler(api).Service);
-        return services;
+        var jobs = new JobRunner(Node.DaemonNode);
+        var api = jobs.Own(new DockerApi(engine.Socket));
+        jobs.Start(CreateReconciler(api).Job);
+        return jobs;
     }
 
     private async Task Remove(NetworkId id)

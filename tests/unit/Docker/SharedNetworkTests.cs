@@ -193,8 +193,8 @@ public sealed class SharedNetworkTests : DockerPluginTestBase
             DataDirectory = $"{root}/lib-docker",
         };
         await using var docker = await DockerIntegration.Open(settings, root);
-        await using var services = new ServiceRunner(Node.DaemonNode);
-        docker!.Serve(Node.DaemonNode, services);
+        await using var jobs = new JobRunner(Node.DaemonNode);
+        docker!.Serve(Node.DaemonNode, jobs);
         Assert.False(Directory.Exists($"{root}/docker"));
 
         Directory.CreateDirectory($"{root}/docker");

@@ -15,7 +15,7 @@ internal sealed class HttpNode : IAsyncDisposable
     private readonly ApiTcp? _tcp;
     private WebApplication? _app;
     private TcpApi? _tls;
-    private ServiceRunner? _services;
+    private JobRunner? _jobs;
 
     private HttpNode(ApiTcp? tcp) =>
         (_tcp, Http) = (
@@ -79,15 +79,15 @@ internal sealed class HttpNode : IAsyncDisposable
         };
         var daemon = new DaemonContext(Node.DaemonNode, settings, 0, DateTimeOffset.UtcNow);
         _app = await ApiServer.Start(daemon);
-        _services = new(Node.DaemonNode);
-        _tls = await TcpApi.Open(daemon, _services, TimeSpan.FromMilliseconds(50));
+        _jobs = new(Node.DaemonNode);
+        _tls = await TcpApi.Open(daemon, _jobs, TimeSpan.FromMilliseconds(50));
     }
 
     /// <summary>Stops the APIs before the node, as ipvland does.</summary>
     public async Task Stop()
     {
-        if (_services is not null)
-            await _services.DisposeAsync();
+        if (_jobs is not null)
+            await _jobs.DisposeAsync();
         if (_app is not null)
             await _app.DisposeAsync();
         _app = null;

@@ -37,7 +37,6 @@ public sealed class ClockStepReplayTests
     {
         await using var host = new TestHost();
         var node = await host.Start();
-        node.ServeHistory();
         node.Context.Writers.Clock.Current = new(new(TimeSpan.FromSeconds(seconds), RoundTrip: TimeSpan.Zero));
 
         var query = new PastEndpointsQuery(DateTimeOffset.UtcNow);

@@ -132,8 +132,6 @@ public sealed partial class PolicyNodeTests
 
     private async Task StartAuditedDatabase()
     {
-        Node.StartDirectory();
-        Node.ServeHistory();
         await Create("shop", "audit");
         await Join("db", $"{Db}");
     }

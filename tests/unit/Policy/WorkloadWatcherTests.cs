@@ -18,7 +18,7 @@ public sealed class WorkloadWatcherTests : IDisposable
     public WorkloadWatcherTests()
     {
         var watcher = new WorkloadWatcher(_server.Api, workloads => _workloads = workloads);
-        _steps = [.. watcher.Services.Select(Func<Task> (service) => () => service.Run(default))];
+        _steps = [.. watcher.Jobs.Select(Func<Task> (service) => () => service.Run(default))];
     }
 
     public void Dispose() => _server.Dispose();

@@ -44,7 +44,9 @@ public sealed class DeadHopTests : ActorTestBase
             static _ => { }
         );
         var worker = Sys.ActorOf(Props.Create<NetlinkActor>((Func<IKernel>)new KernelGate(_kernel).Open));
-        _reconciler = Sys.ActorOf(Props.Create<ReconcilerActor>(_node, new NetlinkWorkerPool(worker, [worker])));
+        _reconciler = Sys.ActorOf(
+            Props.Create<ReconcilerActor>(_node, new NetlinkWorkerPool(worker, [worker]), ReconcilerSteps.None)
+        );
     }
 
     [Fact]

@@ -4,9 +4,7 @@ using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Networks;
-using IpvlanActors.Domain.ServiceAddresses;
 using IpvlanActors.Tests.Unit.Support;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
@@ -44,7 +42,7 @@ internal sealed class KernelGate(FakeKernel kernel)
             throw new ActorKilledException("the node has crashed");
     }
 
-    private sealed class GatedKernel(KernelGate gate, FakeKernel kernel) : IKernel
+    private sealed class GatedKernel(KernelGate gate, FakeKernel kernel) : IKernel, IDhcpKernel
     {
         public ImmutableArray<KernelFault?> Apply(IReadOnlyList<KernelOp> ops)
         {
@@ -82,17 +80,12 @@ internal sealed class KernelGate(FakeKernel kernel)
         public ImmutableArray<ShadowedRoute> FindShadowedRoutes(ImmutableArray<Route> ownRoutes) =>
             kernel.FindShadowedRoutes(ownRoutes);
 
-        public NatRules? ReadNat() => kernel.ReadNat();
-
         public ImmutableArray<string> ListTables() => kernel.ListTables();
 
-        public IDisposable? WatchNat(Action onChanged) => kernel.WatchNat(onChanged);
+        public IDisposable? WatchTables(Action onChanged) => kernel.WatchTables(onChanged);
 
-        public PublishedPort? FindBoundPort(PortList ports) => kernel.FindBoundPort(ports);
-
-        public ObservedServices ObserveServices(Sandbox? sandbox) => kernel.ObserveServices(sandbox);
-
-        public bool HasWireGuard() => kernel.HasWireGuard();
+        public T For<T>()
+            where T : class => this as T ?? kernel.For<T>();
 
         public (Sandbox? Sandbox, KernelFault? Fault) ResolveSandbox(string path) => kernel.ResolveSandbox(path);
 

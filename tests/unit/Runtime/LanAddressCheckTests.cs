@@ -190,7 +190,7 @@ public sealed class LanAddressCheckTests : IAsyncLifetime
             Eventually.True(
                 () =>
                 {
-                    _node.System.ActorSelection($"/user/networks/*/{network}").Tell(new PeriodicCheck());
+                    _node.System.ActorSelection($"/user/node/networks/*/{network}").Tell(new PeriodicCheck());
                     return condition();
                 },
                 description

@@ -54,7 +54,7 @@ public sealed class NetworksActorTests : ActorTestBase
         var kernelGate = new KernelGate(_kernel);
         var worker = Sys.ActorOf(Props.Create<NetlinkActor>((Func<IKernel>)kernelGate.Open));
         var workers = new NetlinkWorkerPool(worker, [worker]);
-        _reconciler = Sys.ActorOf(Props.Create<ReconcilerActor>(_node, workers));
+        _reconciler = Sys.ActorOf(Props.Create<ReconcilerActor>(_node, workers, ReconcilerSteps.None));
         var others = CreateTestProbe();
         _networks = NetworksActor
             .Supervised(_node, new(workers, _reconciler, others, others, static () => null))

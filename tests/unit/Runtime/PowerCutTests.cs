@@ -27,7 +27,7 @@ public sealed class PowerCutTests
         await Task.WhenAny(join, Task.Delay(TimeSpan.FromMilliseconds(500)));
         Assert.False(join.IsCompleted, join.Exception?.Message);
         node.Context.Writers.Compared.Current = new(version);
-        node.System.ActorSelection("/user/host").Tell(new HostKnown(node.Context.Host, version, 0));
+        node.System.ActorSelection("/user/node/host").Tell(new HostKnown(node.Context.Host, version, 0));
 
         await join;
     }

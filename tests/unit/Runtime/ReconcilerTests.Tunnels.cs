@@ -41,7 +41,7 @@ public sealed partial class ReconcilerTests
         var route = TunnelRoute("10.1.0.64/26");
         _reconciler.Tell(FullTable(route));
         await RunPass();
-        var again = Sys.ActorOf(Props.Create<ReconcilerActor>(_node, _workers));
+        var again = Sys.ActorOf(Props.Create<ReconcilerActor>(_node, _workers, ReconcilerSteps.None));
         await WaitForTunnels(route);
         Assert.Equal(0, (await RunPass(again)).Writes);
     }

@@ -62,7 +62,7 @@ public sealed partial class ReconcilerTests : ActorTestBase
             Fabric = new(BetweenRacks.Tunnel, new(Ip.Parse("10.0.0.1"), 4055)),
         };
         _workers = new NetlinkWorkerPool(StartWorker(), [StartWorker()]);
-        _reconciler = Sys.ActorOf(Props.Create<ReconcilerActor>(_node, _workers));
+        _reconciler = Sys.ActorOf(Props.Create<ReconcilerActor>(_node, _workers, ReconcilerSteps.None));
     }
 
     private TestScheduler Clock => (TestScheduler)Sys.Scheduler;

@@ -5,34 +5,25 @@ using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Policy;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.Clustering.Connection;
 using IpvlanActors.Runtime.Clustering.Protocol;
-using IpvlanActors.Runtime.Clustering.Replication;
-using IpvlanActors.Runtime.History;
 using IpvlanActors.Runtime.Hosting;
 using IpvlanActors.Runtime.Kernel;
-using IpvlanActors.Runtime.Networks;
-using IpvlanActors.Runtime.Policy;
-using IpvlanActors.Runtime.Routes;
 using IpvlanActors.Runtime.State;
-using IpvlanActors.Runtime.Watching;
 using IpvlanActors.Sqlite;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
 
 /// <summary>
-/// A node wired as NodeActor does it, but with a local registry instead of a cluster. It can crash at a named point,
-/// after which it changes neither kernel nor journal and a new node can start from that state.
+/// A node with a local registry instead of a cluster. It can crash at a named point, after which it changes neither
+/// kernel nor journal and a new node can start from that state.
 /// </summary>
 internal sealed class TestNode
 {
@@ -45,6 +36,7 @@ internal sealed class TestNode
         akka.log-dead-letters = off
         akka.coordinated-shutdown.run-by-clr-shutdown-hook = off
         akka.persistence.journal.sqlite.synchronous = NORMAL
+        ipvland.netlink-dispatcher.type = Dispatcher
         """
     );
 
@@ -54,8 +46,6 @@ internal sealed class TestNode
     private string _crashAt = "";
     private string _failAt = "";
     private int _passes;
-    private IDisposable? _watch;
-    private SqliteRegistryHistory? _registryHistory;
 
     private TestNode(TestHost host)
     {
@@ -112,19 +102,6 @@ internal sealed class TestNode
         return node;
     }
 
-    /// <summary>Publishes the host's endpoints in the directory, which most tests do not read.</summary>
-    public void StartDirectory() =>
-        _system.ActorOf(Props.Create<DirectoryActor>(Context, new Latest<Feed>(Feed.Empty)), "directory");
-
-    /// <summary>Serves the queries of the host's journal, which most tests do not make.</summary>
-    public void ServeHistory() =>
-        HistoryQueries.Serve(
-            Context,
-            () => new HostHistory(_host.Journal),
-            _registryHistory = new SqliteRegistryHistory(_host.Journal),
-            _system.Log
-        );
-
     public void CrashAt(string point) => _crashAt = point;
 
     /// <summary>Throws once, the nth time the point is reached. The node keeps running.</summary>
@@ -136,8 +113,6 @@ internal sealed class TestNode
     public async Task Stop()
     {
         KernelGate.Shut();
-        _watch?.Dispose();
-        _registryHistory?.Dispose();
         await _system.Terminate().WaitAsync(WaitTimeout);
     }
 
@@ -215,40 +190,22 @@ internal sealed class TestNode
 
     private async Task StartActors()
     {
-        _system.ActorOf(Props.Create<DeadLetterReplyActor>(false), "undelivered");
-        var catalogue = _system.ActorOf(Props.Create<CatalogueCacheActor>(Context), "catalogue");
-        NetworksActor.PublishCached(
-            Context,
-            await catalogue.Ask<Catalogue>(new CatalogueCacheActor.Load(), WaitTimeout)
-        );
-        var self = HostActor.Supervised(Context).Start(_system, "host");
-        Assert.IsType<HostState>(await self.Ask<object>(new HostActor.Start(), WaitTimeout));
-        var workers = new NetlinkWorkerPool(
-            StartWorker("netlink"),
-            [StartWorker("netlink-delete-1"), StartWorker("netlink-delete-2")]
-        );
-        Func<IFilterTables> openFilters = () => _host.Filters;
-        Context.ReadModels.Policy.Enforcer = _system.ActorOf(
-            Props.Create<FilterActor>(Context, openFilters),
-            "filters"
-        );
-        Reconciler = ReconcilerActor.Supervised(Context, workers).Start(_system, "kernel");
-        Cluster = _system.ActorOf(Props.Create<LocalCluster>(Context, _host.IsRegistryUnreachable), "cluster");
-        var routes = _system.ActorOf(Props.Create<RouteTableActor>(Context, Reconciler, Cluster), "routes");
-        var services = new NetworkServices(workers, Reconciler, Cluster, routes, () =>
-            _host.DefaultLink is { } link ? LinkName.Parse(link) : null
-        );
-        Networks = NetworksActor.Supervised(Context, services).Start(_system, "networks");
-        _system.ActorOf(Props.Create<AdoptionActor>(Context, Networks, Reconciler), "adoption");
-        _system.ActorOf(Props.Create<RolloutActor>(Context, Networks, catalogue), "rollout");
-        Func<ImmutableArray<Prefix>> getLocalPrefixes = static () => [];
-        Commands = _system.ActorOf(
-            Props.Create<CommandDispatcherActor>(Context, services, Networks, getLocalPrefixes, Watch()),
-            "commands"
-        );
-        _watch = _host.Kernel.Watch(changes => Reconciler.Tell(new KernelChanged(changes)));
-        Cluster.Tell(new ClusterListeners(Networks, routes, self));
-        await Reconcile();
+        var machine = new NodeMachine(
+            KernelGate.Open,
+            () => _host.DefaultLink is { } link ? LinkName.Parse(link) : null,
+            static () => [],
+            static () => throw new NotSupportedException("this node has no cluster")
+        )
+        {
+            Features = SimulatedHost.CreateFeatures(_host.Kernel, _host.Filters),
+            LocalCluster = Props.Create<LocalCluster>(Context, _host.IsRegistryUnreachable),
+            OpenHistory = () => new HostHistory(_host.Journal),
+            OpenRegistryHistory = () => new SqliteRegistryHistory(_host.Journal),
+        };
+        var ready = await _system
+            .ActorOf(Props.Create<NodeActor>(Context, machine), "node")
+            .Ask<NodeReady>(new StartNode(), WaitTimeout);
+        (Commands, (Networks, Reconciler, Cluster)) = (ready.Commands, ready.Actors);
         await Eventually.True(
             () =>
                 _host.IsRegistryUnreachable
@@ -257,15 +214,6 @@ internal sealed class TestNode
             "the registration is journaled or refused"
         );
     }
-
-    private IActorRef Watch()
-    {
-        Func<IHistory> open = () => new HostHistory(_host.Journal);
-        return _system.ActorOf(Props.Create<WatchActor>(Context, open), "watch");
-    }
-
-    private IActorRef StartWorker(string name) =>
-        _system.ActorOf(Props.Create<NetlinkActor>((Func<IKernel>)KernelGate.Open), name);
 
     /// <summary>
     /// Injects the configured fault or crash. On a crash, the calling actor is not restarted and all other actors lose

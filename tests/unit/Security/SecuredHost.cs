@@ -22,7 +22,7 @@ internal sealed class SecuredHost : IAsyncDisposable
     private readonly HostCredentials _credentials;
     private readonly OffsetClock _clock = new();
     private TcpApi? _api;
-    private ServiceRunner? _services;
+    private JobRunner? _jobs;
 
     /// <param name="seed">The host that runs the registry, or null for this host.</param>
     public SecuredHost(int number = 1, SecuredHost? seed = null)
@@ -65,8 +65,8 @@ internal sealed class SecuredHost : IAsyncDisposable
             new([ClientAuthority])
         );
         Context = new(Host.Node, settings with { ApiTcp = tcp }, 0, DateTimeOffset.UtcNow);
-        _services = new(Host.Node);
-        _api = await TcpApi.Open(Context, _services);
+        _jobs = new(Host.Node);
+        _api = await TcpApi.Open(Context, _jobs);
     }
 
     public void AdvanceClock(TimeSpan time) => _clock.WallOffset += time;
@@ -103,14 +103,14 @@ internal sealed class SecuredHost : IAsyncDisposable
 
     public async Task Stop()
     {
-        await _services!.DisposeAsync();
+        await _jobs!.DisposeAsync();
         await Host.Stop();
     }
 
     public async ValueTask DisposeAsync()
     {
-        if (_services is not null)
-            await _services.DisposeAsync();
+        if (_jobs is not null)
+            await _jobs.DisposeAsync();
         await Host.DisposeAsync();
     }
 }

@@ -4,7 +4,7 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Tracing;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering.Protocol;
-using IpvlanActors.Runtime.Kernel;
+using IpvlanActors.Runtime.Tracing;
 using IpvlanActors.Tests.Unit.Clients;
 using IpvlanActors.Tests.Unit.Runtime;
 using Microsoft.Extensions.Time.Testing;

@@ -1,4 +1,5 @@
 using IpvlanActors.Daemon.Jobs;
+using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Journal;
 
@@ -16,7 +17,7 @@ internal sealed class LeaseFile(NodeContext node, string socket)
 
     private readonly string _path = Path.ChangeExtension(socket, "leases");
 
-    public DaemonService Service =>
+    public Job Job =>
         new("saving a copy of the DHCP leases", Run)
         {
             WaitUntilNeeded = stop => NetworkWorker.WaitForNetwork(node.ReadModels, n => n.UsesDhcp, stop),
@@ -56,6 +57,7 @@ internal sealed class LeaseFile(NodeContext node, string socket)
 
         if (leases.Count == saved.Count && leases.All(l => l.Value == saved.GetValueOrDefault(l.Key)))
             return;
+        SocketPath.CreateFolder(_path);
         File.WriteAllLines(_path + ".new", leases.Select(l => $"{l.Key.Value} {LeaseCodec.Write(l.Value)}"));
         File.Move(_path + ".new", _path, overwrite: true);
         node.Writers.LeaseCopies.Current = leases.ToImmutableDictionary();

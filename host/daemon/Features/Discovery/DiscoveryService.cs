@@ -28,7 +28,7 @@ internal sealed class DiscoveryService(NodeContext node, DaemonSettings settings
     private readonly ReadModels _models = node.ReadModels;
     private readonly DiscoveryFile _file = new(settings.Data);
 
-    public DaemonService Service =>
+    public Job Job =>
         new("the discovery socket", Run)
         {
             WaitUntilNeeded = WaitUntilNeeded,
@@ -55,7 +55,7 @@ internal sealed class DiscoveryService(NodeContext node, DaemonSettings settings
         var descriptor = DiscoverySocket.Open(settings.DiscoverySocket, settings.DiscoveryGroup);
         await using var server = new DiscoveryServer(kestrel => kestrel.ListenHandle((ulong)descriptor));
         await server.Start();
-        _models.Reported.Set(Service.Name, []);
+        _models.Reported.Set(Job.Name, []);
         while (
             _models.Directory.Current.FindFeed(node.Host) is null
             || _models.Directory.Current.Restored.Contains(node.Host)

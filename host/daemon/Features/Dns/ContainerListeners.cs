@@ -5,6 +5,7 @@ using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Netlink.Serving;
 using IpvlanActors.Runtime.Dns;
+using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Daemon.Features.Dns;
 
@@ -12,7 +13,7 @@ namespace IpvlanActors.Daemon.Features.Dns;
 /// Keeps one <see cref="ContainerResolver"/> in each network namespace that has an endpoint in a network with
 /// <c>dns=on</c> or a policy. Its methods block, and must be called from one thread.
 /// </summary>
-internal sealed class ContainerListeners(DnsServer server, Action? onNamespaceDeleted) : IDisposable
+internal sealed class ContainerListeners(DnsServer server) : IDisposable
 {
     /// <summary>
     /// Before version 28, Docker creates the namespace after the join. It then takes at least 18 ms to move the link,
@@ -258,7 +259,7 @@ internal sealed class ContainerListeners(DnsServer server, Action? onNamespaceDe
 
             foreach (var client in container.Clients)
                 Remove(client);
-            onNamespaceDeleted?.Invoke();
+            server.Events?.Publish(new NamespaceDeleted());
         }
     }
 

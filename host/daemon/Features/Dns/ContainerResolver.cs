@@ -37,7 +37,7 @@ internal sealed class ContainerResolver(DnsServer server, ContainerSockets socke
 
     public bool IsDocker => isDocker;
 
-    public DnsGate Gate { get; } = new(server.Models, sockets, isDocker);
+    public DnsGate Gate { get; } = new(server, sockets, isDocker);
 
     /// <summary>The container's resolv.conf, or null if a query must wait for <see cref="ReadSettings"/>.</summary>
     public ResolvConf? Settings => Gate.IsCurrent ? _resolvConf.Current : null;

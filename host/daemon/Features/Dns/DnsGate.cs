@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net.Sockets;
+using IpvlanActors.Daemon.Runtimes.Docker;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Policy;
@@ -9,7 +10,7 @@ using IpvlanActors.Runtime.Dns;
 namespace IpvlanActors.Daemon.Features.Dns;
 
 /// <summary>Collects the facts for a container's <see cref="LookupPolicy"/>. Thread-safe.</summary>
-internal sealed class DnsGate(ReadModels models, ContainerSockets sockets, bool isDocker)
+internal sealed class DnsGate(DnsServer dns, ContainerSockets sockets, bool isDocker)
 {
     private static readonly PortProtocol[] Protocols = [PortProtocol.Udp, PortProtocol.Tcp];
     private static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(2);
@@ -57,11 +58,13 @@ internal sealed class DnsGate(ReadModels models, ContainerSockets sockets, bool 
         Stopwatch.GetElapsedTime(_created) < NamingTimeout
         && (
             isDocker
-                ? models.DockerContainers.Current is not null && !Endpoints.All(IsInspected)
-                : Endpoints.Any(State.AwaitsPodman)
+                ? Models.DockerContainers.Current is not null && !Endpoints.All(IsInspected)
+                : dns.Podman is { } podman && Endpoints.Any(podman.IsPending)
         );
 
-    private DnsPolicyState State => models.Dns.Policy;
+    private ReadModels Models => dns.Models;
+
+    private DnsPolicyState State => Models.Dns.Policy;
 
     private bool IsFresh => Stopwatch.GetElapsedTime(_facts.Time) < MaxAge;
 
@@ -91,7 +94,7 @@ internal sealed class DnsGate(ReadModels models, ContainerSockets sockets, bool 
     {
         var endpoints = Endpoints
             .Union(_facts.Links.Select(l => l.Endpoint).OfType<EndpointId>())
-            .Select(models.View.Current.Endpoints.GetValueOrDefault)
+            .Select(Models.View.Current.Endpoints.GetValueOrDefault)
             .OfType<EndpointState>()
             .ToList();
         return (
@@ -125,8 +128,8 @@ internal sealed class DnsGate(ReadModels models, ContainerSockets sockets, bool 
         var blocked = Array.FindAll(Protocols, p => policy?.BlocksDocker(p, Settings) == true);
         var others = _facts.Links.Where(IsUnrestricted).ToList();
         var block = ResolverBlock.For(others.Count == 0 && captureError is null ? blocked : []);
-        foreach (var endpoint in Endpoints)
-            State.SetBlock(endpoint, block);
+        foreach (var change in Endpoints.Select(e => State.SetBlock(e, block)).OfType<ResolverBlockChanged>())
+            dns.Events?.Publish(change);
         return !blocked.Contains(PortProtocol.Udp) || others.Exists(l => l.Endpoint is not null || l.HasDefaultRoute)
                 ? null
             : others is [var foreign, ..] ? $"only Docker knows the names in the network of {foreign.Name}"
@@ -134,20 +137,20 @@ internal sealed class DnsGate(ReadModels models, ContainerSockets sockets, bool 
     }
 
     private bool IsInspected(EndpointId endpoint) =>
-        models.DockerContainers.Current?.ByEndpoint.ContainsKey(endpoint) != false
-        && models.View.Current.Endpoints.GetValueOrDefault(endpoint) is not { Names.Runtime: "" };
+        Models.DockerContainers.Current?.ByEndpoint.ContainsKey(endpoint) != false
+        && Models.View.Current.Endpoints.GetValueOrDefault(endpoint) is not { Names.Runtime: "" };
 
     private LookupPolicy? GetPolicyOfEndpoints() =>
         Endpoints.Select(State.GetFilter).OfType<DnsFilter>().ToImmutableArray() is { IsEmpty: false } filters
-            ? new(filters, _facts.HostServers, State.IsDockerBefore28())
+            ? new(filters, _facts.HostServers, Models.DockerApi.Current is { } api && api < DockerVersion.Docker28)
             : null;
 
     /// <summary>Matches the link of another driver, or of an open network that is not isolated.</summary>
     private bool IsUnrestricted(ContainerLink link) =>
         link.Endpoint is not { } id
         || (
-            models.View.Current.Endpoints.GetValueOrDefault(id) is { } endpoint
-            && models.GetSpec(endpoint.Network) is { IsIsolated: false } spec
+            Models.View.Current.Endpoints.GetValueOrDefault(id) is { } endpoint
+            && Models.GetSpec(endpoint.Network) is { IsIsolated: false } spec
             && PolicyOption.GetValue(spec) == PolicyOption.Open
             && State.GetFilter(id) is null
         );

@@ -1,3 +1,4 @@
+using IpvlanActors.Daemon.Runtimes.Podman;
 using IpvlanActors.Netlink.Serving;
 
 namespace IpvlanActors.Daemon.Features.Dns;
@@ -10,6 +11,11 @@ internal sealed partial class DnsServer(ReadModels models, int rateLimit, Action
     private readonly DnsZone _zone = new(models);
 
     public ReadModels Models => models;
+
+    /// <inheritdoc cref="DnsService.Events"/>
+    public EventStream? Events { get; init; }
+
+    public PodmanObserver? Podman { get; init; }
 
     public DatagramServer Datagrams { get; } = new("dns", DnsResponseWriter.MaxUdpSize, onError);
 

@@ -1,8 +1,10 @@
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Jobs;
+using IpvlanActors.Daemon.Runtimes.Podman;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime.Dns;
 using IpvlanActors.Runtime.Health;
+using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Daemon.Features.Dns;
 
@@ -16,10 +18,12 @@ public sealed class DnsService(ReadModels models, DnsSettings settings, ILogging
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(2);
 
-    /// <summary>Called when a container's namespace has been deleted although its endpoint is still joined.</summary>
-    public Action? OnNamespaceDeleted { get; init; }
+    /// <summary>Receives <see cref="NamespaceDeleted"/> and <see cref="ResolverBlockChanged"/>.</summary>
+    public EventStream? Events { get; init; }
 
-    internal DaemonService Service =>
+    internal PodmanObserver? Podman { get; init; }
+
+    internal Job Job =>
         new(nameof(DnsService), Run)
         {
             WaitUntilNeeded = settings.Addresses.IsEmpty ? WaitForNetwork : null,
@@ -32,22 +36,16 @@ public sealed class DnsService(ReadModels models, DnsSettings settings, ILogging
     public async Task Run(CancellationToken stop)
     {
         using var wakeUp = new AutoResetEvent(false);
-        var (wakeLock, isRunning) = (new Lock(), true);
-        models.Dns.Policy.OnFilterChanged = () =>
-        {
-            lock (wakeLock)
-                _ = isRunning && wakeUp.Set();
-        };
         try
         {
-            await NetworkWorker.Run(models, () => UpdateListeners(wakeUp, stop), () => wakeUp.Set(), stop);
+            await NetworkWorker.Run(NextChange, () => UpdateListeners(wakeUp, stop), () => wakeUp.Set(), stop);
         }
         finally
         {
-            lock (wakeLock)
-                isRunning = false;
             models.Dns.Stop();
         }
+
+        Task NextChange() => Task.WhenAny(models.View.NextChange, models.Dns.Policy.NextChange);
     }
 
     private Task WaitForNetwork(CancellationToken stop)
@@ -58,9 +56,13 @@ public sealed class DnsService(ReadModels models, DnsSettings settings, ILogging
 
     private void UpdateListeners(AutoResetEvent wakeUp, CancellationToken stop)
     {
-        using var server = new DnsServer(models, settings.RateLimit, e => log.Error(e, "failed to answer a DNS query"));
+        using var server = new DnsServer(models, settings.RateLimit, e => log.Error(e, "failed to answer a DNS query"))
+        {
+            Events = Events,
+            Podman = Podman,
+        };
         using var host = new HostListeners(server, settings);
-        using var containers = new ContainerListeners(server, OnNamespaceDeleted);
+        using var containers = new ContainerListeners(server);
         while (!stop.IsCancellationRequested)
         {
             var hostFailures = host.Open();

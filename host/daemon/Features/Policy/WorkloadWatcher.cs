@@ -39,7 +39,7 @@ internal sealed class WorkloadWatcher
     /// <summary>The state until the API server has responded.</summary>
     public static Workloads Loading { get; } = new(PodNetwork.Name) { IsLoading = true };
 
-    public IEnumerable<DaemonService> Services =>
+    public IEnumerable<Job> Jobs =>
         [
             Follow("NetworkPolicies", _policies),
             Follow("pods", _pods) with
@@ -68,7 +68,7 @@ internal sealed class WorkloadWatcher
             .FirstOrDefault(uid => uid.Length > 0);
     }
 
-    private static DaemonService Follow<T>(string kind, ObjectMirror<T> mirror) =>
+    private static Job Follow<T>(string kind, ObjectMirror<T> mirror) =>
         new($"the watch of {kind}", mirror.Update)
         {
             Interval = TimeSpan.FromMilliseconds(200),

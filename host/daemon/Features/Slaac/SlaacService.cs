@@ -17,7 +17,7 @@ internal sealed class SlaacService(Node node)
     /// <summary>The pause between passes, which batches the changes of a burst of joins or advertisements.</summary>
     private static readonly TimeSpan BatchDelay = TimeSpan.FromMilliseconds(20);
 
-    public DaemonService Service =>
+    public Job Job =>
         new("the SLAAC watcher", Serve)
         {
             WaitUntilNeeded = stop => NetworkWorker.WaitForNetwork(Models, n => n.UsesSlaac, stop),
@@ -36,7 +36,7 @@ internal sealed class SlaacService(Node node)
             );
         }
 
-        await NetworkWorker.Run(Models, () => Watch(monitor, stop), monitor.Wake, stop);
+        await NetworkWorker.Run(() => Models.View.NextChange, () => Watch(monitor, stop), monitor.Wake, stop);
     }
 
     private void Watch(ContainerAddressMonitor monitor, CancellationToken stop)

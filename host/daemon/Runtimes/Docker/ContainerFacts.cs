@@ -2,6 +2,7 @@ using System.Globalization;
 using IpvlanActors.Daemon.Runtimes.Docker.Engine;
 using IpvlanActors.Domain.Discovery;
 using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Runtime.Discovery;
 
 namespace IpvlanActors.Daemon.Runtimes.Docker;
 
@@ -45,5 +46,17 @@ internal static class ContainerFacts
                 [.. (config.ExposedPorts ?? []).Keys.Order(StringComparer.Ordinal)],
                 labels
             )
+            : null;
+
+    /// <summary>Lists the running containers that have labels for discovery.</summary>
+    public static async Task<List<DockerContainerSummary>> ListLabelled(DockerApi api) =>
+        (await api.ListContainers("""{"status":["running"]}""")).FindAll(c =>
+            c.Labels?.Keys.Any(DiscoveredContainer.IsShared) == true
+        );
+
+    /// <summary>Returns null unless the container's network mode is that of using another's network.</summary>
+    public static Sidecar? ToSidecar(DockerContainerSummary container, string? mode) =>
+        mode?.Split(':', 2) is ["container", var owner]
+            ? new(container.Id, container.Name ?? container.Id, owner)
             : null;
 }

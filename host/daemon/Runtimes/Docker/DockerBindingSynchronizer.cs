@@ -14,7 +14,7 @@ internal sealed class DockerBindingSynchronizer(DockerCommands commands, ReadMod
     /// <summary>The last refusal for each network, so that it is logged only once.</summary>
     private Dictionary<NetworkId, string> _errors = [];
 
-    public DaemonService Service => new("synchronizing Docker networks", _ => Run()) { Interval = RetryInterval };
+    public Job Job => new("synchronizing Docker networks", _ => Run()) { Interval = RetryInterval };
 
     public async Task Run()
     {

@@ -7,7 +7,7 @@ using IpvlanActors.Runtime.Runtimes;
 namespace IpvlanActors.Daemon.Runtimes.Docker;
 
 /// <summary>
-/// Inspects containers for <see cref="DockerNameWatcher"/>. It journals their endpoints' names, and publishes the other
+/// Inspects containers for <see cref="DockerObserver"/>. It journals their endpoints' names, and publishes the other
 /// facts as <see cref="DockerContainers"/>. Inspections may run concurrently.
 /// </summary>
 internal sealed class DockerInspector(

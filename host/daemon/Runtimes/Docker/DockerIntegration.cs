@@ -36,17 +36,15 @@ internal sealed class DockerIntegration(DockerSettings settings, string data) : 
     }
 
     /// <summary>Handles plugin requests, after waiting in the background for Docker if it is not installed.</summary>
-    public void Serve(Node node, ServiceRunner services)
+    public void Serve(Node node, JobRunner jobs)
     {
         if (Server is null)
         {
-            services.Start(
-                new($"opening {settings.Socket} for Docker", WaitForDocker) { RetryDelay = DetectionInterval }
-            );
+            jobs.Start(new($"opening {settings.Socket} for Docker", WaitForDocker) { RetryDelay = DetectionInterval });
         }
         else
         {
-            StartServices(node, services);
+            StartServices(node, jobs);
         }
 
         async Task WaitForDocker(CancellationToken stop)
@@ -54,7 +52,7 @@ internal sealed class DockerIntegration(DockerSettings settings, string data) : 
             while (!settings.IsEnabled)
                 await Task.Delay(DetectionInterval, stop);
             Server = await DockerServer.Start(settings, _service, _pluginCalled);
-            StartServices(node, services);
+            StartServices(node, jobs);
             node.System.Log.Info("Docker was detected. Its driver listens on {Socket}", settings.Socket);
         }
     }
@@ -66,32 +64,34 @@ internal sealed class DockerIntegration(DockerSettings settings, string data) : 
             await Server.DisposeAsync();
     }
 
-    private void StartServices(Node node, ServiceRunner services)
+    private void StartServices(Node node, JobRunner jobs)
     {
         var (models, log) = (node.Context.ReadModels, node.System.Log);
-        var announcer = services.Own(new DockerAnnouncer(models, log));
+        var announcer = jobs.Own(new DockerAnnouncer(models, log));
         var commands = new DockerCommands(node) { OnHandedOver = announcer.OnJoined };
-        var version = new DockerVersion(Path.Combine(data, "docker-version"));
-        services.Start(new DockerBindingSynchronizer(commands, models, log).Service);
+        var version = new DockerVersion(
+            Path.Combine(data, "docker-version"),
+            settings.Api.Length > 0 ? node.Context.Writers.DockerApi : null
+        );
+        jobs.Start(new DockerBindingSynchronizer(commands, models, log).Job);
         DockerReconciler? reconciler = null;
-        DockerNameWatcher? names = null;
+        DockerObserver? names = null;
         DeferredNetworks? deferred = null;
         StartingContainers? starting = null;
         if (settings.Api.Length > 0)
         {
-            var api = services.Own(new DockerApi(settings.Api));
-            models.Dns.Policy.IsDockerBefore28 = () => version.IsBefore28;
+            var api = jobs.Own(new DockerApi(settings.Api));
             var name = Path.GetFileNameWithoutExtension(settings.Socket);
             reconciler = new(commands, models, api, name, version, log) { IsMirroring = settings.AutoCreate };
             var files = new DockerContainerFiles(Path.Combine(data, "docker-root"));
             var events = new DockerApi(settings.Api);
             var inspector = new DockerInspector(commands, models, node.Context.Writers.DockerContainers, events);
             names = new(inspector, models, node.Context.Writers.DockerNetworkNames, events, files, log);
-            var listing = services.Own(new DockerApi(settings.Api, DeferredNetworks.RequestTimeout));
+            var listing = jobs.Own(new DockerApi(settings.Api, DeferredNetworks.RequestTimeout));
             deferred = new(commands, models, listing, name, log);
             starting = new(listing, files, log);
-            services.Start(names.Service);
-            services.Start(reconciler.Service);
+            jobs.Start(names.Job);
+            jobs.Start(reconciler.Job);
         }
 
         var plugin = new DockerPlugin(

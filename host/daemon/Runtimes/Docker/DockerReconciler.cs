@@ -55,7 +55,7 @@ internal sealed class DockerReconciler(
     /// <inheritdoc cref="DockerFacts.IsMirroring"/>
     public bool IsMirroring { get; init; }
 
-    public DaemonService Service =>
+    public Job Job =>
         new("the Docker reconciler", stop => IsDue ? Poll(stop) : Task.CompletedTask) { Interval = TickInterval };
 
     public bool IsDue =>

@@ -5,38 +5,36 @@ namespace IpvlanActors.Daemon.Runtimes.Docker;
 /// cached in a file. Without one, an old version is assumed, which also works with newer ones.
 /// </summary>
 /// <param name="file">The cache file, or null to disable caching.</param>
-internal sealed class DockerVersion(string? file)
+/// <param name="published">Receives the version.</param>
+internal sealed class DockerVersion(string? file, Latest<Version?>? published = null)
 {
     /// <summary>The Engine API version of Docker 28.</summary>
     public static readonly Version Docker28 = new(1, 48);
 
-    private Version _api = ReadCached(file);
+    private readonly Latest<Version?> _api = Load(file, published ?? new(null));
 
     /// <summary>
     /// Whether dockerd installs only the default route with the highest gw-priority, and replaces it when that network
     /// is disconnected. Before Docker 28, it installs every network's default route, and fails if two of them have no
     /// gateway.
     /// </summary>
-    public bool PicksDefaultRoute => Volatile.Read(ref _api) >= Docker28;
-
-    /// <summary>Whether the version is known, and older than Docker 28.</summary>
-    public bool IsBefore28 => Volatile.Read(ref _api) is { Major: > 0 } api && api < Docker28;
+    public bool PicksDefaultRoute => _api.Current >= Docker28;
 
     /// <summary>
     /// Records that dockerd supports at least this API version, as inferred from a request that it sent.
     /// </summary>
     public void RaiseTo(Version api)
     {
-        if (Volatile.Read(ref _api) < api)
+        if (_api.Current < api)
             Set(api);
     }
 
     /// <param name="api">The newest Engine API version that dockerd supports.</param>
     public void Set(Version api)
     {
-        if (Volatile.Read(ref _api) == api)
+        if (_api.Current == api)
             return;
-        Volatile.Write(ref _api, api);
+        _api.Current = api;
         try
         {
             if (file is not null)
@@ -48,6 +46,9 @@ internal sealed class DockerVersion(string? file)
         }
     }
 
-    private static Version ReadCached(string? file) =>
-        File.Exists(file) && Version.TryParse(File.ReadAllText(file), out var api) ? api : new(0, 0);
+    private static Latest<Version?> Load(string? file, Latest<Version?> api)
+    {
+        api.Current = File.Exists(file) && Version.TryParse(File.ReadAllText(file), out var cached) ? cached : null;
+        return api;
+    }
 }

@@ -39,7 +39,7 @@ internal sealed class StartupNetworkQuery(string socket, Task pluginCalled, Time
         }
         catch (Exception)
         {
-            return null; // DockerNameWatcher retries, and logs the cause.
+            return null; // DockerObserver retries, and logs the cause.
         }
     }
 }

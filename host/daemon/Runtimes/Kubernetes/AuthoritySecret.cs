@@ -19,7 +19,7 @@ internal sealed class AuthoritySecret(EnrolmentService enrolment, KubernetesApi 
 
     private long? _checkedAt;
 
-    public DaemonService Service =>
+    public Job Job =>
         new(Name, Run)
         {
             Interval = TimeSpan.FromSeconds(2),

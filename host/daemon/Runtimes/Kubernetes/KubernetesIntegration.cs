@@ -5,21 +5,21 @@ using IpvlanActors.Daemon.Jobs;
 
 namespace IpvlanActors.Daemon.Runtimes.Kubernetes;
 
-/// <summary>Wires up the services of a host that runs in the DaemonSet. Other hosts create none of them.</summary>
+/// <summary>Wires up the jobs of a host that runs in the DaemonSet. Other hosts create none of them.</summary>
 internal sealed class KubernetesIntegration
 {
     private static readonly TimeSpan UninstallTimeout = TimeSpan.FromSeconds(3);
 
     private readonly KubernetesApi _api;
     private readonly CniFiles _files;
-    private readonly List<DaemonService> _services = [];
+    private readonly List<Job> _jobs = [];
 
     /// <summary>Must run before the APIs open, because it may have to suspend address allocation.</summary>
     /// <exception cref="IOException">The pod's credentials are unusable.</exception>
-    public KubernetesIntegration(DaemonContext daemon, ServiceRunner services)
+    public KubernetesIntegration(DaemonContext daemon, JobRunner jobs)
     {
         var (enrolment, settings) = (daemon.Enrolment, daemon.Settings.Kubernetes!);
-        _api = services.Own(KubernetesApi.Create(new(settings.Credentials)));
+        _api = jobs.Own(KubernetesApi.Create(new(settings.Credentials)));
         _files = new("/networks", "/etc/cni/net.d", enrolment.Log);
         var store = new RecordStore(_api, enrolment.Node.Clock);
         var network = new PodNetwork(enrolment, _api, store, _files);
@@ -28,27 +28,27 @@ internal sealed class KubernetesIntegration
         {
             var membership = new NodeMembership(enrolment, _api, store);
             membership.HoldUnlessAccepted();
-            _services.Add(membership.Service);
+            _jobs.Add(membership.Job);
             if (settings.BacksUpAuthority)
-                _services.Add(new AuthoritySecret(enrolment, _api, store).Service);
+                _jobs.Add(new AuthoritySecret(enrolment, _api, store).Job);
         }
 
-        _services.AddRange(network.Service, Readiness.Service, Readiness.TaintService);
+        _jobs.AddRange(network.Job, Readiness.Job, Readiness.TaintJob);
         if (!settings.EnforcesPolicies)
             return;
         var watcher = new WorkloadWatcher(_api, w => enrolment.Node.Writers.Workloads.Current = w);
         enrolment.Models.Policy.FindPodUid = watcher.FindPodUid;
-        _services.AddRange(watcher.Services);
+        _jobs.AddRange(watcher.Jobs);
     }
 
     public NodeAdmission Admission { get; }
 
     public NodeReadiness Readiness { get; }
 
-    public void Start(ServiceRunner services)
+    public void Start(JobRunner jobs)
     {
-        services.OnShutdown(RemoveFilesIfUninstalled);
-        _services.ForEach(services.Start);
+        jobs.OnShutdown(RemoveFilesIfUninstalled);
+        _jobs.ForEach(jobs.Start);
     }
 
     /// <summary>

@@ -25,7 +25,7 @@ internal sealed class NodeMembership(EnrolmentService enrolment, KubernetesApi a
 
     private ReadModels Models => enrolment.Models;
 
-    public DaemonService Service =>
+    public Job Job =>
         new(HealthCodes.KubernetesMembership, Run)
         {
             Interval = TimeSpan.FromSeconds(1),

@@ -20,7 +20,7 @@ internal sealed class NodeReadiness(EnrolmentService enrolment, KubernetesApi ap
     private long? _failingSince;
     private (string Node, string? Problem)? _published;
 
-    public DaemonService Service =>
+    public Job Job =>
         new(HealthCodes.KubernetesReadiness, Run)
         {
             Interval = TimeSpan.FromSeconds(2),
@@ -30,7 +30,7 @@ internal sealed class NodeReadiness(EnrolmentService enrolment, KubernetesApi ap
         };
 
     /// <summary>Taints the Nodes whose daemon is gone, and so cannot set the condition.</summary>
-    public DaemonService TaintService =>
+    public Job TaintJob =>
         new($"the taint {NodeTaint.Key}", stop => _absentNodes.Update(ObserveDaemons(), stop))
         {
             Interval = TimeSpan.FromSeconds(2),

@@ -22,7 +22,7 @@ internal sealed class PodNetwork(EnrolmentService enrolment, KubernetesApi api, 
 
     private long? _mismatchSince;
 
-    public DaemonService Service =>
+    public Job Job =>
         new(HealthCodes.PodNetwork, Run)
         {
             Interval = TimeSpan.FromSeconds(1),

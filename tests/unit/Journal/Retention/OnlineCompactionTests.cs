@@ -145,12 +145,12 @@ public sealed class OnlineCompactionTests : IAsyncLifetime
         Execute($"UPDATE event_journal SET timestamp = timestamp - {TimeSpan.FromHours(25).Ticks}");
         var reported = _node.Node.Context.ReadModels.Reported;
         var daemon = CreateDaemon("1d");
-        var service = daemon.Retention.CreateService(daemon.Settings.JournalKeep!.Value);
-        await using var services = new ServiceRunner(daemon.Node);
+        var service = daemon.Retention.CreateJob(daemon.Settings.JournalKeep!.Value);
+        await using var jobs = new JobRunner(daemon.Node);
 
         Execute("CREATE TRIGGER fail BEFORE UPDATE ON event_journal BEGIN SELECT RAISE(ABORT, 'injected'); END");
         var repaired = new TaskCompletionSource();
-        await services.StartAndWait(service with { RetryTrigger = () => repaired.Task });
+        await jobs.StartAndWait(service with { RetryTrigger = () => repaired.Task });
         Assert.Single(reported.Get(HealthCodes.JournalRetention));
         Assert.False(IsCompacted());
 

@@ -4,20 +4,17 @@ using IpvlanActors.Daemon.Runtimes.Docker.Engine;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.ServiceAddresses;
+using IpvlanActors.Runtime.Discovery;
 using IpvlanActors.Runtime.Runtimes;
 
 namespace IpvlanActors.Daemon.Runtimes.Podman;
 
 /// <summary>
 /// Reads the Compose project, service and health of Podman's containers, and the names of adopted ones. Podman passes
-/// none of them to its plugin, so they come from the Docker API of Podman's socket, which Compose also needs.
+/// none of them to its plugin, so they come from the Docker API of Podman's socket, which Compose also needs. It
+/// also finds the labelled containers that discovery cannot list, because they use the network of another.
 /// </summary>
-internal sealed class PodmanInspector(
-    DockerCommands commands,
-    ReadModels models,
-    Latest<SortedMap<EndpointId, string>> health,
-    string socket
-)
+internal sealed class PodmanObserver(DockerCommands commands, NodeContext node, string socket)
 {
     public const string DefaultSocket = "/run/podman/podman.sock";
 
@@ -31,17 +28,62 @@ internal sealed class PodmanInspector(
     private volatile HostView _inspected = HostView.Empty;
     private Task _healthDue = Task.CompletedTask;
 
-    public DaemonService Service =>
-        new("inspecting Podman's containers", Run)
+    /// <summary>The network mode of each labelled container. It never changes, and Podman's list omits it.</summary>
+    private Dictionary<string, string> _modes = [];
+
+    private ReadModels Models => node.ReadModels;
+
+    private Latest<SortedMap<EndpointId, string>> Health => node.Writers.PodmanHealth;
+
+    public void Start(JobRunner jobs)
+    {
+        var maxDelay = TimeSpan.FromMinutes(10);
+        jobs.Start(
+            new("inspecting Podman's containers", Run)
+            {
+                Interval = Pause,
+                MaxRetryDelay = maxDelay,
+                RetryTrigger = () => Models.View.NextChange,
+            }
+        );
+        jobs.Start(
+            new("finding Podman's sidecars", stop => FindSidecars().WaitAsync(stop))
+            {
+                WaitUntilNeeded = stop => NetworkWorker.WaitForNetwork(Models, n => n.HasDiscovery, stop),
+                Interval = TimeSpan.FromSeconds(15),
+                MaxRetryDelay = maxDelay,
+            }
+        );
+    }
+
+    /// <summary>Podman calls no plugin for them, so it is polled while discovery lists one of its networks.</summary>
+    /// <exception cref="HttpRequestException">Podman's service failed.</exception>
+    public async Task FindSidecars()
+    {
+        var (found, modes) = (new List<Sidecar?>(), new Dictionary<string, string>());
+        var endpoints = Models.View.Current.Endpoints.Values.Where(IsOfPodman);
+        if (File.Exists(socket) && endpoints.Any(e => Models.DiscoveryNetworks.Current.Contains(e.Network)))
         {
-            Interval = Pause,
-            MaxRetryDelay = TimeSpan.FromMinutes(10),
-            RetryTrigger = () => models.View.NextChange,
-        };
+            using var api = new DockerApi(socket);
+            foreach (var container in await ContainerFacts.ListLabelled(api))
+            {
+                var id = container.Id;
+                modes[id] = _modes.GetValueOrDefault(id)
+                    ?? (await api.InspectContainer(id))?.HostConfig.NetworkMode
+                    ?? "";
+                found.Add(ContainerFacts.ToSidecar(container, modes[id]));
+            }
+
+            _modes = modes;
+        }
+
+        if (!found.OfType<Sidecar>().SequenceEqual(Models.Discovery.PodmanSidecars.Current))
+            Models.Discovery.PodmanSidecars.Current = [.. found.OfType<Sidecar>()];
+    }
 
     /// <summary>Returns whether the endpoint's Compose project, if it has one, is still to be read.</summary>
     public bool IsPending(EndpointId id) =>
-        models.View.Current.Endpoints.GetValueOrDefault(id) is { Names.Project: "" } endpoint
+        Models.View.Current.Endpoints.GetValueOrDefault(id) is { Names.Project: "" } endpoint
         && IsOfPodman(endpoint)
         && _inspected.Endpoints.GetValueOrDefault(id) is not { IsJoined: true }
         && File.Exists(socket);
@@ -49,7 +91,7 @@ internal sealed class PodmanInspector(
     /// <exception cref="HttpRequestException">Podman's service failed.</exception>
     public async Task Inspect(bool includesHealth)
     {
-        var view = models.View.Current;
+        var view = Models.View.Current;
         if (!File.Exists(socket))
         {
             SetHealth(SortedMap<EndpointId, string>.Empty);
@@ -69,10 +111,10 @@ internal sealed class PodmanInspector(
             }
         }
 
-        foreach (var id in includesHealth ? due.Union(health.Current.Keys) : due)
+        foreach (var id in includesHealth ? due.Union(Health.Current.Keys) : due)
             await Inspect(api, id, view);
         _inspected = view;
-        var adopted = models.Adopted.GetIncomplete(view).Where(e => e is { IsHandedOver: false, Names.IsEmpty: true });
+        var adopted = Models.Adopted.GetIncomplete(view).Where(e => e is { IsHandedOver: false, Names.IsEmpty: true });
         foreach (var endpoint in adopted.Where(e => !_inspectedAdoptions.Contains(e.Endpoint)))
         {
             if (await FindNames(api, endpoint) is { } names)
@@ -81,7 +123,7 @@ internal sealed class PodmanInspector(
         }
     }
 
-    public static bool IsOfPodman(EndpointState endpoint) =>
+    private static bool IsOfPodman(EndpointState endpoint) =>
         endpoint is { IsJoined: true, Names: { Runtime: EndpointNames.Podman, ContainerId.Length: > 0 } };
 
     private static ImmutableArray<ServiceAddress> GetServices(HostView view, NetworkId network) =>
@@ -110,12 +152,12 @@ internal sealed class PodmanInspector(
 
     private async Task Run(CancellationToken stop)
     {
-        var change = Task.WhenAny(models.View.NextChange, models.Adopted.NextChange);
+        var change = Task.WhenAny(Models.View.NextChange, Models.Adopted.NextChange);
         var includesHealth = _healthDue.IsCompleted;
         await Inspect(includesHealth).WaitAsync(stop);
-        if (includesHealth && health.Current.Count > 0)
+        if (includesHealth && Health.Current.Count > 0)
             _healthDue = Task.Delay(HealthInterval, stop);
-        await (health.Current.Count > 0 ? Task.WhenAny(change, _healthDue) : change).WaitAsync(stop);
+        await (Health.Current.Count > 0 ? Task.WhenAny(change, _healthDue) : change).WaitAsync(stop);
     }
 
     private async Task Inspect(DockerApi api, EndpointId id, HostView view)
@@ -131,12 +173,12 @@ internal sealed class PodmanInspector(
         }
 
         var discovered = ContainerFacts.Discover(container);
-        models.Discovery.Set(id, discovered, models.View.Current);
+        Models.Discovery.Set(id, discovered, Models.View.Current);
         var (names, result) = (Complete(endpoint, container, view), DockerInspector.GetHealth(container));
         // A listed container or a member is polled even without a health check, so that a pause is noticed.
         var isListed = discovered is not null && HasDiscovery(view, endpoint.Network);
-        var services = GetServices(view, endpoint.Network);
-        if (isListed || services.Any(s => ServiceRole.IsMember(endpoint with { Names = names }, s)))
+        var jobs = GetServices(view, endpoint.Network);
+        if (isListed || jobs.Any(s => ServiceRole.IsMember(endpoint with { Names = names }, s)))
             SetHealth(id, container.State?.Status == DirectoryEntry.Paused ? DirectoryEntry.Paused : result);
         else
             SetHealth(id, result.Length > 0 ? result : null);
@@ -147,14 +189,14 @@ internal sealed class PodmanInspector(
     /// <param name="result">The health, or null if the container need not be polled.</param>
     private void SetHealth(EndpointId id, string? result)
     {
-        if (result != health.Current.GetValueOrDefault(id))
-            SetHealth(result is null ? health.Current.Remove(id) : health.Current.SetItem(id, result));
+        if (result != Health.Current.GetValueOrDefault(id))
+            SetHealth(result is null ? Health.Current.Remove(id) : Health.Current.SetItem(id, result));
     }
 
     private void SetHealth(SortedMap<EndpointId, string> results)
     {
-        if (results.Count > 0 || health.Current.Count > 0)
-            health.Current = results;
+        if (results.Count > 0 || Health.Current.Count > 0)
+            Health.Current = results;
     }
 
     /// <summary>Identifies an adopted container by the namespace and address that Podman records.</summary>

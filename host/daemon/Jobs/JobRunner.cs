@@ -2,15 +2,15 @@ using System.Collections.Concurrent;
 
 namespace IpvlanActors.Daemon.Jobs;
 
-/// <summary>Background work of the daemon, and the policy by which <see cref="ServiceRunner"/> repeats it.</summary>
-/// <param name="Name">The name in the log, and the source of the service's health conditions.</param>
+/// <summary>Background work of the daemon, and the policy by which <see cref="JobRunner"/> repeats it.</summary>
+/// <param name="Name">The name in the log, and the source of the job's health conditions.</param>
 /// <param name="Run">Does the work. It may run until it is cancelled, and reports a failure by throwing.</param>
-internal sealed record DaemonService(string Name, Func<CancellationToken, Task> Run)
+internal sealed record Job(string Name, Func<CancellationToken, Task> Run)
 {
     /// <summary>Delays the first run, so that an unused feature costs nothing.</summary>
     public Func<CancellationToken, Task>? WaitUntilNeeded { get; init; }
 
-    /// <summary>The pause after a successful run, or null if the service is then finished.</summary>
+    /// <summary>The pause after a successful run, or null if the job is then finished.</summary>
     public TimeSpan? Interval { get; init; }
 
     /// <summary>The pause after a failed run.</summary>
@@ -36,25 +36,25 @@ internal interface IThrottledFailure
 }
 
 /// <summary>
-/// Runs the background services of a node, restarts them after failures and reports the failures. Disposal stops the
-/// services and runs the shutdown steps one at a time, in the reverse order of their registration.
+/// Runs the background jobs of a node, restarts them after failures and reports the failures. Disposal stops the
+/// jobs and runs the shutdown steps one at a time, in the reverse order of their registration.
 /// </summary>
-internal sealed class ServiceRunner(ReportedConditions conditions, ILoggingAdapter log, TimeProvider clock)
+internal sealed class JobRunner(ReportedConditions conditions, ILoggingAdapter log, TimeProvider clock)
     : IAsyncDisposable
 {
     private readonly ConcurrentStack<Func<Task>> _shutdown = new();
 
-    public ServiceRunner(Node node)
+    public JobRunner(Node node)
         : this(node.Context.ReadModels.Reported, node.System.Log, TimeProvider.System) { }
 
-    /// <summary>Starts a service. It runs on the caller's thread until it first waits.</summary>
-    public void Start(DaemonService service) => Start(service, new());
+    /// <summary>Starts a job. It runs on the caller's thread until it first waits.</summary>
+    public void Start(Job job) => Start(job, new());
 
-    /// <summary>Starts a service, and completes when its first run has succeeded or failed.</summary>
-    public Task StartAndWait(DaemonService service)
+    /// <summary>Starts a job, and completes when its first run has succeeded or failed.</summary>
+    public Task StartAndWait(Job job)
     {
         var firstRun = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        Start(service, firstRun);
+        Start(job, firstRun);
         return firstRun.Task;
     }
 
@@ -91,10 +91,10 @@ internal sealed class ServiceRunner(ReportedConditions conditions, ILoggingAdapt
         }
     }
 
-    private void Start(DaemonService service, TaskCompletionSource firstRun)
+    private void Start(Job job, TaskCompletionSource firstRun)
     {
         var stop = new CancellationTokenSource();
-        var running = Supervise(service, firstRun, stop.Token);
+        var running = Supervise(job, firstRun, stop.Token);
         OnShutdown(async () =>
         {
             await stop.CancelAsync();
@@ -103,9 +103,9 @@ internal sealed class ServiceRunner(ReportedConditions conditions, ILoggingAdapt
         });
     }
 
-    private async Task Supervise(DaemonService service, TaskCompletionSource firstRun, CancellationToken stop)
+    private async Task Supervise(Job job, TaskCompletionSource firstRun, CancellationToken stop)
     {
-        if (service.WaitUntilNeeded is { } waitUntilNeeded)
+        if (job.WaitUntilNeeded is { } waitUntilNeeded)
             await waitUntilNeeded(stop);
         var (failures, lastError) = (0, "");
         HealthCondition? reported = null;
@@ -114,43 +114,41 @@ internal sealed class ServiceRunner(ReportedConditions conditions, ILoggingAdapt
             TimeSpan? retryAfter = null;
             try
             {
-                await service.Run(stop);
-                // Keep any conditions that the service has reported itself since the failure.
+                await job.Run(stop);
+                // Keep any conditions that the job has reported itself since the failure.
                 if (reported is not null)
-                    conditions.Set(service.Name, conditions.Get(service.Name).Remove(reported));
+                    conditions.Set(job.Name, conditions.Get(job.Name).Remove(reported));
                 (failures, lastError, reported) = (0, "", null);
             }
             catch (Exception e) when (!stop.IsCancellationRequested)
             {
                 retryAfter = (e as IThrottledFailure)?.RetryAfter;
-                if (++failures > service.ToleratedFailures)
+                if (++failures > job.ToleratedFailures)
                 {
-                    if (service.DescribeFailure is { } describe)
-                        conditions.Set(service.Name, [reported = describe(e)]);
+                    if (job.DescribeFailure is { } describe)
+                        conditions.Set(job.Name, [reported = describe(e)]);
                     else if (e.Message != lastError)
-                        log.Error(e, "{Service} failed. Retrying", service.Name);
+                        log.Error(e, "{Job} failed. Retrying", job.Name);
                     lastError = e.Message;
                 }
             }
 
             firstRun.TrySetResult();
             if (failures > 0)
-                await WaitForRetry(service, failures, retryAfter, stop);
-            else if (service.Interval is { } interval)
+                await WaitForRetry(job, failures, retryAfter, stop);
+            else if (job.Interval is { } interval)
                 await Task.Delay(WakeupGrid.Align(interval), clock, stop);
             else
                 return;
         }
     }
 
-    private async Task WaitForRetry(DaemonService service, int failures, TimeSpan? retryAfter, CancellationToken stop)
+    private async Task WaitForRetry(Job job, int failures, TimeSpan? retryAfter, CancellationToken stop)
     {
-        var delay = service.MaxRetryDelay is { } max
-            ? Backoff.GetDelay(failures - 1, service.RetryDelay, max)
-            : service.RetryDelay;
+        var delay = job.MaxRetryDelay is { } max ? Backoff.GetDelay(failures - 1, job.RetryDelay, max) : job.RetryDelay;
         if (retryAfter > delay)
             delay = Backoff.AddJitter(retryAfter.Value);
-        var pause = service.RetryTrigger?.Invoke().WaitAsync(delay, clock, stop) ?? Task.Delay(delay, clock, stop);
+        var pause = job.RetryTrigger?.Invoke().WaitAsync(delay, clock, stop) ?? Task.Delay(delay, clock, stop);
         await pause.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 }

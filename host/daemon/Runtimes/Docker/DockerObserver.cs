@@ -4,6 +4,7 @@ using IpvlanActors.Daemon.Jobs;
 using IpvlanActors.Daemon.Runtimes.Docker.Engine;
 using IpvlanActors.Domain.Discovery;
 using IpvlanActors.Domain.Runtimes;
+using IpvlanActors.Runtime.Discovery;
 using IpvlanActors.Runtime.Runtimes;
 
 namespace IpvlanActors.Daemon.Runtimes.Docker;
@@ -12,7 +13,7 @@ namespace IpvlanActors.Daemon.Runtimes.Docker;
 /// Learns the names of Docker's containers and networks, which Docker does not pass to plugins. It follows dockerd's
 /// events and inspects a container as soon as it connects, so that even one that exits immediately is named.
 /// </summary>
-internal sealed class DockerNameWatcher(
+internal sealed class DockerObserver(
     DockerInspector inspector,
     ReadModels models,
     Latest<SortedMap<NetworkId, string>> networkNames,
@@ -41,13 +42,13 @@ internal sealed class DockerNameWatcher(
     /// <summary>The names of Docker's networks, by Docker's ID.</summary>
     private readonly ConcurrentDictionary<string, string> _networks = [];
     private readonly Lock _publishing = new();
-    private readonly SidecarFinder _sidecars = new(api, models.Discovery);
     private volatile TaskCompletionSource _pluginCalled = new();
     private TimeSpan _retryDelay = MinRetryDelay;
     private string _lastError = "";
+    private object? _lastSidecarSearch;
 
     /// <summary>Times its own retries, because an early request would start a socket-activated dockerd.</summary>
-    public DaemonService Service => new("the Docker name watcher", Run);
+    public Job Job => new("the Docker name watcher", Run);
 
     /// <summary>Reports that dockerd is running, so that a watcher without a connection retries immediately.</summary>
     public void OnPluginCalled() => _pluginCalled.TrySetResult();
@@ -86,7 +87,7 @@ internal sealed class DockerNameWatcher(
         using var subscription = CancellationTokenSource.CreateLinkedTokenSource(stop);
         _ = Attempt(() => FollowBindings(subscription.Token), subscription.Token);
         _ = Retry(() => files.Locate(api), subscription.Token);
-        _ = Retry(_sidecars.Refresh, subscription.Token);
+        _ = Retry(FindSidecars, subscription.Token);
         foreach (var binding in models.View.Current.Networks.Values.Select(n => n.Binding?.Key).OfType<string>())
             _ = Retry(() => inspector.InspectEndpointsOf(binding), subscription.Token);
         foreach (var container in inspector.Known)
@@ -152,7 +153,7 @@ internal sealed class DockerNameWatcher(
                 Inspect(id, subscription);
                 break;
             case ("container", "start" or "die") when !inspector.IsKnown(id) && HasDiscoveryLabels(attributes):
-                _ = Retry(_sidecars.Refresh, subscription);
+                _ = Retry(FindSidecars, subscription);
                 break;
             case ("container", "kill") when int.TryParse(GetString(attributes, "signal"), out var signal):
                 if (inspector.OnSignal(id, signal))
@@ -170,6 +171,15 @@ internal sealed class DockerNameWatcher(
         await Task.Delay(StopPeriod, subscription).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!subscription.IsCancellationRequested && inspector.IsKnown(container))
             Inspect(container, subscription);
+    }
+
+    /// <summary>Of concurrent calls, only the last one publishes its result.</summary>
+    private async Task FindSidecars()
+    {
+        var own = _lastSidecarSearch = new();
+        var labelled = await ContainerFacts.ListLabelled(api);
+        var found = labelled.Select(c => ContainerFacts.ToSidecar(c, c.HostConfig?.NetworkMode)).OfType<Sidecar>();
+        models.Discovery.Sidecars.Update(known => own == Volatile.Read(ref _lastSidecarSearch) ? [.. found] : known);
     }
 
     private static bool HasDiscoveryLabels(JsonNode? attributes) =>

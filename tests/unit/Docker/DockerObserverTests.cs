@@ -10,7 +10,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Docker;
 
-public sealed class DockerNameWatcherTests : DockerPluginTestBase
+public sealed class DockerObserverTests : DockerPluginTestBase
 {
     [Fact]
     public async Task Container_is_named_although_its_first_inspection_fails()
@@ -31,7 +31,7 @@ public sealed class DockerNameWatcherTests : DockerPluginTestBase
             context.Response.StatusCode = Interlocked.Increment(ref inspections) == 1 ? 500 : 200;
             return context.Response.WriteAsync(container);
         });
-        await using var services = Watch(dockerd, connected + "\n");
+        await using var jobs = Watch(dockerd, connected + "\n");
 
         await Eventually.True(() => Node.View.Endpoints.Values.Any(e => e.Names.Container == "db"), "db is named");
         Assert.Equal<string>(["primary"], Assert.Single(Node.View.Endpoints.Values).Names.Aliases);
@@ -59,7 +59,7 @@ public sealed class DockerNameWatcherTests : DockerPluginTestBase
             """
         );
 
-        await using var services = Watch(dockerd, "");
+        await using var jobs = Watch(dockerd, "");
 
         await Eventually.True(() => Node.View.Endpoints.Values.Any(e => e.Names.Labels.Contains("tier=x")), "labelled");
     }
@@ -69,7 +69,7 @@ public sealed class DockerNameWatcherTests : DockerPluginTestBase
     {
         await using var dockerd = await FakeNode.Start();
         dockerd.On("GET /networks", $$"""[{"Id":"{{Id('a')}}","Name":"shop"}]""");
-        await using var services = Watch(dockerd, "");
+        await using var jobs = Watch(dockerd, "");
         await Eventually.True(
             () => dockerd.Requests.Any(r => r.Request.Contains("/containers/json", StringComparison.Ordinal)),
             "the watcher has listed the networks and moved on"
@@ -127,7 +127,7 @@ public sealed class DockerNameWatcherTests : DockerPluginTestBase
         Assert.Equal((service, project), (names.Service, names.Project));
     }
 
-    private ServiceRunner Watch(FakeNode dockerd, string events)
+    private JobRunner Watch(FakeNode dockerd, string events)
     {
         dockerd.Fallback = async (context, _) =>
         {
@@ -142,9 +142,9 @@ public sealed class DockerNameWatcherTests : DockerPluginTestBase
             await Task.Delay(Timeout.InfiniteTimeSpan, context.RequestAborted);
         };
 
-        var services = new ServiceRunner(Node.DaemonNode);
-        var api = services.Own(new DockerApi(dockerd.Socket));
-        var watcher = new DockerNameWatcher(
+        var jobs = new JobRunner(Node.DaemonNode);
+        var api = jobs.Own(new DockerApi(dockerd.Socket));
+        var watcher = new DockerObserver(
             new(new(Node.DaemonNode), Node.Context.ReadModels, Node.Context.Writers.DockerContainers, api),
             Node.Context.ReadModels,
             Node.Context.Writers.DockerNetworkNames,
@@ -152,7 +152,7 @@ public sealed class DockerNameWatcherTests : DockerPluginTestBase
             new("/nonexistent"),
             Node.System.Log
         );
-        services.Start(watcher.Service);
-        return services;
+        jobs.Start(watcher.Job);
+        return jobs;
     }
 }

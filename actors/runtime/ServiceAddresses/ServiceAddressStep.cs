@@ -5,17 +5,36 @@ using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.ServiceAddresses;
 
-/// <summary>Reads what a <see cref="ReconcileRun"/> needs for service addresses, if there are any.</summary>
-internal sealed class ServiceScanner(NetlinkWorkerPool netlink, NodeContext node, HostView view)
+/// <summary>Adds the routes, bindings and redirects of service addresses to a run, if there are any.</summary>
+public sealed class ServiceAddressStep(NodeContext node, NetlinkWorkerPool netlink) : ReconcilerStep
 {
-    private readonly bool _isUsed = view.Networks.Values.Any(n => n.Spec is { HasServiceAddresses: true });
+    /// <summary>The namespaces that had or needed objects in the last run. Null is the host's.</summary>
+    private ImmutableArray<Sandbox?> _sandboxes = [];
+
+    public override async Task Plan(ReconcilePlan plan)
+    {
+        var isUsed = plan.View.Networks.Values.Any(n => n.Spec is { HasServiceAddresses: true });
+        var routes = isUsed ? await FindRoutes(plan.View, plan.PeerRoutes, plan.Observed) : [];
+        var (wanted, present) =
+            isUsed || plan.WithSandboxes || !_sandboxes.IsEmpty
+                ? await Read(plan.View, plan.Observed)
+                : (ServiceObjects.None, ServiceObjects.None);
+        _sandboxes = [.. wanted.With(present).Sandboxes];
+        plan.Observed = plan.Observed with { Services = present };
+        plan.MovedAddresses = routes.DistinctBy(s => s.Address).ToImmutableDictionary(s => s.Address, s => s.Holder);
+        plan.Add(
+            new DesiredServices(wanted),
+            DesiredServices.GetRoutes(plan.View).Concat(routes.Select(s => s.Route).OfType<Route>())
+        );
+    }
 
     /// <summary>Returns the routes to the service addresses of routed networks.</summary>
-    /// <param name="peerRoutes">The working routes to other hosts' blocks.</param>
-    public async Task<List<ServiceRoute>> FindRoutes(IEnumerable<Route> peerRoutes, ObservedKernel observed)
+    private async Task<List<ServiceRoute>> FindRoutes(
+        HostView view,
+        IEnumerable<Route> peerRoutes,
+        ObservedKernel observed
+    )
     {
-        if (!_isUsed)
-            return [];
         var models = node.ReadModels;
         var services = new ServiceRoutes(view, models.Directory.Current, DirectoryListing.IsComplete(models));
         var routes = new Dictionary<Ip, Route?>();
@@ -34,14 +53,9 @@ internal sealed class ServiceScanner(NetlinkWorkerPool netlink, NodeContext node
     }
 
     /// <summary>Returns the desired and the observed objects.</summary>
-    /// <param name="withSandboxes">Whether the run is a full one, which also looks for leftovers on the host.</param>
-    public async Task<(ServiceObjects Desired, ServiceObjects Observed)> Read(ObservedKernel host, bool withSandboxes)
+    private async Task<(ServiceObjects Desired, ServiceObjects Observed)> Read(HostView view, ObservedKernel host)
     {
-        var previous = node.ReadModels.Kernel.Current.ServiceSandboxes;
-        if (!_isUsed && !withSandboxes && previous.IsEmpty)
-            return (ServiceObjects.None, ServiceObjects.None);
-
-        var places = new Dictionary<ulong, ObservedServices> { [0] = await netlink.ReadServices(null) };
+        var places = new Dictionary<ulong, ObservedServices> { [0] = await Observe(null) };
         var (usable, opened) = (new Dictionary<EndpointId, Sandbox>(), new Dictionary<ulong, Sandbox>());
         foreach (var endpoint in DesiredServices.GetCandidates(view))
         {
@@ -54,7 +68,7 @@ internal sealed class ServiceScanner(NetlinkWorkerPool netlink, NodeContext node
         }
 
         // A namespace can outlive its endpoint.
-        foreach (var sandbox in previous.OfType<Sandbox>())
+        foreach (var sandbox in _sandboxes.OfType<Sandbox>())
             await Read(sandbox);
         return (
             DesiredServices.GetObjects(view, usable, host),
@@ -63,7 +77,10 @@ internal sealed class ServiceScanner(NetlinkWorkerPool netlink, NodeContext node
 
         async Task<ObservedServices> Read(Sandbox sandbox) =>
             opened.TryAdd(sandbox.Inode, sandbox)
-                ? places[sandbox.Inode] = await netlink.ReadServices(sandbox)
+                ? places[sandbox.Inode] = await Observe(sandbox)
                 : places[sandbox.Inode];
     }
+
+    private Task<ObservedServices> Observe(Sandbox? sandbox) =>
+        netlink.ReadAfterOps(kernel => kernel.For<IServiceKernel>().ObserveServices(sandbox));
 }

@@ -1,16 +1,29 @@
 using System.Diagnostics.Metrics;
+using IpvlanActors.Daemon.Config;
+using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Daemon.Telemetry;
 using IpvlanActors.Domain.ServiceAddresses;
+using IpvlanActors.Netlink.ServiceAddresses;
 using IpvlanActors.Runtime.Directory;
+using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.ServiceAddresses;
 
 namespace IpvlanActors.Daemon.Features.ServiceAddresses;
 
-/// <summary>The gauges of service addresses.</summary>
-internal static class ServiceGauges
+/// <summary>Addresses that move between containers, for networks with <c>service_address</c>.</summary>
+internal sealed class ServiceAddressFeature : Feature
 {
-    public static void Add(Meter meter, ReadModels models)
+    public override NodeFeature Load(NodeContext node, DaemonSettings settings, NodeParts parts) =>
+        new()
+        {
+            Step = c => new ServiceAddressStep(c.Node, c.Netlink),
+            Conditions = ServiceConditions.Evaluate,
+            Actor = ServiceAddressActor.Describe((parent, family) => new ServiceProbe(parent, family)),
+        };
+
+    public override void AddMetrics(Meter meter, NodeContext node)
     {
+        var models = node.ReadModels;
         meter.CreateObservableGauge(
             "ipvland.service_address.held",
             () => Count(models, m => m.Role.IsHolder && m.Endpoint.Host == models.View.Current.Host.Id),

@@ -4,7 +4,7 @@ using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Tracing;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
-namespace IpvlanActors.Runtime.Kernel;
+namespace IpvlanActors.Runtime.Tracing;
 
 /// <summary>Handles the host queries of a trace by collecting the state of one local endpoint.</summary>
 public sealed class TraceCollector(NodeContext node, IPathInspector inspector)

@@ -13,7 +13,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Docker;
 
-public sealed class PodmanInspectorTests : DockerPluginTestBase
+public sealed class PodmanObserverTests : DockerPluginTestBase
 {
     private const string ContainerId = "0123456789ab";
 
@@ -143,12 +143,7 @@ public sealed class PodmanInspectorTests : DockerPluginTestBase
         await using var podman = await FakeNode.Start();
         podman.On($"GET /containers/{ContainerId}/json", container);
         podman.Fallback = (http, _) => http.Response.WriteAsync($"[{summary}]");
-        var inspector = new PodmanInspector(
-            new(Node.DaemonNode, "podman"),
-            Node.Context.ReadModels,
-            Node.Context.Writers.PodmanHealth,
-            podman.Socket
-        );
+        var inspector = new PodmanObserver(new(Node.DaemonNode, "podman"), Node.Context, podman.Socket);
         Assert.Equal(
             Joined.Names is { Runtime: EndpointNames.Podman, Project: "" },
             inspector.IsPending(Joined.Endpoint)

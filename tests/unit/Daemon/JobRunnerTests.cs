@@ -10,25 +10,25 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Daemon;
 
-public sealed class ServiceRunnerTests : IAsyncLifetime
+public sealed class JobRunnerTests : IAsyncLifetime
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
     private readonly RecordingClock _clock = new();
     private readonly RecordingLog _log = new();
     private readonly ReportedConditions _conditions;
-    private readonly ServiceRunner _runner;
+    private readonly JobRunner _runner;
     private volatile string? _error = "broken";
     private int _runs;
 
-    public ServiceRunnerTests()
+    public JobRunnerTests()
     {
         _conditions = new() { Log = _log };
         _runner = new(_conditions, _log, _clock);
     }
 
-    /// <summary>A service that fails while <see cref="_error"/> is set.</summary>
-    private DaemonService Flaky => new("flaky", _ =>
+    /// <summary>A job that fails while <see cref="_error"/> is set.</summary>
+    private Job Flaky => new("flaky", _ =>
         {
             Interlocked.Increment(ref _runs);
             return _error is { } error ? throw new IOException(error) : Task.CompletedTask;
@@ -51,7 +51,7 @@ public sealed class ServiceRunnerTests : IAsyncLifetime
         Assert.Equal(["start a", "start b", "stop b", "step", "stop a"], events);
         Assert.Empty(_log.Lines);
 
-        DaemonService Forever(string name) => new(name, async stop =>
+        Job Forever(string name) => new(name, async stop =>
             {
                 events.Enqueue($"start {name}");
                 await Task.Delay(Timeout.Infinite, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -148,7 +148,7 @@ public sealed class ServiceRunnerTests : IAsyncLifetime
         _error = null;
         change.SetResult();
 
-        await Eventually.True(() => _runs == 2, "the service is retried although no time has passed");
+        await Eventually.True(() => _runs == 2, "the job is retried although no time has passed");
     }
 
     [Fact]
@@ -180,10 +180,10 @@ public sealed class ServiceRunnerTests : IAsyncLifetime
     /// <summary>Ends the current pause, waits for the next one to begin, and returns the length of the first.</summary>
     private async Task<TimeSpan> Resume()
     {
-        await Eventually.True(() => !_clock.Pauses.IsEmpty, "the service pauses");
+        await Eventually.True(() => !_clock.Pauses.IsEmpty, "the job pauses");
         _clock.Pauses.TryDequeue(out var pause);
         _clock.Advance(pause);
-        await Eventually.True(() => !_clock.Pauses.IsEmpty, "the service pauses again");
+        await Eventually.True(() => !_clock.Pauses.IsEmpty, "the job pauses again");
 
         // WakeupGrid moves the end of an interval by up to 200 ms.
         return (pause - Flaky.Interval!.Value).Duration() <= Second / 5 ? Flaky.Interval.Value : pause;

@@ -1,0 +1,70 @@
+using IpvlanActors.Domain.Nat;
+using IpvlanActors.Runtime.Kernel;
+
+namespace IpvlanActors.Runtime.Nat;
+
+/// <summary>Keeps the nftables table, the NAT links and conntrack in step with networks and endpoints.</summary>
+public sealed class NatStep(NodeContext node, NetlinkWorkerPool netlink) : ReconcilerStep
+{
+    /// <summary>Whether the table was desired or present in the last run.</summary>
+    private bool _hasTable;
+
+    /// <summary>Reads the table only if one is desired or may remain, so that other hosts load no modules.</summary>
+    public override async Task Plan(ReconcilePlan plan)
+    {
+        var (view, observed) = (plan.View, plan.Observed);
+        var rules = DesiredNat.GetRules(view, node.Fabric, plan.Leaving);
+        plan.Add(new DesiredNat(rules, DesiredNat.GetParents(view)), DesiredNat.GetRoutes(view));
+        if (rules is not null)
+            plan.Desired = plan.Desired with { Tunnels = plan.Desired.Tunnels?.WithHairpins(rules.Hairpins) };
+        if (
+            rules is not null
+            || _hasTable
+            || observed.Tables.Contains(NatRules.Table)
+            || observed.Links.Any(l => l.Alias == CreateNatLink.Alias)
+        )
+        {
+            netlink.WatchTables();
+            plan.Observed = observed with { Nat = await netlink.ReadAfterOps(k => k.For<INatKernel>().ReadNat()) };
+        }
+
+        _hasTable = (rules ?? plan.Observed.Nat) is not null;
+    }
+
+    /// <summary>The table lists the subnets of all routed networks.</summary>
+    public override bool NeedsRun(NetworkSpec spec) => spec.HasNat || (spec.IsRouted && _hasTable);
+
+    public override Task<KernelFault?> Publish(EndpointId endpoint, IReadOnlySet<EndpointId> leaving, bool isEdit) =>
+        isEdit || node.View.Current.Endpoints.GetValueOrDefault(endpoint) is { Spec.Published: not null }
+            ? SetTable(leaving)
+            : Success;
+
+    /// <summary>
+    /// Closes the endpoint's ports and, once its link is deleted, deletes its conntrack entries. Only the link
+    /// determines the result: the next reconciliation retries the table, and conntrack entries expire.
+    /// </summary>
+    public override async Task<OpsApplied> Withdraw(
+        EndpointId endpoint,
+        IReadOnlySet<EndpointId> leaving,
+        Task<OpsApplied> deletion
+    )
+    {
+        var view = node.View.Current;
+        if (
+            view.Endpoints.GetValueOrDefault(endpoint) is not { } state
+            || view.Networks.GetValueOrDefault(state.Network) is not { Spec.HasNat: true }
+        )
+        {
+            return await deletion;
+        }
+
+        await Publish(endpoint, leaving, isEdit: false);
+        var result = await deletion;
+        await netlink.Unplug([new DeleteConnections([.. state.Addresses.Select(a => a.Address)])]);
+        return result;
+    }
+
+    /// <summary>Sends the table before it waits, so that tables are applied in the order of their derivation.</summary>
+    private async Task<KernelFault?> SetTable(IReadOnlySet<EndpointId> leaving) =>
+        (await netlink.Apply([new SetNat(DesiredNat.GetRules(node.View.Current, node.Fabric, leaving))])).Faults[0];
+}

@@ -1,0 +1,20 @@
+using IpvlanActors.Daemon.Config;
+using IpvlanActors.Daemon.Http;
+using IpvlanActors.Daemon.Jobs;
+using IpvlanActors.Daemon.Machine;
+using IpvlanActors.Runtime.Kernel;
+
+namespace IpvlanActors.Daemon.Features.Discovery;
+
+/// <summary>A socket that lists labelled containers for reverse proxies, for networks with <c>discovery=on</c>.</summary>
+internal sealed class DiscoveryFeature : Feature
+{
+    public override NodeFeature Load(NodeContext node, DaemonSettings settings, NodeParts parts)
+    {
+        new DiscoveryFile(settings.Data).Load(node.ReadModels);
+        return new();
+    }
+
+    public override void StartJobs(DaemonContext daemon, JobRunner jobs) =>
+        jobs.Start(new DiscoveryService(daemon.Node.Context, daemon.Settings).Job);
+}

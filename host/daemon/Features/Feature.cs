@@ -1,0 +1,56 @@
+using System.Diagnostics.Metrics;
+using IpvlanActors.Daemon.Config;
+using IpvlanActors.Daemon.Features.Dhcp;
+using IpvlanActors.Daemon.Features.Discovery;
+using IpvlanActors.Daemon.Features.Dns;
+using IpvlanActors.Daemon.Features.Encryption;
+using IpvlanActors.Daemon.Features.Nat;
+using IpvlanActors.Daemon.Features.Policy;
+using IpvlanActors.Daemon.Features.ServiceAddresses;
+using IpvlanActors.Daemon.Features.Slaac;
+using IpvlanActors.Daemon.Health;
+using IpvlanActors.Daemon.Http;
+using IpvlanActors.Daemon.Jobs;
+using IpvlanActors.Daemon.Machine;
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Runtime.Kernel;
+
+namespace IpvlanActors.Daemon.Features;
+
+/// <summary>A feature's entry point: everything that it adds to the daemon.</summary>
+internal abstract class Feature
+{
+    /// <summary>
+    /// The features, in the order of their reconciler steps. Encryption needs the holders of service addresses, and
+    /// policy comes last so that a leaving container's filters go first.
+    /// </summary>
+    public static ImmutableArray<Feature> All { get; } =
+    [
+        new NatFeature(),
+        new ServiceAddressFeature(),
+        new EncryptionFeature(),
+        new PolicyFeature(),
+        new DnsFeature(),
+        new DhcpFeature(),
+        new SlaacFeature(),
+        new DiscoveryFeature(),
+    ];
+
+    /// <summary>Returns its reconciler step, conditions and actor. Runs before the actors start.</summary>
+    public virtual NodeFeature Load(NodeContext node, DaemonSettings settings, NodeParts parts) => new();
+
+    /// <summary>Starts the jobs that serve containers, which run until the node has stopped.</summary>
+    public virtual void StartContainerJobs(DaemonContext daemon, JobRunner jobs) { }
+
+    /// <summary>Starts the jobs that stop before the node does.</summary>
+    public virtual void StartJobs(DaemonContext daemon, JobRunner jobs) { }
+
+    /// <summary>Checks the machine's settings: periodically, and for <c>doctor</c> even without a daemon.</summary>
+    public virtual IEnumerable<HealthCondition> CheckMachine(MachineFiles files, HostView view) => [];
+
+    /// <summary>Runs the checks that only <c>doctor</c> needs.</summary>
+    public virtual IEnumerable<HealthCondition> Diagnose(ReadModels models, ObservedKernel kernel) => [];
+
+    public virtual void AddMetrics(Meter meter, NodeContext node) { }
+}
