@@ -194,7 +194,12 @@ public sealed class LinuxKernel : IKernel
 
     public ImmutableArray<string> ListTables() => _connection.RunInHost(HostTables.List);
 
-    public IDisposable? WatchTables(Action onChanged) => NatMonitor.Start(_connection, onChanged);
+    public IDisposable? WatchTables(Action onChanged) =>
+        TableMonitor.Start(
+            _connection,
+            (_, table, chain) => table is NatRules.Table or HostEncryption.Table || chain == HostForwarding.Chain,
+            onChanged
+        );
 
     public T For<T>()
         where T : class =>

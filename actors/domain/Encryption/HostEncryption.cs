@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Encryption;
@@ -62,7 +61,7 @@ public sealed record HostEncryption(
     public override int GetHashCode() => HashCode.Combine(Port, Subnets.Count, Peers.Length);
 }
 
-/// <param name="HasHairpin">Whether received packets must pass the host's conntrack. See <see cref="Hairpin"/>.</param>
+/// <param name="HasHairpin">Whether received packets must pass the host's conntrack. See <see cref="Nat.Hairpin"/>.</param>
 public sealed record EncryptedSubnet(Prefix Prefix, LinkName Parent, bool HasHairpin);
 
 /// <summary>A host's public key, and the address and UDP port on which it receives encrypted packets.</summary>

@@ -80,8 +80,7 @@ internal static class FirewallChecks
         return [.. networks.SelectMany(n => EvaluateForwarding(n.Spec!, n.Parent!.Name, ruleset, machine))];
     }
 
-    public static Task<string?> ListRuleset() =>
-        Task.Run(() => NftProgram.Run("nft list", ["--json", "list", "ruleset"]) is (var json, null) ? json : null);
+    public static Task<string?> ListRuleset() => Task.Run(NftProgram.ListRuleset);
 
     private static IEnumerable<HealthCondition> Evaluate(
         NetworkSpec network,

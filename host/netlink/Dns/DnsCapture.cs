@@ -48,7 +48,7 @@ public sealed class DnsCapture : IDisposable
     {
         lock (_lock)
         {
-            if (_socket?.Execute(CaptureTable.Renew) is { } failure)
+            if (_socket is not null && CaptureTable.Renew().Commit(_socket) is { } failure)
                 throw new NetlinkException(failure.ToFault($"nft add element inet {CaptureTable.Name} lease"));
         }
     }
@@ -75,7 +75,7 @@ public sealed class DnsCapture : IDisposable
         {
             if (_socket is null)
                 return;
-            _socket.Execute(CaptureTable.Delete); // After a failure, closing the socket deletes the table.
+            CaptureTable.Delete().Commit(_socket); // After a failure, closing the socket deletes the table.
             _socket.CloseInBackground();
             _socket = null;
         }
@@ -84,14 +84,11 @@ public sealed class DnsCapture : IDisposable
     private static NetlinkFailure? CreateTable(NetlinkSocket socket, IReadOnlyList<CaptureRule> rules)
     {
         var hasZones = _kernelHasZones;
-        var failure = Create(hasZones);
+        var failure = CaptureTable.Create(rules, hasZones).Commit(socket);
         if (!hasZones || failure is not { Errno: Errno.EOPNOTSUPP })
             return failure;
-        failure = Create(withZones: false);
+        failure = CaptureTable.Create(rules, hasZones: false).Commit(socket);
         _kernelHasZones = failure is not null;
         return failure;
-
-        NetlinkFailure? Create(bool withZones) =>
-            socket.Execute((ref writer, sequence) => CaptureTable.Create(ref writer, sequence, rules, withZones));
     }
 }

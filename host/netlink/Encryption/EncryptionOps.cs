@@ -1,6 +1,5 @@
 using System.Globalization;
 using IpvlanActors.Domain.Encryption;
-using IpvlanActors.Domain.Policy;
 using IpvlanActors.Netlink.Links;
 using IpvlanActors.Netlink.Nftables;
 using IpvlanActors.Netlink.Traffic;
@@ -208,7 +207,7 @@ internal sealed class EncryptionOps(NetlinkConnection connection) : IEncryptionK
         void Write(bool hidesLink)
         {
             foreach (var (family, table) in GetTables(link, links, subnets, hidesLink))
-                new NftTableWriter().Write(socket, family, HostEncryption.Table, table, FilterMode.Verify);
+                new NftTableWriter().Write(socket, family, HostEncryption.Table, table);
             _hidesLink = hidesLink;
         }
     }
@@ -259,8 +258,7 @@ internal sealed class EncryptionOps(NetlinkConnection connection) : IEncryptionK
 
     private List<ObservedLink> ReadLinks() => KernelTables.Links(Routing).ConvertAll(l => l.Link);
 
-    private NetlinkSocket OpenNetfilter() =>
-        connection.RunInHost(() => NetlinkSocket.Open(protocol: Netfilter.NETLINK_NETFILTER));
+    private NetlinkSocket OpenNetfilter() => connection.RunInHost(NetlinkSocket.OpenNetfilter);
 
     private void Execute(string command, Request request, int ignoredErrno = 0)
     {

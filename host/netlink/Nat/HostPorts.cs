@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using IpvlanActors.Domain.Nat;
-using IpvlanActors.Netlink.Policy;
+using IpvlanActors.Netlink.Namespaces;
 
 namespace IpvlanActors.Netlink.Nat;
 
@@ -12,7 +12,7 @@ internal static class HostPorts
     {
         // Of a range, only the ports that have a listener are tested.
         var merged = PublishedPort.Merge(ports.All);
-        var listeners = merged.Exists(p => p.Following > 0) ? OpenConnections.ReadListeners() : [];
+        var listeners = merged.Exists(p => p.Following > 0) ? ProcSockets.ReadListeners() : [];
         return merged
             .SelectMany(p =>
                 p.Following == 0

@@ -3,40 +3,55 @@ using IpvlanActors.Netlink.Nftables;
 
 namespace IpvlanActors.Netlink.Nat;
 
-/// <summary>
-/// Writes and verifies ipvland's nftables table. nft lists rules in a form that differs from its input and between
-/// versions, so the table is compared with the listing taken after the last write. A new process rewrites it once.
-/// </summary>
+/// <summary>Writes and verifies NAT's nftables table. A new process rewrites it once.</summary>
 internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisposable
 {
     private readonly GuardTable _guard = new(connection, NatRules.Table);
     private readonly HostForwarding _forwarding = new(connection);
-    private (NatRules Rules, string Listing)? _written;
+    private (NatRules Rules, NftTable Table, long Handle)? _written;
 
     public PublishedPort? FindBoundPort(PortList ports) => connection.RunInHost(() => HostPorts.FindBound(ports));
 
     public NatRules? ReadNat()
     {
-        var listing = List();
-        if (_written is not var (rules, written) || listing != written || !_forwarding.IsSet(rules))
+        try
+        {
+            return Use(Read);
+        }
+        catch (NetlinkException)
+        {
             _written = null;
-        return listing is null ? null : _written?.Rules ?? NatRules.Unknown;
+            return null;
+        }
     }
 
     public KernelFault? Set(SetNat op)
     {
-        var (previous, json) = (_written?.Rules, NftRuleset.Format(op.Rules));
-        var (_, fault) = connection.RunInHost(() => NftProgram.Run(op.ToString(), ["--json", "--file", "-"], json));
+        var (previous, table) = (_written?.Rules, op.Rules is null ? new() : NatLayout.Create(op.Rules));
         _written = null;
-        if (fault is not null)
-            return fault;
+        long handle;
+        try
+        {
+            handle = Use(socket => Write(socket, table, op.ToString()));
+        }
+        catch (NetlinkException e)
+            when (e.Fault is { Errno: Errno.ENOENT or Errno.EINVAL } or { Class: FaultClass.Unsupported })
+        {
+            // The kernel reports a missing expression or chain type as ENOENT, and a missing subsystem as EINVAL.
+            return new(FaultClass.Unsupported, Errno.EOPNOTSUPP, $"{e.Fault.Text}. nat=on requires nftables")
+            {
+                SuggestedFix =
+                    "Use a kernel with the modules nf_tables, nft_chain_nat, nft_nat, nft_masq, nft_ct and nft_fib_inet.",
+            };
+        }
+
         if (op.Rules is not { } rules)
         {
-            _guard.Write(new());
+            _guard.Write(table);
             return _forwarding.Set(null, previous);
         }
 
-        _guard.CopyOriginal();
+        _guard.Replace(NatLayout.CreateGuard(table));
         if (_forwarding.Set(rules, previous) is { } refused)
             return refused;
 
@@ -52,8 +67,7 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
             bool IsLocal(Ip address) => address.IsLoopback || local.Contains(address);
         }
 
-        if (List() is { } listing)
-            _written = (rules, listing);
+        _written = (rules, table, handle);
         return null;
     }
 
@@ -65,9 +79,45 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
 
     public void Dispose() => _guard.Dispose();
 
-    private string? List() =>
-        connection.RunInHost(() => NftProgram.Run("nft list", ["--json", "list", "table", "inet", NatRules.Table]))
-            is (var listing, null)
-            ? listing
-            : null;
+    /// <returns>The new table's handle, or 0 if it was only deleted.</returns>
+    private static long Write(NetlinkSocket socket, NftTable table, string operation)
+    {
+        var transaction = new NftTransaction(NfTables.NFPROTO_INET, NatRules.Table).Delete();
+        return (table.IsEmpty ? transaction : transaction.Update(null, table)).Commit(socket) is { } failure
+            ? throw new NetlinkException(failure.ToFault(operation))
+            : GetHandle(socket) ?? 0;
+    }
+
+    private static long? GetHandle(NetlinkSocket socket) =>
+        new NftReader(socket, NfTables.NFPROTO_INET, NatRules.Table).GetTable()?.Handle;
+
+    /// <summary>A saved firewall can restore the same rules, but connections may have begun without them.</summary>
+    private NatRules? Read(NetlinkSocket socket)
+    {
+        var handle = GetHandle(socket);
+        if (
+            _written is not var (rules, table, written)
+            || handle != written
+            || !NftTableWriter.IsInstalled(socket, NfTables.NFPROTO_INET, NatRules.Table, table)
+            || !_forwarding.IsSet(rules)
+        )
+        {
+            _written = null;
+        }
+
+        return handle is null ? null : _written?.Rules ?? NatRules.Unknown;
+    }
+
+    private T Use<T>(Func<NetlinkSocket, T> work)
+    {
+        var socket = connection.RunInHost(NetlinkSocket.OpenNetfilter);
+        try
+        {
+            return work(socket);
+        }
+        finally
+        {
+            socket.CloseInBackground();
+        }
+    }
 }

@@ -83,7 +83,7 @@ internal static class Conntrack
     /// <exception cref="NetlinkException">The table cannot be read.</exception>
     public static void Delete(NetlinkConnection connection, Func<TrackedConnection, bool> matches)
     {
-        using var socket = connection.RunInHost(() => NetlinkSocket.Open(protocol: NETLINK_NETFILTER));
+        using var socket = connection.RunInHost(NetlinkSocket.OpenNetfilter);
         var entries = socket.Dump(
             "conntrack -L (module nf_conntrack_netlink)",
             Dump,

@@ -26,15 +26,12 @@ internal sealed class GuardTable(NetlinkConnection connection, string original) 
             Change(socket => _writer.Write(socket, NFPROTO_INET, _name, table, FilterMode.Update));
     }
 
-    /// <summary>Replaces the contents with those that the original has in the kernel.</summary>
-    public void CopyOriginal() =>
+    /// <summary>Replaces the whole table in one transaction.</summary>
+    public void Replace(NftTable table) =>
         Change(socket =>
         {
             var transaction = new NftTransaction(NFPROTO_INET, _name) { TableFlags = NFT_TABLE_F_OWNER };
-            transaction.Delete().Update(null, new());
-            foreach (var (type, attributes) in new NftReader(socket, NFPROTO_INET, original).ReadDefinitions())
-                transaction.Create(type, attributes);
-            if (transaction.Commit(socket) is { } failure)
+            if (transaction.Delete().Update(null, table).Commit(socket) is { } failure)
                 throw new NetlinkException(failure.ToFault($"nft add table inet {_name}"));
         });
 
@@ -51,9 +48,7 @@ internal sealed class GuardTable(NetlinkConnection connection, string original) 
         {
             if (!_isUnsupported)
             {
-                change(
-                    _socket ??= connection.RunInHost(() => NetlinkSocket.Open(protocol: Netfilter.NETLINK_NETFILTER))
-                );
+                change(_socket ??= connection.RunInHost(NetlinkSocket.OpenNetfilter));
             }
         }
         catch (NetlinkException e)

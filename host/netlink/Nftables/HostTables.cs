@@ -23,7 +23,7 @@ internal static class HostTables
                 .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[1]);
             if (!protocols.Contains($"{Netfilter.NETLINK_NETFILTER}"))
                 return [];
-            socket = NetlinkSocket.Open(protocol: Netfilter.NETLINK_NETFILTER);
+            socket = NetlinkSocket.OpenNetfilter();
             return [.. NftReader.ListTables(socket)];
         }
         catch (IOException)

@@ -7,19 +7,40 @@ using static IpvlanActors.Netlink.Uapi.NfTables;
 namespace IpvlanActors.Netlink.Nftables;
 
 /// <summary>Reads one nftables table. Its methods throw <see cref="NetlinkException"/>.</summary>
-internal sealed partial class NftReader(NetlinkSocket socket, byte family, string table)
+internal sealed class NftReader(NetlinkSocket socket, byte family, string table)
 {
     private delegate T Parser<T>(AttributeReader attributes);
 
+    /// <summary>Lists the names of the namespace's tables, in all families.</summary>
+    public static List<string> ListTables(NetlinkSocket socket) =>
+        socket.Dump(
+            "nft list tables",
+            (ref writer, sequence) =>
+            {
+                writer.Begin((NFNL_SUBSYS_NFTABLES << 8) | NFT_MSG_GETTABLE, Nl.NLM_F_DUMP, sequence);
+                writer.Header(default(nfgenmsg));
+                writer.End();
+            },
+            (NetlinkMessage message, out string name) =>
+            {
+                var isValid = message.TryReadHeader(out nfgenmsg _, out var attributes);
+                name = isValid ? Find(attributes, Netfilter.NFTA_TABLE_NAME).Text : "";
+                return isValid;
+            }
+        );
+
     /// <summary>Returns the table's flags, or null if it does not exist.</summary>
-    public uint? GetFlags() =>
+    public uint? GetFlags() => GetTable()?.Flags;
+
+    /// <summary>Returns null if the table does not exist. A table that is re-created gets another handle.</summary>
+    public (uint Flags, long Handle)? GetTable() =>
         socket.Query(
             Request(NFT_MSG_GETTABLE, 0),
-            Parse(a => ToNumber(Find(a, NFTA_TABLE_FLAGS))),
-            out var flags
+            Parse(a => (ToNumber(Find(a, NFTA_TABLE_FLAGS)), ToLong(Find(a, NFTA_TABLE_HANDLE)))),
+            out var found
         ) switch
         {
-            null => flags,
+            null => found,
             { Errno: Errno.ENOENT } => null,
             { } failure => throw new NetlinkException(failure.ToFault($"nft list table {table}")),
         };

@@ -44,23 +44,37 @@ internal sealed class RuleBuilder
 
     public RuleBuilder Family(IpFamily family) => Meta(NFT_META_NFPROTO, (byte)family);
 
-    public RuleBuilder Link(uint key, LinkName link)
+    public RuleBuilder Link(uint key, LinkName link, bool isNegated = false)
     {
         var name = new byte[NameLength];
         System.Text.Encoding.UTF8.GetBytes(link.Value, name);
-        return Meta(key, name);
+        return isNegated ? MetaNot(key, name) : Meta(key, name);
     }
 
     public RuleBuilder Payload(uint header, uint offset, params byte[] value) =>
         Add((ref w) => w.LoadPayload(header, offset, value.Length)).Compare(NFT_CMP_EQ, value);
 
+    /// <summary>Compares some of the bits at an offset in a header.</summary>
+    public RuleBuilder Bits(uint header, uint offset, byte[] mask, byte[] value, bool isNegated = false) =>
+        Add((ref w) => w.LoadPayload(header, offset, mask.Length))
+            .Add((ref w) => w.Mask(mask))
+            .Compare(isNegated ? NFT_CMP_NEQ : NFT_CMP_EQ, value);
+
+    /// <summary>Matches if the packet's source or destination is an address of this namespace.</summary>
+    public RuleBuilder IsLocal(AddressField field, bool isNegated = false) =>
+        Expression("fib", (ref w) =>
+            {
+                w.Number(NFTA_FIB_DREG, NFT_REG_1);
+                w.Number(NFTA_FIB_RESULT, NFT_FIB_RESULT_ADDRTYPE);
+                w.Number(NFTA_FIB_FLAGS, field == AddressField.Source ? NFTA_FIB_F_SADDR : NFTA_FIB_F_DADDR);
+            })
+            .Compare(isNegated ? NFT_CMP_NEQ : NFT_CMP_EQ, BitConverter.GetBytes(RTN_LOCAL));
+
     public RuleBuilder Dscp(IpFamily family, byte value)
     {
         // The six bits follow the version and, in IPv4, the header length.
         var shift = family == IpFamily.V4 ? 2 : 6;
-        return Add((ref w) => w.LoadPayload(NFT_PAYLOAD_NETWORK_HEADER, 0, 2))
-            .Add((ref w) => w.Mask(Place(0x3f)))
-            .Compare(NFT_CMP_EQ, Place(value));
+        return Bits(NFT_PAYLOAD_NETWORK_HEADER, 0, Place(0x3f), Place(value));
 
         byte[] Place(int bits) => [(byte)((bits << shift) >> 8), (byte)(bits << shift)];
     }
@@ -214,6 +228,46 @@ internal sealed class RuleBuilder
                 w.Number(NFTA_CT_SREG, NFT_REG_1);
             })
             .Finish();
+
+    /// <summary>Sets bits in the packet's mark, and keeps the others.</summary>
+    public NftRule AddPacketMark(uint bits) =>
+        Add((ref w) => w.LoadMeta(NFT_META_MARK))
+            .Add((ref w) => w.Mask(BitConverter.GetBytes(~bits), xor: BitConverter.GetBytes(bits)))
+            .Expression("meta", (ref w) =>
+            {
+                w.Number(NFTA_META_KEY, NFT_META_MARK);
+                w.Number(NFTA_META_SREG, NFT_REG_1);
+            })
+            .Finish();
+
+    public NftRule SetOriginalZone(ushort zone) =>
+        Add((ref w) => w.LoadValue(NFT_REG_1, BitConverter.GetBytes(zone)))
+            .Expression("ct", (ref w) =>
+            {
+                w.Number(NFTA_CT_KEY, NFT_CT_ZONE);
+                w.Bytes(NFTA_CT_DIRECTION, [IP_CT_DIR_ORIGINAL]);
+                w.Number(NFTA_CT_SREG, NFT_REG_1);
+            })
+            .Finish();
+
+    /// <summary>Translates the destination. Port 0 keeps the packet's port.</summary>
+    public NftRule Dnat(SocketEnd target)
+    {
+        Add((ref w) => w.LoadValue(NFT_REG_1, ToBytes(target.Address)));
+        if (target.Port != 0)
+            Add((ref w) => w.LoadValue(NFT_REG_2, [(byte)(target.Port >> 8), (byte)target.Port]));
+        return Expression("nat", (ref w) =>
+            {
+                w.Number(NFTA_NAT_TYPE, NFT_NAT_DNAT);
+                w.Number(NFTA_NAT_FAMILY, (uint)target.Address.Family);
+                w.Number(NFTA_NAT_REG_ADDR_MIN, NFT_REG_1);
+                if (target.Port != 0)
+                    w.Number(NFTA_NAT_REG_PROTO_MIN, NFT_REG_2);
+            })
+            .Finish();
+    }
+
+    public NftRule Masquerade() => Expression("masq", static (ref _) => { }).Finish();
 
     public NftRule Accept() => Verdict(NF_ACCEPT);
 

@@ -108,7 +108,11 @@ internal sealed record NftChain(IReadOnlyList<NftRule> Rules, NftHook? Hook = nu
         ReferenceEquals(this, other) || Rules.Select(r => r.Digest).SequenceEqual(other.Rules.Select(r => r.Digest));
 }
 
-internal sealed record NftHook(uint Number, int Priority, LinkName? Device = null);
+internal sealed record NftHook(uint Number, int Priority, LinkName? Device = null)
+{
+    /// <summary>The chain's type: filter, nat or route.</summary>
+    public string Type { get; init; } = "filter";
+}
 
 internal enum NftSetKind
 {
@@ -126,6 +130,9 @@ internal enum NftSetKind
 
     /// <summary>Counters that the kernel adds and expires. Their elements are never compared.</summary>
     Records,
+
+    /// <summary>Ports that expire after the set's timeout.</summary>
+    Leases,
 }
 
 internal sealed record NftSet(NftSetKind Kind, IpFamily Family, HashSet<NftElement> Elements)
@@ -151,6 +158,24 @@ internal sealed record NftSet(NftSetKind Kind, IpFamily Family, HashSet<NftEleme
     public TimeSpan Timeout { get; init; }
 
     public uint MaxSize { get; init; }
+
+    /// <summary>The kernel stores the start of each range, and the value after its end unless there is none.</summary>
+    /// <param name="ranges">Disjoint ranges in ascending order.</param>
+    public static NftSet FromRanges(IpFamily family, IEnumerable<(byte[] First, byte[] Last)> ranges)
+    {
+        var elements = new HashSet<NftElement>();
+        foreach (var (first, last) in ranges)
+        {
+            elements.Add(new(Octets.Wrap(first)));
+            if (last.AsSpan().LastIndexOfAnyExcept(byte.MaxValue) is var carry and >= 0)
+            {
+                byte[] next = [.. last[..carry], (byte)(last[carry] + 1), .. new byte[last.Length - carry - 1]];
+                elements.Add(new(Octets.Wrap(next)) { EndsRange = true });
+            }
+        }
+
+        return new(NftSetKind.Ranges, family, elements);
+    }
 
     public HashSet<NftElement> GetElements() => Members is null ? Elements : [.. Encode(Members.Keys)];
 

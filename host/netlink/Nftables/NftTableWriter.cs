@@ -30,7 +30,7 @@ internal sealed class NftTableWriter
         byte family,
         string name,
         NftTable desired,
-        FilterMode mode
+        FilterMode mode = FilterMode.Verify
     )
     {
         if (!desired.IsEmpty)

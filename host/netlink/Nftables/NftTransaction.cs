@@ -85,18 +85,13 @@ internal sealed class NftTransaction(byte family, string table)
             table.Chains.TryGetValue(chain.Key, out var other) && other.HasSameRules(chain.Value);
     }
 
-    /// <summary>Adds an object from <see cref="NftReader.ReadDefinitions"/>.</summary>
-    public void Create(ushort type, IReadOnlyList<(ushort Type, byte[] Value)> attributes) =>
-        Add(
-            type,
-            Nl.NLM_F_CREATE | (type == NFT_MSG_NEWRULE ? Nl.NLM_F_APPEND : 0),
-            (ref w) =>
-            {
-                foreach (var (attribute, value) in attributes)
-                    w.Bytes(attribute, value);
-            },
-            attributes.Sum(attribute => attribute.Value.Length)
-        );
+    /// <summary>Replaces a set's elements, because older kernels cannot extend an element's timeout.</summary>
+    public NftTransaction Renew(string name, NftSet set)
+    {
+        Add(NFT_MSG_DELSETELEM, 0, (ref w) => w.Text(NFTA_SET_ELEM_LIST_SET, name));
+        AddElements(NFT_MSG_NEWSETELEM, name, set.Elements);
+        return this;
+    }
 
     public NetlinkFailure? Commit(NetlinkSocket socket) =>
         IsEmpty
@@ -207,7 +202,7 @@ internal sealed class NftTransaction(byte family, string table)
         writer.Text(NFTA_CHAIN_NAME, name);
         if (hook is null)
             return;
-        writer.Text(NFTA_CHAIN_TYPE, "filter");
+        writer.Text(NFTA_CHAIN_TYPE, hook.Type);
         var nested = writer.Open(NFTA_CHAIN_HOOK);
         writer.Number(NFTA_HOOK_HOOKNUM, hook.Number);
         writer.Number(NFTA_HOOK_PRIORITY, unchecked((uint)hook.Priority));
@@ -228,6 +223,7 @@ internal sealed class NftTransaction(byte family, string table)
                 (uint)sizeof(ushort)
             ),
             NftSetKind.Ranges => (NFT_SET_INTERVAL, address, length),
+            NftSetKind.Leases => (NFT_SET_TIMEOUT, PortType, (uint)sizeof(ushort)),
             NftSetKind.Dispatch => (NFT_SET_MAP, address, length),
             _ => (
                 set.Kind == NftSetKind.Records ? NFT_SET_TIMEOUT | NFT_SET_EVAL : 0,
@@ -242,14 +238,12 @@ internal sealed class NftTransaction(byte family, string table)
         writer.Number(NFTA_SET_KEY_LEN, keyLength);
         if (set.Kind == NftSetKind.Dispatch)
             writer.Number(NFTA_SET_DATA_TYPE, NFT_DATA_VERDICT);
+        if (set.Kind is NftSetKind.Records or NftSetKind.Leases)
+            writer.Struct(NFTA_SET_TIMEOUT, BinaryPrimitives.ReverseEndianness((ulong)set.Timeout.TotalMilliseconds));
         if (set.Kind is not (NftSetKind.Flows or NftSetKind.Records))
             return;
         if (set.Kind == NftSetKind.Records)
-        {
-            writer.Struct(NFTA_SET_TIMEOUT, BinaryPrimitives.ReverseEndianness((ulong)set.Timeout.TotalMilliseconds));
             writer.Number(NFTA_SET_GC_INTERVAL, CollectionMilliseconds);
-        }
-
         var description = writer.Open(NFTA_SET_DESC);
         if (set.Kind == NftSetKind.Records)
             writer.Number(NFTA_SET_DESC_SIZE, set.MaxSize);

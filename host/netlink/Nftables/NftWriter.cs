@@ -69,14 +69,14 @@ internal static class NftWriter
         writer.CloseExpression(expression);
     }
 
-    public static void Mask(this ref NetlinkWriter writer, scoped ReadOnlySpan<byte> mask)
+    public static void Mask(this ref NetlinkWriter writer, scoped ReadOnlySpan<byte> mask, byte[]? xor = null)
     {
         var expression = writer.OpenExpression("bitwise");
         writer.Number(NFTA_BITWISE_SREG, NFT_REG_1);
         writer.Number(NFTA_BITWISE_DREG, NFT_REG_1);
         writer.Number(NFTA_BITWISE_LEN, (uint)mask.Length);
         writer.Data(NFTA_BITWISE_MASK, mask);
-        writer.Data(NFTA_BITWISE_XOR, new byte[mask.Length]);
+        writer.Data(NFTA_BITWISE_XOR, xor ?? new byte[mask.Length]);
         writer.CloseExpression(expression);
     }
 
@@ -86,40 +86,6 @@ internal static class NftWriter
         writer.Number(NFTA_CMP_SREG, NFT_REG_1);
         writer.Number(NFTA_CMP_OP, operation);
         writer.Data(NFTA_CMP_DATA, value);
-        writer.CloseExpression(expression);
-    }
-
-    public static void Lookup(this ref NetlinkWriter writer, string set)
-    {
-        var expression = writer.OpenExpression("lookup");
-        writer.Text(NFTA_LOOKUP_SET, set);
-        writer.Number(NFTA_LOOKUP_SREG, NFT_REG_1);
-        writer.CloseExpression(expression);
-    }
-
-    /// <summary>Writes <c>ct original zone set ZONE</c>.</summary>
-    public static void SetOriginalZone(this ref NetlinkWriter writer, ushort zone)
-    {
-        writer.LoadValue(NFT_REG_1, BitConverter.GetBytes(zone));
-        var expression = writer.OpenExpression("ct");
-        writer.Number(NFTA_CT_KEY, NFT_CT_ZONE);
-        writer.Bytes(NFTA_CT_DIRECTION, [IP_CT_DIR_ORIGINAL]);
-        writer.Number(NFTA_CT_SREG, NFT_REG_1);
-        writer.CloseExpression(expression);
-    }
-
-    /// <summary>Writes <c>dnat to ADDRESS:PORT</c>. Port 0 keeps the packet's port.</summary>
-    public static void Dnat(this ref NetlinkWriter writer, SocketEnd target)
-    {
-        writer.LoadValue(NFT_REG_1, target.Address.ToIPAddress().GetAddressBytes());
-        if (target.Port != 0)
-            writer.LoadValue(NFT_REG_2, [(byte)(target.Port >> 8), (byte)target.Port]);
-        var expression = writer.OpenExpression("nat");
-        writer.Number(NFTA_NAT_TYPE, NFT_NAT_DNAT);
-        writer.Number(NFTA_NAT_FAMILY, (uint)target.Address.Family);
-        writer.Number(NFTA_NAT_REG_ADDR_MIN, NFT_REG_1);
-        if (target.Port != 0)
-            writer.Number(NFTA_NAT_REG_PROTO_MIN, NFT_REG_2);
         writer.CloseExpression(expression);
     }
 

@@ -20,16 +20,10 @@ internal static class SystemProgram
     /// <param name="operation">The description of the command in error messages.</param>
     /// <returns>The program's output, or a fault with the first line of its errors.</returns>
     [SuppressMessage("Usage", "VSTHRD002", Justification = "The caller must stay on the thread of its namespace.")]
-    public static (string Output, KernelFault? Fault) Run(
-        string program,
-        string operation,
-        string[] arguments,
-        string input = ""
-    )
+    public static (string Output, KernelFault? Fault) Run(string program, string operation, string[] arguments)
     {
         var start = new ProcessStartInfo(program, arguments)
         {
-            RedirectStandardInput = true,
             RedirectStandardOutput = true,
             RedirectStandardError = true,
             Environment = { ["LC_ALL"] = "C" },
@@ -38,7 +32,7 @@ internal static class SystemProgram
         {
             using var process = Process.Start(start)!;
             var (output, errors) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
-            if (!Task.WaitAll([Write(process.StandardInput, input), output, errors], Timeout))
+            if (!Task.WaitAll([output, errors], Timeout))
             {
                 process.Kill();
                 return ("", Errno.Fault(Errno.ETIMEDOUT, operation));
@@ -52,19 +46,6 @@ internal static class SystemProgram
         catch (Win32Exception e)
         {
             return ("", new(FaultClass.Invalid, e.NativeErrorCode, $"{operation}: {e.Message}"));
-        }
-    }
-
-    private static async Task Write(StreamWriter stdin, string input)
-    {
-        try
-        {
-            await using (stdin)
-                await stdin.WriteAsync(input);
-        }
-        catch (IOException)
-        {
-            // The program exited without reading its input, and its own error explains why.
         }
     }
 }

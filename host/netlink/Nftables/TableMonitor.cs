@@ -1,49 +1,75 @@
-using IpvlanActors.Domain.Policy;
+using static IpvlanActors.Netlink.Uapi.NfFilters;
+using static IpvlanActors.Netlink.Uapi.NfTables;
 
 namespace IpvlanActors.Netlink.Nftables;
 
-/// <summary>Reports the deletion of the host's policy table, as by a firewall reload.</summary>
+/// <summary>Reports changes to the host's nftables objects, such as their deletion by a firewall reload.</summary>
 internal sealed class TableMonitor : IDisposable
 {
-    private const int DeleteTable = (NfTables.NFNL_SUBSYS_NFTABLES << 8) | NfTables.NFT_MSG_DELTABLE;
-
     private volatile bool _stopping;
 
-    /// <param name="socket">A netfilter socket in the host's namespace, which the monitor then owns.</param>
-    public TableMonitor(NetlinkSocket socket, Action onDeleted)
+    private TableMonitor() { }
+
+    /// <param name="type">An NFT_MSG constant.</param>
+    /// <param name="chain">The chain that the change concerns, if it is one of a chain or rule.</param>
+    public delegate bool Filter(int type, string table, string chain);
+
+    /// <returns>The monitor, or null if the kernel has no netfilter socket.</returns>
+    public static TableMonitor? Start(NetlinkConnection connection, Filter filter, Action onChanged)
     {
-        socket.JoinGroup(Netfilter.NFNLGRP_NFTABLES);
-        new Thread(() => Listen(socket, onDeleted)) { IsBackground = true, Name = "policy-monitor" }.Start();
+        NetlinkSocket? socket = null;
+        try
+        {
+            socket = connection.RunInHost(NetlinkSocket.OpenNetfilter);
+            socket.JoinGroup(Netfilter.NFNLGRP_NFTABLES);
+        }
+        catch (NetlinkException)
+        {
+            socket?.Dispose();
+            return null;
+        }
+
+        var monitor = new TableMonitor();
+        new Thread(() => monitor.Listen(socket, filter, onChanged))
+        {
+            IsBackground = true,
+            Name = "nft-monitor",
+        }.Start();
+        return monitor;
     }
 
     /// <summary>Stops the callbacks. The thread ends at the socket's next receive timeout.</summary>
     public void Dispose() => _stopping = true;
 
-    private static bool DeletesTable(ReadOnlySpan<byte> datagram)
+    private static bool Matches(ReadOnlySpan<byte> datagram, Filter filter)
     {
         for (var reader = new NetlinkReader(datagram); reader.Next(out var message); )
         {
+            if (!message.TryReadHeader(out nfgenmsg _, out var attributes))
+                continue;
+            var type = message.Type & byte.MaxValue;
+            var chain = type is NFT_MSG_NEWRULE or NFT_MSG_DELRULE ? NFTA_RULE_CHAIN : NFTA_CHAIN_NAME;
             if (
-                message.Type == DeleteTable
-                && message.TryReadHeader(out nfgenmsg _, out var attributes)
-                && NftReader.Find(attributes, Netfilter.NFTA_TABLE_NAME).Text == HostFilter.Table
+                filter(
+                    type,
+                    NftReader.Find(attributes, Netfilter.NFTA_TABLE_NAME).Text,
+                    NftReader.Find(attributes, chain).Text
+                )
             )
-            {
                 return true;
-            }
         }
 
         return false;
     }
 
-    private void Listen(NetlinkSocket socket, Action onDeleted)
+    private void Listen(NetlinkSocket socket, Filter filter, Action onChanged)
     {
         using var owned = socket;
         var buffer = new byte[64 * 1024];
         while (socket.Receive(buffer) is var length and (>= 0 or -Errno.EAGAIN or -Errno.ENOBUFS) && !_stopping)
         {
-            if (length == -Errno.ENOBUFS || (length > 0 && DeletesTable(buffer.AsSpan(0, length))))
-                onDeleted();
+            if (length == -Errno.ENOBUFS || (length > 0 && Matches(buffer.AsSpan(0, length), filter)))
+                onChanged();
         }
     }
 }

@@ -193,7 +193,6 @@ internal sealed class FilterSets
         );
     }
 
-    /// <summary>The kernel stores the start of each range, and the value after its end unless there is none.</summary>
     private static NamedSet CreateRanges(
         string prefix,
         IpFamily family,
@@ -201,20 +200,10 @@ internal sealed class FilterSets
         IEnumerable<(byte[] First, byte[] Last)> ranges
     )
     {
-        var elements = new List<NftElement>();
-        foreach (var (first, last) in ranges)
-        {
-            elements.Add(new(Octets.Wrap(first)));
-            if (last.AsSpan().LastIndexOfAnyExcept(byte.MaxValue) is var carry and >= 0)
-            {
-                byte[] next = [.. last[..carry], (byte)(last[carry] + 1), .. new byte[last.Length - carry - 1]];
-                elements.Add(new(Octets.Wrap(next)) { EndsRange = true });
-            }
-        }
-
+        var set = NftSet.FromRanges(family, ranges) with { Fields = field };
         return new(
-            GetName($"{prefix}_ranges", elements.Select(e => new ReadOnlyMemory<byte>(e.Key.Span.ToArray()))),
-            new(NftSetKind.Ranges, family, [.. elements]) { Fields = field }
+            GetName($"{prefix}_ranges", set.Elements.Select(e => new ReadOnlyMemory<byte>(e.Key.Span.ToArray()))),
+            set
         );
     }
 

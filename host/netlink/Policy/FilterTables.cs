@@ -137,7 +137,12 @@ public sealed class FilterTables : IFilterTables
         );
     }
 
-    public IDisposable? Watch(Action onDeleted) => new TableMonitor(_connection.RunInHost(OpenNetfilter), onDeleted);
+    public IDisposable? Watch(Action onDeleted) =>
+        TableMonitor.Start(
+            _connection,
+            (type, table, _) => (type, table) is (NFT_MSG_DELTABLE, HostFilter.Table),
+            onDeleted
+        );
 
     public void Dispose()
     {
@@ -179,7 +184,7 @@ public sealed class FilterTables : IFilterTables
         var address = new AddressFilter(Prefix.Parse("192.0.2.1/32"), denied, denied, PeerSet.Empty, PeerSet.Empty);
         var filter = new EndpointFilter(default, [address], IsClosed: true);
         var link = new ObservedLink(1, LinkName.Parse("lo"), "", "", 0, 0, Up: false, Running: false, null, null, null);
-        var (layout, writer, socket) = (new PolicyTables(), new NftTableWriter(), OpenNetfilter());
+        var (layout, writer, socket) = (new PolicyTables(), new NftTableWriter(), NetlinkSocket.OpenNetfilter());
         try
         {
             var table = layout.ForContainer(filter, link.Name, filtersOutbound: true, generation: 0);
@@ -227,7 +232,7 @@ public sealed class FilterTables : IFilterTables
         var routing = NetlinkSocket.Open();
         try
         {
-            return (routing, OpenNetfilter());
+            return (routing, NetlinkSocket.OpenNetfilter());
         }
         catch
         {
@@ -235,8 +240,6 @@ public sealed class FilterTables : IFilterTables
             throw;
         }
     }
-
-    private static NetlinkSocket OpenNetfilter() => NetlinkSocket.Open(protocol: Netfilter.NETLINK_NETFILTER);
 
     /// <summary>Returns the endpoint's link once it has its final name, or null.</summary>
     private static ObservedLink? FindLink(NetlinkSocket routing, ContainerFilter container)
@@ -251,7 +254,9 @@ public sealed class FilterTables : IFilterTables
 
     private T UseNetfilter<T>(NetworkNamespace? netns, Func<NetlinkSocket, T> work)
     {
-        var socket = netns is null ? _connection.RunInHost(OpenNetfilter) : _connection.RunIn(netns, OpenNetfilter);
+        var socket = netns is null
+            ? _connection.RunInHost(NetlinkSocket.OpenNetfilter)
+            : _connection.RunIn(netns, NetlinkSocket.OpenNetfilter);
         try
         {
             return work(socket);

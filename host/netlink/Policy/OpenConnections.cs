@@ -1,4 +1,4 @@
-using System.Globalization;
+using IpvlanActors.Netlink.Namespaces;
 using IpvlanActors.Netlink.Nftables;
 
 namespace IpvlanActors.Netlink.Policy;
@@ -9,10 +9,6 @@ namespace IpvlanActors.Netlink.Policy;
 /// </summary>
 internal static class OpenConnections
 {
-    private const string Listening = "0A";
-
-    private static readonly PortProtocol[] Protocols = [PortProtocol.Tcp, PortProtocol.Udp];
-
     /// <summary>ESTABLISHED, FIN_WAIT1, FIN_WAIT2 and CLOSE_WAIT, in which a socket can still carry data.</summary>
     private static readonly string[] OpenStates = ["01", "04", "05", "08"];
 
@@ -39,11 +35,11 @@ internal static class OpenConnections
     public static List<Connection> Read(IReadOnlySet<Ip> addresses)
     {
         var found = new List<Connection>();
-        foreach (var protocol in Protocols)
+        foreach (var protocol in ProcSockets.Protocols)
         {
-            var sockets = ReadSockets(protocol).ToList();
+            var sockets = ProcSockets.ReadSockets(protocol).ToList();
             var listeners = sockets
-                .Where(s => IsListener(protocol, s.Remote, s.State))
+                .Where(s => ProcSockets.IsListener(protocol, s.Remote, s.State))
                 .ToLookup(s => s.Local.Port, s => s.Local.Address);
             foreach (var (local, remote, state) in sockets)
             {
@@ -64,15 +60,6 @@ internal static class OpenConnections
         return found;
     }
 
-    /// <summary>Lists the ports on which the calling thread's namespace accepts connections.</summary>
-    public static List<(PortProtocol Protocol, SocketEnd Local)> ReadListeners() =>
-        [
-            .. from protocol in Protocols
-            from socket in ReadSockets(protocol)
-            where IsListener(protocol, socket.Remote, socket.State)
-            select (protocol, socket.Local),
-        ];
-
     /// <summary>Adds the connections that conntrack lacks. What it has observed itself is more reliable.</summary>
     public static KernelFault? Track(NetlinkSocket socket, IEnumerable<Connection> connections)
     {
@@ -83,29 +70,5 @@ internal static class OpenConnections
         }
 
         return null;
-    }
-
-    private static bool IsListener(PortProtocol protocol, SocketEnd remote, string state) =>
-        protocol == PortProtocol.Tcp ? state == Listening : remote.Port == 0;
-
-    private static IEnumerable<(SocketEnd Local, SocketEnd Remote, string State)> ReadSockets(PortProtocol protocol)
-    {
-        var file = $"/proc/thread-self/net/{(protocol == PortProtocol.Tcp ? "tcp" : "udp")}";
-        return from path in new[] { file, file + "6" }
-            from line in File.Exists(path) ? File.ReadAllLines(path).Skip(1) : []
-            let fields = line.Split(' ', StringSplitOptions.RemoveEmptyEntries)
-            select (ParseEnd(fields[1]), ParseEnd(fields[2]), fields[3]);
-    }
-
-    /// <summary>The kernel prints an address as 32-bit words in the host's byte order.</summary>
-    private static SocketEnd ParseEnd(string text)
-    {
-        var parts = text.Split(':');
-        var bytes = parts[0].Chunk(8).SelectMany(word => BitConverter.GetBytes(ParseHex(word))).ToArray();
-        var isMapped = bytes is [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, ..];
-        return new(Ip.FromNetworkBytes(isMapped ? bytes.AsSpan(12) : bytes), (ushort)ParseHex(parts[1]));
-
-        static uint ParseHex(ReadOnlySpan<char> digits) =>
-            uint.Parse(digits, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
     }
 }

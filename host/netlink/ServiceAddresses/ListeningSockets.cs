@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using IpvlanActors.Domain.ServiceAddresses;
-using IpvlanActors.Netlink.Policy;
+using IpvlanActors.Netlink.Namespaces;
 
 namespace IpvlanActors.Netlink.ServiceAddresses;
 
@@ -42,7 +42,7 @@ internal static class ListeningSockets
         catch (NetlinkException)
         {
             // The kernel lacks tcp_diag or udp_diag, and /proc does not show IPV6_V6ONLY.
-            return OpenConnections
+            return ProcSockets
                 .ReadListeners()
                 .FindAll(l => l.Protocol == protocol && l.Local.Port == port)
                 .ConvertAll(l => new Bound(l.Local.Address, IsV6Only: false));

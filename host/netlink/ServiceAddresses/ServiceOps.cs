@@ -15,9 +15,6 @@ internal sealed class ServiceOps(NetlinkConnection connection) : IServiceKernel
     /// <summary>NF_IP_PRI_NAT_DST.</summary>
     private const int Priority = -100;
 
-    private const uint V4DestinationOffset = 16;
-    private const uint V6DestinationOffset = 24;
-
     /// <summary>Finds a binding's link in its namespace, or returns null.</summary>
     public static ObservedLink? FindLink(NetlinkSocket socket, ServiceBinding binding) =>
         binding.Sandbox is null
@@ -78,10 +75,12 @@ internal sealed class ServiceOps(NetlinkConnection connection) : IServiceKernel
     public KernelFault? Set(SetServiceRedirect op)
     {
         using var netns = op.Redirect.Sandbox is { } sandbox ? NetworkNamespace.Find(sandbox, op.ToString()) : null;
-        var socket = netns is null ? connection.RunInHost(OpenNetfilter) : connection.RunIn(netns, OpenNetfilter);
+        var socket = netns is null
+            ? connection.RunInHost(NetlinkSocket.OpenNetfilter)
+            : connection.RunIn(netns, NetlinkSocket.OpenNetfilter);
         try
         {
-            var failure = socket.Execute((ref writer, sequence) => Write(ref writer, sequence, op));
+            var failure = CreateTransaction(op).Commit(socket);
             if (failure is null && netns is null)
                 DeleteFlows(op.Redirect.Address);
             return failure?.ToFault($"{op} (modules nf_tables, nft_chain_nat and nft_nat)");
@@ -92,55 +91,21 @@ internal sealed class ServiceOps(NetlinkConnection connection) : IServiceKernel
         }
     }
 
-    private static NetlinkSocket OpenNetfilter() => NetlinkSocket.Open(protocol: Netfilter.NETLINK_NETFILTER);
-
     private static ImmutableArray<ServiceRedirect> ParseRedirects(ImmutableArray<string> tables, Sandbox? sandbox) =>
         [.. tables.Select(table => ServiceRedirect.Parse(table, sandbox)).OfType<ServiceRedirect>()];
 
-    private static void Write(ref NetlinkWriter writer, uint sequence, SetServiceRedirect op)
+    private static NftTransaction CreateTransaction(SetServiceRedirect op)
     {
-        writer.BeginTransaction(sequence);
-        if (op.IsPresent)
+        var transaction = new NftTransaction(NFPROTO_INET, op.Redirect.Table);
+        var rule = new RuleBuilder()
+            .Address(Prefix.Single(op.Redirect.Address), isSource: false)
+            .Meta(NFT_META_L4PROTO, (byte)PortProtocol.Udp)
+            .Dnat(new(op.Redirect.Target, 0));
+        var table = new NftTable
         {
-            WriteTable(ref writer, sequence, op.Redirect);
-        }
-        else
-        {
-            writer.BeginChange(NFT_MSG_DELTABLE, 0, sequence, op.Redirect.Table);
-            writer.End();
-        }
-
-        writer.EndTransaction(sequence);
-    }
-
-    private static void WriteTable(ref NetlinkWriter writer, uint sequence, ServiceRedirect redirect)
-    {
-        var (address, table) = (redirect.Address, redirect.Table);
-        writer.BeginChange(NFT_MSG_NEWTABLE, Nl.NLM_F_CREATE | Nl.NLM_F_EXCL, sequence, table);
-        writer.End();
-
-        writer.BeginChange(NFT_MSG_NEWCHAIN, Nl.NLM_F_CREATE, sequence, table);
-        writer.Text(NFTA_CHAIN_NAME, Chain);
-        writer.Text(NFTA_CHAIN_TYPE, "nat");
-        var hook = writer.Open(NFTA_CHAIN_HOOK);
-        writer.Number(NFTA_HOOK_HOOKNUM, NF_INET_PRE_ROUTING);
-        writer.Number(NFTA_HOOK_PRIORITY, unchecked((uint)Priority));
-        writer.Close(hook);
-        writer.End();
-
-        writer.BeginChange(NFT_MSG_NEWRULE, Nl.NLM_F_CREATE | Nl.NLM_F_APPEND, sequence, table);
-        writer.Text(NFTA_RULE_CHAIN, Chain);
-        var expressions = writer.Open(NFTA_RULE_EXPRESSIONS);
-        writer.LoadMeta(NFT_META_NFPROTO);
-        writer.Compare(NFT_CMP_EQ, [(byte)address.Family]);
-        var offset = address.IsV4 ? V4DestinationOffset : V6DestinationOffset;
-        writer.LoadPayload(NFT_PAYLOAD_NETWORK_HEADER, offset, address.BitWidth / 8);
-        writer.Compare(NFT_CMP_EQ, address.ToIPAddress().GetAddressBytes());
-        writer.LoadMeta(NFT_META_L4PROTO);
-        writer.Compare(NFT_CMP_EQ, [(byte)PortProtocol.Udp]);
-        writer.Dnat(new(redirect.Target, 0));
-        writer.Close(expressions);
-        writer.End();
+            Chains = { [Chain] = new([rule], new(NF_INET_PRE_ROUTING, Priority) { Type = "nat" }) },
+        };
+        return op.IsPresent ? transaction.Update(null, table) : transaction.Delete();
     }
 
     /// <summary>A UDP client that keeps sending would otherwise keep the translation of the previous holder.</summary>

@@ -125,6 +125,8 @@ internal sealed class NetlinkSocket : SafeHandleZeroOrMinusOneIsInvalid
         }
     }
 
+    public static NetlinkSocket OpenNetfilter() => Open(protocol: Netfilter.NETLINK_NETFILTER);
+
     /// <summary>Closing a netfilter socket can wait for an RCU grace period, which must not delay the caller.</summary>
     public void CloseInBackground()
     {

@@ -23,7 +23,7 @@ internal static class ContainerChains
     public static List<string> Read(NetlinkConnection connection, NetworkNamespace netns, bool isOutput)
     {
         uint[] hooks = isOutput ? [NF_INET_LOCAL_OUT] : [NF_INET_PRE_ROUTING, NF_INET_LOCAL_IN];
-        using var socket = connection.RunIn(netns, () => NetlinkSocket.Open(protocol: Netfilter.NETLINK_NETFILTER));
+        using var socket = connection.RunIn(netns, NetlinkSocket.OpenNetfilter);
         return
         [
             .. socket.Dump<string>("nft list chains", Dump, (NetlinkMessage message, out string chain) =>

@@ -31,7 +31,6 @@ internal static class NfFilters
     public const ushort NFTA_SET_DESC = 9;
     public const ushort NFTA_SET_TIMEOUT = 11;
     public const ushort NFTA_SET_GC_INTERVAL = 12;
-    public const ushort NFTA_SET_USERDATA = 13;
     public const ushort NFTA_SET_DESC_SIZE = 1;
     public const ushort NFTA_SET_DESC_CONCAT = 2;
     public const ushort NFTA_SET_FIELD_LEN = 1;

@@ -24,6 +24,7 @@ internal static class NfTables
     public const ushort NFT_MSG_DELSETELEM = 14;
 
     public const ushort NFTA_TABLE_FLAGS = 2;
+    public const ushort NFTA_TABLE_HANDLE = 4;
     public const uint NFT_TABLE_F_OWNER = 2;
 
     public const ushort NFTA_CHAIN_TABLE = 1;
@@ -44,7 +45,6 @@ internal static class NfTables
     public const ushort NFTA_SET_ELEM_LIST_SET = 2;
     public const ushort NFTA_SET_ELEM_LIST_ELEMENTS = 3;
     public const ushort NFTA_SET_ELEM_KEY = 1;
-    public const ushort NFTA_SET_ELEM_TIMEOUT = 4;
 
     public const ushort NFTA_RULE_CHAIN = 2;
     public const ushort NFTA_RULE_EXPRESSIONS = 4;
@@ -57,6 +57,7 @@ internal static class NfTables
 
     public const ushort NFTA_META_DREG = 1;
     public const ushort NFTA_META_KEY = 2;
+    public const ushort NFTA_META_SREG = 3;
     public const uint NFT_META_MARK = 3;
     public const uint NFT_META_NFPROTO = 15;
     public const uint NFT_META_L4PROTO = 16;
@@ -97,4 +98,12 @@ internal static class NfTables
     public const ushort NFTA_NAT_REG_ADDR_MIN = 3;
     public const ushort NFTA_NAT_REG_PROTO_MIN = 5;
     public const uint NFT_NAT_DNAT = 1;
+
+    public const ushort NFTA_FIB_DREG = 1;
+    public const ushort NFTA_FIB_RESULT = 2;
+    public const ushort NFTA_FIB_FLAGS = 3;
+    public const uint NFT_FIB_RESULT_ADDRTYPE = 3;
+    public const uint NFTA_FIB_F_SADDR = 1;
+    public const uint NFTA_FIB_F_DADDR = 2;
+    public const uint RTN_LOCAL = 2;
 }

@@ -14,10 +14,10 @@ public sealed class FeatureWallTests
         ["Dhcp"] = [],
         ["Discovery"] = ["ServiceAddresses"],
         ["Dns"] = ["Policy"],
-        ["Encryption"] = ["Nat", "Policy"],
-        ["Nat"] = ["Encryption", "Policy", "ServiceAddresses"],
+        ["Encryption"] = ["Nat"],
+        ["Nat"] = ["ServiceAddresses"],
         ["Policy"] = ["Dhcp", "Dns"],
-        ["ServiceAddresses"] = ["Nat", "Policy"],
+        ["ServiceAddresses"] = ["Nat"],
         ["Slaac"] = [],
     };
 
