@@ -60,6 +60,9 @@ public enum Capability
     /// <summary>Publishes its <see cref="AppliedConfiguration"/>.</summary>
     Confirmation = 1 << 15,
 
+    /// <summary>As the registry, has a request for its current version.</summary>
+    VersionRequest = 1 << 16,
+
     /// <summary>Forwards connections between hosts that cannot reach each other, and uses such detours.</summary>
     Detours = 1 << 20,
 

@@ -21,8 +21,7 @@ internal static class Rollouts
         if (models.Catalogue.Current is { Version: > 0 } old && !old.RegistrySupports(Capability.NetworkUpdates))
             return null; // Under such a registry, no definition can have changed.
 
-        // No holder has a space in its name, so every release replies with its version and changes nothing.
-        var read = await context.AskRegistry(new ChangeAccessRequest(context.Now(), "no holder", IsRevoked: false));
+        var read = await context.AskRegistry(new RegistryVersionRequest(context.Now()));
         if (read.Refused is { } refused)
             return refused;
         return await context.WaitForCatalogue(read.Value.Version)

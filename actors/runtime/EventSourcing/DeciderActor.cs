@@ -76,6 +76,15 @@ public abstract class DeciderActor<TDecider, TCommand, TEvent, TState>(string pe
         }
     }
 
+    /// <summary>Calls back like <see cref="Decide"/> for a command without events.</summary>
+    protected void WhenPersisted(Action<Refusal?> callback)
+    {
+        if (_stopRefusal is null)
+            EnqueueReply(new([], null, callback, ReplyTo));
+        else
+            callback(_stopRefusal);
+    }
+
     /// <summary>Persists all commands decided in the callback as one write. Their replies follow that write.</summary>
     protected internal void PersistAsBatch(Action decide)
     {

@@ -111,5 +111,6 @@ internal static partial class ClusterSamples
         XA1 08f6c1e285e368
         XA1
         WQ1 10011a10a0a1a2a3a4a5a6a7a8a9aaabacadaeaf
+        RV1 0a1908f6c1e285e3681210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf
         """.Split('\n', StringSplitOptions.RemoveEmptyEntries);
 }

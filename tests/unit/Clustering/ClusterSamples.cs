@@ -383,6 +383,7 @@ internal static partial class ClusterSamples
         new CertificateReply(Time),
         new CertificateReply(Expires: null),
         new HostReportRequest(0) { IsDetailed = true, MergingHost = Host },
+        new RegistryVersionRequest(At),
     ];
 
     private static DirectoryEntry Holder =>

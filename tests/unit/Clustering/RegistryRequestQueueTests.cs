@@ -107,6 +107,23 @@ public sealed class RegistryRequestQueueTests : ActorTestBase
     }
 
     [Fact]
+    public void Version_is_requested_as_a_change_only_from_an_older_registry()
+    {
+        Open();
+        _queue.OnAdmitted();
+        _queue.OnRegistrationEnded();
+        _queue.OnRegistryLocated(TestActor, Capability.VersionRequest);
+        _queue.Send(new RegistryVersionRequest(Stamp), _caller);
+        ExpectMsg<RegistryVersionRequest>();
+        LastSender.Tell(new AccessChanged(7));
+        _caller.ExpectMsg(new AccessChanged(7));
+
+        _queue.OnRegistryLocated(TestActor, Capability.Deduplication);
+        _queue.Send(new RegistryVersionRequest(Stamp), _caller);
+        ExpectMsg(new ChangeAccessRequest(Stamp, "no holder", IsRevoked: false));
+    }
+
+    [Fact]
     public void Only_a_claim_waits_for_a_reconnect_and_only_for_ten_seconds()
     {
         _queue.Send(Removal('a'), _caller);
@@ -270,7 +287,7 @@ public sealed class RegistryRequestQueueTests : ActorTestBase
     {
         SendRemoval(deduplicates: false);
         var attempt = LastSender;
-        _queue.OnRegistryLocated(TestActor, deduplicates: true);
+        _queue.OnRegistryLocated(TestActor, Capability.Deduplication);
         attempt.Tell(new RegistryRefused(FailureReplies.Interrupted));
         ExpectRefusal("may have taken effect");
         ExpectNoMsg(Silence);
@@ -280,7 +297,7 @@ public sealed class RegistryRequestQueueTests : ActorTestBase
     public void Interrupted_request_is_not_resent_to_an_older_registry()
     {
         SendRemoval(deduplicates: true);
-        _queue.OnRegistryLocated(TestActor, deduplicates: false);
+        _queue.OnRegistryLocated(TestActor, Capability.None);
         _queue.Enqueue(_supervisor.ExpectMsg<RegistryRequestQueue.Entry>(WaitTimeout));
         ExpectRefusal("may have taken effect");
         ExpectNoMsg(Silence);
@@ -303,7 +320,7 @@ public sealed class RegistryRequestQueueTests : ActorTestBase
     private RemoveNetworkRequest SendRemoval(bool deduplicates)
     {
         Register();
-        _queue.OnRegistryLocated(TestActor, deduplicates);
+        _queue.OnRegistryLocated(TestActor, deduplicates ? Capability.Deduplication : Capability.None);
         _queue.Send(Removal('a'), _caller);
         return ExpectRemoval('a');
     }

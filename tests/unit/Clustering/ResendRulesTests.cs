@@ -26,6 +26,7 @@ public sealed class ResendRulesTests
                 nameof(ListJoinTokensRequest),
                 nameof(RecordCredentialRequest),
                 nameof(RegisterHostRequest),
+                nameof(RegistryVersionRequest),
                 nameof(ReleaseBlocksRequest),
             ],
             Requests

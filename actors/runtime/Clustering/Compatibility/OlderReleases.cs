@@ -29,6 +29,9 @@ internal static class OlderReleases
     /// <summary>The role of every host since version 1.1.</summary>
     public const string ConfirmationRole = "confirms";
 
+    /// <summary>The role of every host since version 1.2.</summary>
+    public const string VersionRequestRole = "reports-version";
+
     /// <summary>
     /// The protocol of a cluster with voters. Version 0.10 and older leave a cluster that advertises it.
     /// </summary>
@@ -72,6 +75,7 @@ internal static class OlderReleases
             VotingRole,
             PolicyRole,
             ConfirmationRole,
+            VersionRequestRole,
             VersionPrefix + OwnVersion,
         ];
     }
@@ -84,10 +88,20 @@ internal static class OlderReleases
         (roles.Contains(RelayRole) ? Capability.All & ~Capability.RegistryHandover : Capability.None)
         | (roles.Contains(PolicyRole) ? Capability.Policy : Capability.None)
         | (roles.Contains(ConfirmationRole) ? AddedIn11 : Capability.None)
+        | (roles.Contains(VersionRequestRole) ? Capability.VersionRequest : Capability.None)
         | (roles.Contains(DeduplicationRole) ? Capability.Deduplication : Capability.None)
         | (roles.Contains(VotingRole) ? Capability.Voting | Capability.Credentials : Capability.None)
         | (roles.Contains(VotingRole) ? Capability.PodNetworks : Capability.None)
         | (roles.Contains(HandoverRole) ? Capability.RegistryHandover : Capability.None);
+
+    /// <summary>
+    /// Returns a request in a form that the registry understands. Before version 1.2, it reports its version only for
+    /// a change. No holder has a space in its name, so lifting this revocation changes nothing.
+    /// </summary>
+    public static IRegistryRequest WriteRequest(IRegistryRequest request, Capability registry) =>
+        request is RegistryVersionRequest && !registry.HasFlag(Capability.VersionRequest)
+            ? new ChangeAccessRequest(request.Stamp, "no holder", IsRevoked: false)
+            : request;
 
     /// <summary>Converts a report from version 0.9 or older: a catalogue that includes the host's own blocks.</summary>
     public static HostReport ReadReport(HostId host, Catalogue catalogue) =>

@@ -1,3 +1,4 @@
+using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Clustering.Registry;
 
@@ -66,13 +67,13 @@ internal sealed class RegistryRequestQueue(
 
     /// <summary>Switches to a new registry, or to none. Unanswered requests are sent again if that is safe.</summary>
     public void OnRegistryLocated(IActorRef? registry) =>
-        OnRegistryLocated(registry, registry is not null && Deduplicates(registry.Path.Address));
+        OnRegistryLocated(registry, registry is null ? Capability.None : GetCapabilities(registry.Path.Address));
 
     /// <inheritdoc cref="OnRegistryLocated(IActorRef)"/>
-    public void OnRegistryLocated(IActorRef? registry, bool deduplicates)
+    public void OnRegistryLocated(IActorRef? registry, Capability capabilities)
     {
         _session.Registry?.Stopped.Cancel();
-        _session.Registry = registry is null ? null : new(registry, deduplicates, new());
+        _session.Registry = registry is null ? null : new(registry, capabilities, new());
         Flush();
     }
 
@@ -102,7 +103,10 @@ internal sealed class RegistryRequestQueue(
             return false;
         }
 
-        var isRepeatable = ResendRules.IsRepeatable(entry.Request, registry.Deduplicates);
+        var isRepeatable = ResendRules.IsRepeatable(
+            entry.Request,
+            registry.Capabilities.HasFlag(Capability.Deduplication)
+        );
         if (entry.Interruptions > 0 && !isRepeatable)
             entry.ReplyTo.Tell(RegistryRefused.From(FailureReplies.Interrupted));
         else
@@ -110,11 +114,14 @@ internal sealed class RegistryRequestQueue(
         return true;
     }
 
-    private bool Deduplicates(Address registry) =>
+    private Capability GetCapabilities(Address registry) =>
         registry.HasLocalScope
-        || ClusterRoster
-            .Get(connection.Cluster!.System)
-            .Current.Members.Any(m => m.Address == registry && m.Supports(Capability.Deduplication));
+            ? ~Capability.None
+            : ClusterRoster
+                .Get(connection.Cluster!.System)
+                .Current.Members.FirstOrDefault(m => m.Address == registry)
+                ?.Capabilities
+                ?? Capability.None;
 
     /// <summary>Returns why a request may not wait for a usable connection, or null if it may or has one.</summary>
     private RegistryRefused? CheckCanWait(Entry entry)
@@ -149,7 +156,8 @@ internal sealed class RegistryRequestQueue(
             // Ask would wait indefinitely if the deadline had just passed.
             var timeout = TimeSpan.FromTicks(Math.Max(1, (entry.Deadline - Now).Ticks));
             var stopped = isRepeatable ? registry.Stopped.Token : CancellationToken.None;
-            var reply = await registry.Actor.Ask<IClusterMessage>(entry.Request, timeout, stopped);
+            var request = OlderReleases.WriteRequest(entry.Request, registry.Capabilities);
+            var reply = await registry.Actor.Ask<IClusterMessage>(request, timeout, stopped);
             if (GetFinalReply(entry, reply, isRepeatable) is { } final)
             {
                 entry.ReplyTo.Tell(final, ActorRefs.NoSender);
@@ -243,5 +251,5 @@ internal sealed class RegistryRequestQueue(
         public RunningRegistry? Registry { get; set; }
     }
 
-    internal sealed record RunningRegistry(IActorRef Actor, bool Deduplicates, CancellationTokenSource Stopped);
+    internal sealed record RunningRegistry(IActorRef Actor, Capability Capabilities, CancellationTokenSource Stopped);
 }

@@ -138,6 +138,12 @@ public sealed record ChangeAccessRequest(Stamp Stamp, string Holder, bool IsRevo
         ResendRule.Once(stamp => this with { Stamp = stamp }, r => new AccessChanged(r.Version));
 }
 
+/// <summary>Asks for a version of the registry's state that includes every change that it has accepted.</summary>
+public sealed record RegistryVersionRequest(Stamp Stamp) : IRegistryRequest<AccessChanged>
+{
+    ResendRule IRegistryRequest.Resend => ResendRule.Idempotent;
+}
+
 /// <param name="Version">The first version of the registry's state that includes the change.</param>
 public sealed record AccessChanged(long Version) : IClusterMessage;
 

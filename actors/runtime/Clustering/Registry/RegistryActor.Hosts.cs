@@ -397,9 +397,12 @@ internal sealed partial class RegistryActor
     }
 
     private void PublishAndReply(RegistryCommand command, IActorRef replyTo, Func<IClusterMessage> createReply) =>
-        Decide(command, PersistCallback.OnSuccess(replyTo, () =>
-            {
-                Publish();
-                replyTo.Tell(createReply());
-            }));
+        Decide(command, PublishAndReply(replyTo, createReply));
+
+    private Action<Refusal?> PublishAndReply(IActorRef replyTo, Func<IClusterMessage> createReply) =>
+        PersistCallback.OnSuccess(replyTo, () =>
+        {
+            Publish();
+            replyTo.Tell(createReply());
+        });
 }

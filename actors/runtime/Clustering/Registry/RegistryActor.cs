@@ -115,6 +115,9 @@ internal sealed partial class RegistryActor(NodeContext node, IHostDirectory hos
             case ChangeAccessRequest access when !PendingState.IsInRecovery:
                 ChangeAccess(access, Sender);
                 break;
+            case RegistryVersionRequest when !PendingState.IsInRecovery:
+                WhenPersisted(PublishAndReply(Sender, () => new AccessChanged(Version)));
+                break;
             case RecordCredentialRequest(var credential, var isRenewal) when !PendingState.IsInRecovery:
                 PublishAndReply(new RecordCredential(credential, isRenewal), Sender, () => new AccessChanged(Version));
                 break;

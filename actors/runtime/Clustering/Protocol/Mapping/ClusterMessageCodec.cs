@@ -53,6 +53,7 @@ internal sealed record ClusterMessageCodec(
         Create("PH1", Wire.HoldersQuery.Parser, PolicyMapping.ToProto, PolicyMapping.ToDomain),
         Create("PI1", Wire.HoldersReply.Parser, PolicyMapping.ToProto, PolicyMapping.ToDomain),
         Create("AR1", Wire.ChangeAccessRequest.Parser, OwnershipMapping.ToProto, OwnershipMapping.ToDomain),
+        Create("RV1", Wire.RegistryVersionRequest.Parser, OwnershipMapping.ToProto, OwnershipMapping.ToDomain),
         Create("AC1", Wire.AccessChanged.Parser, OwnershipMapping.ToProto, OwnershipMapping.ToDomain),
         Create("HG1", Wire.HostGone.Parser, OwnershipMapping.ToProto, OwnershipMapping.ToDomain),
         Create("LR1", Wire.LendRequest.Parser, OwnershipMapping.ToProto, OwnershipMapping.ToDomain),

@@ -41,6 +41,10 @@ internal static class OwnershipMapping
     public static ChangeAccessRequest ToDomain(Wire.ChangeAccessRequest p) =>
         new(p.Stamp.ToDomain(), p.Holder, p.Revoked);
 
+    public static Wire.RegistryVersionRequest ToProto(RegistryVersionRequest m) => new() { Stamp = m.Stamp.ToProto() };
+
+    public static RegistryVersionRequest ToDomain(Wire.RegistryVersionRequest p) => new(p.Stamp.ToDomain());
+
     public static Wire.AccessChanged ToProto(AccessChanged m) => new() { Version = CheckCounter(m.Version, "version") };
 
     public static AccessChanged ToDomain(Wire.AccessChanged p) => new(CheckCounter(p.Version, "version"));
