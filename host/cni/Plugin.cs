@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text;
+using IpvlanActors.Api;
 using IpvlanActors.Cni.Node;
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Runtimes;
 

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Api;
 
 namespace IpvlanActors.Cni;
 

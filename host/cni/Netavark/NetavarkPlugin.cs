@@ -1,8 +1,8 @@
 using System.Reflection;
 using System.Text;
 using System.Text.Json;
+using IpvlanActors.Api;
 using IpvlanActors.Cni.Node;
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Cni.Netavark;

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Text.Json;
-using IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Api;
 
 namespace IpvlanActors.Cni.Netavark;
 

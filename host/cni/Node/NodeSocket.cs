@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Api;
 using Tmds.Linux;
 
 namespace IpvlanActors.Cni.Node;

@@ -1,4 +1,3 @@
-using IpvlanActors.Ctl.Node;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Registry;
 

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using IpvlanActors.Ctl.Node;
 using IpvlanActors.Ctl.Yaml;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Policy;

@@ -1,4 +1,3 @@
-using IpvlanActors.Ctl.Node;
 using IpvlanActors.Ctl.Yaml;
 using IpvlanActors.Domain.Networks;
 

@@ -1,5 +1,4 @@
 using System.Net.Sockets;
-using IpvlanActors.Ctl.Node;
 
 namespace IpvlanActors.Ctl.Docker;
 

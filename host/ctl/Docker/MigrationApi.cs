@@ -1,6 +1,5 @@
 using System.Net.Sockets;
 using System.Text.Json;
-using IpvlanActors.Ctl.Node;
 
 namespace IpvlanActors.Ctl.Docker;
 

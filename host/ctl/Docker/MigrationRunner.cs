@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using IpvlanActors.Ctl.Node;
 
 namespace IpvlanActors.Ctl.Docker;
 

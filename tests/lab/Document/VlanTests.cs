@@ -165,7 +165,6 @@ public class VlanTests(SingleHostFixture fixture) : SingleHostTestBase(fixture)
         await container.AssertCanPing(gateway);
     }
 
-    private static (string Link, string Kind, bool Created) ToTuple(
-        IpvlanActors.Daemon.Http.Contract.ParentDetail parent
-    ) => (parent.Link, parent.Kind, parent.Created);
+    private static (string Link, string Kind, bool Created) ToTuple(IpvlanActors.Api.ParentDetail parent) =>
+        (parent.Link, parent.Kind, parent.Created);
 }

@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using IpvlanActors.Ctl.Node;
 using IpvlanActors.Tests.Lab.Generated.Hosts;
 using IpvlanActors.Tests.Lab.Generated.Model;
 using IpvlanActors.Tests.Lab.Support;

@@ -38,6 +38,5 @@ public sealed class RestoredBackupTests() : LabCluster(new(1) { Formation = Form
         await LabHost.Clear(H1);
     }
 
-    private static (string State, string Id) GetStateAndId(Daemon.Http.Contract.EndpointDetail endpoint) =>
-        (endpoint.State, endpoint.Id);
+    private static (string State, string Id) GetStateAndId(EndpointDetail endpoint) => (endpoint.State, endpoint.Id);
 }

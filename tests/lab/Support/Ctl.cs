@@ -1,6 +1,5 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using IpvlanActors.Ctl.Node;
 using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Support;

@@ -1,9 +1,9 @@
 extern alias cni;
 using System.Text.Json;
 using cni::IpvlanActors.Cni.Node;
-using cni::IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Api;
 using Xunit;
-using Contract = IpvlanActors.Daemon.Http.Contract;
+using Contract = IpvlanActors.Api;
 
 namespace IpvlanActors.Tests.Unit.Cni;
 

@@ -1,7 +1,6 @@
 extern alias ctl;
 using System.Net.Sockets;
-
-using ctl::IpvlanActors.Ctl.Node;
+using IpvlanActors.Api.Node;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Ctl;

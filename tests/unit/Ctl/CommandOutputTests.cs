@@ -1,4 +1,4 @@
-using IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Api;
 using IpvlanActors.Domain.Listings;
 using Xunit;
 

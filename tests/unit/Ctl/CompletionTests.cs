@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Api;
 using IpvlanActors.Domain.Listings;
 using Xunit;
 

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Api;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Ctl;

@@ -2,7 +2,7 @@ extern alias ctl;
 using System.Diagnostics;
 using System.Runtime.Versioning;
 using ctl::IpvlanActors.Ctl.Node;
-using IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Api;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Ctl;

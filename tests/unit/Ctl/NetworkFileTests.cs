@@ -1,7 +1,7 @@
 extern alias ctl;
 using System.Text;
 using ctl::IpvlanActors.Ctl.Yaml;
-using ctl::IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Api;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Ctl;

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.IO.Compression;
 using System.Text.Json.Nodes;
-using IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Api;
 using IpvlanActors.Tests.Unit.Support;
 using Microsoft.AspNetCore.Http;
 

@@ -1,9 +1,9 @@
 using System.Net;
 using System.Net.Http.Json;
+using IpvlanActors.Api;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Http;
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Daemon.Jobs;
 using IpvlanActors.Daemon.Telemetry;
 using IpvlanActors.Daemon.Web;

@@ -1,6 +1,6 @@
 using System.Text.Json;
+using IpvlanActors.Api.Docker;
 using IpvlanActors.Daemon.Runtimes.Docker;
-using IpvlanActors.Daemon.Runtimes.Docker.Engine;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Docker;

@@ -1,4 +1,4 @@
-using IpvlanActors.Daemon.Runtimes.Docker.Engine;
+using IpvlanActors.Api.Docker;
 using IpvlanActors.Tests.Unit.Ctl;
 using Microsoft.AspNetCore.Http;
 using Xunit;

@@ -1,6 +1,6 @@
+using IpvlanActors.Api.Docker;
 using IpvlanActors.Daemon.Jobs;
 using IpvlanActors.Daemon.Runtimes.Docker;
-using IpvlanActors.Daemon.Runtimes.Docker.Engine;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Runtime.Runtimes;
 using IpvlanActors.Tests.Unit.Ctl;

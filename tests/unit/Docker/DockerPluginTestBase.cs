@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
+using IpvlanActors.Api.Docker;
 using IpvlanActors.Daemon.Runtimes.Docker;
-using IpvlanActors.Daemon.Runtimes.Docker.Engine;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;

@@ -1,6 +1,6 @@
+using IpvlanActors.Api.Docker;
 using IpvlanActors.Daemon.Jobs;
 using IpvlanActors.Daemon.Runtimes.Docker;
-using IpvlanActors.Daemon.Runtimes.Docker.Engine;
 using IpvlanActors.Tests.Unit.Ctl;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
+using IpvlanActors.Api.Docker;
 using IpvlanActors.Daemon.Runtimes.Docker;
-using IpvlanActors.Daemon.Runtimes.Docker.Engine;
 using IpvlanActors.Tests.Unit.Ctl;
 using Microsoft.AspNetCore.Http;
 

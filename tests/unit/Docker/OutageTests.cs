@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
+using IpvlanActors.Api.Docker;
 using IpvlanActors.Daemon.Runtimes.Docker;
-using IpvlanActors.Daemon.Runtimes.Docker.Engine;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Networks;

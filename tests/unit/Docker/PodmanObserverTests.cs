@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
+using IpvlanActors.Api.Docker;
 using IpvlanActors.Daemon.Jobs;
-using IpvlanActors.Daemon.Runtimes.Docker.Engine;
 using IpvlanActors.Daemon.Runtimes.Podman;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Listings;

@@ -1,7 +1,7 @@
+using IpvlanActors.Api.Docker;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Jobs;
 using IpvlanActors.Daemon.Runtimes.Docker;
-using IpvlanActors.Daemon.Runtimes.Docker.Engine;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Networks;

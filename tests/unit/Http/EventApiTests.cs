@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.ServerSentEvents;
 using System.Text.Json;
+using IpvlanActors.Api;
 using IpvlanActors.Daemon.Http;
-using IpvlanActors.Daemon.Http.Contract;
 using IpvlanActors.Sqlite;
 using IpvlanActors.Tests.Unit.Runtime;
 using Microsoft.AspNetCore.Http;

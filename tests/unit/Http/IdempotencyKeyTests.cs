@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text;
 using System.Text.Json;
-using IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Api;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Runtime;
 using Xunit;

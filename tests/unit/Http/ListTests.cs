@@ -1,6 +1,6 @@
 using System.Net;
 using System.Text.Json;
-using IpvlanActors.Daemon.Http.Contract;
+using IpvlanActors.Api;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
 

@@ -2,8 +2,8 @@ using System.Net;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using IpvlanActors.Api;
 using IpvlanActors.Daemon.Http;
-using IpvlanActors.Daemon.Http.Contract;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Http;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using IpvlanActors.Daemon.Runtimes.Docker.Engine;
+using IpvlanActors.Api.Docker;
 using IpvlanActors.Domain.Discovery;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Runtime.Discovery;

@@ -1,4 +1,4 @@
-using IpvlanActors.Daemon.Runtimes.Docker.Engine;
+using IpvlanActors.Api.Docker;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Runtime.Runtimes;

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using IpvlanActors.Daemon.Runtimes.Docker.Engine;
+using IpvlanActors.Api.Docker;
 
 namespace IpvlanActors.Daemon.Runtimes.Docker;
 

@@ -1,4 +1,4 @@
-using IpvlanActors.Daemon.Runtimes.Docker.Engine;
+using IpvlanActors.Api.Docker;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Runtime.Dhcp;
 using IpvlanActors.Runtime.Health;

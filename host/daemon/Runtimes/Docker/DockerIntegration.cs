@@ -1,6 +1,6 @@
+using IpvlanActors.Api.Docker;
 using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Jobs;
-using IpvlanActors.Daemon.Runtimes.Docker.Engine;
 
 namespace IpvlanActors.Daemon.Runtimes.Docker;
 

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
+using IpvlanActors.Api.Docker;
 using IpvlanActors.Daemon.Jobs;
-using IpvlanActors.Daemon.Runtimes.Docker.Engine;
 using IpvlanActors.Domain.Discovery;
 using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Runtime.Discovery;

@@ -1,6 +1,6 @@
 using Akka.Actor;
+using IpvlanActors.Api.Docker;
 using IpvlanActors.Daemon.Jobs;
-using IpvlanActors.Daemon.Runtimes.Docker.Engine;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Runtimes;
 using LogLevel = Akka.Event.LogLevel;

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Text.Json;
-using IpvlanActors.Daemon.Runtimes.Docker.Engine;
+using IpvlanActors.Api.Docker;
 using IpvlanActors.Domain.Endpoints;
 
 namespace IpvlanActors.Daemon.Runtimes.Docker;

@@ -1,4 +1,4 @@
-using IpvlanActors.Daemon.Runtimes.Docker.Engine;
+using IpvlanActors.Api.Docker;
 using IpvlanActors.Runtime.Runtimes;
 
 namespace IpvlanActors.Daemon.Runtimes.Docker;

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Net.NetworkInformation;
-using IpvlanActors.Ctl.Node;
 using IpvlanActors.Tests.Lab.Kernel;
 using IpvlanActors.Tests.Lab.Support;
 

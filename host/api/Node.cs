@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace IpvlanActors.Daemon.Http.Contract;
+namespace IpvlanActors.Api;
 
 /// <summary>The cluster membership as seen by this host.</summary>
 public sealed record ClusterStatus(string Self, string Registry, IReadOnlyList<MemberDetail> Members)

@@ -4,10 +4,11 @@ using System.Net.ServerSentEvents;
 using System.Net.Sockets;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using IpvlanActors.Api.Docker;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Networks;
 
-namespace IpvlanActors.Ctl.Node;
+namespace IpvlanActors.Api.Node;
 
 /// <summary>An HTTP client for a node's Unix socket or cluster port. Expected failures are not thrown.</summary>
 internal sealed class NodeClient : IDisposable

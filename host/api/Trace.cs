@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace IpvlanActors.Daemon.Http.Contract;
+namespace IpvlanActors.Api;
 
 /// <summary>A request to check the path between two ends.</summary>
 /// <param name="From">The name or address of a container on any host.</param>

@@ -3,7 +3,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 
-namespace IpvlanActors.Daemon.Runtimes.Docker.Engine;
+namespace IpvlanActors.Api.Docker;
 
 /// <summary>
 /// A minimal Docker Engine API client, which ipvlanctl also compiles. While handling a plugin call, use it only to

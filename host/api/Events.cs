@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace IpvlanActors.Daemon.Http.Contract;
+namespace IpvlanActors.Api;
 
 /// <summary>
 /// The server-sent event types of GET /v1/events. <c>journal</c> carries a <see cref="JournalMessage"/>, <c>state</c> a
@@ -24,7 +24,7 @@ public static class EventNames
     /// <summary>Advances the cursor past filtered events, so that compaction does not invalidate it.</summary>
     public const string Position = "position";
 
-    /// <summary>Ends a stream that compaction has overtaken. Carries a <see cref="Contract.Problem"/>.</summary>
+    /// <summary>Ends a stream that compaction has overtaken. Carries a <see cref="Api.Problem"/>.</summary>
     public const string Problem = "problem";
 
     /// <summary>Ends a stream whose <c>until</c> time has passed. The client must not reconnect.</summary>

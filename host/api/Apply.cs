@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace IpvlanActors.Daemon.Http.Contract;
+namespace IpvlanActors.Api;
 
 /// <summary>A request to make networks match a list of at most 1000 definitions.</summary>
 /// <param name="Networks">The networks to create or update. An omitted setting is reset to its default.</param>

@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace IpvlanActors.Daemon.Http.Contract;
+namespace IpvlanActors.Api;
 
 /// <summary>The body of POST /v1/access/credentials.</summary>
 /// <param name="SigningRequest">A certificate request in PEM format. Only its key is used.</param>

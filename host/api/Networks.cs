@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace IpvlanActors.Daemon.Http.Contract;
+namespace IpvlanActors.Api;
 
 /// <summary>
 /// A request to create a network. The daemon parses and validates the values the same way for every API. Each list is

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace IpvlanActors.Daemon.Runtimes.Docker.Engine;
+namespace IpvlanActors.Api.Docker;
 
 // The parts of the Docker Engine API that ipvland and ipvlanctl use. Property names are Docker's.
 

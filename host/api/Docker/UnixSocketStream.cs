@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 
-namespace IpvlanActors.Daemon.Runtimes.Docker.Engine;
+namespace IpvlanActors.Api.Docker;
 
 internal static class UnixSocketStream
 {

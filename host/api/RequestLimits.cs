@@ -1,4 +1,4 @@
-namespace IpvlanActors.Daemon.Http.Contract;
+namespace IpvlanActors.Api;
 
 /// <summary>
 /// The size limits of an HTTP request. Clients check them before sending, because the server closes the connection

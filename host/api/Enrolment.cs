@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace IpvlanActors.Daemon.Http.Contract;
+namespace IpvlanActors.Api;
 
 /// <summary>The body of POST /v1/cluster/init.</summary>
 /// <param name="Advertise">This host's address or interface. Detected if omitted.</param>

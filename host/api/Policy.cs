@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace IpvlanActors.Daemon.Http.Contract;
+namespace IpvlanActors.Api;
 
 /// <summary>A request to add and remove policy rules in one step.</summary>
 /// <param name="Allow">The rules to add. One that exists is no error.</param>

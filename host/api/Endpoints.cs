@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 
-namespace IpvlanActors.Daemon.Http.Contract;
+namespace IpvlanActors.Api;
 
 /// <summary>
 /// A request to create an endpoint, allocate its addresses and join it to a network namespace. Repeating it with the

@@ -1,4 +1,4 @@
-namespace IpvlanActors.Daemon.Http.Contract;
+namespace IpvlanActors.Api;
 
 /// <summary>An RFC 9457 error response (application/problem+json) that lists every reason for the failure.</summary>
 /// <param name="Status">

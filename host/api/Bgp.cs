@@ -1,4 +1,4 @@
-namespace IpvlanActors.Daemon.Http.Contract;
+namespace IpvlanActors.Api;
 
 /// <summary>The address blocks and next hops for this host's BGP daemon to announce.</summary>
 /// <param name="Table">The kernel routing table that holds the blocks, or 0 if only the main table does.</param>
