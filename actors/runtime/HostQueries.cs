@@ -26,7 +26,7 @@ internal interface IHostQueryRouter
 /// and with <see cref="RefusalCodes.RequestUnknown"/> if its version is too old. Handlers do not know the original
 /// caller, so the sending host must authorize the request.
 /// </remarks>
-public sealed class HostQueries(HostId self, ReadModels models)
+public sealed class HostQueries(HostId self, IClusterModels models)
 {
     /// <summary>The number of hosts that <see cref="AskAll"/> queries concurrently.</summary>
     internal const int MaxParallelHosts = 32;

@@ -9,7 +9,7 @@ namespace IpvlanActors.Runtime.Dhcp;
 public static class LeaseConditions
 {
     /// <summary>Returns whether a join has recently failed to get a lease, and the cause may still exist.</summary>
-    public static bool IsFailing(NetworkId network, ReadModels models) =>
+    public static bool IsFailing(NetworkId network, IClusterModels models) =>
         !models.Reported.Get(GetFailureSource(network)).IsEmpty;
 
     /// <summary>
@@ -21,7 +21,7 @@ public static class LeaseConditions
 
     internal static string GetFailureSource(NetworkId network) => $"{HealthCodes.LeaseFailed} {network}";
 
-    internal static string DescribeHolder(EndpointId endpoint, HostNetworkState network, ReadModels models)
+    internal static string DescribeHolder(EndpointId endpoint, HostNetworkState network, IClusterModels models)
     {
         var name = network.Holders[endpoint].Name;
         var names = models.View.Current.Endpoints.GetValueOrDefault(endpoint)?.Names ?? EndpointNames.None;

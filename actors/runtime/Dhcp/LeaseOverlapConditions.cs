@@ -9,7 +9,7 @@ namespace IpvlanActors.Runtime.Dhcp;
 /// </summary>
 public static class LeaseOverlapConditions
 {
-    public static IEnumerable<HealthCondition> Evaluate(ReadModels models)
+    public static IEnumerable<HealthCondition> Evaluate(IClusterModels models)
     {
         foreach (var (leased, other, subnet, addresses) in LeaseOverlapRules.FindOverlaps(models.View.Current))
         {

@@ -14,7 +14,7 @@ public static class DirectoryListing
     /// <param name="after">The key to continue after, or empty to start with the first.</param>
     /// <param name="network">The network to list, or null for all.</param>
     public static IEnumerable<EndpointSummary> ListEndpoints(
-        ReadModels models,
+        IClusterModels models,
         string after = "",
         NetworkId? network = null
     ) => ListFrom(after.Split('.')[0], network, models).SkipWhile(e => string.CompareOrdinal(GetKey(e), after) <= 0);
@@ -22,7 +22,7 @@ public static class DirectoryListing
     /// <summary>Returns the paging key. It starts with the host, so that a page needs only some hosts' feeds.</summary>
     public static string GetKey(EndpointSummary endpoint) => $"{endpoint.HostId}.{endpoint.Id}";
 
-    private static IEnumerable<EndpointSummary> ListFrom(string firstHost, NetworkId? only, ReadModels models)
+    private static IEnumerable<EndpointSummary> ListFrom(string firstHost, NetworkId? only, IClusterModels models)
     {
         var directory = models.Directory.Current;
         var networks = new Dictionary<NetworkId, (string Name, string DisplayName)>();
@@ -60,7 +60,7 @@ public static class DirectoryListing
     }
 
     /// <summary>Lists all registered or connected hosts, ordered by name.</summary>
-    public static IEnumerable<DirectoryHost> ListHosts(ReadModels models) =>
+    public static IEnumerable<DirectoryHost> ListHosts(IClusterModels models) =>
         models
             .Catalogue.Current.Hosts.Keys.Union(models.Directory.Current.Hosts)
             .Union(models.Cluster.Current.Members.Select(m => m.Host).OfType<HostId>())
@@ -69,7 +69,7 @@ public static class DirectoryListing
             .OrderBy(host => host.Name, StringComparer.Ordinal);
 
     /// <summary>Returns whether a host is reachable and has published its endpoints since it last started.</summary>
-    public static bool IsCurrent(HostId host, ReadModels models) =>
+    public static bool IsCurrent(HostId host, IClusterModels models) =>
         !models.IsHostStale(host)
         && models.Directory.Current is var directory
         && directory.FindFeed(host) is { } feed
@@ -77,29 +77,29 @@ public static class DirectoryListing
         && !IsFromEarlierRun(host, feed, models);
 
     /// <summary>Returns whether the feed of every registered host has arrived since this host started.</summary>
-    public static bool IsComplete(ReadModels models) =>
+    public static bool IsComplete(IClusterModels models) =>
         models.Directory.Current is var directory
         && models.Catalogue.Current.Hosts.Keys.All(h =>
             directory.FindFeed(h) is not null && !directory.Restored.Contains(h)
         );
 
     /// <summary>Returns a text such as <c>proxy-1 on h2</c>.</summary>
-    public static string Describe(DirectoryEntry entry, ReadModels models) =>
+    public static string Describe(DirectoryEntry entry, IClusterModels models) =>
         $"{entry.DisplayName} on {KnownMembers.GetName(entry.Host, models)}";
 
     /// <summary>Names the holders of a duplicate address.</summary>
-    public static string Describe(DuplicateAddress duplicate, ReadModels models) =>
+    public static string Describe(DuplicateAddress duplicate, IClusterModels models) =>
         $"address {duplicate.Address} is in use on several hosts: "
         + string.Join(", ", duplicate.Holders.Select(e => Describe(e, models)));
 
-    internal static bool IsFromEarlierRun(HostId host, Feed feed, ReadModels models) =>
+    internal static bool IsFromEarlierRun(HostId host, Feed feed, IClusterModels models) =>
         host != models.View.Current.Host.Id
         && feed.Mark.Incarnation < models.Catalogue.Current.Hosts.GetValueOrDefault(host)?.Incarnation;
 
-    internal static bool LacksFeed(HostId host, ReadModels models) =>
+    internal static bool LacksFeed(HostId host, IClusterModels models) =>
         models.Cluster.Current.Members.Any(m => m.Host == host && m.Reachable && m.Lacks(Capability.EndpointFeed));
 
-    private static DirectoryHost GetHost(HostId host, ReadModels models)
+    private static DirectoryHost GetHost(HostId host, IClusterModels models)
     {
         var name = KnownMembers.GetName(host, models);
         if (IsCurrent(host, models))

@@ -8,7 +8,7 @@ internal static class BandwidthConditions
     private const int MaxListed = 10;
     private const string Prefix = CniConventions.UnenforcedBandwidthLabel + "=";
 
-    public static IEnumerable<HealthCondition> Evaluate(ReadModels models)
+    public static IEnumerable<HealthCondition> Evaluate(INetworkModels models)
     {
         var pods = new List<string>();
         foreach (var endpoint in models.View.Current.Endpoints.Values)

@@ -6,7 +6,7 @@ namespace IpvlanActors.Runtime.Health;
 /// <summary>Lists the other hosts whose feeds report a slow or unwritable disk.</summary>
 public static class DiskConditions
 {
-    public static IEnumerable<HealthCondition> Evaluate(ReadModels models) =>
+    public static IEnumerable<HealthCondition> Evaluate(IClusterModels models) =>
         from host in models.Directory.Current.Hosts
         where host != models.View.Current.Host.Id
         let state = GetState(host, models)
@@ -24,7 +24,7 @@ public static class DiskConditions
         );
 
     /// <summary>Returns the state that a host reports. The last report of an unreachable host is ignored.</summary>
-    public static DiskState GetState(HostId host, ReadModels models)
+    public static DiskState GetState(HostId host, IClusterModels models)
     {
         if (host == models.View.Current.Host.Id)
             return GetOwnState(models.Reported);

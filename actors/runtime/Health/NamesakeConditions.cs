@@ -8,7 +8,7 @@ namespace IpvlanActors.Runtime.Health;
 /// </summary>
 internal static class NamesakeConditions
 {
-    public static IEnumerable<HealthCondition> Evaluate(ReadModels models) =>
+    public static IEnumerable<HealthCondition> Evaluate(INetworkModels models) =>
         from network in models.View.Current.Networks.Values
         where network is { Binding.IsRemoved: false, Spec: { } spec } && DockerOrigin.IsGenerated(spec.Name)
         let name = DockerOrigin.GetName(network.Spec!)

@@ -12,7 +12,7 @@ internal static class OptionConditions
         ("nat=full", Capability.FullNat, spec => spec.HasFullNat),
     ];
 
-    public static IEnumerable<HealthCondition> Evaluate(ReadModels models) =>
+    public static IEnumerable<HealthCondition> Evaluate(IClusterModels models) =>
         from option in Options
         let older = KnownMembers.GetNamesLacking(option.Needed, models)
         where !older.IsEmpty

@@ -23,13 +23,13 @@ public sealed record VoterSummary(ImmutableArray<string> Names, ImmutableArray<s
         );
 
     /// <summary>Returns the voters of a replicated journal, or null if it is not replicated.</summary>
-    public static VoterSummary? OfGroup(ReadModels models) =>
+    public static VoterSummary? OfGroup(IClusterModels models) =>
         models.View.Current.Host.Voters is { IsEmpty: false } voters ? Create(voters, models) : null;
 
     /// <summary>Returns the voters. The host of a journal that is not replicated is the only one.</summary>
     /// <param name="usesDatabase">Whether the journal is in PostgreSQL, whose availability ipvland cannot tell.</param>
     /// <returns>Null for a database, or if the registry's host is unknown.</returns>
-    public static VoterSummary? Of(ReadModels models, bool usesDatabase)
+    public static VoterSummary? Of(IClusterModels models, bool usesDatabase)
     {
         if (usesDatabase)
             return null;
@@ -39,7 +39,7 @@ public sealed record VoterSummary(ImmutableArray<string> Names, ImmutableArray<s
     }
 
     /// <summary>Returns the only other voter that this voter reaches without the third's help, or null.</summary>
-    public static HostId? FindOwnIntermediary(ReadModels models)
+    public static HostId? FindOwnIntermediary(IClusterModels models)
     {
         var host = models.View.Current.Host;
         if (host.Voters.Length < VoterPolicy.GroupSize || !host.Voters.Any(v => v == host.Id))
@@ -52,7 +52,7 @@ public sealed record VoterSummary(ImmutableArray<string> Names, ImmutableArray<s
         return independent.Distinct().ToList() is [var only] ? only : null;
     }
 
-    private static VoterSummary Create(ImmutableArray<HostId> voters, ReadModels models)
+    private static VoterSummary Create(ImmutableArray<HostId> voters, IClusterModels models)
     {
         var reachable = models
             .Cluster.Current.Members.Where(m => m is { Reachable: true, Status: not ("Exiting" or "Down") })

@@ -28,7 +28,7 @@ public sealed class ClusterEventReader(NodeContext node, EventSearch search)
     private bool _hasRead;
 
     /// <summary>Resolves a current or removed network to all of its IDs.</summary>
-    public static Result<ImmutableArray<NetworkId>> ResolveNetwork(string text, ReadModels models)
+    public static Result<ImmutableArray<NetworkId>> ResolveNetwork(string text, IClusterModels models)
     {
         var catalogue = models.Catalogue.Current;
         var current = NetworkId.TryParse(text, out var fullId)

@@ -69,7 +69,7 @@ internal static class HistoryQueries
     }
 
     /// <summary>Returns the name of a current or removed network, or else its short ID.</summary>
-    public static string GetNetworkName(NetworkId network, ReadModels models)
+    public static string GetNetworkName(NetworkId network, IClusterModels models)
     {
         var catalogue = models.Catalogue.Current;
         return (models.GetSpec(network) ?? models.GetSpec(catalogue.GetKey(network)))?.Name
@@ -77,7 +77,7 @@ internal static class HistoryQueries
             ?? network.Short;
     }
 
-    private static bool IsSkewed(ReadModels models) =>
+    private static bool IsSkewed(IClusterModels models) =>
         !models.Cluster.Current.IsRegistryHere && models.Clock.Current.Offset?.Exceeds(ClockOffset.MaxSkew) == true;
 
     /// <summary>

@@ -11,11 +11,11 @@ namespace IpvlanActors.Runtime.History;
 /// <summary>Combines the replays of the registry and of each host into the rows of the listings.</summary>
 internal sealed class PastListingBuilder
 {
-    private readonly ReadModels _models;
+    private readonly IClusterModels _models;
     private readonly JournalHosts _hosts;
     private readonly PastRegistry _registry;
 
-    private PastListingBuilder(ReadModels models, JournalHosts hosts, PastRegistry registry) =>
+    private PastListingBuilder(IClusterModels models, JournalHosts hosts, PastRegistry registry) =>
         (_models, _hosts, _registry) = (models, hosts, registry);
 
     /// <param name="includesEndpoints">Whether to query every host, and not only the registry.</param>

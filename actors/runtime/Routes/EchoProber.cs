@@ -6,7 +6,7 @@ using IpvlanActors.Domain.Routes;
 namespace IpvlanActors.Runtime.Routes;
 
 /// <summary>Owns the echo socket and matches replies to probes. Replies are queued until they are collected.</summary>
-internal sealed class EchoProber(ReadModels models, ProbeSettings settings, ILoggingAdapter log)
+internal sealed class EchoProber(IRouteModels models, ProbeSettings settings, ILoggingAdapter log)
 {
     /// <summary>The probe timeout, in ticks. Later replies are ignored.</summary>
     private const int ProbeTimeoutTicks = 8;

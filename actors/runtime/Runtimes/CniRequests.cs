@@ -56,7 +56,7 @@ internal sealed class CniRequests(CommandContext context, CniNetworks networks)
     /// Finds an endpoint by name and network. The CNI plugin passes its configuration's name as the network, although
     /// the endpoint may have joined another network that has its subnet.
     /// </summary>
-    public static Result<EndpointState> ResolveEndpoint(string name, string network, ReadModels models)
+    public static Result<EndpointState> ResolveEndpoint(string name, string network, IRouteModels models)
     {
         var direct = ReferenceResolver.ResolveEndpoint(name, network, models);
         if (direct.Refused is null || !name.StartsWith(CniConventions.EndpointPrefix, StringComparison.Ordinal))

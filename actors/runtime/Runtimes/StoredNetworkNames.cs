@@ -18,7 +18,7 @@ public static class StoredNetworkNames
     /// <param name="names">The names of Docker's networks, by Docker's ID.</param>
     public static SortedMap<NetworkId, string> FromDocker(
         IReadOnlyDictionary<string, string> names,
-        ReadModels models
+        INetworkModels models
     ) =>
         SortedMap<NetworkId, string>.Empty.SetItems(
             from network in models.View.Current.Networks
@@ -56,7 +56,7 @@ public static class StoredNetworkNames
         Feed.Start(default, [.. names.Select(n => DirectoryItems.SetNetworkName(n.Key, n.Value))]);
 
     /// <summary>Returns the names that the containers have journaled, and the cached ones of other networks.</summary>
-    internal static SortedMap<NetworkId, string> Restore(Feed? cached, ReadModels models)
+    internal static SortedMap<NetworkId, string> Restore(Feed? cached, INetworkModels models)
     {
         var (view, names) = (models.View.Current, SortedMap<NetworkId, string>.Empty);
         foreach (var item in cached?.Content.Items ?? [])

@@ -21,7 +21,7 @@ internal sealed record ProbeRound(ProbeTarget? Target, ImmutableArray<Ip> Witnes
     private Ip? HolderHost { get; init; }
 
     /// <summary>Returns the next hop or tunnel endpoint of a holder's host, or null if this host knows none.</summary>
-    public static ProbeTarget? FindHost(DirectoryEntry holder, IpFamily family, ReadModels models)
+    public static ProbeTarget? FindHost(DirectoryEntry holder, IpFamily family, IRouteModels models)
     {
         var routes = models.Routes.Current;
         foreach (var own in holder.Addresses.Select(a => a.Address).Where(a => a.Family == family))
@@ -44,7 +44,7 @@ internal sealed record ProbeRound(ProbeTarget? Target, ImmutableArray<Ip> Witnes
         LinkName parent,
         IEnumerable<Ip> gateways,
         IEnumerable<DirectoryEntry> peers,
-        ReadModels models
+        IRouteModels models
     )
     {
         var kernel = models.Kernel.Current.Observed;
@@ -70,7 +70,12 @@ internal sealed record ProbeRound(ProbeTarget? Target, ImmutableArray<Ip> Witnes
     /// host, but tunnels replace it when it fails, so a host is cut off only if it cannot reach the cluster.
     /// </summary>
     /// <param name="routers">The gateways on the link that has this host's cluster address.</param>
-    public ProbeRound WithDistantWitnesses(LinkName parent, IEnumerable<Ip> routers, HostId? holder, ReadModels models)
+    public ProbeRound WithDistantWitnesses(
+        LinkName parent,
+        IEnumerable<Ip> routers,
+        HostId? holder,
+        IRouteModels models
+    )
     {
         var kernel = models.Kernel.Current.Observed;
         if (kernel.Addresses.Any(a => a.LinkIndex == kernel.Link(parent)?.Index && !a.Address.Address.IsLinkLocal))

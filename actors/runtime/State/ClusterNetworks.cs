@@ -7,7 +7,7 @@ public static class ClusterNetworks
     /// Combines the catalogue with the local state, which is ahead of it immediately after this host has created or
     /// updated a network. Networks are keyed by the catalogue's ID.
     /// </summary>
-    public static Dictionary<NetworkId, NetworkSpec> GetAll(ReadModels models)
+    public static Dictionary<NetworkId, NetworkSpec> GetAll(INetworkModels models)
     {
         var catalogue = models.Catalogue.Current;
         var networks = catalogue.Networks.ToDictionary(n => n.Key, n => n.Value.Spec);

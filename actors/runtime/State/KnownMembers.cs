@@ -9,16 +9,16 @@ public static class KnownMembers
     /// Returns the hosts recorded in the local journal. Older journals have none, so this falls back to the registry's
     /// host list, which stores no addresses.
     /// </summary>
-    public static ImmutableArray<KnownMember> GetAll(ReadModels models) =>
+    public static ImmutableArray<KnownMember> GetAll(IClusterModels models) =>
         models.View.Current.Host.Cluster is { Members.IsEmpty: false } known ? known.Members : FromCatalogue(models);
 
     /// <summary>Returns the registered hosts with their current or last known addresses.</summary>
-    public static ImmutableArray<KnownMember> FromCatalogue(ReadModels models) =>
+    public static ImmutableArray<KnownMember> FromCatalogue(IClusterModels models) =>
         FromCatalogue(models, models.Catalogue.Current, []);
 
     /// <param name="newer">Addresses that take precedence over those of the members.</param>
     public static ImmutableArray<KnownMember> FromCatalogue(
-        ReadModels models,
+        IClusterModels models,
         Catalogue catalogue,
         ImmutableDictionary<HostId, string> newer
     )
@@ -36,14 +36,14 @@ public static class KnownMembers
     }
 
     /// <summary>Returns a host's name from the registry's host list, falling back to the local journal.</summary>
-    public static string GetName(HostId host, ReadModels models) =>
+    public static string GetName(HostId host, IClusterModels models) =>
         models.Catalogue.Current.Hosts.GetValueOrDefault(host)?.Name
         ?? (FindJournaled(host, models) is { Name.Length: > 0 } known ? known.Name : null)
         ?? (host == models.View.Current.Host.Id ? models.OwnName : null)
         ?? host.ToString();
 
     /// <summary>Returns the names of the known hosts that are not reachable members.</summary>
-    public static ImmutableArray<string> GetMissingNames(ReadModels models)
+    public static ImmutableArray<string> GetMissingNames(IClusterModels models)
     {
         var reachable = models.Cluster.Current.Members.Where(m => m.Reachable).Select(m => m.Host).ToHashSet();
         return
@@ -53,7 +53,7 @@ public static class KnownMembers
     }
 
     /// <summary>Returns the names of the members whose version lacks a capability.</summary>
-    public static ImmutableArray<string> GetNamesLacking(Capability capability, ReadModels models) =>
+    public static ImmutableArray<string> GetNamesLacking(Capability capability, IClusterModels models) =>
         [
             .. models
                 .Cluster.Current.Members.Where(m => m.Lacks(capability) && m.Host != models.View.Current.Host.Id)
@@ -64,6 +64,6 @@ public static class KnownMembers
     /// <summary>Strips the actor system name from an address.</summary>
     public static string HostPort(string address) => address[(address.IndexOf('@', StringComparison.Ordinal) + 1)..];
 
-    private static KnownMember? FindJournaled(HostId host, ReadModels models) =>
+    private static KnownMember? FindJournaled(HostId host, IClusterModels models) =>
         models.View.Current.Host.Cluster?.Members.FirstOrDefault(m => m.Host == host);
 }

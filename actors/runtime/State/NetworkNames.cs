@@ -12,7 +12,7 @@ public static partial class NetworkNames
     /// <summary>
     /// Returns Docker's name for a network with a generated name, if known, and otherwise its own name.
     /// </summary>
-    public static string GetDisplayName(NetworkId network, string name, ReadModels models) =>
+    public static string GetDisplayName(NetworkId network, string name, IClusterModels models) =>
         DockerOrigin.IsGenerated(name)
             ? models.Directory.Current.FindNetworkName(network, models.View.Current.Host.Id ?? default)
                 ?? (models.GetSpec(network) is { } spec ? DockerOrigin.GetLastName(spec) : null)
@@ -20,7 +20,7 @@ public static partial class NetworkNames
             : name;
 
     /// <summary>Like <see cref="GetDisplayName"/>, unless that name refers to another network on this host.</summary>
-    public static string GetUniqueName(NetworkId network, string name, ReadModels models) =>
+    public static string GetUniqueName(NetworkId network, string name, IClusterModels models) =>
         GetDisplayName(network, name, models) is var display
         && display != name
         && ReferenceResolver.ResolveNetwork(display, models) is (var found, null)
@@ -32,7 +32,7 @@ public static partial class NetworkNames
     /// Replaces the generated names in a message with Docker's names. A command or option that does not accept those
     /// gets the network's ID.
     /// </summary>
-    public static string ReplaceGenerated(string text, ReadModels models) =>
+    public static string ReplaceGenerated(string text, IClusterModels models) =>
         GeneratedName()
             .Replace(text, match =>
             {
@@ -48,7 +48,7 @@ public static partial class NetworkNames
     /// Returns the network that the local Docker knows by this name, or else all that Docker on other hosts does, or
     /// else all that a Docker network of this name has created.
     /// </summary>
-    public static ImmutableArray<NetworkId> FindByDockerName(string name, ReadModels models)
+    public static ImmutableArray<NetworkId> FindByDockerName(string name, IClusterModels models)
     {
         var found = models
             .Directory.Current.FindNetworks(name)

@@ -15,8 +15,7 @@ namespace IpvlanActors.Runtime.State;
 /// Read-only views of the state that the APIs read without querying actors. <see cref="ReadModelWriters"/> has each
 /// model's writer.
 /// </summary>
-/// <param name="View">The state built from this host's events.</param>
-public sealed record ReadModels(HostViewStore View)
+public sealed record ReadModels(HostViewStore View) : IRouteModels
 {
     private readonly NetworkNameIndex _nameIndex = new();
     private readonly HostLiveness _liveness = new();
@@ -26,32 +25,20 @@ public sealed record ReadModels(HostViewStore View)
 
     public DnsProgress Dns { get; } = new();
 
-    /// <summary>The report of the last reconciliation.</summary>
     public ILatest<KernelReport> Kernel => Writers.Kernel;
 
     /// <summary>The link types that the kernel supports. All are assumed until the daemon has probed them.</summary>
     public ILatest<KernelFeatures> Features => Writers.Features;
 
-    /// <summary>
-    /// The cluster's networks, hosts and address block owners, as last received from the registry or loaded from disk.
-    /// </summary>
     public ILatest<Catalogue> Catalogue => Writers.Catalogue;
 
-    /// <summary>Finds networks by name in this host's state and in the cluster's network list.</summary>
     public ImmutableArray<NetworkId> FindNetworksByName(string network) =>
         _nameIndex.FindByName(network, View.Current, Catalogue.Current);
 
-    /// <summary>
-    /// Returns a network's specification from <see cref="View"/> or <see cref="Catalogue"/>, or null.
-    /// </summary>
     public NetworkSpec? GetSpec(NetworkId network) =>
         View.Current.Networks.GetValueOrDefault(network)?.Spec
         ?? Catalogue.Current.Networks.GetValueOrDefault(network)?.Spec;
 
-    /// <summary>
-    /// Returns the specification that an update must build on, or null. It is the catalogue's, unless that is a cached
-    /// one from before this host's last update.
-    /// </summary>
     public NetworkSpec? GetNewestSpec(NetworkId network)
     {
         var local = View.Current.Networks.GetValueOrDefault(network)?.Spec;
@@ -96,28 +83,20 @@ public sealed record ReadModels(HostViewStore View)
     /// <summary>The latest version of the cluster's network list that this host has applied since it started.</summary>
     public ILatest<CatalogueCompared> Compared => Writers.Compared;
 
-    /// <summary>The status of the route to each peer block, and this host's own advertisements.</summary>
     public ILatest<RouteReadModel> Routes => Writers.Routes;
 
-    /// <summary>
-    /// The routes to this host's address blocks, which other programs may export. Empty while address allocation is
-    /// suspended, because the blocks may have been reassigned to another host.
-    /// </summary>
     public IEnumerable<(Prefix Block, HopAdvertisement Ad)> OwnRoutes =>
         from ad in IsFenced ? [] : Routes.Current.Own
         from block in View.Current.Networks.GetValueOrDefault(ad.Network)?.Blocks.Keys ?? []
         where block.Family == ad.Family
         select (block, ad);
 
-    /// <summary>The next hops of all desired peer routes, including dead hops.</summary>
     public ILatest<ImmutableHashSet<Hop>> Hops => Writers.Hops;
 
-    /// <summary>The health of each peer and the set of dead next hops.</summary>
     public ILatest<PeerReadModel> Peers => Writers.Peers;
 
     public ILatest<ClusterReadModel> Cluster => Writers.Cluster;
 
-    /// <summary>The endpoints of every host, including this one. It lags a change by a fraction of a second.</summary>
     public ILatest<EndpointDirectory> Directory => Writers.Directory;
 
     public PolicyState Policy => LazyInitializer.EnsureInitialized(ref field, () => new(this));
@@ -159,24 +138,17 @@ public sealed record ReadModels(HostViewStore View)
             ? PodmanHealth.Current.Aggregate(docker, (all, podman) => all.SetItem(podman.Key, podman.Value))
             : PodmanHealth.Current;
 
-    /// <summary>Returns whether another host is unreachable, so that its published data may be outdated.</summary>
     public bool IsHostStale(HostId host) =>
         host != View.Current.Host.Id && !_liveness.IsReachable(host, Cluster.Current);
 
-    /// <summary>
-    /// Returns whether another host's containers are presumed gone, because all its next hops are dead or it was
-    /// forgotten. A host that this one has no routes to is down only once it is forgotten.
-    /// </summary>
     public bool IsHostDown(HostId host) =>
         IsHostForgotten(host) || _liveness.IsDead(host, Hops.Current, Peers.Current.Dead, OtherHosts.Current);
 
-    /// <summary>Returns whether another host is neither reachable nor registered.</summary>
     public bool IsHostForgotten(HostId host) => IsHostStale(host) && !Catalogue.Current.Hosts.ContainsKey(host);
 
     /// <inheritdoc cref="NodeContext.Fabric"/>
     public ILatest<Fabric> Fabric => Writers.Fabric;
 
-    /// <summary>The configuration names seeds, so this host is not standalone.</summary>
     public bool HasSeeds => Writers.HasSeeds.Current;
 
     /// <summary>
@@ -185,16 +157,13 @@ public sealed record ReadModels(HostViewStore View)
     /// </summary>
     public ImmutableArray<Ip> OwnAddresses => [.. Kernel.Current.Observed.Addresses.Select(a => a.Address.Address)];
 
-    /// <summary>Maps other hosts' IP addresses to their host IDs. See <see cref="HostAddresses"/>.</summary>
     public ILatest<ImmutableDictionary<Ip, HostId>> OtherHosts => Writers.OtherHosts;
 
-    /// <summary>The registry's latest response to this host's registration.</summary>
     public ILatest<RegistrationReadModel> Registration => Writers.Registration;
 
     /// <summary>The registry's cluster and version when it last accepted this host.</summary>
     public ILatest<(Guid Cluster, long Version)> Accepted => Writers.Accepted;
 
-    /// <summary>Whether this host's last registration got no reply, or it has no cluster to register with.</summary>
     public bool IsRegistryDown =>
         Registration.Current.IsUnanswered || Cluster.Current is { Problem: not null, Registry: null };
 
@@ -235,12 +204,8 @@ public sealed record ReadModels(HostViewStore View)
     /// </summary>
     public ILatest<Task> RegistryShutdown => Writers.RegistryShutdown;
 
-    /// <summary>The clock offset from the registry host, measured at the last registration.</summary>
     public ILatest<RegistryClock> Clock => Writers.Clock;
 
-    /// <summary>
-    /// Conditions found by the daemon's own checks. <see cref="Runtime.Health.NodeHealth"/> has the full list.
-    /// </summary>
     public ReportedConditions Reported { get; } = new();
 
     /// <summary>The conditions that the node's features derive from these models.</summary>
@@ -254,16 +219,10 @@ public sealed record ReadModels(HostViewStore View)
 
     public bool IsFenced => Fence is not null;
 
-    /// <summary>
-    /// Suspends allocation until the daemon has verified that this host is in the right cluster. Unlike
-    /// <see cref="Fence"/>, it withdraws no routes.
-    /// </summary>
     public Refusal? Hold => Writers.Hold.Current;
 
-    /// <summary>Why the daemon failed to create the networks that it provides itself, by name.</summary>
     public ImmutableDictionary<string, Refusal> CreationFailures => Writers.CreationFailures.Current;
 
-    /// <summary>The reason this host must not allocate addresses, or null if it may.</summary>
     public Refusal? AllocationRefusal => Hold ?? Fence;
 
     /// <summary>
@@ -281,7 +240,6 @@ public sealed record ReadModels(HostViewStore View)
     /// <summary>Whether <see cref="Reported"/> would show a slow disk by now. False just after the start.</summary>
     public bool IsDiskMeasured { get; set; }
 
-    /// <summary>This host's name, for the time before any list of hosts has it. Null if it is not set.</summary>
     public string? OwnName { get; init; }
 
     public AdoptedEndpoints Adopted { get; } = new();
@@ -318,7 +276,6 @@ public sealed record ReadModels(HostViewStore View)
             ? Catalogue.Current.Conflicts.AddRange(local)
             : Catalogue.Current.Conflicts;
 
-    /// <summary>The cluster's networks that could not be set up on this host, with the reasons.</summary>
     public ILatest<ImmutableSortedDictionary<NetworkId, Refusal>> AttachFailures => Writers.AttachFailures;
 }
 

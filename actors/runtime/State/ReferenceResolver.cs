@@ -12,23 +12,23 @@ public static class ReferenceResolver
     /// <summary>
     /// Tries the full ID, the network's own name, its name in Docker and an ID prefix, in this order.
     /// </summary>
-    public static Result<NetworkId> ResolveNetwork(string text, ReadModels models) =>
+    public static Result<NetworkId> ResolveNetwork(string text, IClusterModels models) =>
         Resolve(text, models, acceptsDockerName: true);
 
     /// <summary>
     /// Like <see cref="ResolveNetwork"/>, but ignores names in Docker, which are not unique and can come to mean
     /// another network. Use it for a reference that is stored, or to decide whether a network must be created.
     /// </summary>
-    public static Result<NetworkId> ResolveOwnName(string text, ReadModels models) =>
+    public static Result<NetworkId> ResolveOwnName(string text, IClusterModels models) =>
         Resolve(text, models, acceptsDockerName: false);
 
     /// <summary>Resolves a listing's optional network filter. Both results are null if the text is empty.</summary>
-    public static (NetworkId? Network, Refusal? Refusal) ResolveFilter(string? text, ReadModels models) =>
+    public static (NetworkId? Network, Refusal? Refusal) ResolveFilter(string? text, IClusterModels models) =>
         string.IsNullOrEmpty(text)
             ? default
             : ResolveNetwork(text, models).Match<(NetworkId?, Refusal?)>(id => (id, null), r => (null, r.Reasons[0]));
 
-    private static Result<NetworkId> Resolve(string text, ReadModels models, bool acceptsDockerName)
+    private static Result<NetworkId> Resolve(string text, IClusterModels models, bool acceptsDockerName)
     {
         if (FindByFullId(text, models) is { } exact)
             return exact;
@@ -60,18 +60,18 @@ public static class ReferenceResolver
     }
 
     /// <summary>A host keeps a removed network briefly, and a new one may already have taken its name.</summary>
-    private static bool IsAwaitingCleanup(NetworkId network, ReadModels models) =>
+    private static bool IsAwaitingCleanup(NetworkId network, IClusterModels models) =>
         models.Catalogue.Current.Tombstones.IsRemoved(network) && !models.View.Current.GetEndpoints(network).Any();
 
     /// <summary>Returns why this host lacks a network that should exist, or null if no cause is known.</summary>
-    public static Refusal? ExplainMissingNetwork(string network, ReadModels models) =>
+    public static Refusal? ExplainMissingNetwork(string network, IClusterModels models) =>
         models.Hold ?? models.CreationFailures.GetValueOrDefault(network) ?? CheckCatalogueAvailable(network, models);
 
     /// <summary>
     /// Returns an error if this host has not received the cluster's network list, or null if it has. A cached list that
     /// names no other host is not enough, because it may date from before this host joined the cluster.
     /// </summary>
-    public static Refusal? CheckCatalogueAvailable(string network, ReadModels models)
+    public static Refusal? CheckCatalogueAvailable(string network, IClusterModels models)
     {
         var (cluster, self) = (models.Cluster.Current, models.View.Current.Host.Id);
         var refusal = models.Registration.Current.Refusal;
@@ -96,7 +96,7 @@ public static class ReferenceResolver
     /// Like <see cref="ResolveOwnName"/>, but also finds a network hidden because of a merge conflict. A name in Docker
     /// is refused, because repeating a removal could then remove a second network.
     /// </summary>
-    public static Result<NetworkId> ResolveNetworkToRemove(string text, ReadModels models)
+    public static Result<NetworkId> ResolveNetworkToRemove(string text, IClusterModels models)
     {
         var listed = ResolveOwnName(text, models);
         if (listed.Refusal?.Code == RefusalCodes.NetworkUnknown && ResolveNetwork(text, models) is (var docker, null))
@@ -145,7 +145,7 @@ public static class ReferenceResolver
         };
     }
 
-    public static Result<HostId> ResolveHost(string text, ReadModels models)
+    public static Result<HostId> ResolveHost(string text, IClusterModels models)
     {
         var known = models.Catalogue.Current.Hosts.Keys.Union(KnownMembers.GetAll(models).Select(m => m.Host));
         var found = known.Where(h => h.ToString() == text).ToList();
@@ -169,7 +169,7 @@ public static class ReferenceResolver
         };
     }
 
-    public static Result<EndpointState> ResolveEndpoint(string text, ReadModels models)
+    public static Result<EndpointState> ResolveEndpoint(string text, IClusterModels models)
     {
         var view = models.View.Current;
         if (EndpointId.TryParse(text, out var id) && view.Endpoints.TryGetValue(id, out var exact))
@@ -206,7 +206,7 @@ public static class ReferenceResolver
     /// Finds an endpoint to disconnect. A container's name is refused, because repeating a removal could then
     /// disconnect an unrelated container.
     /// </summary>
-    public static Result<EndpointState> ResolveEndpointToRemove(string text, ReadModels models) =>
+    public static Result<EndpointState> ResolveEndpointToRemove(string text, IClusterModels models) =>
         ResolveEndpoint(text, models) switch
         {
             ({ } found, _) when found.Name != text && !IsIdPrefix(text, found.Endpoint.Value) => new Refusal(
@@ -222,7 +222,7 @@ public static class ReferenceResolver
     /// Programs may pass the name of a removed network. Matching it as an ID prefix could then remove another network's
     /// endpoint.
     /// </remarks>
-    public static Result<EndpointState> ResolveEndpoint(string name, string network, ReadModels models)
+    public static Result<EndpointState> ResolveEndpoint(string name, string network, IClusterModels models)
     {
         var id = FindByFullId(network, models)
             ?? (
@@ -243,7 +243,7 @@ public static class ReferenceResolver
     }
 
     /// <summary>Describes where other hosts have an endpoint of this name or ID, or returns null.</summary>
-    private static string? DescribeRemote(string name, ReadModels models)
+    private static string? DescribeRemote(string name, IClusterModels models)
     {
         // Runtimes pass full IDs of removed endpoints, which must not cause a search of the whole directory.
         var directory = models.Directory.Current;
@@ -270,13 +270,13 @@ public static class ReferenceResolver
     }
 
     /// <summary>Matches a full ID, which takes precedence over a network with that string as its name.</summary>
-    private static NetworkId? FindByFullId(string text, ReadModels models) =>
+    private static NetworkId? FindByFullId(string text, IClusterModels models) =>
         NetworkId.TryParse(text, out var id)
         && (models.View.Current.Networks.ContainsKey(id) || models.Catalogue.Current.Networks.ContainsKey(id))
             ? id
             : null;
 
-    private static ImmutableArray<NetworkId> FindByIdPrefix(string text, ReadModels models) =>
+    private static ImmutableArray<NetworkId> FindByIdPrefix(string text, IClusterModels models) =>
         [
             .. models
                 .View.Current.Networks.Keys.Concat(models.Catalogue.Current.Networks.Keys)

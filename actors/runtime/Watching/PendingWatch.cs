@@ -195,7 +195,7 @@ internal sealed class PendingWatch
     /// <summary>
     /// Resolves the filters. A full ID needs no lookup, because the journal also covers removed and non-local objects.
     /// </summary>
-    private static (NetworkId?, EndpointId?, Refusal?) ResolveFilters(WatchCommand command, ReadModels models)
+    private static (NetworkId?, EndpointId?, Refusal?) ResolveFilters(WatchCommand command, IClusterModels models)
     {
         NetworkId? network = null;
         if (command.Network is { Length: > 0 } name)

@@ -51,7 +51,7 @@ internal static class HealthChecks
             return results;
         });
 
-    public static Task RefreshFirewall(ReadModels models) =>
+    public static Task RefreshFirewall(IRouteModels models) =>
         RecordAsync(models, FirewallChecks.Check, () =>
             FirewallChecks.RunForForwardedNat(models.View.Current, FirewallChecks.ListRuleset, Files)
         );
@@ -117,7 +117,7 @@ internal static class HealthChecks
 
     /// <summary>Runs a check, and replaces the conditions of its source with the warnings and errors.</summary>
     public static IReadOnlyList<HealthCondition> Record(
-        ReadModels models,
+        IRouteModels models,
         string source,
         Func<IEnumerable<HealthCondition>> check
     )
@@ -133,7 +133,7 @@ internal static class HealthChecks
     }
 
     private static async Task<IReadOnlyList<HealthCondition>> RecordAsync(
-        ReadModels models,
+        IRouteModels models,
         string source,
         Func<Task<IReadOnlyList<HealthCondition>>> check
     )
@@ -149,7 +149,7 @@ internal static class HealthChecks
     }
 
     private static IReadOnlyList<HealthCondition> Report(
-        ReadModels models,
+        IRouteModels models,
         string source,
         IReadOnlyList<HealthCondition> results
     )
@@ -159,7 +159,7 @@ internal static class HealthChecks
     }
 
     /// <summary>Reports a check that threw an exception. It must not count as passed.</summary>
-    private static IReadOnlyList<HealthCondition> ReportFailure(ReadModels models, string check, Exception cause)
+    private static IReadOnlyList<HealthCondition> ReportFailure(IRouteModels models, string check, Exception cause)
     {
         var failure = HealthCondition.Error(
             HealthCodes.CheckFailed,
@@ -174,7 +174,7 @@ internal static class HealthChecks
     /// Checks the networks' parent interfaces that were up in the last kernel scan. Skips networks that already have a
     /// reported problem.
     /// </summary>
-    private static IEnumerable<HealthCondition> CheckWorkingParents(ReadModels models)
+    private static IEnumerable<HealthCondition> CheckWorkingParents(IRouteModels models)
     {
         var (view, report) = (models.View.Current, models.Kernel.Current);
         var reported = report.Problems.Where(p => p.Endpoint is null).SelectMany(p => p.Networks).ToHashSet();

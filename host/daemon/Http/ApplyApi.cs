@@ -59,7 +59,7 @@ internal static class ApplyApi
         return new(desired, request.DryRun);
     }
 
-    private static ApplyReply ToReply(ApplyRequest request, ApplyPlan plan, ReadModels models) =>
+    private static ApplyReply ToReply(ApplyRequest request, ApplyPlan plan, IClusterModels models) =>
         new(
             request.Project ?? DesiredNetworks.DefaultProject,
             request.DryRun,
@@ -78,7 +78,7 @@ internal static class ApplyApi
             PendingHosts = plan.PendingHosts,
         };
 
-    private static NetworkSpec WithDockerName(NetworkId id, NetworkSpec spec, ReadModels models) =>
+    private static NetworkSpec WithDockerName(NetworkId id, NetworkSpec spec, IClusterModels models) =>
         spec with
         {
             Name = NetworkNames.GetUniqueName(id, spec.Name, models),

@@ -26,7 +26,7 @@ internal static class BgpApi
             node.ReadModels.Fence?.Text ?? ""
         );
 
-    private static BgpNetwork ToContract(NetworkId id, HostNetworkState network, ReadModels models) =>
+    private static BgpNetwork ToContract(NetworkId id, HostNetworkState network, IRouteModels models) =>
         new(
             network.Spec!.Name,
             network.Parent?.Name.Value ?? "",
@@ -43,7 +43,7 @@ internal static class BgpApi
     /// Returns this host's next-hop address for BGP routers, which unlike ipvland hosts need one in the route's own
     /// address family. Works before the host has advertised any route.
     /// </summary>
-    private static string NextHop(NetworkId id, HostNetworkState network, IpFamily family, ReadModels models)
+    private static string NextHop(NetworkId id, HostNetworkState network, IpFamily family, IRouteModels models)
     {
         var advertised = models.Routes.Current.Own.Where(ad => ad.Network == id && ad.Family == family);
         var hop = RouteOrigin.SelectNextHop(

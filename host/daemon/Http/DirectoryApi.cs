@@ -7,7 +7,7 @@ namespace IpvlanActors.Daemon.Http;
 /// </summary>
 internal static class DirectoryApi
 {
-    public static void Map(IEndpointRouteBuilder app, ReadModels models)
+    public static void Map(IEndpointRouteBuilder app, IClusterModels models)
     {
         app.MapGet("/v1/directory/endpoints", (HttpContext http, string? network) => List(http, network, models))
             .WithList<EndpointSummary>(
@@ -21,7 +21,7 @@ internal static class DirectoryApi
             );
     }
 
-    private static IResult List(HttpContext http, string? network, ReadModels models)
+    private static IResult List(HttpContext http, string? network, IClusterModels models)
     {
         var (paging, _) = Paging.Read(http.Request);
         var (id, refusal) = ReferenceResolver.ResolveFilter(network, models);
@@ -38,6 +38,6 @@ internal static class DirectoryApi
         );
     }
 
-    private static IResult ListHosts(ReadModels models) =>
+    private static IResult ListHosts(IClusterModels models) =>
         Results.Json([.. DirectoryListing.ListHosts(models)], ContractJson.Default.IReadOnlyListDirectoryHost);
 }

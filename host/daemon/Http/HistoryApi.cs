@@ -87,7 +87,7 @@ internal static class HistoryApi
         TimeRange range,
         string? network,
         string? endpoint,
-        ReadModels models
+        IClusterModels models
     )
     {
         var search = new EventSearch(range) { Endpoint = endpoint ?? "" };

@@ -15,7 +15,7 @@ internal static class TraceApi
                 typeof(TraceReply)
             );
 
-    private static TraceReply ToReply(TraceReport report, ReadModels models)
+    private static TraceReply ToReply(TraceReport report, IClusterModels models)
     {
         return new(
             report.Outcome,

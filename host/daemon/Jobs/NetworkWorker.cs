@@ -7,7 +7,11 @@ namespace IpvlanActors.Daemon.Jobs;
 internal static class NetworkWorker
 {
     /// <summary>Waits for a network that matches. It watches the catalogue, so that joins do not wake it.</summary>
-    public static async Task WaitForNetwork(ReadModels models, Func<NetworkSpec, bool> isMatch, CancellationToken stop)
+    public static async Task WaitForNetwork(
+        INetworkModels models,
+        Func<NetworkSpec, bool> isMatch,
+        CancellationToken stop
+    )
     {
         if (models.View.Current.Networks.Values.Any(n => n.Spec is { } spec && isMatch(spec)))
             return;

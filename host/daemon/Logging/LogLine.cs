@@ -176,7 +176,7 @@ public static partial class LogLine
             : HostReference().Replace(NetworkNames.ReplaceGenerated(text, models), match => Name(match, models));
 
     /// <summary>Replaces a host's ID with its name, or adds the name to its address.</summary>
-    private static string Name(Match host, ReadModels models) =>
+    private static string Name(Match host, IClusterModels models) =>
         host.Groups["id"].Success ? KnownMembers.GetName(HostId.Parse(host.Value), models)
         : KnownMembers.GetAll(models).FirstOrDefault(m => m.Address == host.Value) is { Name.Length: > 0 } member
             ? $"{member.Name} at {host.Value}"

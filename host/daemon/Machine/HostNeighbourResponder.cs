@@ -8,7 +8,7 @@ namespace IpvlanActors.Daemon.Machine;
 /// Answers local containers' neighbour solicitations for the host's own IPv6 addresses. It has a socket only while
 /// there is a <see cref="HostNeighbour"/>.
 /// </summary>
-internal sealed class HostNeighbourResponder(ReadModels models, ILoggingAdapter log)
+internal sealed class HostNeighbourResponder(IRouteModels models, ILoggingAdapter log)
 {
     private const int Icmp6Filter = 1;
     private const int MaxMessageBytes = 1280;

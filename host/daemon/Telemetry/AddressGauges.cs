@@ -4,7 +4,7 @@ using IpvlanActors.Domain.Networks;
 namespace IpvlanActors.Daemon.Telemetry;
 
 /// <summary>The gauges of subnet capacity.</summary>
-internal sealed class AddressGauges(ReadModels models)
+internal sealed class AddressGauges(IClusterModels models)
 {
     /// <summary>The subnets from which ipvland allocates, with the range that it uses.</summary>
     private IEnumerable<(NetworkId Id, string Name, SubnetSpec Subnet, AddressRange Range)> Subnets =>

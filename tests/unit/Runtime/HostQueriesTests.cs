@@ -16,7 +16,7 @@ public sealed class HostQueriesTests
     private static readonly HostId Self = new(Guid.NewGuid());
     private static readonly HostId Other = new(Guid.NewGuid());
 
-    private readonly HostQueries _queries = new(Self, new(new HostViewStore(HostView.Empty)));
+    private readonly HostQueries _queries = new(Self, new ReadModels(new HostViewStore(HostView.Empty)));
 
     [Fact]
     public async Task Local_host_replies_and_others_are_unreachable_without_a_cluster_connection()

@@ -9,7 +9,7 @@ internal sealed class HostReportProvider(NodeContext node)
 {
     private ImmutableArray<HostReportPart> _parts = [];
 
-    public static HostReport Build(ReadModels models)
+    public static HostReport Build(IRouteModels models)
     {
         // Read this host's endpoints (View) last, so that they are at least as recent as the cluster and kernel state.
         var (catalogue, orphans) = (models.Catalogue.Current, models.Kernel.Current.Orphans);

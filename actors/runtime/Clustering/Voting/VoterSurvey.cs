@@ -49,7 +49,7 @@ internal sealed class VoterSurvey(NodeContext node, ActorSystem system, TimeSpan
     /// </summary>
     public static async Task<byte[]> Send(
         ActorSystem system,
-        ReadModels models,
+        IClusterModels models,
         HostId host,
         byte[] packet,
         TimeSpan timeout

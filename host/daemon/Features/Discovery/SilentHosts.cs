@@ -18,7 +18,7 @@ internal static class SilentHosts
     /// <summary>Returns the containers to probe, by parent link.</summary>
     public static ILookup<LinkName, DirectoryEntry> SelectTargets(
         IEnumerable<DirectoryEntry> endpoints,
-        ReadModels models
+        IClusterModels models
     ) =>
         (
             from endpoint in endpoints

@@ -14,12 +14,12 @@ internal sealed class EncryptionChecks
 
     private Dictionary<string, DateTimeOffset> _failingSince = [];
 
-    public static IReadOnlyList<HealthCondition> Run(ReadModels models) =>
+    public static IReadOnlyList<HealthCondition> Run(IRouteModels models) =>
         ReadPeers(models) is var (hosts, link) ? [.. Evaluate(hosts, link, DateTimeOffset.UtcNow)] : [];
 
     /// <summary>Returns the hosts that need a session and the kernel's link, or null if none is needed.</summary>
     public static (IEnumerable<(string Name, EncryptedHost Host)> Hosts, HostEncryption Link)? ReadPeers(
-        ReadModels models
+        IRouteModels models
     )
     {
         // Peers drop the key of a host without such containers. The cluster checks report unreachable hosts.

@@ -16,7 +16,7 @@ namespace IpvlanActors.Daemon.Runtimes.Docker;
 /// <param name="driver">The plugin's name.</param>
 internal sealed class DeferredNetworks(
     DockerCommands commands,
-    ReadModels models,
+    INetworkModels models,
     DockerApi api,
     string driver,
     ILoggingAdapter log

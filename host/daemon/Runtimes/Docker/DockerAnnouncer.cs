@@ -12,7 +12,7 @@ namespace IpvlanActors.Daemon.Runtimes.Docker;
 /// Docker does not report when it has configured the link. The addresses are therefore announced from the parent
 /// immediately, and from the container once its link is up.
 /// </summary>
-internal sealed class DockerAnnouncer(ReadModels models, ILoggingAdapter log) : IDisposable
+internal sealed class DockerAnnouncer(INetworkModels models, ILoggingAdapter log) : IDisposable
 {
     private static readonly TimeSpan FirstDelay = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(1);

@@ -7,7 +7,7 @@ namespace IpvlanActors.Daemon.Runtimes.Docker;
 /// <summary>
 /// Reports Docker networks to the registry that were removed or re-created during an outage, or unified by a merge.
 /// </summary>
-internal sealed class DockerBindingSynchronizer(DockerCommands commands, ReadModels models, ILoggingAdapter log)
+internal sealed class DockerBindingSynchronizer(DockerCommands commands, IClusterModels models, ILoggingAdapter log)
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(3);
 

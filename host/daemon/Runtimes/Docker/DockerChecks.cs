@@ -9,7 +9,7 @@ namespace IpvlanActors.Daemon.Runtimes.Docker;
 internal static class DockerChecks
 {
     /// <summary>Finds separate Docker networks with one name, which may belong to unrelated projects.</summary>
-    public static IEnumerable<HealthCondition> CheckNamesakes(ReadModels models) =>
+    public static IEnumerable<HealthCondition> CheckNamesakes(INetworkModels models) =>
         from network in models.View.Current.Networks.Values
         where network.Binding is { IsRemoved: false } && DockerOrigin.IsGenerated(network.Spec!.Name)
         let name = DockerOrigin.GetName(network.Spec!)

@@ -26,7 +26,7 @@ internal sealed class DockerPlugin
     /// <param name="isMirroring">Whether <c>docker.auto-create</c> is on.</param>
     public DockerPlugin(
         DockerCommands commands,
-        ReadModels models,
+        IClusterModels models,
         DockerVersion version,
         StartingContainers? starting,
         Action requestResync,

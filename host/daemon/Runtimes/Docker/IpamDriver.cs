@@ -14,7 +14,7 @@ namespace IpvlanActors.Daemon.Runtimes.Docker;
 /// </summary>
 internal sealed class IpamDriver(
     DockerCommands commands,
-    ReadModels models,
+    IClusterModels models,
     PendingPools pools,
     StartingContainers? starting,
     DeferredNetworks? deferred,

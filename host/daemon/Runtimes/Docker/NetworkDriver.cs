@@ -15,7 +15,7 @@ namespace IpvlanActors.Daemon.Runtimes.Docker;
 /// </summary>
 internal sealed class NetworkDriver(
     DockerCommands commands,
-    ReadModels models,
+    IClusterModels models,
     PendingPools pools,
     DockerVersion version,
     DockerLeases leases,
