@@ -1,6 +1,4 @@
 using IpvlanActors.Domain.Clustering;
-using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Reconciling;
 
 namespace IpvlanActors.Runtime;
 

@@ -2,13 +2,11 @@ using System.Globalization;
 using System.Security.Cryptography.X509Certificates;
 using IpvlanActors.Client.Security;
 using IpvlanActors.Daemon.Cli;
-using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Logging;
 using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Daemon.Security;
 using IpvlanActors.Runtime.Clustering.Connection;
-using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon;
 

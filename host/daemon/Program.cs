@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.CommandLine.Invocation;
 using System.Runtime.Versioning;
 using IpvlanActors.Daemon.Cli;
-using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Logging;
 using IpvlanActors.Daemon.Machine;
 

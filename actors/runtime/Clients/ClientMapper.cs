@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Listings;
 using IpvlanActors.Domain.Tracing;
 using IpvlanActors.Runtime.Watching;
 using Riok.Mapperly.Abstractions;

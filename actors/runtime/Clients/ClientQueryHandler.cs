@@ -1,5 +1,4 @@
 using IpvlanActors.Client.Messages;
-using IpvlanActors.Domain.Listings;
 using IpvlanActors.Runtime.Directory;
 using IpvlanActors.Runtime.Watching;
 using Wire = IpvlanActors.Client.Wire;

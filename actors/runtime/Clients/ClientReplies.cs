@@ -1,5 +1,4 @@
 using IpvlanActors.Client.Messages;
-using IpvlanActors.Domain.Listings;
 using IpvlanActors.Domain.Tracing;
 using IpvlanActors.Runtime.Commands;
 using IpvlanActors.Runtime.Watching;

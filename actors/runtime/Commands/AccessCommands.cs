@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using IpvlanActors.Domain.Enrolment;
-using IpvlanActors.Domain.Listings;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.Commands;

@@ -1,7 +1,4 @@
 using System.Runtime.CompilerServices;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Runtime.Clients;
 using Wire = IpvlanActors.Client.Wire;

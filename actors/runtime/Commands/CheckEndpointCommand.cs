@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Reconciling;
-
 namespace IpvlanActors.Runtime.Commands;
 
 /// <summary>

@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Ipam;
-
 namespace IpvlanActors.Runtime.Commands;
 
 /// <summary>

@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Runtime.Networks;
 using IpvlanActors.Runtime.Runtimes;

@@ -1,6 +1,4 @@
 using System.Runtime.CompilerServices;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Runtime.Clients;
 using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.Kernel;

@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Listings;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.Commands;

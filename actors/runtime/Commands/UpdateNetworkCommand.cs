@@ -1,7 +1,5 @@
 using System.Runtime.CompilerServices;
 using IpvlanActors.Domain.Encryption;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Listings;
 using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Runtime.Clients;
 using IpvlanActors.Runtime.Clustering.Protocol;

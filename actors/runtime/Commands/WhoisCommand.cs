@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using IpvlanActors.Client.Messages;
-using IpvlanActors.Domain.Listings;
 using IpvlanActors.Runtime.Clients;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.History;

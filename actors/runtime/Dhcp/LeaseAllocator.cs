@@ -1,6 +1,4 @@
 using IpvlanActors.Domain.Dhcp;
-using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Networks;
 using IpvlanActors.Runtime.Networks.Lan;

@@ -1,6 +1,5 @@
 using System.Globalization;
 using IpvlanActors.Domain.Dhcp;
-using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Runtime.Dhcp;

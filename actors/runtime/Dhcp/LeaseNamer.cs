@@ -1,5 +1,4 @@
 using IpvlanActors.Domain.Dhcp;
-using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Networks;

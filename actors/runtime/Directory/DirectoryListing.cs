@@ -1,5 +1,4 @@
 using IpvlanActors.Domain.Feeds;
-using IpvlanActors.Domain.Listings;
 using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Runtime.Directory;

@@ -1,5 +1,4 @@
 using IpvlanActors.Domain.Discovery;
-using IpvlanActors.Domain.Hosts;
 
 namespace IpvlanActors.Runtime.Discovery;
 

@@ -1,5 +1,4 @@
 using IpvlanActors.Domain.Encryption;
-using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.Encryption;

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Akka.Persistence;
 using IpvlanActors.Domain.Dhcp;
-using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Runtime.Dhcp;
 using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Kernel;

@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime.Directory;
 
 namespace IpvlanActors.Runtime.Health;

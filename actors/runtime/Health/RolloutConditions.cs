@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Listings;
-
 namespace IpvlanActors.Runtime.Health;
 
 /// <summary>Reports the hosts on which a change of the rules, revocations or networks may not be in force.</summary>

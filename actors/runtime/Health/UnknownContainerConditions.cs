@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Reconciling;
-
 namespace IpvlanActors.Runtime.Health;
 
 /// <summary>Reports running containers that are or were missing from the journal, with recovery advice.</summary>

@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using IpvlanActors.Domain.History;
-using IpvlanActors.Domain.Listings;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.History;

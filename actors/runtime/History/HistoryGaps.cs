@@ -1,5 +1,4 @@
 using IpvlanActors.Domain.History;
-using IpvlanActors.Domain.Listings;
 
 namespace IpvlanActors.Runtime.History;
 

@@ -1,5 +1,4 @@
 using IpvlanActors.Domain.History;
-using IpvlanActors.Domain.Listings;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Runtime.Clustering.Protocol;

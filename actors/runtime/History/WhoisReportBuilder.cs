@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Listings;
 using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Runtime.History;

@@ -1,5 +1,4 @@
 using Akka.Persistence;
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Merge;
 using IpvlanActors.Runtime.Clustering.Protocol;

@@ -1,6 +1,5 @@
 using Akka.Actor.Setup;
 using IpvlanActors.Domain.Feeds;
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime.Clients;
 using IpvlanActors.Runtime.Clustering.Connection;
 using IpvlanActors.Runtime.Clustering.Membership;

@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Runtime.Telemetry;
 
 namespace IpvlanActors.Runtime.Kernel;

@@ -1,7 +1,3 @@
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Reconciling;
-
 namespace IpvlanActors.Runtime.Kernel;
 
 /// <summary>

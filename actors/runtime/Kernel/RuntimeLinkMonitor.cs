@@ -1,6 +1,4 @@
 using System.Diagnostics;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Reconciling;
 
 namespace IpvlanActors.Runtime.Kernel;
 

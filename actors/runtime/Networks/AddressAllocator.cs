@@ -1,5 +1,4 @@
 using IpvlanActors.Domain.Dhcp;
-using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Routes;
 using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Networks.Lan;

@@ -1,6 +1,4 @@
-using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Nat;
-using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Health;

@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.EventSourcing;

@@ -1,9 +1,6 @@
 using Akka.Persistence;
 using IpvlanActors.Domain.Dhcp;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Nat;
-using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Runtime.Dhcp;
 using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.EventSourcing;

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using IpvlanActors.Domain.Nat;
-using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Endpoints;
 

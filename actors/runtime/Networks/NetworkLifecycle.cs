@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Endpoints;

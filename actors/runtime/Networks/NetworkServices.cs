@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Runtime.Networks;

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using IpvlanActors.Domain.Listings;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Runtime.Clients;
 using IpvlanActors.Runtime.Clustering.Protocol;

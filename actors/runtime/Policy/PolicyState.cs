@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Policy;
 
 namespace IpvlanActors.Runtime.Policy;

@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Runtime.Commands;
 using IpvlanActors.Runtime.Endpoints;

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Runtime.Commands;
 

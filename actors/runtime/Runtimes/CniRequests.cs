@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Runtime.Commands;
 

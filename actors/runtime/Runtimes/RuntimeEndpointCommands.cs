@@ -1,5 +1,4 @@
 using IpvlanActors.Domain.Nat;
-using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Runtime.Commands;
 using IpvlanActors.Runtime.Dns;
 using IpvlanActors.Runtime.Endpoints;

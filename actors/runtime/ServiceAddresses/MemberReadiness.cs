@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.ServiceAddresses;
 using IpvlanActors.Runtime.Health;

@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.ServiceAddresses;
 using IpvlanActors.Runtime.Directory;
 using IpvlanActors.Runtime.Endpoints;

@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Runtime.Slaac;

@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Hosts;
-
 namespace IpvlanActors.Runtime.State;
 
 /// <summary>

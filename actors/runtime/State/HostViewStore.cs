@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using IpvlanActors.Domain.Hosts;
 
 namespace IpvlanActors.Runtime.State;
 

@@ -1,6 +1,3 @@
-using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Reconciling;
-
 namespace IpvlanActors.Runtime.State;
 
 /// <summary>The result of a reconciliation run. Published after every run.</summary>

@@ -1,6 +1,3 @@
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Ipam;
-
 namespace IpvlanActors.Runtime.State;
 
 /// <summary>

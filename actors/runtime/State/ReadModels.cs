@@ -1,7 +1,6 @@
 using IpvlanActors.Client.Security;
 using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Encryption;
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Recovery;
 using IpvlanActors.Domain.Routes;
 using IpvlanActors.Domain.Runtimes;

@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Listings;
-
 namespace IpvlanActors.Runtime.State;
 
 /// <summary>

@@ -1,5 +1,4 @@
 using IpvlanActors.Domain.Dhcp;
-using IpvlanActors.Domain.Listings;
 using IpvlanActors.Domain.Runtimes;
 
 namespace IpvlanActors.Runtime.Watching;

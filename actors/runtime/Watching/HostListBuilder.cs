@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Listings;
 using IpvlanActors.Domain.Routes;
 using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Health;

@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Listings;
 using IpvlanActors.Domain.Routes;
 using IpvlanActors.Runtime.Health;
 

@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Listings;
 using Riok.Mapperly.Abstractions;
 
 namespace IpvlanActors.Runtime.Watching;

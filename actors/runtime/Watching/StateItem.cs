@@ -1,5 +1,4 @@
 using System.Collections.ObjectModel;
-using IpvlanActors.Domain.Listings;
 
 namespace IpvlanActors.Runtime.Watching;
 

@@ -1,6 +1,4 @@
-using IpvlanActors.Domain.Listings;
 using IpvlanActors.Domain.Policy;
-using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Runtime.Directory;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Policy;

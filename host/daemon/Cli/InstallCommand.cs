@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Text.Json;
-using IpvlanActors.Daemon.Config;
 
 namespace IpvlanActors.Daemon.Cli;
 

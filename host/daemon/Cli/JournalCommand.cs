@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Diagnostics;
-using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Journal;
 using IpvlanActors.Journal.Inspection;

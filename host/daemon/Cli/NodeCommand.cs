@@ -1,14 +1,12 @@
 using System.Diagnostics;
 using System.Globalization;
 using Akka.Actor;
-using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Enrolment;
 using IpvlanActors.Daemon.Features;
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Health.Probes;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Identity;
-using IpvlanActors.Daemon.Jobs;
 using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Daemon.Logging;
 using IpvlanActors.Daemon.Machine;

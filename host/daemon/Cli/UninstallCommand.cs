@@ -1,10 +1,7 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
-using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Domain.Encryption;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Domain.ServiceAddresses;

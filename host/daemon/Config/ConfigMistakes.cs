@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Config;
 

@@ -5,8 +5,6 @@ using IpvlanActors.Daemon.Identity;
 using IpvlanActors.Daemon.Logging;
 using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Daemon.Security;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Daemon.Config;
 

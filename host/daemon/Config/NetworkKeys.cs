@@ -1,6 +1,4 @@
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Reconciling;
-using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Daemon.Config;
 

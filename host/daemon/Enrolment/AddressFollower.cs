@@ -1,5 +1,3 @@
-using IpvlanActors.Runtime.Health;
-
 namespace IpvlanActors.Daemon.Enrolment;
 
 /// <summary>Keeps this host's cluster address and stored seeds up to date.</summary>

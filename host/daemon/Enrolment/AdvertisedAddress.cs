@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Kernel;
-
 namespace IpvlanActors.Daemon.Enrolment;
 
 /// <summary>A local address at which other hosts can reach this one.</summary>

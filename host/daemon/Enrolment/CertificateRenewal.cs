@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Net;
 using System.Security.Cryptography.X509Certificates;
-using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Clustering.Connection;
 
 namespace IpvlanActors.Daemon.Enrolment;

@@ -3,7 +3,6 @@ using System.Security.Cryptography.X509Certificates;
 using IpvlanActors.Client.Security;
 using IpvlanActors.Daemon.Security;
 using IpvlanActors.Domain.Enrolment;
-using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Daemon.Enrolment;

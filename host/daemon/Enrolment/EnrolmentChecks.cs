@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Machine;
 
 namespace IpvlanActors.Daemon.Enrolment;

@@ -1,7 +1,4 @@
-using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Identity;
-using IpvlanActors.Daemon.Jobs;
-using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Enrolment;
 

@@ -5,7 +5,6 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using IpvlanActors.Daemon.Config;
 using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Daemon.Enrolment;

@@ -1,5 +1,4 @@
 using System.Security.Cryptography.X509Certificates;
-using IpvlanActors.Daemon.Config;
 
 namespace IpvlanActors.Daemon.Enrolment;
 

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Security.Cryptography.X509Certificates;
-using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Daemon.Enrolment;
 

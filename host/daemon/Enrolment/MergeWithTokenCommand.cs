@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Clustering.Merge;
 
 namespace IpvlanActors.Daemon.Enrolment;

@@ -1,5 +1,4 @@
 using IpvlanActors.Domain.Enrolment;
-using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Daemon.Enrolment;

@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Features.Dhcp;
 using IpvlanActors.Daemon.Features.Discovery;
 using IpvlanActors.Daemon.Features.Dns;
@@ -10,10 +9,7 @@ using IpvlanActors.Daemon.Features.ServiceAddresses;
 using IpvlanActors.Daemon.Features.Slaac;
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Http;
-using IpvlanActors.Daemon.Jobs;
 using IpvlanActors.Daemon.Machine;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Daemon.Features;

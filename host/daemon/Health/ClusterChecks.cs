@@ -1,9 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using IpvlanActors.Client.Security;
-using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Security;
-using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Health;
 

@@ -1,8 +1,4 @@
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Nat;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Netlink.Tracing;
 
 namespace IpvlanActors.Daemon.Health;

@@ -1,5 +1,4 @@
 using IpvlanActors.Daemon.Http;
-using IpvlanActors.Runtime.Health;
 using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Daemon.Health;

@@ -1,15 +1,11 @@
-using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Features;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Daemon.Runtimes.Docker;
 using IpvlanActors.Daemon.Runtimes.Podman;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Journal;
 using IpvlanActors.Netlink;
-using IpvlanActors.Runtime.Health;
 using Microsoft.Data.Sqlite;
 using SQLitePCL;
 

@@ -1,8 +1,5 @@
 using System.Text.Json;
 using IpvlanActors.Daemon.Features.Nat;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Netlink.Nftables;
 
 namespace IpvlanActors.Daemon.Health;

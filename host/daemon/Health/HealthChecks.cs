@@ -1,13 +1,9 @@
-using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Features;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Daemon.Runtimes.Docker;
 using IpvlanActors.Daemon.Runtimes.Kubernetes;
 using IpvlanActors.Daemon.Runtimes.Podman;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Health;
 

@@ -1,8 +1,5 @@
 using IpvlanActors.Daemon.Http;
-using IpvlanActors.Daemon.Jobs;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Journal.Inspection;
-using IpvlanActors.Runtime.Health;
 using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Daemon.Health;

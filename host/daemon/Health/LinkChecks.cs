@@ -1,7 +1,4 @@
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Daemon.Health;
 

@@ -1,7 +1,4 @@
 using System.Globalization;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Daemon.Health;
 

@@ -1,6 +1,3 @@
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Kernel;
-
 namespace IpvlanActors.Daemon.Health;
 
 /// <summary>

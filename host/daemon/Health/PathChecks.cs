@@ -1,6 +1,4 @@
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Netlink.Icmp;
-using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Health;
 

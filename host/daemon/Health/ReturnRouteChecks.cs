@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Domain.Tracing;

@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Domain.Tracing;

@@ -1,6 +1,3 @@
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Tracing;
 using IpvlanActors.Netlink.Tracing;

@@ -1,8 +1,6 @@
 using IpvlanActors.Daemon.Health.Probes;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Routes;
 using IpvlanActors.Netlink.Tunnels;
-using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Health;
 

@@ -1,6 +1,4 @@
 using System.Text.Json;
-using IpvlanActors.Domain.Networks;
-using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Daemon.Http;

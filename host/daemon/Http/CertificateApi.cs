@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Daemon.Http;

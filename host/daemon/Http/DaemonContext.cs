@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Enrolment;
 using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Daemon.Runtimes.Kubernetes;

@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Runtime.Watching;

@@ -1,5 +1,4 @@
 using Akka.Actor;
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Watching;
 

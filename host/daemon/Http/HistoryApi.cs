@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.History;
 using IpvlanActors.Runtime.History;
 

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Journal;
 using IpvlanActors.Journal.Inspection;

@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Endpoints;
-
 namespace IpvlanActors.Daemon.Http;
 
 /// <summary>Reads the container's names in a request.</summary>

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Daemon.Http;

@@ -2,7 +2,6 @@ using System.Reflection;
 using System.Runtime.InteropServices;
 using IpvlanActors.Daemon.Enrolment;
 using IpvlanActors.Daemon.Health;
-using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Daemon.Http;

@@ -1,8 +1,5 @@
 using System.Net;
-using IpvlanActors.Daemon.Config;
-using IpvlanActors.Daemon.Jobs;
 using IpvlanActors.Daemon.Web;
-using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Http;
 

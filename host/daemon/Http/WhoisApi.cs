@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Endpoints;
-
 namespace IpvlanActors.Daemon.Http;
 
 /// <summary>GET /v1/whois: searches the journals of all hosts for an address or a name.</summary>

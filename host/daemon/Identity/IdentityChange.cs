@@ -1,6 +1,5 @@
 using System.Globalization;
 using IpvlanActors.Daemon.Enrolment;
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Journal;
 using IpvlanActors.Journal.Transfer;
 using IpvlanActors.Sqlite;

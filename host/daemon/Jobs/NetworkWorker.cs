@@ -1,6 +1,3 @@
-using IpvlanActors.Domain.Networks;
-using IpvlanActors.Domain.Registry;
-
 namespace IpvlanActors.Daemon.Jobs;
 
 /// <summary>Supports the jobs that work inside the containers of networks that have a certain option.</summary>

@@ -1,4 +1,3 @@
-using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Journal;
 using Microsoft.Data.Sqlite;

@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.History;
 using IpvlanActors.Journal;
 using IpvlanActors.Journal.Inspection;

@@ -1,9 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
-using IpvlanActors.Daemon.Jobs;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal.Retention;
-using IpvlanActors.Runtime.Health;
 using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Daemon.Journal;

@@ -1,5 +1,3 @@
-using IpvlanActors.Daemon.Jobs;
-
 namespace IpvlanActors.Daemon.Journal;
 
 /// <summary>

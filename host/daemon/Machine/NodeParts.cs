@@ -1,7 +1,5 @@
 using IpvlanActors.Domain.Clustering;
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Policy;
 
 namespace IpvlanActors.Daemon.Machine;

@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using IpvlanActors.Daemon.Config;
 
 namespace IpvlanActors.Daemon.Machine;
 

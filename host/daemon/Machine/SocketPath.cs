@@ -1,5 +1,3 @@
-using IpvlanActors.Daemon.Config;
-
 namespace IpvlanActors.Daemon.Machine;
 
 /// <summary>Prepares the path of a listening Unix socket.</summary>

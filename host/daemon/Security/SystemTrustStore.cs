@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using System.Text;
-using IpvlanActors.Daemon.Config;
 
 namespace IpvlanActors.Daemon.Security;
 

@@ -1,5 +1,3 @@
-using IpvlanActors.Daemon.Config;
-
 namespace IpvlanActors.Daemon.Security;
 
 /// <summary>The paths of this host's PEM credentials, from security.tls.</summary>

@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Daemon.Telemetry;
 

@@ -1,6 +1,4 @@
 using System.Diagnostics.Metrics;
-using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Telemetry;
 

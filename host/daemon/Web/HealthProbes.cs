@@ -1,6 +1,5 @@
 using Akka.Actor;
 using IpvlanActors.Daemon.Http;
-using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Web;
 

@@ -1,7 +1,6 @@
 using System.Net;
 using IpvlanActors.Client.Security;
 using IpvlanActors.Daemon.Http;
-using IpvlanActors.Daemon.Jobs;
 using IpvlanActors.Daemon.Telemetry;
 
 namespace IpvlanActors.Daemon.Web;

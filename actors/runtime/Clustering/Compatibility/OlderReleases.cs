@@ -1,5 +1,4 @@
 using IpvlanActors.Domain.Clustering;
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Recovery;
 using IpvlanActors.Runtime.Clustering.Protocol;
 

@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Recovery;
 using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Protocol;

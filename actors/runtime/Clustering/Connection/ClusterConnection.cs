@@ -1,7 +1,6 @@
 using System.Net.Sockets;
 using Akka.Cluster;
 using IpvlanActors.Domain.Clustering;
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime.Clustering.Membership;
 
 namespace IpvlanActors.Runtime.Clustering.Connection;

@@ -7,7 +7,6 @@ using IpvlanActors.Client.Messages;
 using IpvlanActors.Client.Remoting;
 using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Domain.Feeds;
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Protocol;

@@ -1,7 +1,6 @@
 using Akka.Cluster;
 using IpvlanActors.Client.Remoting;
 using IpvlanActors.Domain.Clustering;
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Clustering.Replication;

@@ -1,5 +1,4 @@
 using IpvlanActors.Domain.Clustering;
-using IpvlanActors.Domain.Hosts;
 
 namespace IpvlanActors.Runtime.Clustering.Membership;
 

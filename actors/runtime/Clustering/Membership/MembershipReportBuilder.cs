@@ -1,6 +1,5 @@
 using Akka.Cluster;
 using IpvlanActors.Domain.Clustering;
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering.Membership;

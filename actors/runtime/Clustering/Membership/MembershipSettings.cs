@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering.Membership;

@@ -1,7 +1,5 @@
 using IpvlanActors.Domain.Discovery;
 using IpvlanActors.Domain.Feeds;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Ipam;
 
 namespace IpvlanActors.Runtime.Clustering.Replication;
 

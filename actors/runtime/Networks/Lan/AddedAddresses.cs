@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.Kernel;
 

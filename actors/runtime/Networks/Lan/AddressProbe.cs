@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.EventSourcing;
 using IpvlanActors.Runtime.Health;

@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Runtime.EventSourcing;
 
 namespace IpvlanActors.Runtime.Networks.Lan;

@@ -1,11 +1,8 @@
 using System.Diagnostics.Metrics;
-using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Http;
-using IpvlanActors.Daemon.Jobs;
 using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Daemon.Telemetry;
 using IpvlanActors.Domain.Dhcp;
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime.Dhcp;
 using IpvlanActors.Runtime.Kernel;
 

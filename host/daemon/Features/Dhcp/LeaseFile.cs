@@ -1,4 +1,3 @@
-using IpvlanActors.Daemon.Jobs;
 using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Journal;

@@ -1,6 +1,4 @@
 using IpvlanActors.Domain.Discovery;
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Features.Discovery;
 

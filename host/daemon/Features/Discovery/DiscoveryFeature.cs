@@ -1,6 +1,4 @@
-using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Http;
-using IpvlanActors.Daemon.Jobs;
 using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Runtime.Kernel;
 

@@ -1,5 +1,4 @@
 using IpvlanActors.Domain.Discovery;
-using IpvlanActors.Domain.Endpoints;
 
 namespace IpvlanActors.Daemon.Features.Discovery;
 

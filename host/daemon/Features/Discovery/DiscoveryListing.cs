@@ -1,5 +1,4 @@
 using IpvlanActors.Domain.Discovery;
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Runtime.Directory;
 

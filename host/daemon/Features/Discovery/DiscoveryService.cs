@@ -1,9 +1,5 @@
-using IpvlanActors.Daemon.Config;
-using IpvlanActors.Daemon.Jobs;
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Directory;
-using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Features.Discovery;
 

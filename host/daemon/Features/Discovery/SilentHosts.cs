@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Netlink.ServiceAddresses;
 
 namespace IpvlanActors.Daemon.Features.Discovery;

@@ -1,7 +1,4 @@
 using System.Diagnostics;
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Netlink.Serving;
 using IpvlanActors.Runtime.Dns;

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Net.Sockets;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Netlink.Dns;
 using IpvlanActors.Netlink.Sockets;

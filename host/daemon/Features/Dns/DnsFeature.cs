@@ -1,5 +1,4 @@
 using IpvlanActors.Daemon.Http;
-using IpvlanActors.Daemon.Jobs;
 
 namespace IpvlanActors.Daemon.Features.Dns;
 

@@ -1,8 +1,6 @@
 using System.Diagnostics;
 using System.Net.Sockets;
 using IpvlanActors.Daemon.Runtimes.Docker;
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Netlink.Dns;
 using IpvlanActors.Runtime.Dns;

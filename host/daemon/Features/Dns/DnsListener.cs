@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Netlink.Sockets;
 using IpvlanActors.Runtime.Telemetry;

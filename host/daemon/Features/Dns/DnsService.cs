@@ -1,9 +1,5 @@
-using IpvlanActors.Daemon.Config;
-using IpvlanActors.Daemon.Jobs;
 using IpvlanActors.Daemon.Runtimes.Podman;
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime.Dns;
-using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Daemon.Features.Dns;

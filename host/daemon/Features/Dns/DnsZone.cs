@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Endpoints;
-
 namespace IpvlanActors.Daemon.Features.Dns;
 
 internal enum DnsOutcome

@@ -1,5 +1,4 @@
 using System.Net.Sockets;
-using IpvlanActors.Daemon.Config;
 
 namespace IpvlanActors.Daemon.Features.Dns;
 

@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Policy;
 
 namespace IpvlanActors.Daemon.Features.Dns;

@@ -1,6 +1,3 @@
-using IpvlanActors.Domain.Networks;
-using IpvlanActors.Domain.Registry;
-
 namespace IpvlanActors.Daemon.Features.Dns;
 
 internal sealed record ZoneNetwork(NetworkId Id, NetworkSpec Spec);

@@ -2,7 +2,6 @@ using IpvlanActors.Daemon.Health;
 using IpvlanActors.Domain.Encryption;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Netlink;
-using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Features.Encryption;
 

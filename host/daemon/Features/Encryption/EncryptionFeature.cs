@@ -1,13 +1,9 @@
 using System.Diagnostics.Metrics;
-using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Http;
-using IpvlanActors.Daemon.Jobs;
 using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Daemon.Telemetry;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Runtime.Encryption;
-using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Daemon.Features.Encryption;

@@ -1,7 +1,4 @@
 using IpvlanActors.Daemon.Health;
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Nat;
 
 namespace IpvlanActors.Daemon.Features.Nat;

@@ -1,8 +1,5 @@
-using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Machine;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.Nat;
 

@@ -1,7 +1,5 @@
 using IpvlanActors.Daemon.Health;
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Nat;
 
 namespace IpvlanActors.Daemon.Features.Nat;

@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Netlink.Policy;

@@ -1,9 +1,6 @@
 using System.Text.Json.Nodes;
-using IpvlanActors.Daemon.Jobs;
 using IpvlanActors.Daemon.Runtimes.Kubernetes;
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Policy;
-using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Features.Policy;
 

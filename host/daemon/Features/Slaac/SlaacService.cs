@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using IpvlanActors.Daemon.Jobs;
 using IpvlanActors.Netlink.Serving;
 using IpvlanActors.Netlink.Slaac;
 using IpvlanActors.Runtime.Slaac;

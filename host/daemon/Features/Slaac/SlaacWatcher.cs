@@ -1,6 +1,3 @@
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Slaac;
 using IpvlanActors.Runtime.Slaac;
 

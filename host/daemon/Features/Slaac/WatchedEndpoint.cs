@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Slaac;
 
 namespace IpvlanActors.Daemon.Features.Slaac;

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Daemon.Health.Probes;
 

@@ -1,6 +1,5 @@
 using System.Net.Sockets;
 using System.Security.Cryptography;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Netlink.Icmp;
 
 namespace IpvlanActors.Daemon.Health.Probes;

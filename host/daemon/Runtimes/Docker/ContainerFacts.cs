@@ -1,7 +1,6 @@
 using System.Globalization;
 using IpvlanActors.Api.Docker;
 using IpvlanActors.Domain.Discovery;
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Runtime.Discovery;
 
 namespace IpvlanActors.Daemon.Runtimes.Docker;

@@ -1,5 +1,4 @@
 using IpvlanActors.Api.Docker;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Runtime.Runtimes;
 

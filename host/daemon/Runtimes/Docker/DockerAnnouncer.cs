@@ -1,6 +1,3 @@
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Netlink.Occupancy;
 using IpvlanActors.Netlink.Serving;

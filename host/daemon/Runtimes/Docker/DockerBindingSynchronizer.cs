@@ -1,4 +1,3 @@
-using IpvlanActors.Daemon.Jobs;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Runtime.Runtimes;
 

@@ -1,5 +1,4 @@
 using IpvlanActors.Daemon.Health;
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Runtimes;
 

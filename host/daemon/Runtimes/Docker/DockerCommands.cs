@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Runtime.Runtimes;
 
 namespace IpvlanActors.Daemon.Runtimes.Docker;

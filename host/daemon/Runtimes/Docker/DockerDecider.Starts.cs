@@ -1,7 +1,6 @@
 using IpvlanActors.Api.Docker;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Runtime.Dhcp;
-using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Runtimes.Docker;
 

@@ -1,10 +1,5 @@
 using IpvlanActors.Api.Docker;
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Networks;
-using IpvlanActors.Domain.Registry;
 using IpvlanActors.Domain.Runtimes;
-using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Runtimes;
 
 namespace IpvlanActors.Daemon.Runtimes.Docker;

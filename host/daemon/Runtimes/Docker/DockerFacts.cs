@@ -1,9 +1,6 @@
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Policy;
-using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Dhcp;
-using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Runtimes.Docker;
 

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using IpvlanActors.Api.Docker;
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Runtime.Runtimes;
 

@@ -1,6 +1,4 @@
 using IpvlanActors.Api.Docker;
-using IpvlanActors.Daemon.Config;
-using IpvlanActors.Daemon.Jobs;
 
 namespace IpvlanActors.Daemon.Runtimes.Docker;
 

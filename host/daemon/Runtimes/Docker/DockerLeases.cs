@@ -1,5 +1,4 @@
 using IpvlanActors.Api.Docker;
-using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Runtime.Runtimes;
 

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
 using IpvlanActors.Api.Docker;
-using IpvlanActors.Daemon.Jobs;
 using IpvlanActors.Domain.Discovery;
 using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Runtime.Discovery;

@@ -1,7 +1,5 @@
 using Akka.Actor;
 using IpvlanActors.Api.Docker;
-using IpvlanActors.Daemon.Jobs;
-using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Runtimes;
 using LogLevel = Akka.Event.LogLevel;
 

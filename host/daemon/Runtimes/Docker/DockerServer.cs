@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Machine;
 using Microsoft.AspNetCore.Server.Kestrel.Core;

@@ -1,8 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using IpvlanActors.Api.Docker;
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Runtime.Runtimes;
 

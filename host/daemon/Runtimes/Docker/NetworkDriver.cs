@@ -2,7 +2,6 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Runtime.Runtimes;
 using Route = IpvlanActors.Domain.Kernel.Route;

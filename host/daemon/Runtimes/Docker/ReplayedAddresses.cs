@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Endpoints;
-
 namespace IpvlanActors.Daemon.Runtimes.Docker;
 
 /// <summary>

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Text.Json;
 using IpvlanActors.Api.Docker;
-using IpvlanActors.Domain.Endpoints;
 
 namespace IpvlanActors.Daemon.Runtimes.Docker;
 

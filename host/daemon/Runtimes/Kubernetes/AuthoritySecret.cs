@@ -1,8 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using IpvlanActors.Daemon.Enrolment;
-using IpvlanActors.Daemon.Jobs;
-using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Runtimes.Kubernetes;
 

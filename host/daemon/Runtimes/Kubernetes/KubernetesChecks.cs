@@ -1,6 +1,4 @@
 using IpvlanActors.Daemon.Health;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Daemon.Runtimes.Kubernetes;
 

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Text.Json.Nodes;
-using IpvlanActors.Daemon.Jobs;
 
 namespace IpvlanActors.Daemon.Runtimes.Kubernetes;
 

@@ -1,7 +1,6 @@
 using System.Net;
 using IpvlanActors.Daemon.Features.Policy;
 using IpvlanActors.Daemon.Http;
-using IpvlanActors.Daemon.Jobs;
 
 namespace IpvlanActors.Daemon.Runtimes.Kubernetes;
 

@@ -1,7 +1,4 @@
 using IpvlanActors.Daemon.Enrolment;
-using IpvlanActors.Daemon.Jobs;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Runtimes.Kubernetes;
 

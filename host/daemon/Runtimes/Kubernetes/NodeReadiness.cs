@@ -1,9 +1,6 @@
 using System.Net;
 using IpvlanActors.Daemon.Enrolment;
-using IpvlanActors.Daemon.Jobs;
 using IpvlanActors.Daemon.Web;
-using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Runtimes.Kubernetes;
 

@@ -1,11 +1,6 @@
-using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Enrolment;
-using IpvlanActors.Daemon.Jobs;
 using IpvlanActors.Domain.Encryption;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Policy;
-using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Runtimes.Kubernetes;
 

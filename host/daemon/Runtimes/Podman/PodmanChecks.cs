@@ -1,10 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using IpvlanActors.Daemon.Health;
-using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Policy;
-using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Daemon.Runtimes.Podman;
 

@@ -1,8 +1,5 @@
 using IpvlanActors.Api.Docker;
-using IpvlanActors.Daemon.Jobs;
 using IpvlanActors.Daemon.Runtimes.Docker;
-using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.ServiceAddresses;
 using IpvlanActors.Runtime.Discovery;
 using IpvlanActors.Runtime.Runtimes;
