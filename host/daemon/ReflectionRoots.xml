@@ -300,7 +300,6 @@
     <type fullname="IpvlanActors.Runtime.Hosting.HostActor"><method name=".ctor" /></type>
     <type fullname="IpvlanActors.Runtime.Hosting.NodeActor"><method name=".ctor" /></type>
     <type fullname="IpvlanActors.Runtime.Hosting.WatchdogActor"><method name=".ctor" /></type>
-    <type fullname="IpvlanActors.Runtime.Policy.FilterActor"><method name=".ctor" /></type>
     <type fullname="IpvlanActors.Runtime.Kernel.NetlinkActor"><method name=".ctor" /></type>
     <type fullname="IpvlanActors.Runtime.Kernel.ReconcilerActor"><method name=".ctor" /></type>
     <type fullname="IpvlanActors.Runtime.Kernel.ThreadPerActor"><method name=".ctor" /></type>
@@ -309,6 +308,7 @@
     <type fullname="IpvlanActors.Runtime.Networks.HostNetworkActor"><method name=".ctor" /></type>
     <type fullname="IpvlanActors.Runtime.Networks.NetworksActor"><method name=".ctor" /></type>
     <type fullname="IpvlanActors.Runtime.Networks.RolloutActor"><method name=".ctor" /></type>
+    <type fullname="IpvlanActors.Runtime.Policy.FilterActor"><method name=".ctor" /></type>
     <type fullname="IpvlanActors.Runtime.RequestAbortedException"><method name=".ctor" /></type>
     <type fullname="IpvlanActors.Runtime.Routes.PeerWatchActor"><method name=".ctor" /></type>
     <type fullname="IpvlanActors.Runtime.Routes.RouteTableActor"><method name=".ctor" /></type>

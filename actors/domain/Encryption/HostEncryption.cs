@@ -61,7 +61,7 @@ public sealed record HostEncryption(
     public override int GetHashCode() => HashCode.Combine(Port, Subnets.Count, Peers.Length);
 }
 
-/// <param name="HasHairpin">Whether received packets must pass the host's conntrack. See <see cref="Nat.Hairpin"/>.</param>
+/// <param name="HasHairpin">Whether received packets must pass the host's conntrack, for NAT in L3 mode.</param>
 public sealed record EncryptedSubnet(Prefix Prefix, LinkName Parent, bool HasHairpin);
 
 /// <summary>A host's public key, and the address and UDP port on which it receives encrypted packets.</summary>

@@ -24,7 +24,7 @@ internal static class NetworkWorker
     }
 
     /// <summary>Runs a loop on a thread of its own, because entering a namespace blocks.</summary>
-    /// <param name="wake">Interrupts the loop's wait. Called after each change of its inputs, and when stopping.</param>
+    /// <param name="wake">Interrupts the loop's wait. Called after each change, and when stopping.</param>
     public static async Task Run(Func<Task> nextChange, Action loop, Action wake, CancellationToken stop)
     {
         var change = nextChange();

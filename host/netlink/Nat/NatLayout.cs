@@ -31,7 +31,7 @@ internal sealed class NatLayout
 
     public static NftTable Create(NatRules rules) => new NatLayout().Build(rules);
 
-    /// <summary>The copy's NAT chains run first, so that they precede an outdated table from a saved firewall.</summary>
+    /// <summary>The copy's NAT chains run first, to precede an outdated table from a saved firewall.</summary>
     public static NftTable CreateGuard(NftTable original)
     {
         var guard = new NftTable();
@@ -142,12 +142,15 @@ internal sealed class NatLayout
             .Distinct()
             .Where(t => hairpin.Subnets.Any(s => s.Contains(t)));
         foreach (var own in targets.Select(Prefix.Single))
+        {
             _postrouting.Add(
                 _rule
                     .Address(own, isSource: true)
                     .Address(RuleBuilder.GetOffset(own.Family, isSource: false), own)
                     .Masquerade()
             );
+        }
+
         foreach (var family in hairpin.Subnets.Select(s => s.Family).Distinct())
         {
             var set = AddSet(name, family, hairpin.Subnets);

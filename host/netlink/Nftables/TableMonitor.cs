@@ -49,13 +49,8 @@ internal sealed class TableMonitor : IDisposable
                 continue;
             var type = message.Type & byte.MaxValue;
             var chain = type is NFT_MSG_NEWRULE or NFT_MSG_DELRULE ? NFTA_RULE_CHAIN : NFTA_CHAIN_NAME;
-            if (
-                filter(
-                    type,
-                    NftReader.Find(attributes, Netfilter.NFTA_TABLE_NAME).Text,
-                    NftReader.Find(attributes, chain).Text
-                )
-            )
+            var table = NftReader.Find(attributes, Netfilter.NFTA_TABLE_NAME).Text;
+            if (filter(type, table, NftReader.Find(attributes, chain).Text))
                 return true;
         }
 

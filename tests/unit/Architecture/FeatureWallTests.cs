@@ -67,6 +67,34 @@ public sealed class FeatureWallTests
             select $"{Path.GetFileName(file)} uses {feature}"
         );
 
+    /// <summary>The test kit cannot reference the daemon, so it has a list of its own.</summary>
+    [Fact]
+    public async Task Test_kit_has_the_steps_of_the_daemon_in_the_same_order()
+    {
+        await using var host = new TestHost();
+        var node = (await host.Start()).Context;
+        var settings = DaemonSettings.Read(
+            HoconFiles.Load(null, new Dictionary<string, string>()),
+            Path.GetDirectoryName(host.Journal),
+            null
+        );
+        var context = new FeatureContext(node, new(ActorRefs.Nobody, []), ObservedKernel.Empty, (_, _) =>
+            ActorRefs.Nobody
+        );
+
+        Assert.Equal(
+            Describe(Feature.All.Select(f => f.Load(node, settings, new()))),
+            Describe(SimulatedHost.CreateFeatures(host.Kernel, host.Filters))
+        );
+
+        List<(Type?, string?)> Describe(IEnumerable<NodeFeature> features) =>
+            [
+                .. features
+                    .Where(f => f != new NodeFeature())
+                    .Select(f => (f.Step?.Invoke(context).GetType(), f.Actor?.Name)),
+            ];
+    }
+
     [Fact]
     public void Every_feature_has_an_entry_class() =>
         Assert.Equal(MayUse.Keys.Order(), Feature.All.Select(f => f.GetType().Namespace!.Split('.')[^1]).Order());

@@ -150,6 +150,7 @@ public sealed class JournalTests : IDisposable
                     "ipvlanctl.deps.json",
                     "ipvlanctl.runtimeconfig.json",
                     "System.CommandLine.dll",
+                    "IpvlanActors.Api.dll",
                     "IpvlanActors.Domain.dll",
                 ]
         )

@@ -208,8 +208,7 @@ public sealed class DiscoveryServiceTests : IAsyncLifetime
             _client.Folder,
             null
         );
-        _node = await _host.Start();
-        new DiscoveryFile(_client.Folder).Load(Models);
+        _node = await _host.Start(node => new DiscoveryFile(_client.Folder).Load(node.ReadModels));
         _jobs = new(_node.DaemonNode);
         _jobs.Start(new DiscoveryService(_node.Context, defaults with { DiscoverySocket = _client.Socket }).Job);
     }

@@ -50,10 +50,11 @@ internal sealed class TestHost : IAsyncDisposable
 
     public void EndContainer(string name) => Kernel.RemoveSandbox("/run/netns/" + name);
 
-    public async Task<TestNode> Start()
+    /// <param name="load">Runs before the actors start.</param>
+    public async Task<TestNode> Start(Action<NodeContext>? load = null)
     {
         await Stop();
-        return _node = await TestNode.Start(this);
+        return _node = await TestNode.Start(this, load);
     }
 
     /// <summary>Simulates kill -9. Unjournaled state is lost and the kernel is unchanged.</summary>

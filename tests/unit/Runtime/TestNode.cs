@@ -95,9 +95,10 @@ internal sealed class TestNode
     /// <summary>The node object that the APIs call.</summary>
     public IpvlanActors.Daemon.Node DaemonNode => new(_system, Context, Commands, View.Host.Incarnation);
 
-    public static async Task<TestNode> Start(TestHost host)
+    public static async Task<TestNode> Start(TestHost host, Action<NodeContext>? load)
     {
         var node = new TestNode(host);
+        load?.Invoke(node.Context);
         await node.StartActors();
         return node;
     }

@@ -4,7 +4,7 @@ using IpvlanActors.Runtime.Kernel;
 
 namespace IpvlanActors.Daemon.Features.Discovery;
 
-/// <summary>A socket that lists labelled containers for reverse proxies, for networks with <c>discovery=on</c>.</summary>
+/// <summary>Lists labelled containers for reverse proxies, for networks with <c>discovery=on</c>.</summary>
 internal sealed class DiscoveryFeature : Feature
 {
     public override NodeFeature Load(NodeContext node, DaemonSettings settings, NodeParts parts)
