@@ -98,6 +98,13 @@ public sealed record DesiredServices(ServiceObjects Objects) : IDesiredFeature
         };
     }
 
+    /// <summary>Returns the target of a holder's redirect, or null if it has no address in the family.</summary>
+    public static Ip? FindOwnAddress(EndpointState endpoint, IpFamily family) =>
+        endpoint
+            .Addresses.Concat(endpoint.Slaac?.Primary ?? [])
+            .Select(Ip? (a) => a.Address)
+            .FirstOrDefault(a => a?.Family == family);
+
     private static bool HasAddresses(HostNetworkState? network) =>
         network is { Spec.HasServiceAddresses: true, Parent: not null };
 
@@ -111,10 +118,8 @@ public sealed record DesiredServices(ServiceObjects Objects) : IDesiredFeature
 
     /// <summary>In L3S mode, packets from other machines pass the host's hooks instead of the container's.</summary>
     private static IEnumerable<ServiceRedirect> GetRedirects(LocalHolder holder, Sandbox sandbox) =>
-        from own in holder
-            .Endpoint.Addresses.Concat(holder.Endpoint.Slaac?.Primary ?? [])
-            .Where(a => a.Address.Family == holder.Address.Family)
-            .Take(1)
-        from place in holder.Spec.Mode == IpvlanMode.L3S ? [sandbox, null] : new Sandbox?[] { sandbox }
-        select new ServiceRedirect(holder.Address, own.Address, place);
+        FindOwnAddress(holder.Endpoint, holder.Address.Family) is { } own
+            ? from place in holder.Spec.Mode == IpvlanMode.L3S ? [sandbox, null] : new Sandbox?[] { sandbox }
+            select new ServiceRedirect(holder.Address, own, place)
+            : [];
 }

@@ -33,8 +33,6 @@ internal sealed class ServiceSession(NodeContext node, LocalService local, IServ
     private ProbeRound _round = ProbeRound.None;
     private NetworkSpec _spec = null!;
     private int _unservedRounds;
-    private bool _hadRedirect;
-    private bool _hasLostRedirect;
     private (string? Text, int Rounds) _latestObstacle;
 
     /// <summary>Why this host does not take an address that has no working holder, or null.</summary>
@@ -53,7 +51,13 @@ internal sealed class ServiceSession(NodeContext node, LocalService local, IServ
         !IsMoving
         && !_spec.HasNat
         && Holder is { Link: { IsUsable: true } link }
-        && (!link.Addresses.Contains(local.Address) || _hasLostRedirect);
+        && (!link.Addresses.Contains(local.Address) || (!link.Redirected.Contains(local.Address) && CanRedirect));
+
+    /// <summary>A redirect needs the holder's own address, and a kernel without the modules refuses it.</summary>
+    private bool CanRedirect =>
+        DesiredServices.FindOwnAddress(Holder!.Endpoint, local.Address.Family) is not null
+        && _models.Kernel.Current is { Failure: null } kernel
+        && !kernel.Failed.Any(f => f.Op is SetServiceRedirect op && op.Redirect.Address == local.Address);
 
     private Member? Holder => _members.Find(m => m.Claim > 0);
 
@@ -64,13 +68,6 @@ internal sealed class ServiceSession(NodeContext node, LocalService local, IServ
         foreach (var id in _links.Keys.Where(id => endsRound || !endpoints.Exists(e => e.Endpoint == id)).ToList())
             _links.Remove(id);
         _members = endpoints.ConvertAll(e => Describe(e, readiness));
-        if (endsRound)
-        {
-            // Only a loss counts, because a kernel without the modules never gets a redirect.
-            var hasRedirect = Holder?.Link?.Redirected.Contains(local.Address) == true;
-            (_hasLostRedirect, _hadRedirect) = (_hadRedirect && !hasRedirect, hasRedirect);
-        }
-
         _peers =
         [
             .. _models

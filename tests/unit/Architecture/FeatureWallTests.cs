@@ -1,5 +1,10 @@
 using System.Text.RegularExpressions;
+using Akka.Actor;
+using IpvlanActors.Daemon.Config;
 using IpvlanActors.Daemon.Features;
+using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Runtime.Kernel;
+using IpvlanActors.Tests.Unit.Runtime;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 

@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Runtime;
 using IpvlanActors.Sqlite;
 using IpvlanActors.Tests.Unit.Support;
 

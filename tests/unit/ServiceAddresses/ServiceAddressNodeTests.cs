@@ -87,6 +87,21 @@ public sealed class ServiceAddressNodeTests : IAsyncLifetime
         Assert.Contains("no container matches 'web'", condition.Text, StringComparison.Ordinal);
     }
 
+    /// <summary>Most of these deletions precede the first inspection that could have seen the redirect.</summary>
+    [Fact]
+    public async Task Redirect_is_restored_however_soon_it_is_deleted()
+    {
+        var holder = await Join("c1", new() { Aliases = ["web"] });
+        var redirect = new ServiceRedirect(I(Address), holder.Addresses[0].Address, holder.Sandbox);
+        for (var round = 0; round < 3; round++)
+        {
+            await Eventually.True(() => IsRedirected(), "the redirect exists", seconds: 20); // before the next full run
+            _host.Kernel.Apply([new SetServiceRedirect(redirect, IsPresent: false)]);
+        }
+
+        bool IsRedirected() => _host.Kernel.ObserveServices(holder.Sandbox).Objects.Redirects.Contains(redirect);
+    }
+
     private async Task<EndpointState> Join(string name, EndpointNames names)
     {
         _host.Kernel.AddSandbox($"/run/netns/{name}");
