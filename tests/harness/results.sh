@@ -92,12 +92,13 @@ run_step() {
   wait_for_step "$1"
 }
 
-# print_failure_log PHASE: prints the log from its first failed test, or else its end. A single suite has printed it.
+# print_failure_log PHASE: prints the output of the failed tests, or else the end of the log. A suite has printed it.
 print_failure_log() {
   local log=$RUN_DIRECTORY/$1.log
   is_tier || return 0
   say "== part of out/logs/$1.log"
-  if grep -q '^FAILED ' "$log"; then awk '/^FAILED / { found = 1 } found && n++ < 300' "$log"; else tail -n 100 "$log"; fi
+  grep -q '^FAILED ' "$log" || { tail -n 100 "$log"; return; }
+  awk '/^FAILED / { inside = 1 } /^  (\([0-9.]+ s\) |Test collection )|^SKIPPED / { inside = 0 } inside && n++ < 300' "$log"
 }
 
 # collect_suite PHASE...: waits for suites that were started with start_job and counts their results.
