@@ -46,6 +46,20 @@ internal sealed class NetlinkConnection : IDisposable
     /// <summary>Runs work on a thread that is in another namespace.</summary>
     public T RunIn<T>(NetworkNamespace netns, Func<T> work) => _thread.Run(netns, work);
 
+    /// <summary>Runs work with a new netfilter socket in a namespace, or in the host's if that is null.</summary>
+    public T UseNetfilter<T>(NetworkNamespace? netns, Func<NetlinkSocket, T> work)
+    {
+        var socket = _thread.Run(netns ?? _host, NetlinkSocket.OpenNetfilter);
+        try
+        {
+            return work(socket);
+        }
+        finally
+        {
+            socket.CloseInBackground();
+        }
+    }
+
     /// <summary>
     /// Returns the host namespace's ID (nsid) in the socket's namespace. Null means that none is assigned, so no link
     /// there has a parent on the host.

@@ -24,7 +24,7 @@ internal sealed partial class FilterReconciler : IDisposable
     private readonly NodeContext _node;
     private readonly ReadModels _models;
     private readonly Lazy<IFilterTables> _tables;
-    private readonly Lazy<IDisposable?> _hostWatch;
+    private readonly Action _onHostTableDeleted;
     private readonly Dictionary<EndpointId, Installed> _installed = [];
     private readonly HashSet<EndpointId> _awaited = [];
     private readonly Dictionary<string, long> _gaps = [];
@@ -41,6 +41,7 @@ internal sealed partial class FilterReconciler : IDisposable
     /// </summary>
     private readonly HashSet<EndpointId> _inherited = [];
     private readonly long _startRevision;
+    private IDisposable? _hostWatch;
     private long? _waitingSince;
 
     /// <summary>When a pod was last found without filters from the previous process.</summary>
@@ -58,7 +59,7 @@ internal sealed partial class FilterReconciler : IDisposable
     public FilterReconciler(NodeContext node, Func<IFilterTables> openTables, Action onHostTableDeleted)
     {
         (_node, _models, _tables) = (node, node.ReadModels, new(openTables));
-        _hostWatch = new(() => _tables.Value.Watch(onHostTableDeleted));
+        _onHostTableDeleted = onHostTableDeleted;
         (_startRevision, _lastVerified) = (_models.Catalogue.Current.Policy.Revision, Now);
 
         // Looking for tables loads nftables, which a host that has never had a policy is spared.
@@ -200,8 +201,7 @@ internal sealed partial class FilterReconciler : IDisposable
 
     public void Dispose()
     {
-        if (_hostWatch.IsValueCreated)
-            _hostWatch.Value?.Dispose();
+        _hostWatch?.Dispose();
         if (_tables.IsValueCreated)
             _tables.Value.Dispose();
     }
@@ -352,7 +352,7 @@ internal sealed partial class FilterReconciler : IDisposable
                 _gaps[$"host {_node.HostName}"] = Now;
             _host = (host, host.Endpoints.IsEmpty ? GetRemovalFault(result.Fault) : result.Fault);
             if (!host.Endpoints.IsEmpty && result.Fault is null)
-                _ = _hostWatch.Value;
+                _hostWatch ??= _tables.Value.Watch(_onHostTableDeleted);
         }
 
         _models.Policy.HasFilters = _installed.Count > 0 || _host != (HostFilter.Empty, null);

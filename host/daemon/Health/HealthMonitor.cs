@@ -37,7 +37,7 @@ internal sealed class HealthMonitor(DaemonContext daemon, Func<KernelFeatures> p
             }
         );
 
-        // This check has its own service, because the other checks may wait for the disk.
+        // This check has its own job, because the other checks may wait for the disk.
         jobs.Start(new("the disk check", CheckDisk) { Interval = interval ?? DiskChecks.Interval });
 
         Task CheckDisk(CancellationToken stop)

@@ -35,7 +35,7 @@ internal sealed class DaemonContext(Node node, DaemonSettings settings, long sta
 
     public EnrolmentService Enrolment => LazyInitializer.EnsureInitialized(ref field, () => new(this));
 
-    /// <summary>The Kubernetes services, or null if this host does not run in the DaemonSet.</summary>
+    /// <summary>The Kubernetes jobs, or null if this host does not run in the DaemonSet.</summary>
     public KubernetesIntegration? Kubernetes { get; set; }
 
     public PodmanObserver Podman { get; } = new(new(node, "podman"), node.Context, PodmanObserver.DefaultSocket);

@@ -128,7 +128,7 @@ internal sealed class JobRunner(ReportedConditions conditions, ILoggingAdapter l
                     if (job.DescribeFailure is { } describe)
                         conditions.Set(job.Name, [reported = describe(e)]);
                     else if (e.Message != lastError)
-                        log.Error(e, "{Job} failed. Retrying", job.Name);
+                        log.Error(e, "{Service} failed. Retrying", job.Name);
                     lastError = e.Message;
                 }
             }

@@ -35,7 +35,7 @@ internal sealed class JournalRetention(Node node, string path)
             id == host.Id || members.Any(m => m.Host == id)
         );
 
-    /// <summary>Returns the service that applies <c>ipvland.journal.keep</c> periodically.</summary>
+    /// <summary>Returns the job that applies <c>ipvland.journal.keep</c> periodically.</summary>
     public Job CreateJob(TimeSpan keep) =>
         new(HealthCodes.JournalRetention, stop => Apply(keep, stop))
         {

@@ -16,7 +16,7 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
     {
         try
         {
-            return Use(Read);
+            return connection.UseNetfilter(null, Read);
         }
         catch (NetlinkException)
         {
@@ -32,12 +32,10 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
         long handle;
         try
         {
-            handle = Use(socket => Write(socket, table, op.ToString()));
+            handle = connection.UseNetfilter(null, socket => Write(socket, table, op.ToString()));
         }
-        catch (NetlinkException e)
-            when (e.Fault is { Errno: Errno.ENOENT or Errno.EINVAL } or { Class: FaultClass.Unsupported })
+        catch (NetlinkException e) when (IsUnsupported(e.Fault))
         {
-            // The kernel reports a missing expression or chain type as ENOENT, and a missing subsystem as EINVAL.
             return new(FaultClass.Unsupported, Errno.EOPNOTSUPP, $"{e.Fault.Text}. nat=on requires nftables")
             {
                 SuggestedFix =
@@ -80,6 +78,11 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
 
     public void Dispose() => _guard.Dispose();
 
+    /// <summary>A missing expression or chain type is ENOENT. Without nftables, even a read fails with EINVAL.</summary>
+    private bool IsUnsupported(KernelFault fault) =>
+        fault is { Errno: Errno.ENOENT } or { Class: FaultClass.Unsupported }
+        || (fault.Errno == Errno.EINVAL && !connection.UseNetfilter(null, NftReader.IsAvailable));
+
     /// <returns>The new table's handle, or 0 if it was only deleted.</returns>
     private static long Write(NetlinkSocket socket, NftTable table, string operation)
     {
@@ -100,6 +103,7 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
             _written is not var (rules, table, written)
             || handle != written
             || !NftTableWriter.IsInstalled(socket, NfTables.NFPROTO_INET, NatRules.Table, table)
+            || new NftReader(socket, NfTables.NFPROTO_INET, NatRules.Table).HasDropPolicy()
             || !_forwarding.IsSet(rules)
         )
         {
@@ -107,18 +111,5 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
         }
 
         return handle is null ? null : _written?.Rules ?? NatRules.Unknown;
-    }
-
-    private T Use<T>(Func<NetlinkSocket, T> work)
-    {
-        var socket = connection.RunInHost(NetlinkSocket.OpenNetfilter);
-        try
-        {
-            return work(socket);
-        }
-        finally
-        {
-            socket.CloseInBackground();
-        }
     }
 }

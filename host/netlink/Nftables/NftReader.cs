@@ -66,6 +66,22 @@ internal sealed class NftReader(NetlinkSocket socket, byte family, string table)
         return failure is { } error ? throw new NetlinkException(error.ToFault("nft list ruleset")) : count;
     }
 
+    public static bool IsAvailable(NetlinkSocket socket)
+    {
+        try
+        {
+            return CountCommits(socket) > 0;
+        }
+        catch (NetlinkException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Returns whether another program has made a chain drop by default. None is written that way.</summary>
+    public bool HasDropPolicy() =>
+        Dump(NFT_MSG_GETCHAIN, a => Find(a, NFTA_CHAIN_POLICY).Value is [0, 0, 0, (byte)NF_DROP]).Contains(true);
+
     public NftTable Read()
     {
         var result = new NftTable();

@@ -49,7 +49,7 @@ public sealed class FilterTables : IFilterTables
             if (
                 mode == FilterMode.Update
                 && tables.DiffersOnlyInMembers(container)
-                && UseNetfilter(netns, socket => tables.TryUpdateMembers(socket, container))
+                && _connection.UseNetfilter(netns, socket => tables.TryUpdateMembers(socket, container))
             )
             {
                 return new(null)
@@ -89,7 +89,7 @@ public sealed class FilterTables : IFilterTables
         });
     }
 
-    public FilterResult Apply(HostFilter host, FilterMode mode) => Catch(() => UseNetfilter(null, socket =>
+    public FilterResult Apply(HostFilter host, FilterMode mode) => Catch(() => _connection.UseNetfilter(null, socket =>
             {
                 var table = _layout.ForHost(host);
                 var (existed, hasChanged) = _writer.Write(socket, NFPROTO_INET, HostFilter.Table, table, mode);
@@ -102,7 +102,12 @@ public sealed class FilterTables : IFilterTables
     public bool HasLostConnections()
     {
         var wasFlushed = Catch(() =>
-            new(null) { HasChanged = UseNetfilter(null, socket => OpenConnections.WasFlushed(socket, endpoint: null)) }
+            new(null)
+            {
+                HasChanged = _connection.UseNetfilter(null, socket =>
+                    OpenConnections.WasFlushed(socket, endpoint: null)
+                ),
+            }
         ).HasChanged;
         _hostFlushes += wasFlushed ? 1 : 0;
         _isFlushCertain = wasFlushed ? _isFlushCertain is not null : _isFlushCertain ?? false;
@@ -127,7 +132,7 @@ public sealed class FilterTables : IFilterTables
             return [];
         var name = container is null ? HostFilter.Table : GetTableName(container);
         byte[] families = container is null ? [NFPROTO_INET] : [NFPROTO_INET, NFPROTO_NETDEV];
-        return UseNetfilter(netns, socket =>
+        return _connection.UseNetfilter(netns, socket =>
             families
                 .Select(family => new NftReader(socket, family, name))
                 .Where(reader => reader.GetFlags() is not null)
@@ -252,21 +257,6 @@ public sealed class FilterTables : IFilterTables
             : null;
     }
 
-    private T UseNetfilter<T>(NetworkNamespace? netns, Func<NetlinkSocket, T> work)
-    {
-        var socket = netns is null
-            ? _connection.RunInHost(NetlinkSocket.OpenNetfilter)
-            : _connection.RunIn(netns, NetlinkSocket.OpenNetfilter);
-        try
-        {
-            return work(socket);
-        }
-        finally
-        {
-            socket.CloseInBackground();
-        }
-    }
-
     /// <param name="lostNat">Whether the host has lost the translations of its connections.</param>
     private KernelFault? TrackConnections(
         NetworkNamespace netns,
@@ -291,7 +281,11 @@ public sealed class FilterTables : IFilterTables
         // An entry without NAT would keep the host from translating the connection again.
         var onHost = connections.FindAll(c => !container.HasNat || (IsInCluster(c.Client) && IsInCluster(c.Server)));
         return OpenConnections.Track(socket, connections)
-            ?? (container.FiltersOutbound ? null : UseNetfilter(null, host => OpenConnections.Track(host, onHost)))
+            ?? (
+                container.FiltersOutbound
+                    ? null
+                    : _connection.UseNetfilter(null, host => OpenConnections.Track(host, onHost))
+            )
             ?? (lostNat && onHost.Count < connections.Count ? NatLost : null);
 
         bool IsInCluster(SocketEnd end) => own.Any(a => a.ClusterAddresses.Contains(end.Address, container.Members));

@@ -75,20 +75,10 @@ internal sealed class ServiceOps(NetlinkConnection connection) : IServiceKernel
     public KernelFault? Set(SetServiceRedirect op)
     {
         using var netns = op.Redirect.Sandbox is { } sandbox ? NetworkNamespace.Find(sandbox, op.ToString()) : null;
-        var socket = netns is null
-            ? connection.RunInHost(NetlinkSocket.OpenNetfilter)
-            : connection.RunIn(netns, NetlinkSocket.OpenNetfilter);
-        try
-        {
-            var failure = CreateTransaction(op).Commit(socket);
-            if (failure is null && netns is null)
-                DeleteFlows(op.Redirect.Address);
-            return failure?.ToFault($"{op} (modules nf_tables, nft_chain_nat and nft_nat)");
-        }
-        finally
-        {
-            socket.CloseInBackground();
-        }
+        var failure = connection.UseNetfilter(netns, CreateTransaction(op).Commit);
+        if (failure is null && netns is null)
+            DeleteFlows(op.Redirect.Address);
+        return failure?.ToFault($"{op} (modules nf_tables, nft_chain_nat and nft_nat)");
     }
 
     private static ImmutableArray<ServiceRedirect> ParseRedirects(ImmutableArray<string> tables, Sandbox? sandbox) =>

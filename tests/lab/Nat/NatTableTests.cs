@@ -44,6 +44,22 @@ public sealed class NatTableTests : IDisposable
     }
 
     [NatFact(needsIpvlan: false)]
+    public async Task Changed_policy_or_set_and_a_reloaded_table_count_as_changes()
+    {
+        foreach (
+            var edit in (string[])
+                ["add chain inet ipvland isolate { policy drop; }", "flush set inet ipvland routed4", ""]
+        )
+        {
+            _host.ApplyChecked(new SetNat(Rules));
+            Assert.Equal(Rules, Nat.ReadNat());
+            var input = edit.Length > 0 ? edit : $"flush ruleset\n{await Nft("list table inet ipvland")}";
+            (await Shell.Run("nsenter", [$"--net={_host.Path}", "nft", "-f", "-"], input + "\n")).EnsureSuccess();
+            Assert.Equal(NatRules.Unknown, Nat.ReadNat());
+        }
+    }
+
+    [NatFact(needsIpvlan: false)]
     public async Task Copy_of_the_table_survives_a_flush_and_does_not_keep_a_saved_ruleset_from_loading()
     {
         var hairpin = new Hairpin(LinkName.Parse("eth0"), [Prefix.Parse("10.9.0.0/24"), Prefix.Parse("10.7.0.0/24")]);

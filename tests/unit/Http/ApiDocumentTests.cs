@@ -16,13 +16,13 @@ public sealed class ApiDocumentTests : IAsyncLifetime
 
     public Task DisposeAsync() => _node.DisposeAsync().AsTask();
 
-    /// <summary>For compatibility with existing clients, openapi.json may gain entries but never lose any.</summary>
     [Fact]
     public void Every_record_of_the_contract_is_listed_for_JSON() =>
         Assert.DoesNotContain(typeof(ContractJson).Assembly.GetExportedTypes(), type =>
             type.GetMethod("<Clone>$") is not null && ContractJson.Default.GetTypeInfo(type) is null
         );
 
+    /// <summary>For compatibility with existing clients, openapi.json may gain entries but never lose any.</summary>
     [Fact]
     public async Task OpenAPI_document_matches_the_routes()
     {

@@ -42,7 +42,7 @@ internal sealed class DockerIntegration(DockerSettings settings, string data) : 
         }
         else
         {
-            StartServices(node, jobs);
+            StartJobs(node, jobs);
         }
 
         async Task WaitForDocker(CancellationToken stop)
@@ -50,7 +50,7 @@ internal sealed class DockerIntegration(DockerSettings settings, string data) : 
             while (!settings.IsEnabled)
                 await Task.Delay(DetectionInterval, stop);
             Server = await DockerServer.Start(settings, _service, _pluginCalled);
-            StartServices(node, jobs);
+            StartJobs(node, jobs);
             node.System.Log.Info("Docker was detected. Its driver listens on {Socket}", settings.Socket);
         }
     }
@@ -62,7 +62,7 @@ internal sealed class DockerIntegration(DockerSettings settings, string data) : 
             await Server.DisposeAsync();
     }
 
-    private void StartServices(Node node, JobRunner jobs)
+    private void StartJobs(Node node, JobRunner jobs)
     {
         var (models, log) = (node.Context.ReadModels, node.System.Log);
         var announcer = jobs.Own(new DockerAnnouncer(models, log));

@@ -174,8 +174,8 @@ internal sealed class PodmanObserver(DockerCommands commands, NodeContext node, 
         var (names, result) = (Complete(endpoint, container, view), DockerInspector.GetHealth(container));
         // A listed container or a member is polled even without a health check, so that a pause is noticed.
         var isListed = discovered is not null && HasDiscovery(view, endpoint.Network);
-        var jobs = GetServices(view, endpoint.Network);
-        if (isListed || jobs.Any(s => ServiceRole.IsMember(endpoint with { Names = names }, s)))
+        var services = GetServices(view, endpoint.Network);
+        if (isListed || services.Any(s => ServiceRole.IsMember(endpoint with { Names = names }, s)))
             SetHealth(id, container.State?.Status == DirectoryEntry.Paused ? DirectoryEntry.Paused : result);
         else
             SetHealth(id, result.Length > 0 ? result : null);
