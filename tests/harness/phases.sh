@@ -175,7 +175,14 @@ phase_kubernetes() {
 }
 
 phase_kubernetes-slow() {
-  ! can_run_kubernetes kubernetes-slow || run_suite kubernetes-slow 1 tests/kubernetes/run --built --full
+  local scenarios
+  mapfile -t scenarios < <(find tests/kubernetes/scenarios -type f ! -name 'upgrade*' -printf '%f\n' | sort)
+  ! can_run_kubernetes kubernetes-slow || run_suite kubernetes-slow 1 tests/kubernetes/run --built "${scenarios[@]}"
+}
+
+# These scenarios compile the native programs of version 0.10.
+phase_kubernetes-0.10() {
+  ! can_run_kubernetes kubernetes-0.10 || run_suite kubernetes-0.10 1 tests/kubernetes/run --built upgrade upgrade-files
 }
 
 phase_daemonset() {
