@@ -78,7 +78,7 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
 
     public void Dispose() => _guard.Dispose();
 
-    /// <summary>A missing expression or chain type is ENOENT. Without nftables, even a read fails with EINVAL.</summary>
+    /// <summary>A missing expression or chain type is ENOENT. Without nftables, a read fails with EINVAL too.</summary>
     private bool IsUnsupported(KernelFault fault) =>
         fault is { Errno: Errno.ENOENT } or { Class: FaultClass.Unsupported }
         || (fault.Errno == Errno.EINVAL && !connection.UseNetfilter(null, NftReader.IsAvailable));
