@@ -31,6 +31,8 @@ public sealed class SlaacWatcherTests
 
     private EndpointState State => _view.Endpoints[Endpoint('1')];
 
+    private Domain.Addressing.Ip UsualSecret => SlaacRules.GetSettings(State, Lan)!.Secret;
+
     [Fact]
     public void Repeated_advertisements_cause_no_reads_or_writes()
     {
@@ -142,7 +144,25 @@ public sealed class SlaacWatcherTests
 
         _links.Link = _links.Link with { HasCarrier = true };
         Run(600);
-        Assert.Equal([(SlaacSettings.DeriveSecret(Endpoint('1').Value), true)], _links.Configured);
+        Assert.Equal([(UsualSecret, true), (SlaacSettings.DeriveSecret(Endpoint('1').Value), true)], _links.Configured);
+    }
+
+    [Fact]
+    public void Link_keeps_its_secret_if_its_predecessor_is_freed_after_the_join()
+    {
+        _view = _view.With(Endpoint('1'), Joined());
+        _links.Link = new(Nsid, [])
+        {
+            IsUp = true,
+            HasIpv6 = true,
+            HasCarrier = true,
+        };
+        Run(3);
+        _links.Link = _links.Link with { Addresses = [LinkLocal, Global] };
+        Run(600);
+        Assert.Equal([(UsualSecret, true)], _links.Configured);
+        Assert.Equal(Select(LinkLocal, Global), State.Slaac);
+        Assert.Empty(_warnings);
     }
 
     private static HostView WithNetwork(HostView view, NetworkSpec spec) =>

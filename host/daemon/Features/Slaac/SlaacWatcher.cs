@@ -11,7 +11,9 @@ namespace IpvlanActors.Daemon.Features.Slaac;
 /// The watcher also completes the setup of two kinds of link. Docker disables IPv6 on a link for which it has no
 /// address, so the settings are applied after it has brought the link up. And if two links of one parent have the same
 /// secret, as after renaming a running container and reusing its name, ipvlan rejects the second link's addresses
-/// before duplicate address detection could choose others. That link then gets a unique secret.
+/// before duplicate address detection could choose others, and the kernel does not try again. The first link may belong
+/// to a deleted namespace that the kernel has not freed yet, so the watcher tries once more before it sets a unique
+/// secret.
 /// </remarks>
 /// <param name="record">Journals addresses, and returns whether it succeeded.</param>
 internal sealed class SlaacWatcher(ISlaacLinks links, Func<RecordSlaacCommand, bool> record, Action<string> warn)
@@ -164,10 +166,23 @@ internal sealed class SlaacWatcher(ISlaacLinks links, Func<RecordSlaacCommand, b
         }
         else if (now - (endpoint.ReadySince ??= now) >= LinkLocalTimeout)
         {
-            links.Configure(state.Sandbox!, alias, SlaacRules.WithUniqueSecret(settings, state), overwrite: true);
-            endpoint.Stage = SetupStage.Done;
-            Warn(endpoint, "another container with the same name has its usual addresses, so it gets different ones");
+            HandleDuplicate(endpoint, alias, settings);
         }
+    }
+
+    private void HandleDuplicate(WatchedEndpoint endpoint, string alias, SlaacSettings settings)
+    {
+        var state = endpoint.State;
+        if (endpoint.Stage == SetupStage.NeedsAddress)
+        {
+            links.Configure(state.Sandbox!, alias, settings, overwrite: true);
+            (endpoint.Stage, endpoint.ReadySince) = (SetupStage.Retried, null);
+            return;
+        }
+
+        links.Configure(state.Sandbox!, alias, SlaacRules.WithUniqueSecret(settings, state), overwrite: true);
+        endpoint.Stage = SetupStage.Done;
+        Warn(endpoint, "another container with the same name has its usual addresses, so it gets different ones");
     }
 
     private void Record(WatchedEndpoint endpoint, SlaacLink link, TimeSpan now)

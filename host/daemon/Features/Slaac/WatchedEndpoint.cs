@@ -35,6 +35,9 @@ internal enum SetupStage
 
     /// <summary>The link has its settings, but no IPv6 address has been seen yet.</summary>
     NeedsAddress,
+
+    /// <summary>The link got no address, so its settings have been applied again.</summary>
+    Retried,
     Done,
 }
 
