@@ -135,13 +135,13 @@ static void link_to(const char *target, const char *path)
 
 // ---- the steps ----------------------------------------------------------------------------------------------------
 
-// Each line: a module's file, a space, its parameters.
+// Each line: a module's file, a space, its parameters. The file's directory may contain spaces.
 static void load_modules(void)
 {
     long length;
     char *list = slurp("insmod.list", &length);
     for (char *file = strtok(list, "\n"); file; file = strtok(0, "\n")) {
-        char *parameters = strchr(file, ' ');
+        char *parameters = strchr(strrchr(file, '/') ?: file, ' ');
         if (parameters)
             *parameters++ = 0;
         int fd = open(file, O_RDONLY);

@@ -148,7 +148,7 @@ fi
 STARTED=$EPOCHREALTIME
 timeout -k 5 "$LIMIT" "${PIN[@]+"${PIN[@]}"}" "$KERNEL" \
   root=/dev/root rootfstype=hostfs rootflags=/ rw mem="$MEMORY" $QUIET noreboot panic=-1 raid=noautodetect \
-  seccomp=auto umid=u uml_dir="$WORK/" init="$INIT" umlab="$WORK" umlab_rw=$WRITABLE umlab_cwd="$FOLDER" $TMPFS \
+  seccomp=auto umid=u uml_dir="$WORK/" init="\"$INIT\"" umlab="$WORK" umlab_rw=$WRITABLE umlab_cwd="\"$FOLDER\"" $TMPFS \
   ${SWITCH:+eth0=daemon,$MAC,unix,$SWITCH} \
   con=null ssl=null con0=null,fd:5 ssl1=null,fd:3 ssl2=null,fd:4 \
   < /dev/null > "$WORK/early" 2>&1 &
