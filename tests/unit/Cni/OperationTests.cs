@@ -20,10 +20,9 @@ public sealed class OperationTests : IAsyncLifetime
         _cni.Host.Container("c1");
         await _cni.AddOrThrow(_cni.Conf(), "c1");
         await _cni.Delete(_cni.Conf(), "c1");
-        var eventNames = JournalChanges
-            .Load(_cni.Host.Journal, "CNI, container c1")
-            .Events.Select(e => e.Name)
-            .ToList();
+        // Only root may name the caller.
+        var caller = Environment.IsPrivilegedProcess ? "CNI, container c1" : $"user {Environment.UserName}";
+        var eventNames = JournalChanges.Load(_cni.Host.Journal, caller).Events.Select(e => e.Name).ToList();
         Assert.All(["NetworkCreated", "AddressAllocated", "EndpointJoined", "EndpointRemoved"], e =>
             Assert.Contains(e, eventNames)
         );

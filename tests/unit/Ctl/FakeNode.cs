@@ -29,7 +29,7 @@ internal sealed class FakeNode : IAsyncDisposable
 
     public static async Task<FakeNode> Start()
     {
-        var socket = Path.Combine(Path.GetTempPath(), $"ctl-{Guid.NewGuid():N}.sock");
+        var socket = Path.Combine(Path.GetTempPath(), $"ctl-{Path.GetRandomFileName()}");
         var builder = WebApplication.CreateEmptyBuilder(new());
         builder.WebHost.UseKestrelCore();
         builder.WebHost.ConfigureKestrel(kestrel =>

@@ -23,7 +23,9 @@ public sealed partial class InstallTests : IDisposable
             File.SetUnixFileMode(Directory.CreateDirectory(GetPath(folder)).FullName, Mode755);
 
         var printed = StagedInstallCommand().Match(await Run("host/install --help")).Value;
-        await Run("umask 077; " + printed.Replace("ssh root@h2 tar -C /", "tar -C host2", StringComparison.Ordinal));
+        // The option -p is the default for root.
+        var local = printed.Replace("ssh root@h2 tar -C /", "tar -p -C host2", StringComparison.Ordinal);
+        await Run($"umask 077; {local}");
 
         Assert.All(existingDirectories, folder => Assert.Equal(Mode755, File.GetUnixFileMode(GetPath(folder))));
         Assert.Equal(Mode755, File.GetUnixFileMode(GetPath("host2/usr/local/lib/ipvland")));
