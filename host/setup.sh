@@ -94,7 +94,7 @@ build_managed_programs() {
 }
 
 need_root() {
-  [ "$(id -u)" = 0 ] || fail "$1 requires root to create network links. Run 'sudo $0'."
+  [ "$(id -u)" = 0 ] || fail "$1 requires root to create network links. Run the command again with sudo."
 }
 
 need_dotnet() {

@@ -9,8 +9,20 @@ declare -A JOBS=()
 RUN_DIRECTORY=$(mktemp -d)
 touch "$RUN_DIRECTORY"/{tests,skipped}
 
+# list_descendants PID
+list_descendants() {
+  local child
+  for child in $(pgrep -P "$1" 2> /dev/null); do
+    echo "$child"
+    list_descendants "$child"
+  done
+}
+
+# A suite in the foreground has no process group of its own, and a signal may have reached only this script.
 clean_up() {
   local phase
+  list_descendants $$ > "$RUN_DIRECTORY/descendants"
+  xargs -r kill < "$RUN_DIRECTORY/descendants" 2> /dev/null || true
   for phase in "${!JOBS[@]}"; do has_ended "$phase" || kill -- "-${JOBS[$phase]}" 2> /dev/null || true; done
   ! is_tier || kill "$PROGRESS_JOB" 2> /dev/null || true
   rm -rf "$RUN_DIRECTORY"

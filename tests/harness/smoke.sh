@@ -13,9 +13,9 @@ prepare_smoke() {
   [ "$(id -u)" != 0 ] || (need_docker_programs) || true
   uses_lab_kernels || return 0
   need_lab_kernel || return
-  tests/lab/uml/install.sh --nat || true
   "$LAB_KERNEL" -t 120 -- ip link add d0 type dummy ||
-    fail "The running kernel is not usable without root and ipvlan, and the lab kernel did not start."
+    fail "The lab kernel did not start. To see why, run '$LAB_KERNEL -v -- true'."
+  tests/lab/uml/install.sh --nat || true
 }
 
 # Waits for the job smoke-setup, and records the skip if it failed.
@@ -41,5 +41,5 @@ run_smoke() {
 
 phase_smoke() {
   start_job smoke-setup prepare_smoke
-  ! can_run_smoke || run_smoke "${@/#/SmokeTests.}"
+  if can_run_smoke; then run_smoke "${@/#/SmokeTests.}"; else record_failure "smoke: no tests ran"; fi
 }

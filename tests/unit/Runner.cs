@@ -33,11 +33,16 @@ internal static class Runner
             return 2;
         }
 
+        // A web host that a test has started cancels these signals.
+        using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, _ => Environment.Exit(130));
+        using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, _ => Environment.Exit(143));
         using var framework = new XunitTestFramework(new NullMessageSink());
         using var found = new DiscoverySink();
         using var discoverer = framework.GetDiscoverer(Reflector.Wrap(TestAssembly));
         discoverer.Find(includeSourceInformation: false, found, new Options());
         found.Done.WaitOne();
+        foreach (var name in arguments.FindUnmatchedNames(found.Cases))
+            Console.Out.WriteLine($"warning: no test's name contains '{name}'");
 
         var selected = found.Cases.Where(arguments.Selects).ToLookup(MustRunAlone);
         var results = new TestResults();
@@ -176,6 +181,9 @@ internal static class Runner
         public bool Selects(ITestCase test) =>
             !MatchesAny(test, ExcludedNames)
             && (Names.Length > 0 ? MatchesAny(test, Names) : (Groups & GetGroup(test)) != 0);
+
+        public IEnumerable<string> FindUnmatchedNames(IEnumerable<ITestCase> tests) =>
+            Names.Where(name => !tests.Any(test => MatchesAny(test, [name])));
 
         private static bool MatchesAny(ITestCase test, string[] names) =>
             names.Any(name => test.DisplayName.Contains(name, StringComparison.OrdinalIgnoreCase));
