@@ -30,7 +30,7 @@ internal static class ClientCommands
     public static void Add<TReply>(
         Wire.Request.AskOneofCase kind,
         Func<Wire.Request, NodeCommand<TReply>> read,
-        Func<TReply, Wire.Request, ReadModels, Wire.Reply> write
+        Func<TReply, Wire.Request, IContainerModels, Wire.Reply> write
     )
         where TReply : notnull =>
         Bindings.Add(kind, new(read, (reply, request, models) => write((TReply)reply, request, models)));
@@ -83,6 +83,6 @@ internal static class ClientCommands
 
     internal sealed record Binding(
         Func<Wire.Request, INodeCommand> Read,
-        Func<object, Wire.Request, ReadModels, Wire.Reply> Write
+        Func<object, Wire.Request, IContainerModels, Wire.Reply> Write
     );
 }

@@ -49,7 +49,7 @@ internal static partial class ClientMapper
     public static partial Wire.Route ToProto(RouteDetail route);
 
     /// <summary>Converts an endpoint's row, and adds the details that only the client receives in lists.</summary>
-    public static Wire.Endpoint ToProto(EndpointSummary row, EndpointState endpoint, ReadModels models)
+    public static Wire.Endpoint ToProto(EndpointSummary row, EndpointState endpoint, IClusterModels models)
     {
         var lease = EndpointListBuilder.GetLease(endpoint, models);
         var proto = ToProto(row, endpoint.Created, StateItems.GetRoutes(endpoint, models), lease);

@@ -60,7 +60,7 @@ internal static class ClientQueryHandler
     }
 
     /// <param name="after">The key to continue after, or empty for the first page.</param>
-    public static Wire.Page BuildPage(IEnumerable<StateItem> all, string after, uint limit, ReadModels models)
+    public static Wire.Page BuildPage(IEnumerable<StateItem> all, string after, uint limit, IClusterModels models)
     {
         var remaining = all.Where(s => after.Length == 0 || string.CompareOrdinal(s.Key, after) > 0);
         var page = new Wire.Page();
@@ -82,7 +82,7 @@ internal static class ClientQueryHandler
     }
 
     /// <summary>Lists the endpoints of all hosts, one page at a time.</summary>
-    public static Result<Wire.Reply> ListDirectory(Wire.ListDirectory request, ReadModels models)
+    public static Result<Wire.Reply> ListDirectory(Wire.ListDirectory request, IClusterModels models)
     {
         var (network, refusal) = ReferenceResolver.ResolveFilter(request.Network, models);
         if (refusal is not null)
@@ -103,7 +103,7 @@ internal static class ClientQueryHandler
         return new Wire.Reply { Directory = page };
     }
 
-    private static List<string> GetWarnings(ReadModels models)
+    private static List<string> GetWarnings(IClusterModels models)
     {
         List<string> all = [.. DirectoryListing.ListHosts(models).Select(h => h.Reason).Where(r => r.Length > 0)];
         return all.Count <= MaxWarnings
@@ -111,7 +111,7 @@ internal static class ClientQueryHandler
             : [.. all[..MaxWarnings], $"{all.Count - MaxWarnings} more hosts are stale or missing."];
     }
 
-    private static Result<Wire.Reply> GetEndpoint(string reference, ReadModels models) =>
+    private static Result<Wire.Reply> GetEndpoint(string reference, IContainerModels models) =>
         ReferenceResolver
             .ResolveEndpoint(reference, models)
             .Map(e => new Wire.Reply
@@ -119,7 +119,7 @@ internal static class ClientQueryHandler
                 Endpoint = ClientMapper.ToProto(new EndpointListBuilder(models).GetSummary(e), e, models),
             });
 
-    private static Result<Wire.Reply> GetNetwork(string reference, ReadModels models)
+    private static Result<Wire.Reply> GetNetwork(string reference, IRouteModels models)
     {
         var (id, refusal) = ReferenceResolver.ResolveNetwork(reference, models);
         return refusal is null && StateItems.ListNetworks(models).FirstOrDefault(n => n.Id == id.Value) is { } view
@@ -127,7 +127,7 @@ internal static class ClientQueryHandler
             : refusal ?? new(RefusalCodes.NetworkUnknown, $"network {reference} has just been removed.");
     }
 
-    private static Wire.NetworkDetail BuildNetworkDetail(NetworkSummary view, NetworkId id, ReadModels models)
+    private static Wire.NetworkDetail BuildNetworkDetail(NetworkSummary view, NetworkId id, IClusterModels models)
     {
         var local = models.View.Current.Networks.GetValueOrDefault(id);
         var entry = models.Catalogue.Current.Networks.GetValueOrDefault(id);

@@ -92,7 +92,7 @@ internal static class ClientReplies
         return reply;
     }
 
-    public static Wire.Reply ToProto(EndpointReply reply, ReadModels models)
+    public static Wire.Reply ToProto(EndpointReply reply, IContainerModels models)
     {
         var row = EndpointListBuilder.GetJournaledSummary(reply.Endpoint, models);
         return new() { Endpoint = ClientMapper.ToProto(row, reply.Endpoint, models) };
@@ -133,7 +133,7 @@ internal static class ClientReplies
     }
 
     /// <param name="view">The item, or null if it was removed.</param>
-    public static Wire.Item ToProto(StateItemKind kind, string key, StateItem? view, ReadModels models)
+    public static Wire.Item ToProto(StateItemKind kind, string key, StateItem? view, IClusterModels models)
     {
         Wire.Item item = view?.Row switch
         {

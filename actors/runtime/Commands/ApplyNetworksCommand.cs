@@ -14,7 +14,7 @@ public sealed record ApplyNetworksCommand(DesiredNetworks Desired, bool IsDryRun
     : ClientCommand<ApplyPlan>(CommandQueue.Networks)
 {
     /// <summary>Returns null, because the handler authorizes the command of each step.</summary>
-    protected override Result<string>? GetTargetNetwork(ReadModels models) => null;
+    protected override Result<string>? GetTargetNetwork(IClusterModels models) => null;
 
     public override Refusal? CheckLimits() => Desired.CheckLimits();
 

@@ -12,7 +12,7 @@ public sealed record CheckEndpointCommand(string Endpoint, string Network)
     public ExpectedNetwork? Expected { get; init; }
 
     /// <summary>Returns null, because a check changes no network.</summary>
-    protected override Result<string>? GetTargetNetwork(ReadModels models) => null;
+    protected override Result<string>? GetTargetNetwork(IClusterModels models) => null;
 
     public override Refusal? CheckLimits() =>
         InputLimits.CheckLength(("endpoint", Endpoint), ("network", Network)) ?? Expected?.CheckLimits();

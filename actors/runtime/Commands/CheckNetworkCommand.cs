@@ -13,7 +13,7 @@ public sealed record CheckNetworkCommand(string Network, ExpectedNetwork? Expect
     public ImmutableArray<string> Addresses { get; init; } = [];
 
     /// <summary>Returns null, because a check changes no network.</summary>
-    protected override Result<string>? GetTargetNetwork(ReadModels models) => null;
+    protected override Result<string>? GetTargetNetwork(IClusterModels models) => null;
 
     public override Refusal? CheckLimits() =>
         InputLimits.CheckLength(("network", Network))
@@ -60,7 +60,7 @@ public sealed record CheckNetworkCommand(string Network, ExpectedNetwork? Expect
         NetworkId id,
         string name,
         ImmutableArray<Prefix> addresses,
-        ReadModels models
+        IRouteModels models
     )
     {
         if (models.AttachFailures.Current.TryGetValue(id, out var reason))

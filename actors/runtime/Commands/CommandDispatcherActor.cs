@@ -108,7 +108,7 @@ internal sealed class CommandDispatcherActor(
         );
     }
 
-    private static Result<Done> WithDockerNames(Refused refused, ReadModels models) =>
+    private static Result<Done> WithDockerNames(Refused refused, IClusterModels models) =>
         new Refused([.. refused.Reasons.Select(r => r with { Text = NetworkNames.ReplaceGenerated(r.Text, models) })]);
 
     private async Task<Result> RunInQueue(INodeCommand command, CommandContext context)

@@ -25,7 +25,7 @@ public sealed record CreateNetworkCommand(NetworkRequest Request) : ClientComman
     /// </summary>
     public string? SharedAs { get; init; }
 
-    protected override Result<string>? GetTargetNetwork(ReadModels models) => Request.Name;
+    protected override Result<string>? GetTargetNetwork(IClusterModels models) => Request.Name;
 
     public override Refusal? CheckLimits() =>
         NetworkSpecReader.CheckLimits(Request)

@@ -61,7 +61,7 @@ public sealed record JoinEndpointCommand(
     protected override CallerRole GetRequiredRole() => Expected is null ? Role : CallerRole.Client;
 
     /// <summary>A missing network is created under the literal name, even if that also refers to another one.</summary>
-    protected override Result<string>? GetTargetNetwork(ReadModels models) =>
+    protected override Result<string>? GetTargetNetwork(IClusterModels models) =>
         Expected is { CreateIfMissing: true } ? Network : ResolveNetwork(Network, models);
 
     public override Refusal? CheckLimits() =>

@@ -18,7 +18,7 @@ public interface INodeCommand
     string? GetRequiredNetwork();
 
     /// <summary>Returns why the caller may not run the command, or null if the command is allowed.</summary>
-    Refusal? Authorize(Principal caller, ReadModels models);
+    Refusal? Authorize(Principal caller, IClusterModels models);
 
     /// <summary>Checks the size of every string and list before the command is queued or parsed.</summary>
     Refusal? CheckLimits();
@@ -50,7 +50,7 @@ public abstract record NodeCommand<TReply>(CommandQueue Queue, bool IsMutating) 
 {
     public virtual string? GetRequiredNetwork() => null;
 
-    public abstract Refusal? Authorize(Principal caller, ReadModels models);
+    public abstract Refusal? Authorize(Principal caller, IClusterModels models);
 
     public abstract Refusal? CheckLimits();
 
@@ -68,7 +68,7 @@ public abstract record ReaderCommand<TReply>(CommandQueue Queue)
 {
     public static CallerRole Role => CallerRole.Reader;
 
-    public sealed override Refusal? Authorize(Principal caller, ReadModels models) => caller.Require(Role);
+    public sealed override Refusal? Authorize(Principal caller, IClusterModels models) => caller.Require(Role);
 }
 
 /// <summary>A command that requires the client role, and access to the network that it targets.</summary>
@@ -79,7 +79,7 @@ public abstract record ClientCommand<TReply>(CommandQueue Queue, bool IsMutating
 {
     public static CallerRole Role => CallerRole.Client;
 
-    public sealed override Refusal? Authorize(Principal caller, ReadModels models)
+    public sealed override Refusal? Authorize(Principal caller, IClusterModels models)
     {
         if (caller.Require(GetRequiredRole()) is { } forbidden)
             return forbidden;
@@ -97,15 +97,15 @@ public abstract record ClientCommand<TReply>(CommandQueue Queue, bool IsMutating
     protected virtual CallerRole GetRequiredRole() => Role;
 
     /// <summary>Returns the name that must match <see cref="Principal.Networks"/>, or null to skip the check.</summary>
-    protected abstract Result<string>? GetTargetNetwork(ReadModels models);
+    protected abstract Result<string>? GetTargetNetwork(IClusterModels models);
 
     /// <summary>Resolves a network reference to its name. An unknown reference is returned unchanged.</summary>
-    protected static string ResolveNetwork(string network, ReadModels models) =>
+    protected static string ResolveNetwork(string network, IClusterModels models) =>
         ReferenceResolver.ResolveNetwork(network, models) is (var id, null)
             ? StateItems.GetNetworkName(id, models)
             : network;
 
-    protected static Result<string> ResolveEndpointNetwork(string endpoint, ReadModels models) =>
+    protected static Result<string> ResolveEndpointNetwork(string endpoint, IClusterModels models) =>
         ReferenceResolver.ResolveEndpoint(endpoint, models).Map(e => StateItems.GetNetworkName(e.Network, models));
 }
 
@@ -126,7 +126,7 @@ public abstract record AdminCommand<TReply>(CommandQueue Queue, bool IsMutating 
 {
     public static CallerRole Role => CallerRole.Admin;
 
-    public sealed override Refusal? Authorize(Principal caller, ReadModels models) => caller.Require(Role);
+    public sealed override Refusal? Authorize(Principal caller, IClusterModels models) => caller.Require(Role);
 }
 
 /// <summary>

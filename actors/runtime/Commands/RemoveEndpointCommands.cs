@@ -11,7 +11,7 @@ namespace IpvlanActors.Runtime.Commands;
 /// <summary>Deletes an endpoint's link but keeps its addresses.</summary>
 public sealed record LeaveEndpointCommand(string Endpoint) : AttachCommand<EndpointReply>(CommandQueue.Removals)
 {
-    protected override Result<string>? GetTargetNetwork(ReadModels models) => ResolveEndpointNetwork(Endpoint, models);
+    protected override Result<string>? GetTargetNetwork(IClusterModels models) => ResolveEndpointNetwork(Endpoint, models);
 
     public override Refusal? CheckLimits() => InputLimits.CheckLength(("endpoint", Endpoint));
 
@@ -37,7 +37,7 @@ public sealed record RemoveEndpointCommand(string Endpoint) : AttachCommand<Endp
     /// <summary>The network to search for the endpoint, or null for all networks.</summary>
     public string? Network { get; init; }
 
-    protected override Result<string>? GetTargetNetwork(ReadModels models) =>
+    protected override Result<string>? GetTargetNetwork(IClusterModels models) =>
         Network is null ? ResolveEndpointNetwork(Endpoint, models) : ResolveNetwork(Network, models);
 
     public override Refusal? CheckLimits() => InputLimits.CheckLength(("endpoint", Endpoint), ("network", Network));
@@ -92,7 +92,7 @@ file static class Disconnection
     /// <summary>
     /// Refuses to remove the host's own endpoint, which would be re-created immediately with another address.
     /// </summary>
-    private static Refusal HostEndpointRefusal(EndpointState endpoint, ReadModels models)
+    private static Refusal HostEndpointRefusal(EndpointState endpoint, INetworkModels models)
     {
         var network = StateItems.GetNetworkName(endpoint.Network, models);
         return new(

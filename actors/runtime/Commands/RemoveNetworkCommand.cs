@@ -9,7 +9,7 @@ namespace IpvlanActors.Runtime.Commands;
 /// <param name="Network">A name, an ID or a unique ID prefix.</param>
 public sealed record RemoveNetworkCommand(string Network) : ClientCommand<NetworkReply>(CommandQueue.Removals)
 {
-    protected override Result<string>? GetTargetNetwork(ReadModels models) => ResolveNetwork(Network, models);
+    protected override Result<string>? GetTargetNetwork(IClusterModels models) => ResolveNetwork(Network, models);
 
     public override Refusal? CheckLimits() => InputLimits.CheckLength(("network", Network));
 

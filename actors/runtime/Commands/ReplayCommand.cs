@@ -58,7 +58,7 @@ public sealed record ReplayCommand(DateTimeOffset At) : ReaderCommand<PastListin
             (listing, request, models) => ToProto(listing, request.ListPast.After, models)
         );
 
-    private static Wire.Reply ToProto(PastListing listing, string after, ReadModels models)
+    private static Wire.Reply ToProto(PastListing listing, string after, IClusterModels models)
     {
         IEnumerable<StateItem> items =
         [

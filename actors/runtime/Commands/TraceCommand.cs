@@ -21,7 +21,7 @@ public sealed record TraceCommand(string From, string To, int? Port = null)
     private static readonly TimeSpan SourceTimeout = TimeSpan.FromSeconds(12);
 
     /// <summary>Returns the network that the probe is sent from.</summary>
-    protected override Result<string>? GetTargetNetwork(ReadModels models)
+    protected override Result<string>? GetTargetNetwork(IClusterModels models)
     {
         var (selection, refusal) = Select(models);
         return selection is null ? refusal! : StateItems.GetNetworkName(selection.Source.Network, models);
@@ -115,7 +115,7 @@ public sealed record TraceCommand(string From, string To, int? Port = null)
             ClientReplies.ToProto
         );
 
-    private (TraceSelection? Selection, Refusal? Refusal) Select(ReadModels models)
+    private (TraceSelection? Selection, Refusal? Refusal) Select(IClusterModels models)
     {
         var directory = models.Directory.Current;
         return TraceSelection.Select(From, To, text =>

@@ -21,7 +21,7 @@ public sealed record UpdateNetworkCommand(string Network, NetworkChange Change)
     /// <summary>The revision that the network must have, or null for any.</summary>
     public long? ExpectedRevision { get; init; }
 
-    protected override Result<string>? GetTargetNetwork(ReadModels models) => ResolveNetwork(Network, models);
+    protected override Result<string>? GetTargetNetwork(IClusterModels models) => ResolveNetwork(Network, models);
 
     public override Refusal? CheckLimits() =>
         InputLimits.CheckLength(("network", Network))

@@ -5,10 +5,10 @@ namespace IpvlanActors.Runtime.Health;
 /// <summary>Conditions of the registry, its database and the cluster's members.</summary>
 internal static class ClusterConditions
 {
-    public static IEnumerable<HealthCondition> Evaluate(ReadModels models) =>
+    public static IEnumerable<HealthCondition> Evaluate(IClusterModels models) =>
         CheckRegistration(models).Concat(CheckDatabase(models)).Concat(CheckMembers(models));
 
-    private static IEnumerable<HealthCondition> CheckRegistration(ReadModels models)
+    private static IEnumerable<HealthCondition> CheckRegistration(IClusterModels models)
     {
         var registration = models.Registration.Current;
         if (registration.IsPending || registration.Refusal is { Code: RefusalCodes.RegistryUnreachable })
@@ -34,7 +34,7 @@ internal static class ClusterConditions
     /// <summary>
     /// Checks the database on the registry's host. Other hosts learn of an outage when they next register.
     /// </summary>
-    private static IEnumerable<HealthCondition> CheckDatabase(ReadModels models)
+    private static IEnumerable<HealthCondition> CheckDatabase(IClusterModels models)
     {
         var database = models.Database.Current;
         if (database.Problem.Length > 0)
@@ -59,7 +59,7 @@ internal static class ClusterConditions
         }
     }
 
-    private static IEnumerable<HealthCondition> CheckMembers(ReadModels models)
+    private static IEnumerable<HealthCondition> CheckMembers(IClusterModels models)
     {
         if (models.View.Current.Host.Mode is Domain.Hosts.RegistryMode.Replaced)
         {

@@ -7,7 +7,7 @@ namespace IpvlanActors.Runtime.Health;
 /// </summary>
 internal static class DuplicateConditions
 {
-    public static IEnumerable<HealthCondition> Evaluate(ReadModels models) =>
+    public static IEnumerable<HealthCondition> Evaluate(IClusterModels models) =>
         models.Duplicates.Current.Select(duplicate => new HealthCondition(
             HealthCodes.AddressDuplicated,
             duplicate.Holders.Any(e => e.Host == models.View.Current.Host.Id)

@@ -31,14 +31,14 @@ public static class NodeHealth
         : "ready";
 
     /// <inheritdoc cref="NetworkNames.ReplaceGenerated"/>
-    public static HealthCondition WithDockerNames(HealthCondition condition, ReadModels models) =>
+    public static HealthCondition WithDockerNames(HealthCondition condition, IClusterModels models) =>
         condition with
         {
             Text = NetworkNames.ReplaceGenerated(condition.Text, models),
             Advice = NetworkNames.ReplaceGenerated(condition.Advice, models),
         };
 
-    private static IEnumerable<HealthCondition> CheckFence(ReadModels models)
+    private static IEnumerable<HealthCondition> CheckFence(IClusterModels models)
     {
         if (models.AllocationRefusal is { } fence)
             yield return HealthCondition.Error(HealthCodes.Fenced, fence.Text);

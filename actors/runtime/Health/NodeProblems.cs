@@ -12,7 +12,7 @@ public static class NodeProblems
     /// Returns why this host is not in a cluster or the registry cannot serve it (for example, its database is down),
     /// or an empty string.
     /// </summary>
-    public static string GetClusterProblem(ReadModels models) =>
+    public static string GetClusterProblem(IClusterModels models) =>
         models.Cluster.Current.Problem
         ?? (
             models.Registration.Current is { IsRegistryAvailable: false, Refusal: { } reason }
@@ -20,9 +20,9 @@ public static class NodeProblems
                 : models.Database.Current.Problem
         );
 
-    internal static bool IsWithdrawn(Route? route, ReadModels models) =>
+    internal static bool IsWithdrawn(Route? route, IRouteModels models) =>
         Hop.FromRoute(route) is { } hop && models.Peers.Current.Dead.Contains(hop);
 
-    public static string GetMemberName(ClusterMember member, ReadModels models) =>
+    public static string GetMemberName(ClusterMember member, IClusterModels models) =>
         member.Host is { } host ? KnownMembers.GetName(host, models) : member.Address;
 }

@@ -5,7 +5,7 @@ internal static class RolloutConditions
 {
     private const int MaxNames = 10;
 
-    public static IEnumerable<HealthCondition> Evaluate(ReadModels models)
+    public static IEnumerable<HealthCondition> Evaluate(IClusterModels models)
     {
         var (rollout, desired) = (models.Rollout, models.Rollout.Desired);
         return from part in Enum.GetValues<ConfigurationPart>()

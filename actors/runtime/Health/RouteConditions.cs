@@ -6,10 +6,10 @@ namespace IpvlanActors.Runtime.Health;
 /// <summary>Reports health problems with the routes between this host and its peers.</summary>
 internal static class RouteConditions
 {
-    public static IEnumerable<HealthCondition> Evaluate(ReadModels models) =>
+    public static IEnumerable<HealthCondition> Evaluate(IRouteModels models) =>
         CheckNextHops(models).Concat(CheckRoutes(models));
 
-    private static IEnumerable<HealthCondition> CheckNextHops(ReadModels models)
+    private static IEnumerable<HealthCondition> CheckNextHops(IRouteModels models)
     {
         var withdrawn = models
             .Routes.Current.Advertised.Where(t =>
@@ -36,7 +36,7 @@ internal static class RouteConditions
         }
     }
 
-    private static IEnumerable<HealthCondition> CheckRoutes(ReadModels models)
+    private static IEnumerable<HealthCondition> CheckRoutes(IRouteModels models)
     {
         foreach (var (block, other) in models.Kernel.Current.ShadowedRoutes)
         {

@@ -21,7 +21,7 @@ public sealed record ChangePolicyCommand(ImmutableArray<RuleRequest> Allow, Immu
 
     public bool IsDryRun { get; init; }
 
-    protected override Result<string>? GetTargetNetwork(ReadModels models) =>
+    protected override Result<string>? GetTargetNetwork(IClusterModels models) =>
         new Refusal(
             RefusalCodes.Forbidden,
             "a rule can open any network, so a caller that may change only some networks cannot change rules. Use a "

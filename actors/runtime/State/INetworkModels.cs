@@ -1,4 +1,6 @@
 using IpvlanActors.Domain.Routes;
+using IpvlanActors.Domain.Runtimes;
+using IpvlanActors.Runtime.Discovery;
 
 namespace IpvlanActors.Runtime.State;
 
@@ -81,6 +83,23 @@ public interface IClusterModels : INetworkModels
     /// Conditions found by the daemon's own checks. <see cref="Runtime.Health.NodeHealth"/> has the full list.
     /// </summary>
     ReportedConditions Reported { get; }
+
+    /// <summary>The latest version of the cluster's network list that this host has applied since it started.</summary>
+    ILatest<CatalogueCompared> Compared { get; }
+
+    RolloutState Rollout { get; }
+
+    /// <summary>The addresses that <see cref="DuplicateAudit"/> has found in use on several hosts.</summary>
+    ILatest<IReadOnlyList<DuplicateAddress>> Duplicates { get; }
+
+    /// <summary>The status of the registry database, as seen by the registry host.</summary>
+    ILatest<DatabaseReadModel> Database { get; }
+
+    /// <summary>
+    /// The committed writes that the registry database has lost. Null if there are none, or once the registry has
+    /// recorded that it needs recovery.
+    /// </summary>
+    CommitLoss? LostCommits { get; }
 }
 
 /// <summary>Adds the kernel's state and the paths to other hosts.</summary>
@@ -88,6 +107,15 @@ public interface IRouteModels : IClusterModels
 {
     /// <summary>The report of the last reconciliation.</summary>
     ILatest<KernelReport> Kernel { get; }
+
+    /// <summary>The link types that the kernel supports. All are assumed until the daemon has probed them.</summary>
+    ILatest<KernelFeatures> Features { get; }
+
+    /// <summary>The networks whose policy filters the kernel cannot install, with the cause and its fix.</summary>
+    ILatest<ImmutableDictionary<NetworkId, string>> UnsupportedFilters { get; }
+
+    /// <inheritdoc cref="NodeContext.Fabric"/>
+    ILatest<Fabric> Fabric { get; }
 
     /// <summary>The status of the route to each peer block, and this host's own advertisements.</summary>
     ILatest<RouteReadModel> Routes { get; }
@@ -112,4 +140,24 @@ public interface IRouteModels : IClusterModels
     /// suspended, because the blocks may have been reassigned to another host.
     /// </summary>
     IEnumerable<(Prefix Block, HopAdvertisement Ad)> OwnRoutes { get; }
+}
+
+/// <summary>Adds what the local runtimes report about their containers.</summary>
+public interface IContainerModels : IRouteModels
+{
+    /// <summary>The local Docker's containers, or null if ipvland cannot inspect them.</summary>
+    ILatest<DockerContainers?> DockerContainers { get; }
+
+    /// <summary>The local Docker's name for each network, where it differs from the network's own.</summary>
+    ILatest<SortedMap<NetworkId, string>> DockerNetworkNames { get; }
+
+    /// <summary>The results of the health checks of the local Podman's containers.</summary>
+    ILatest<SortedMap<EndpointId, string>> PodmanHealth { get; }
+
+    LocalDiscovery Discovery { get; }
+
+    AdoptedEndpoints Adopted { get; }
+
+    /// <summary>The reason each container missing from the journal has not been adopted yet, by endpoint ID.</summary>
+    ILatest<ImmutableDictionary<EndpointId, Refusal>> Adoptions { get; }
 }

@@ -14,7 +14,7 @@ namespace IpvlanActors.Runtime.State;
 /// Read-only views of the state that the APIs read without querying actors. <see cref="ReadModelWriters"/> has each
 /// model's writer.
 /// </summary>
-public sealed record ReadModels(HostViewStore View) : IRouteModels
+public sealed record ReadModels(HostViewStore View) : IContainerModels
 {
     private readonly NetworkNameIndex _nameIndex = new();
     private readonly HostLiveness _liveness = new();
@@ -26,7 +26,6 @@ public sealed record ReadModels(HostViewStore View) : IRouteModels
 
     public ILatest<KernelReport> Kernel => Writers.Kernel;
 
-    /// <summary>The link types that the kernel supports. All are assumed until the daemon has probed them.</summary>
     public ILatest<KernelFeatures> Features => Writers.Features;
 
     public ILatest<Catalogue> Catalogue => Writers.Catalogue;
@@ -79,7 +78,6 @@ public sealed record ReadModels(HostViewStore View) : IRouteModels
         return condition();
     }
 
-    /// <summary>The latest version of the cluster's network list that this host has applied since it started.</summary>
     public ILatest<CatalogueCompared> Compared => Writers.Compared;
 
     public ILatest<RouteReadModel> Routes => Writers.Routes;
@@ -100,7 +98,6 @@ public sealed record ReadModels(HostViewStore View) : IRouteModels
 
     public PolicyState Policy => LazyInitializer.EnsureInitialized(ref field, () => new(this));
 
-    /// <summary>The networks whose policy filters the kernel cannot install, with the cause and its fix.</summary>
     public ILatest<ImmutableDictionary<NetworkId, string>> UnsupportedFilters => Writers.UnsupportedFilters;
 
     public RolloutState Rollout => LazyInitializer.EnsureInitialized(ref field, () => new(this));
@@ -116,19 +113,15 @@ public sealed record ReadModels(HostViewStore View) : IRouteModels
 
     public LocalDiscovery Discovery { get; } = new();
 
-    /// <summary>The addresses that <see cref="DuplicateAudit"/> has found in use on several hosts.</summary>
     public ILatest<IReadOnlyList<DuplicateAddress>> Duplicates => Writers.Duplicates;
 
-    /// <summary>The local Docker's name for each network, where it differs from the network's own.</summary>
     public ILatest<SortedMap<NetworkId, string>> DockerNetworkNames => Writers.DockerNetworkNames;
 
     /// <summary>The Engine API version of the local dockerd, or null if it is unknown.</summary>
     public ILatest<Version?> DockerApi => Writers.DockerApi;
 
-    /// <summary>The local Docker's containers, or null if ipvland cannot inspect them.</summary>
     public ILatest<DockerContainers?> DockerContainers => Writers.DockerContainers;
 
-    /// <summary>The results of the health checks of the local Podman's containers.</summary>
     public ILatest<SortedMap<EndpointId, string>> PodmanHealth => Writers.PodmanHealth;
 
     /// <summary>The endpoints whose container has a health check in any runtime, with its result.</summary>
@@ -145,7 +138,6 @@ public sealed record ReadModels(HostViewStore View) : IRouteModels
 
     public bool IsHostForgotten(HostId host) => IsHostStale(host) && !Catalogue.Current.Hosts.ContainsKey(host);
 
-    /// <inheritdoc cref="NodeContext.Fabric"/>
     public ILatest<Fabric> Fabric => Writers.Fabric;
 
     public bool HasSeeds => Writers.HasSeeds.Current;
@@ -172,13 +164,8 @@ public sealed record ReadModels(HostViewStore View) : IRouteModels
     /// <summary>The entries that each responding voter lacked when this host last led them.</summary>
     public ILatest<ImmutableDictionary<HostId, long>> VoterLag => Writers.VoterLag;
 
-    /// <summary>The status of the registry database, as seen by the registry host.</summary>
     public ILatest<DatabaseReadModel> Database => Writers.Database;
 
-    /// <summary>
-    /// The committed writes that the registry database has lost. Null if there are none, or once the registry has
-    /// recorded that it needs recovery.
-    /// </summary>
     public CommitLoss? LostCommits =>
         Writers.ReportedLoss.Current is { } loss && !ReferenceEquals(loss, Writers.RecordedLoss.Current) ? loss : null;
 
@@ -230,7 +217,6 @@ public sealed record ReadModels(HostViewStore View) : IRouteModels
     public Func<HostState, ClusterReadModel, RegistrationReadModel, Refusal?> FenceRule { get; init; } =
         State.Fence.Evaluate;
 
-    /// <summary>The reason each container missing from the journal has not been adopted yet, by endpoint ID.</summary>
     public ILatest<ImmutableDictionary<EndpointId, Refusal>> Adoptions => Writers.Adoptions;
 
     /// <summary>The leases in the copy outside the data directory, by endpoint ID.</summary>

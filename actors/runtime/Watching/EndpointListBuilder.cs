@@ -4,12 +4,12 @@ using IpvlanActors.Domain.Runtimes;
 namespace IpvlanActors.Runtime.Watching;
 
 /// <summary>Builds the rows that describe endpoints.</summary>
-public sealed class EndpointListBuilder(ReadModels models)
+public sealed class EndpointListBuilder(IContainerModels models)
 {
     private readonly KernelReport _kernel = models.Kernel.Current;
     private readonly LinkProblemIndex _problems = new(models.Kernel.Current, models.View.Current);
 
-    public static IEnumerable<StateItem> Build(ReadModels models)
+    public static IEnumerable<StateItem> Build(IContainerModels models)
     {
         var builder = new EndpointListBuilder(models);
         return models.View.Current.Endpoints.Values.Select(e => StateItem.From(builder.GetSummary(e), e));
@@ -33,7 +33,7 @@ public sealed class EndpointListBuilder(ReadModels models)
     }
 
     /// <summary>Describes an endpoint in a command's reply, which is more recent than the last kernel scan.</summary>
-    public static EndpointSummary GetJournaledSummary(EndpointState endpoint, ReadModels models)
+    public static EndpointSummary GetJournaledSummary(EndpointState endpoint, IContainerModels models)
     {
         var network = StateItems.GetNetworkName(endpoint.Network, models);
         var health = models.DockerContainers.Current?.Health.GetValueOrDefault(endpoint.Endpoint)
@@ -80,7 +80,7 @@ public sealed class EndpointListBuilder(ReadModels models)
     }
 
     /// <summary>Returns the endpoint's DHCP lease, or null if it has none.</summary>
-    public static EndpointLease? GetLease(EndpointState endpoint, ReadModels models) =>
+    public static EndpointLease? GetLease(EndpointState endpoint, INetworkModels models) =>
         endpoint.Lease is not null
         && models.View.Current.Networks.GetValueOrDefault(endpoint.Network)?.GetLease(endpoint.Endpoint) is { } lease
             ? Describe(lease)
@@ -110,7 +110,7 @@ public sealed class EndpointListBuilder(ReadModels models)
         : "joined";
 
     /// <summary>Returns Docker's name for a network with a generated name, if known, or else its own name.</summary>
-    private static string GetNetworkDisplayName(string network, EndpointState endpoint, ReadModels models) =>
+    private static string GetNetworkDisplayName(string network, EndpointState endpoint, IClusterModels models) =>
         DockerOrigin.IsGenerated(network) && endpoint.Names is { Runtime: EndpointNames.Docker, Network.Length: > 0 }
             ? endpoint.Names.Network
             : NetworkNames.GetDisplayName(endpoint.Network, network, models);

@@ -7,10 +7,10 @@ namespace IpvlanActors.Runtime.Watching;
 /// <summary>Lists all cluster members and registered hosts with their health.</summary>
 public sealed class HostListBuilder
 {
-    private readonly ReadModels _models;
+    private readonly IRouteModels _models;
     private readonly Dictionary<HostId, int> _blocks;
 
-    private HostListBuilder(ReadModels models)
+    private HostListBuilder(IRouteModels models)
     {
         _models = models;
         _blocks = models
@@ -25,7 +25,7 @@ public sealed class HostListBuilder
             ? hosts.Keys
             : KnownMembers.GetAll(_models).Select(m => m.Host);
 
-    public static IEnumerable<MemberDetail> Build(ReadModels models)
+    public static IEnumerable<MemberDetail> Build(IRouteModels models)
     {
         var builder = new HostListBuilder(models);
         var members = models.Cluster.Current.Members;

@@ -6,11 +6,11 @@ namespace IpvlanActors.Runtime.Watching;
 /// <summary>Lists all advertised and received routes with their status.</summary>
 public sealed class RouteListBuilder
 {
-    private readonly ReadModels _models;
+    private readonly IRouteModels _models;
     private readonly HashSet<Route> _installed;
     private readonly Dictionary<(Prefix, uint, uint), KernelFault> _faults;
 
-    private RouteListBuilder(ReadModels models)
+    private RouteListBuilder(IRouteModels models)
     {
         _models = models;
         var report = models.Kernel.Current;

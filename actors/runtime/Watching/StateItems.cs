@@ -48,7 +48,7 @@ public static class StateItems
         };
     }
 
-    public static IEnumerable<NetworkSummary> ListNetworks(ReadModels models)
+    public static IEnumerable<NetworkSummary> ListNetworks(IRouteModels models)
     {
         var endpoints = models
             .View.Current.Endpoints.Values.GroupBy(e => e.Network)
@@ -77,13 +77,13 @@ public static class StateItems
         }
     }
 
-    public static IEnumerable<BlockDetail> ListBlocks(ReadModels models) =>
+    public static IEnumerable<BlockDetail> ListBlocks(IClusterModels models) =>
         GetKnownNetworks(models).SelectMany(n => ListBlocks(n.Id, n.Spec.Name, models));
 
     /// <summary>
     /// Lists a network's blocks in order. Local blocks are included even if the registry is unavailable.
     /// </summary>
-    public static IEnumerable<BlockDetail> ListBlocks(NetworkId id, string name, ReadModels models)
+    public static IEnumerable<BlockDetail> ListBlocks(NetworkId id, string name, IClusterModels models)
     {
         var self = models.View.Current.Host.Id!.Value;
         var catalogue = models.Catalogue.Current;
@@ -115,7 +115,7 @@ public static class StateItems
     /// Returns the slave's MAC address and MTU, or null if its parent was not observed on the host. Both come from the
     /// parent, unless the endpoint or the network sets an MTU.
     /// </summary>
-    public static (string Mac, int Mtu)? GetLink(EndpointState endpoint, ReadModels models) =>
+    public static (string Mac, int Mtu)? GetLink(EndpointState endpoint, IRouteModels models) =>
         endpoint is { IsJoined: true, Parent: null }
         && models.View.Current.Networks.GetValueOrDefault(endpoint.Network)
             is { Spec: { } spec, Parent.Name: var parent }
@@ -124,11 +124,11 @@ public static class StateItems
             : null;
 
     /// <summary>Returns the name of an attached network. Only attached networks have endpoints.</summary>
-    public static string GetNetworkName(NetworkId id, ReadModels models) =>
+    public static string GetNetworkName(NetworkId id, INetworkModels models) =>
         models.View.Current.Networks.GetValueOrDefault(id)?.Spec?.Name ?? id.Short;
 
     /// <summary>Returns the network's state: ready, degraded (with a reason) or attaching.</summary>
-    public static (string State, string Reason) GetNetworkState(NetworkId id, ReadModels models)
+    public static (string State, string Reason) GetNetworkState(NetworkId id, IRouteModels models)
     {
         if (models.AttachFailures.Current.TryGetValue(id, out var reason))
             return ("degraded", reason.Text);
@@ -148,7 +148,7 @@ public static class StateItems
     /// The parent link's name, its kind (given, vlan, dummy or container), and whether ipvland created it. The kind
     /// "given" means an existing link named by the user.
     /// </returns>
-    public static (string Link, string Kind, bool Made) GetParent(NetworkId id, NetworkSpec spec, ReadModels models) =>
+    public static (string Link, string Kind, bool Made) GetParent(NetworkId id, NetworkSpec spec, INetworkModels models) =>
         models.View.Current.Networks.GetValueOrDefault(id) is { Parent: { } parent } local
             ? (parent.Name.Value, FormatEnum(parent.Made), local.OwnsParent)
             : (
@@ -162,7 +162,7 @@ public static class StateItems
             );
 
     /// <summary>Returns the endpoint's current routes, which are empty unless it is joined.</summary>
-    public static ImmutableArray<Route> GetRoutes(EndpointState endpoint, ReadModels models) =>
+    public static ImmutableArray<Route> GetRoutes(EndpointState endpoint, INetworkModels models) =>
         endpoint.IsJoined && models.View.Current.Networks.GetValueOrDefault(endpoint.Network)?.Spec is { } spec
             ? ContainerRoutes.ForEndpoint(endpoint, spec, models.View.Current)
             : [];
@@ -170,7 +170,7 @@ public static class StateItems
     public static string FormatEnum<T>(T value)
         where T : struct, Enum => value.ToString().ToLowerInvariant();
 
-    private static IEnumerable<(NetworkId Id, NetworkSpec Spec)> GetKnownNetworks(ReadModels models) =>
+    private static IEnumerable<(NetworkId Id, NetworkSpec Spec)> GetKnownNetworks(INetworkModels models) =>
         models
             .View.Current.Networks.Select(n => (n.Key, n.Value.Spec!))
             .Concat(models.Catalogue.Current.Networks.Select(n => (n.Key, n.Value.Spec)))

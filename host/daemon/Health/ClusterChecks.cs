@@ -87,7 +87,7 @@ internal static class ClusterChecks
             : [CheckResult.Passed("database", $"{journal.Name} is reachable")];
     }
 
-    public static IEnumerable<HealthCondition> CheckHostNames(ReadModels models)
+    public static IEnumerable<HealthCondition> CheckHostNames(IClusterModels models)
     {
         var hosts = models.Catalogue.Current.Hosts;
         foreach (var duplicates in hosts.GroupBy(h => h.Value.Name, StringComparer.Ordinal).Where(g => g.Count() > 1))
@@ -113,7 +113,7 @@ internal static class ClusterChecks
     }
 
     /// <summary>Returns the names of the hosts whose certificates have no role.</summary>
-    public static IReadOnlyList<string> GetHostsWithoutRole(ReadModels models) =>
+    public static IReadOnlyList<string> GetHostsWithoutRole(IClusterModels models) =>
         [
             .. models
                 .Cluster.Current.Members.Where(m => m.HasNoRole)
@@ -121,7 +121,7 @@ internal static class ClusterChecks
                 .Order(StringComparer.Ordinal),
         ];
 
-    public static IEnumerable<HealthCondition> CheckRoles(ReadModels models)
+    public static IEnumerable<HealthCondition> CheckRoles(IClusterModels models)
     {
         if (GetHostsWithoutRole(models) is not { Count: > 0 } hosts)
             yield break;
@@ -137,7 +137,7 @@ internal static class ClusterChecks
     /// <summary>
     /// Checks clock skew. Cluster decisions do not depend on it, but certificate validation and log correlation do.
     /// </summary>
-    public static IEnumerable<HealthCondition> CheckClockSkew(ReadModels models)
+    public static IEnumerable<HealthCondition> CheckClockSkew(IClusterModels models)
     {
         if (
             models.Clock.Current.Offset is not { } offset

@@ -32,7 +32,7 @@ internal static class PathChecks
     ];
 
     /// <summary>Returns the probe targets: route next hops and on-link cluster members.</summary>
-    public static IReadOnlyList<PathProbeTarget> GetTargets(ReadModels models)
+    public static IReadOnlyList<PathProbeTarget> GetTargets(IRouteModels models)
     {
         var (kernel, catalogue) = (models.Kernel.Current.Observed, models.Catalogue.Current);
         var hops = models

@@ -18,7 +18,7 @@ internal static class TunnelChecks
     /// <summary>The maximum number of peers to test. A local fault shows with any peer.</summary>
     private const int MaxPeers = 32;
 
-    public static async Task<IReadOnlyList<HealthCondition>> Run(Fabric fabric, ReadModels models)
+    public static async Task<IReadOnlyList<HealthCondition>> Run(Fabric fabric, IRouteModels models)
     {
         var peers = GetPeers(models);
         if (fabric.LocalVtep is not { } self || peers.Length == 0)
@@ -145,7 +145,7 @@ internal static class TunnelChecks
     }
 
     /// <summary>Returns the reachable tunnel peers. The cluster checks report unreachable ones.</summary>
-    private static TunnelPeer[] GetPeers(ReadModels models)
+    private static TunnelPeer[] GetPeers(IRouteModels models)
     {
         var hosts = models.Hops.Current.Where(h => h.IsTunnelled).Select(h => h.Address).ToHashSet();
         return

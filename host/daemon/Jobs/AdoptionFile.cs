@@ -3,7 +3,7 @@ using System.Globalization;
 namespace IpvlanActors.Daemon.Jobs;
 
 /// <summary>Keeps <see cref="AdoptedEndpoints"/> across restarts, as lines with an ID and a creation time.</summary>
-internal sealed class AdoptionFile(ReadModels models, string data)
+internal sealed class AdoptionFile(IContainerModels models, string data)
 {
     private readonly string _path = Path.Combine(data, "adopted");
 

@@ -19,7 +19,7 @@ public static partial class LogLine
     private const string TimeFormat = "yyyy-MM-ddTHH:mm:ss.fffZ";
 
     /// <param name="models">The source of names for hosts and Docker's networks, or null to keep their IDs.</param>
-    public static string AsText(LogEvent e, ReadModels? models = null)
+    public static string AsText(LogEvent e, IClusterModels? models = null)
     {
         var cause = e.Cause is null ? "" : $" | {e.Cause.GetType().Name}: {e.Cause.Message}";
         var detail =
@@ -33,7 +33,7 @@ public static partial class LogLine
 
     /// <summary>Formats an event as JSON. Its fields keep the generated names, as in the API.</summary>
     /// <inheritdoc cref="AsText" path="/param"/>
-    public static string AsJson(LogEvent e, ReadModels? models = null)
+    public static string AsJson(LogEvent e, IClusterModels? models = null)
     {
         using var bytes = new MemoryStream();
         using (var json = new Utf8JsonWriter(bytes))
@@ -170,7 +170,7 @@ public static partial class LogLine
             : text;
     }
 
-    private static string WithNames(string text, ReadModels? models) =>
+    private static string WithNames(string text, IClusterModels? models) =>
         models is null
             ? text
             : HostReference().Replace(NetworkNames.ReplaceGenerated(text, models), match => Name(match, models));

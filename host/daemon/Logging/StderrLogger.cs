@@ -19,7 +19,7 @@ public sealed class StderrLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
     public static LogLevel MinLevel { get; set; } = LogLevel.DebugLevel;
 
     /// <summary>The node's state, for the names of hosts and networks. Null until the journal has been read.</summary>
-    public static ReadModels? Models { get; set; }
+    public static IClusterModels? Models { get; set; }
 
     public StderrLogger()
     {

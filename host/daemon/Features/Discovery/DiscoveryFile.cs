@@ -12,7 +12,7 @@ internal sealed class DiscoveryFile(string data)
     private List<string>? _saved;
 
     /// <summary>Skips a damaged line, whose container is listed again after its next inspection.</summary>
-    public void Load(ReadModels models)
+    public void Load(IContainerModels models)
     {
         var buffer = new byte[DiscoveredContainer.MaxBytes];
         foreach (var line in ReadLines())

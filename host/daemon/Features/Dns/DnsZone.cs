@@ -12,7 +12,7 @@ internal enum DnsOutcome
 }
 
 /// <summary>Answers DNS queries from this host's copy of the endpoint directory. Not thread-safe.</summary>
-internal sealed class DnsZone(ReadModels models)
+internal sealed class DnsZone(IContainerModels models)
 {
     public const string Origin = "ipvland.internal";
     private const string Suffix = "." + Origin;

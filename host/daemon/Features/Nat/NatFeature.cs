@@ -14,7 +14,7 @@ internal sealed class NatFeature : Feature
     public override IEnumerable<HealthCondition> CheckMachine(MachineFiles files, HostView view) =>
         NatChecks.CheckForwarding(files, view);
 
-    public override IEnumerable<HealthCondition> Diagnose(ReadModels models, ObservedKernel kernel) =>
+    public override IEnumerable<HealthCondition> Diagnose(IRouteModels models, ObservedKernel kernel) =>
         [
             .. NatChecks.CheckHostAddresses(models.View.Current, kernel),
             .. NatChecks.CheckConflicts(models.View.Current),

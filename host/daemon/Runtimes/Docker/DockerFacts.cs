@@ -38,7 +38,7 @@ internal sealed record DockerFacts(HostView View, Catalogue Catalogue)
     public IEnumerable<HostNetworkState> Unbound =>
         View.Networks.Values.Where(n => n is { Binding: null, Spec.Parents.InContainer: false });
 
-    public static DockerFacts Read(ReadModels models, bool isMirroring)
+    public static DockerFacts Read(IContainerModels models, bool isMirroring)
     {
         var facts = new DockerFacts(models.View.Current, models.Catalogue.Current);
         return facts with

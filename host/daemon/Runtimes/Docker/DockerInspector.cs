@@ -11,7 +11,7 @@ namespace IpvlanActors.Daemon.Runtimes.Docker;
 /// </summary>
 internal sealed class DockerInspector(
     DockerCommands commands,
-    ReadModels models,
+    IContainerModels models,
     Latest<DockerContainers?> containers,
     DockerApi api
 )

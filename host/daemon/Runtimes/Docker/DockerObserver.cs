@@ -14,7 +14,7 @@ namespace IpvlanActors.Daemon.Runtimes.Docker;
 /// </summary>
 internal sealed class DockerObserver(
     DockerInspector inspector,
-    ReadModels models,
+    IContainerModels models,
     Latest<SortedMap<NetworkId, string>> networkNames,
     DockerApi api,
     DockerContainerFiles files,

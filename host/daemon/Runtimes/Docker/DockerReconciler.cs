@@ -15,7 +15,7 @@ namespace IpvlanActors.Daemon.Runtimes.Docker;
 /// </param>
 internal sealed class DockerReconciler(
     DockerCommands commands,
-    ReadModels models,
+    IContainerModels models,
     DockerApi api,
     string driver,
     DockerVersion version,

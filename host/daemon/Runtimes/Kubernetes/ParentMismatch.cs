@@ -6,7 +6,7 @@ namespace IpvlanActors.Daemon.Runtimes.Kubernetes;
 internal static class ParentMismatch
 {
     /// <summary>Returns the problem of this host's network, or null.</summary>
-    public static HealthCondition? Find(NetworkId network, ReadModels models) =>
+    public static HealthCondition? Find(NetworkId network, IRouteModels models) =>
         Find(
             models.View.Current.Networks.GetValueOrDefault(network)?.Parent?.Name,
             models.Fabric.Current.LocalVtep?.Address,
