@@ -146,10 +146,6 @@ public sealed record ClusterSearch(TimeSpan StartedAt)
     public bool HasReportedMembership(HostId host, TimeSpan now) =>
         Reports.Values.Any(a => IsFresh(a, now) && a.Report is { IsMember: true } report && report.Host == host);
 
-    /// <summary>Returns the unexpired status replies from the hosts of the given cluster.</summary>
-    public ImmutableArray<MembershipReport> GetReports(Guid cluster, TimeSpan now) =>
-        [.. Reports.Values.Where(a => IsFresh(a, now) && a.Report.Cluster == cluster).Select(a => a.Report)];
-
     /// <summary>Returns whether a peer that does not reply is known to be stopped, unreachable or hung.</summary>
     public bool IsDown(string address, SearchInput input, TimeSpan now) =>
         input.AcceptingSince.TryGetValue(address, out var since)

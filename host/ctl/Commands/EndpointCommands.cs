@@ -132,34 +132,24 @@ internal static class EndpointCommands
                 EgressBurst = Flags.Bits(egressBurst),
             };
 
-    private static Verb Leave(GlobalOptions globals)
-    {
-        var names = CreateEndpointsArgument();
-        return new Verb(
-            "leave",
-            "Detach endpoints from their namespaces without releasing their addresses",
-            "ipvlanctl endpoint leave web"
-        )
-            .With(names)
-            .WithAction(globals, s =>
-                Session.RunForEach(s.Get(names), n =>
-                    s.Execute(HttpMethod.Post, $"{Path}/{Session.Escape(n)}/leave", n)
-                )
-            );
-    }
+    private static Verb Leave(GlobalOptions globals) =>
+        PostToEach(globals, "leave", "Detach endpoints from their namespaces without releasing their addresses");
 
-    private static Verb Repair(GlobalOptions globals)
+    private static Verb Repair(GlobalOptions globals) =>
+        PostToEach(
+            globals,
+            "repair",
+            "Undo changes to endpoints' interfaces inside their containers, or re-create missing interfaces"
+        );
+
+    private static Verb PostToEach(GlobalOptions globals, string verb, string description)
     {
         var names = CreateEndpointsArgument();
-        return new Verb(
-            "repair",
-            "Undo changes to endpoints' interfaces inside their containers, or re-create missing interfaces",
-            "ipvlanctl endpoint repair web"
-        )
+        return new Verb(verb, description, $"ipvlanctl endpoint {verb} web")
             .With(names)
             .WithAction(globals, s =>
                 Session.RunForEach(s.Get(names), n =>
-                    s.Execute(HttpMethod.Post, $"{Path}/{Session.Escape(n)}/repair", n)
+                    s.Execute(HttpMethod.Post, $"{Path}/{Session.Escape(n)}/{verb}", n)
                 )
             );
     }

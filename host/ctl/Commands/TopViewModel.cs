@@ -13,9 +13,6 @@ internal sealed class TopViewModel(Func<double> clock)
     private readonly Dictionary<(string Kind, string Key), StateMessage> _state = [];
     private readonly Queue<(double At, string Name)> _rateSamples = new();
 
-    /// <summary>Whether the initial state has been received, so that further events are live.</summary>
-    public bool IsLive { get; private set; }
-
     /// <summary>Whether the connection was lost, leaving the last known state.</summary>
     public bool IsStale { get; set; }
 
@@ -54,9 +51,6 @@ internal sealed class TopViewModel(Func<double> clock)
                 break;
             case EventNames.Journal:
                 Apply(Session.Read(item.Data, c => c.JournalMessage));
-                break;
-            case EventNames.Live:
-                IsLive = true;
                 break;
         }
     }

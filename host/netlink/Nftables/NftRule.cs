@@ -152,8 +152,8 @@ internal sealed class RuleBuilder
             .Lookup(set, isNegated: false);
 
     /// <summary>Looks up <c>ADDRESS . PROTOCOL . PORT</c> in a set.</summary>
-    public RuleBuilder Flow(IpFamily family, AddressField field, uint port, string set, bool isNegated = false) =>
-        LoadService(Load(NFT_REG32_00, family, field), port).Lookup(set, isNegated);
+    public RuleBuilder Flow(IpFamily family, AddressField field, uint port, string set) =>
+        LoadService(Load(NFT_REG32_00, family, field), port).Lookup(set, isNegated: false);
 
     /// <summary>Counts the packet under some of its fields in a set. The rule ends here if the set is full.</summary>
     /// <param name="usesClient">

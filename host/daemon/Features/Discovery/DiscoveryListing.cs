@@ -36,8 +36,6 @@ internal sealed record DiscoveryListing(
     ImmutableSortedDictionary<string, ListedContainer> Containers
 )
 {
-    public static DiscoveryListing Empty { get; } = new([], ImmutableSortedDictionary<string, ListedContainer>.Empty);
-
     /// <summary>Returns a container that was added, removed or changed, or null if there is none.</summary>
     public string? FindChange(DiscoveryListing old) =>
         Containers
