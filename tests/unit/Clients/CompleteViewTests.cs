@@ -119,15 +119,19 @@ public sealed class CompleteViewTests : IAsyncLifetime
         await AssertViewEqualsListings();
         Assert.False(reading.IsCompleted);
 
-        // The view counts only the connected host's endpoints. A contact may refer the client to any host.
+        // The view counts only the connected host's endpoints. A contact may refer the client to any host, and even a
+        // new view can lag behind a join.
         await Join(_hosts[0], "web", "");
+        var all = (await List()).Count(line => line.StartsWith("endpoint", StringComparison.Ordinal));
         await using var other = IpvlanClient.Connect(new() { Contacts = [_contacts[0]] });
         var local = (await other.Endpoints()).Count;
-        var counted = await other.GetClusterState();
-        Assert.Equal((local, local), (Assert.Single(counted.Networks).Endpoints, counted.Blocks.Sum(b => b.Used)));
+        Assert.InRange(local, 0, all - 1);
         await Eventually.True(
-            async () => (await other.GetClusterState()).Endpoints.Count > local,
-            "the view lists the endpoints of other hosts"
+            async () =>
+                await other.GetClusterState() is var view
+                && (view.Endpoints.Count, view.Networks.Single().Endpoints, view.Blocks.Sum(b => b.Used))
+                    == (all, local, local),
+            $"the view lists all {all} endpoints and counts the {local} local ones"
         );
 
         Task AssertViewEqualsListings() =>
