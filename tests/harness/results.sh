@@ -147,7 +147,7 @@ record_failure() {
   FAILURES+=("$1")
 }
 
-# count_results PHASE PROGRAMS EXIT_CODE
+# count_results PHASE PROGRAMS EXIT_CODE: in a line that starts with 'failed:', a tab and a bar stand for a line break.
 count_results() {
   local phase=$1 programs=$2 code=$3 log=$RUN_DIRECTORY/$1.log finished passed failed skipped before=$FAILED
   mkdir -p out/logs
@@ -178,7 +178,7 @@ single_test() {
   if "$@" 2>&1 | tee "$log"; then
     echo "1 passed, 0 failed, 0 skipped"
   else
-    echo "failed: $*$(tail -n 30 "$log" | sed 's/^/ | /' | tr -d '\n')"
+    echo "failed: $*$(tail -n 30 "$log" | sed 's/^/\t| /' | tr -d '\n')"
     echo "0 passed, 1 failed, 0 skipped"
   fi
 }
@@ -193,11 +193,11 @@ print_summary() {
   fi
   mkdir -p out/logs
   sort -rn "$RUN_DIRECTORY/tests" > out/logs/slowest.txt
-  ((${#FAILURES[@]} == 0)) || printf 'failed: %s\n' "${FAILURES[@]}" | sed 's/ | /\n    /g'
+  ((${#FAILURES[@]} == 0)) || printf 'failed: %s\n' "${FAILURES[@]}" | sed 's/\t| /\n    /g'
   say "Total: $((SECONDS / 60)) min $((SECONDS % 60)) s; machine CPU time: $(($(machine_cpu_seconds) - CPU_AT_START)) s"
   if ((${#FAILURES[@]} > 0)); then
     say "Failed tests:"
-    printf '  %s\n' "${FAILURES[@]}" | sed 's/ | .*//' | cut -c-500
+    printf '  %s\n' "${FAILURES[@]}" | sed 's/\t| .*//' | cut -c-500
   fi
   say "$PASSED passed, $FAILED failed, $SKIPPED skipped"
   ((FAILED == 0))

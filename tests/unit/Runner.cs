@@ -316,7 +316,7 @@ internal static class Runner
         {
             Failed++;
             var lines = failure.Messages.FirstOrDefault()?.Split('\n') ?? [];
-            Failures.Add($"{test}: {string.Join(" | ", lines.Select(l => l.Trim()).Where(l => l.Length > 0))}");
+            Failures.Add($"{test}: {string.Join("\t| ", lines.Select(l => l.Trim()).Where(l => l.Length > 0))}");
         }
     }
 }

@@ -166,6 +166,7 @@ if [ $ENDED = 124 ] || [ $ENDED = 137 ]; then
   echo "umlab: timed out after $LIMIT s" >&2
 elif [ -s "$WORK/b/rc" ]; then
   CODE=$(cat "$WORK/b/rc")
+  [ "$CODE" != 125 ] || grep -s '^umlab-init: ' "$WORK/console" >&2
 else
   CODE=125
   echo "umlab: the kernel exited with code $ENDED before the command completed. Last kernel messages:" >&2
