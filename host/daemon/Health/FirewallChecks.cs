@@ -98,22 +98,13 @@ internal static class FirewallChecks
             subnet.Prefix,
             onlyPublished ? Traffic.Published : Traffic.All
         )
-        select onlyPublished
-            ? WarnOfDroppedPorts(network, subnet.Prefix, drop.Chain, advice)
-            : WarnOfDroppedSubnet(network, subnet.Prefix, drop.Chain, advice);
-
-    /// <summary>Suggests a narrow rule, because accepting the whole subnet would also open unpublished ports.</summary>
-    private static HealthCondition WarnOfDroppedPorts(
-        NetworkSpec network,
-        Prefix subnet,
-        FirewallChain chain,
-        string advice
-    ) =>
-        CheckResult.Warning(
+        // Accepting a NAT network's whole subnet would also open its unpublished ports.
+        select CheckResult.Warning(
             Check,
-            $"the host's firewall ({chain}) also applies to NAT network {network.Name}. It drops connections from "
-                + $"other machines to published ports in {subnet} by default",
-            $"To allow all published ports, {advice}."
+            $"the host's firewall ({drop.Chain}) also applies to {(onlyPublished ? "NAT" : "L3S")} network "
+                + $"{network.Name}. It drops connections from other machines to "
+                + $"{(onlyPublished ? "published ports in " : "")}{subnet.Prefix} by default",
+            $"To allow all {(onlyPublished ? "published ports" : "of them")}, {advice}."
         );
 
     /// <summary>Connections between the containers of a NAT network are not translated.</summary>
@@ -131,19 +122,6 @@ internal static class FirewallChecks
             $"the host's firewall ({drop.Chain}) drops connections to {subnet.Prefix} from the containers of NAT "
                 + $"network {network.Name} on other hosts",
             $"To allow them, {FirewallAdvice.Format(ruleset, drop, subnet.Prefix, Traffic.BetweenHosts)}."
-        );
-
-    private static HealthCondition WarnOfDroppedSubnet(
-        NetworkSpec network,
-        Prefix subnet,
-        FirewallChain chain,
-        string advice
-    ) =>
-        CheckResult.Warning(
-            Check,
-            $"the host's firewall ({chain}) also applies to L3S network {network.Name}. It drops connections from "
-                + $"other machines to {subnet} by default",
-            $"To allow all of them, {advice}."
         );
 
     /// <summary>Checks the forward chains, which translated traffic passes in L3 mode or off the parent.</summary>

@@ -6,6 +6,7 @@ using IpvlanActors.Domain.Registry;
 using IpvlanActors.Domain.Routes;
 using IpvlanActors.Runtime.State;
 using IpvlanActors.Runtime.Watching;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
 

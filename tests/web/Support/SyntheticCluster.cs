@@ -17,6 +17,7 @@ using IpvlanActors.Domain.Routes;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.State;
 using IpvlanActors.Runtime.Watching;
+using IpvlanActors.Tests.Unit.Support;
 using Xunit;
 
 namespace IpvlanActors.Tests.Web.Support;
