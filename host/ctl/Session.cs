@@ -3,7 +3,6 @@ using System.Net.ServerSentEvents;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using IpvlanActors.Ctl.Node;
-using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl;
 

@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Kernel;
-
 namespace IpvlanActors.Domain.Dhcp;
 
 /// <summary>DHCP's part of <see cref="IKernel"/>.</summary>

@@ -1,6 +1,5 @@
 using System.Numerics;
 using System.Text;
-using IpvlanActors.Domain.Kernel;
 using static System.Buffers.Binary.BinaryPrimitives;
 
 namespace IpvlanActors.Domain.Dhcp;

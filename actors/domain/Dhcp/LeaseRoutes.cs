@@ -1,6 +1,4 @@
 using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Reconciling;
 
 namespace IpvlanActors.Domain.Dhcp;

@@ -1,6 +1,5 @@
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Reconciling;
 
 namespace IpvlanActors.Domain.Encryption;

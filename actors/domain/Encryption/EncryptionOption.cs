@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Networks;
-
 namespace IpvlanActors.Domain.Encryption;
 
 /// <summary>Declares and validates the <c>encrypted</c> option.</summary>

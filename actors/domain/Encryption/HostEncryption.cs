@@ -1,7 +1,5 @@
 using System.Security.Cryptography;
 using IpvlanActors.Domain.Feeds;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Encryption;
 

@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.ServiceAddresses;
 using IpvlanActors.Domain.Slaac;
 

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using IpvlanActors.Domain.Dhcp;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Slaac;
 

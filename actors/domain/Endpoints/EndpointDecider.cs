@@ -1,9 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json.Serialization;
 using IpvlanActors.Domain.Dhcp;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Nat;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.ServiceAddresses;
 using IpvlanActors.Domain.Slaac;
 

@@ -1,6 +1,5 @@
 using System.Text.Json.Serialization;
 using IpvlanActors.Domain.Dhcp;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.ServiceAddresses;
 using IpvlanActors.Domain.Slaac;

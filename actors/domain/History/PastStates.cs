@@ -1,5 +1,4 @@
 using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Domain.Registry;
 

@@ -1,6 +1,3 @@
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Networks;
-
 namespace IpvlanActors.Domain.Hosts;
 
 /// <summary>

@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Kernel;
-
 namespace IpvlanActors.Domain.Hosts;
 
 /// <summary>Finds the link that has a host's cluster address.</summary>

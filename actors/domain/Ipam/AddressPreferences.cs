@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Networks;
-
 namespace IpvlanActors.Domain.Ipam;
 
 /// <summary>Chooses among a host's free addresses so that containers and the host's endpoint keep theirs.</summary>

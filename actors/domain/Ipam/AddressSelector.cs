@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Ipam;

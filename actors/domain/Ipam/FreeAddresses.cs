@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Networks;
-
 namespace IpvlanActors.Domain.Ipam;
 
 /// <summary>Estimates from local state whether this host can allocate another address.</summary>

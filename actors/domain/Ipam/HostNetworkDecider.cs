@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using IpvlanActors.Domain.Dhcp;
-using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Ipam;
 

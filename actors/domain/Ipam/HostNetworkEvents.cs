@@ -1,6 +1,5 @@
 using System.Text.Json.Serialization;
 using IpvlanActors.Domain.Dhcp;
-using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Ipam;
 

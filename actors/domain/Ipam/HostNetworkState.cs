@@ -1,7 +1,6 @@
 using System.Text.Json.Serialization;
 using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Ipam;
 

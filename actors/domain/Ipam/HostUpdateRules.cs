@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Networks;
-
 namespace IpvlanActors.Domain.Ipam;
 
 /// <summary>Decides a host's part in a network update.</summary>

@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Networks;
-
 namespace IpvlanActors.Domain.Ipam;
 
 /// <summary>Decides when a host releases surplus address blocks or requests another in advance.</summary>

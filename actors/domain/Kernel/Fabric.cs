@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Networks;
-
 namespace IpvlanActors.Domain.Kernel;
 
 /// <summary>Settings for carrying L3 traffic to hosts on other segments.</summary>

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Kernel;
 

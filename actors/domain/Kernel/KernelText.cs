@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Networks;
-
 namespace IpvlanActors.Domain.Kernel;
 
 /// <summary>Formats kernel operations as runnable iproute2 commands for errors, logs and the fake kernel.</summary>

@@ -1,6 +1,5 @@
 using IpvlanActors.Domain.Encryption;
 using IpvlanActors.Domain.Nat;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.ServiceAddresses;
 
 namespace IpvlanActors.Domain.Kernel;

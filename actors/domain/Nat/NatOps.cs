@@ -1,6 +1,4 @@
 using System.Globalization;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Nat;
 

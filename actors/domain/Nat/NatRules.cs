@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Kernel;
-
 namespace IpvlanActors.Domain.Nat;
 
 /// <summary>The contents of ipvland's nftables table.</summary>

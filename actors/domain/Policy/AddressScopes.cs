@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Networks;
-
 namespace IpvlanActors.Domain.Policy;
 
 /// <summary>

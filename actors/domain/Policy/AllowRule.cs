@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Kernel;
-
 namespace IpvlanActors.Domain.Policy;
 
 /// <summary>Allows connections from one selector to another, or lets endpoints send from further addresses.</summary>

@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Kernel;
-
 namespace IpvlanActors.Domain.Policy;
 
 /// <summary>What a <see cref="Denial"/> counts. Hosts of different versions exchange these values.</summary>

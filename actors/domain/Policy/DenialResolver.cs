@@ -1,5 +1,4 @@
 using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Listings;
 
 namespace IpvlanActors.Domain.Policy;

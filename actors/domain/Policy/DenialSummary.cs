@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Kernel;
-
 namespace IpvlanActors.Domain.Policy;
 
 /// <summary>Replaces a host's records of many addresses outside the cluster with one per container and port.</summary>

@@ -1,7 +1,6 @@
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Policy;
 

@@ -1,7 +1,6 @@
 using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Policy;
 

@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Kernel;
-
 namespace IpvlanActors.Domain.Policy;
 
 /// <summary>What happens to a connection, from the least to the most restrictive.</summary>

@@ -3,7 +3,6 @@ using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;
 using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Domain.Policy;
 

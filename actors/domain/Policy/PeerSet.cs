@@ -1,5 +1,4 @@
 using System.Globalization;
-using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Domain.Policy;
 

@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Networks;
-
 namespace IpvlanActors.Domain.Policy;
 
 /// <summary>Declares and validates the <c>policy</c> option.</summary>

@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Tracing;
 
 namespace IpvlanActors.Domain.Policy;

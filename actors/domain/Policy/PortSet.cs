@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Kernel;
-
 namespace IpvlanActors.Domain.Policy;
 
 /// <summary>A union of port ranges. They are sorted, and neither overlap nor touch.</summary>

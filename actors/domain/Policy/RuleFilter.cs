@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Kernel;
-
 namespace IpvlanActors.Domain.Policy;
 
 /// <summary>Selects rules by <c>KEY=VALUE</c> criteria. Every key must match, with any of its values.</summary>

@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Kernel;
-
 namespace IpvlanActors.Domain.Policy;
 
 /// <summary>Explains why a rule has no effect at present, or allows more than is probably intended.</summary>

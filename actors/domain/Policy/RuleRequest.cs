@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Kernel;
-
 namespace IpvlanActors.Domain.Policy;
 
 /// <summary>An unvalidated rule from any API. It stands for one <see cref="AllowRule"/> per port range.</summary>

@@ -1,5 +1,4 @@
 using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Domain.Policy;
 

@@ -1,6 +1,3 @@
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Networks;
-
 namespace IpvlanActors.Domain.Reconciling;
 
 /// <summary>An IPv6 address of the parent link that containers of a <c>host_access</c> network may resolve.</summary>

@@ -1,6 +1,4 @@
 using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Reconciling;
 

@@ -1,6 +1,3 @@
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Networks;
-
 namespace IpvlanActors.Domain.Reconciling;
 
 /// <summary>Compares a container's link with its endpoint. Additional addresses and routes are ignored.</summary>

@@ -1,6 +1,5 @@
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Domain.Reconciling;
 

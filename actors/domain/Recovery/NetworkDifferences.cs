@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Networks;
-
 namespace IpvlanActors.Domain.Recovery;
 
 /// <summary>Compares two networks. They are equivalent if they differ at most in names and labels.</summary>

@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Networks;
-
 namespace IpvlanActors.Domain.Registry;
 
 /// <summary>The unvalidated networks that one project wants to exist.</summary>

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Numerics;
-using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Registry;
 

@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization;
-using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Registry;
 

@@ -18,6 +18,8 @@ public sealed class NetworkIdSet : IEnumerable<NetworkId>
 
     public static NetworkIdSet Empty { get; } = new([], []);
 
+    public bool IsEmpty => _stored.Length == 0 && _added.IsEmpty;
+
     /// <summary>Reads the result of <see cref="ToBytes"/>.</summary>
     /// <exception cref="FormatException">The bytes are not a sorted list of IDs.</exception>
     public static NetworkIdSet FromBytes(ReadOnlySpan<byte> bytes)

@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Networks;
-
 namespace IpvlanActors.Domain.Registry;
 
 /// <summary>Moves a single address from a host that no longer uses it to a host that requests it.</summary>

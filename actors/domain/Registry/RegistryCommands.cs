@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Networks;
-
 namespace IpvlanActors.Domain.Registry;
 
 /// <summary>A command for the cluster's registry.</summary>

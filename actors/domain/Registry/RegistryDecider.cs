@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using IpvlanActors.Domain.Enrolment;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Policy;
 
 namespace IpvlanActors.Domain.Registry;

@@ -1,6 +1,5 @@
 using System.Text.Json.Serialization;
 using IpvlanActors.Domain.Enrolment;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Policy;
 
 namespace IpvlanActors.Domain.Registry;

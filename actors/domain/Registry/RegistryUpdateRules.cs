@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Networks;
-
 namespace IpvlanActors.Domain.Registry;
 
 /// <summary>Checks a network update against the other networks and the hosts' versions.</summary>

@@ -1,6 +1,5 @@
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Domain.Routes;
 

@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Kernel;
-
 namespace IpvlanActors.Domain.Routes;
 
 /// <summary>The state from which a host selects next hops to probe. Collections are compared by reference.</summary>

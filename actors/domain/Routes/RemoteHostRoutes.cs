@@ -1,5 +1,4 @@
 using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Domain.Routes;
 

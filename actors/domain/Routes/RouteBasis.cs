@@ -1,5 +1,4 @@
 using IpvlanActors.Domain.Hosts;
-using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Domain.Routes;

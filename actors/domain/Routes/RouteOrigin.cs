@@ -1,7 +1,6 @@
 using IpvlanActors.Domain.Encryption;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Kernel;
 
 namespace IpvlanActors.Domain.Routes;
 

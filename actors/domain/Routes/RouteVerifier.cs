@@ -1,6 +1,3 @@
-using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Networks;
-
 namespace IpvlanActors.Domain.Routes;
 
 /// <summary>The result of validating a route to a peer's block.</summary>

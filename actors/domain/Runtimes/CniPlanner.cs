@@ -1,5 +1,4 @@
 using IpvlanActors.Domain.Encryption;
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Policy;
 
 namespace IpvlanActors.Domain.Runtimes;

@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using System.Text;
-using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Runtimes;
 

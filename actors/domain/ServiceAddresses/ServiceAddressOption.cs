@@ -1,5 +1,4 @@
 using System.Globalization;
-using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.ServiceAddresses;
 

@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Kernel;
-
 namespace IpvlanActors.Domain.ServiceAddresses;
 
 /// <summary>A service address on a link, as a /32 or /128 that is never chosen as a source.</summary>

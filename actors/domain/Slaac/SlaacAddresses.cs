@@ -1,6 +1,5 @@
 using System.Text.Json.Serialization;
 using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Slaac;
 

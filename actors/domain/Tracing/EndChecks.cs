@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Networks;
-
 namespace IpvlanActors.Domain.Tracing;
 
 /// <summary>Evaluates a container's link, and names the firewalls that its packets pass.</summary>

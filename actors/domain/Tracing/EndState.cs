@@ -1,5 +1,4 @@
 using IpvlanActors.Domain.Nat;
-using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Domain.Tracing;
 

@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Kernel;
-
 namespace IpvlanActors.Domain.Tracing;
 
 /// <summary>Collects the kernel's state for a trace. Thread-safe. Every method blocks, for a bounded time.</summary>

@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Networks;
-
 namespace IpvlanActors.Domain.Tracing;
 
 /// <summary>Evaluates one direction of a path: the requests from the source, or the replies from the target.</summary>

@@ -17,7 +17,7 @@ internal sealed class EndpointLocator(Wire.Request request, string reference, No
     /// </summary>
     private const int MinPrefixLength = 12;
 
-    private readonly IClusterModels _models = node.ReadModels;
+    private readonly ReadModels _models = node.ReadModels;
 
     private enum Presence
     {

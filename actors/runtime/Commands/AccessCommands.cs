@@ -38,7 +38,7 @@ public sealed record ChangeAccessCommand(string Holder, bool IsRevoked) : AdminC
         return new AccessReply(holder) { PendingHosts = await context.WaitForHosts(ConfigurationPart.Revocations) };
     }
 
-    private string? FindUnchangedRenewal(string holder, HashSet<string> changed, INetworkModels models) =>
+    private string? FindUnchangedRenewal(string holder, HashSet<string> changed, ReadModels models) =>
         CredentialRules
             .GetRenewals(models.Catalogue.Current, holder)
             .Except(changed)

@@ -60,7 +60,7 @@ public sealed record CheckNetworkCommand(string Network, ExpectedNetwork? Expect
         NetworkId id,
         string name,
         ImmutableArray<Prefix> addresses,
-        IRouteModels models
+        ReadModels models
     )
     {
         if (models.AttachFailures.Current.TryGetValue(id, out var reason))

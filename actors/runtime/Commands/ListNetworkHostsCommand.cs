@@ -90,7 +90,7 @@ public sealed record ListNetworkHostsCommand(string Network) : ReaderCommand<Net
             : warnings;
     }
 
-    private static NetworkStatus GetStatus(NetworkId network, IRouteModels models)
+    private static NetworkStatus GetStatus(NetworkId network, ReadModels models)
     {
         var id = models.Catalogue.Current.GetKey(network);
         var (state, reason) = StateItems.GetNetworkState(id, models);

@@ -46,7 +46,7 @@ public sealed record ForgetHostCommand(string Host) : AdminCommand<HostReply>(Co
     /// Returns whether the host is leaving the cluster or has left, as seen locally. The registry may still consider it
     /// a member for a few seconds.
     /// </summary>
-    private static bool IsStopping(HostId host, IClusterModels models) =>
+    private static bool IsStopping(HostId host, ReadModels models) =>
         models
             .Cluster.Current.Members.Where(m => m.Host == host)
             .All(m => m.Status is nameof(MemberStatus.Leaving) or nameof(MemberStatus.Exiting));

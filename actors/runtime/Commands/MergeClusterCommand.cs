@@ -53,7 +53,7 @@ internal sealed class MergeHandler(NodeContext node, IActorRef cluster, IForeign
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
     private static readonly MergedReply AlreadyMerged = new([], [], []);
 
-    private IClusterModels Models => node.ReadModels;
+    private ReadModels Models => node.ReadModels;
 
     private bool IsMember => Models.Cluster.Current.Members.Any(m => m.IsSelf);
 

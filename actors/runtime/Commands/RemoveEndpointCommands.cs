@@ -11,7 +11,8 @@ namespace IpvlanActors.Runtime.Commands;
 /// <summary>Deletes an endpoint's link but keeps its addresses.</summary>
 public sealed record LeaveEndpointCommand(string Endpoint) : AttachCommand<EndpointReply>(CommandQueue.Removals)
 {
-    protected override Result<string>? GetTargetNetwork(IClusterModels models) => ResolveEndpointNetwork(Endpoint, models);
+    protected override Result<string>? GetTargetNetwork(IClusterModels models) =>
+        ResolveEndpointNetwork(Endpoint, models);
 
     public override Refusal? CheckLimits() => InputLimits.CheckLength(("endpoint", Endpoint));
 

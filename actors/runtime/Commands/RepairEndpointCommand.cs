@@ -11,7 +11,8 @@ namespace IpvlanActors.Runtime.Commands;
 /// <summary>Restores the configuration of an endpoint's link, or re-creates the link if it is missing.</summary>
 public sealed record RepairEndpointCommand(string Endpoint) : AttachCommand<EndpointReply>(CommandQueue.Endpoints)
 {
-    protected override Result<string>? GetTargetNetwork(IClusterModels models) => ResolveEndpointNetwork(Endpoint, models);
+    protected override Result<string>? GetTargetNetwork(IClusterModels models) =>
+        ResolveEndpointNetwork(Endpoint, models);
 
     public override Refusal? CheckLimits() => InputLimits.CheckLength(("endpoint", Endpoint));
 

@@ -31,6 +31,6 @@ internal static class LanConditions
         }
     }
 
-    private static bool IsReportedAsDuplicate(ProbeReply conflict, IClusterModels models) =>
+    private static bool IsReportedAsDuplicate(ProbeReply conflict, ReadModels models) =>
         models.Duplicates.Current.Any(d => d.Address == conflict.Address);
 }

@@ -11,7 +11,7 @@ internal static class NetworkConditions
             .Concat(UnknownContainerConditions.Evaluate(models))
             .Concat(CheckNetworks(models));
 
-    private static IEnumerable<HealthCondition> CheckKernel(IRouteModels models)
+    private static IEnumerable<HealthCondition> CheckKernel(ReadModels models)
     {
         var report = models.Kernel.Current;
         foreach (var problem in report.Problems)

@@ -38,7 +38,7 @@ public static class NodeHealth
             Advice = NetworkNames.ReplaceGenerated(condition.Advice, models),
         };
 
-    private static IEnumerable<HealthCondition> CheckFence(IClusterModels models)
+    private static IEnumerable<HealthCondition> CheckFence(ReadModels models)
     {
         if (models.AllocationRefusal is { } fence)
             yield return HealthCondition.Error(HealthCodes.Fenced, fence.Text);

@@ -28,7 +28,7 @@ internal static class UnknownContainerConditions
         );
     }
 
-    private static IEnumerable<HealthCondition> CheckOrphans(IContainerModels models)
+    private static IEnumerable<HealthCondition> CheckOrphans(ReadModels models)
     {
         var orphans = models.Kernel.Current.Orphans.All;
         foreach (var orphan in orphans.Take(MaxListed))
@@ -52,7 +52,7 @@ internal static class UnknownContainerConditions
         }
     }
 
-    private static string GetAdvice(OrphanedLink orphan, IContainerModels models)
+    private static string GetAdvice(OrphanedLink orphan, ReadModels models)
     {
         if (models.Adoptions.Current.GetValueOrDefault(orphan.Endpoint) is { } refusal)
             return $"Its endpoint will be recovered automatically once this problem is resolved: {refusal.Text}";

@@ -77,7 +77,7 @@ internal static class HistoryQueries
             ?? network.Short;
     }
 
-    private static bool IsSkewed(IClusterModels models) =>
+    private static bool IsSkewed(ReadModels models) =>
         !models.Cluster.Current.IsRegistryHere && models.Clock.Current.Offset?.Exceeds(ClockOffset.MaxSkew) == true;
 
     /// <summary>

@@ -36,7 +36,7 @@ internal sealed class JournalHosts
     private IEnumerable<HostId> RegistryHosts =>
         new[] { Leader }.OfType<HostId>().Union(Models.View.Current.Host.Voters.OrderBy(v => v != _node.Host));
 
-    private IClusterModels Models => _node.ReadModels;
+    private ReadModels Models => _node.ReadModels;
 
     public string GetName(HostId host) => host == _node.Host ? _node.HostName : KnownMembers.GetName(host, Models);
 

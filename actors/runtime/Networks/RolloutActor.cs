@@ -16,7 +16,7 @@ internal sealed class RolloutActor(NodeContext node, IActorRef networks, IActorR
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(60);
 
-    private readonly IRouteModels _models = node.ReadModels;
+    private readonly ReadModels _models = node.ReadModels;
     private ConfigurationDigest? _lastSeen;
     private bool _isRunning;
 

@@ -64,7 +64,7 @@ public sealed record ListDenialsCommand() : ReaderCommand<DenialReport>(CommandQ
         };
     }
 
-    private static IEnumerable<HostId> Lacking(Capability capability, IClusterModels models) =>
+    private static IEnumerable<HostId> Lacking(Capability capability, ReadModels models) =>
         models.Cluster.Current.Members.Where(m => m.Lacks(capability)).Select(m => m.Host!.Value);
 
     private static string GetName(HostId host, NodeContext node) =>

@@ -13,7 +13,7 @@ internal sealed class RuntimeBindings(CommandContext context)
     /// <summary>Keeps a network from being bound again while the registry may be removing it.</summary>
     private readonly KeyedLock<NetworkId> _changes = new();
 
-    private IClusterModels Models => context.Models;
+    private ReadModels Models => context.Models;
 
     /// <summary>Returns the networks whose Docker network is gone, although the registry has not recorded it.</summary>
     public IEnumerable<HostNetworkState> GetRemoved() =>

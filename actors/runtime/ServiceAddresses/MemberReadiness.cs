@@ -5,7 +5,12 @@ using IpvlanActors.Runtime.Health;
 namespace IpvlanActors.Runtime.ServiceAddresses;
 
 /// <summary>Decides whether a local container could serve a service address.</summary>
-internal sealed class MemberReadiness(IContainerModels models, NetworkSpec spec, ServiceAddress service, LinkName parent)
+internal sealed class MemberReadiness(
+    IContainerModels models,
+    NetworkSpec spec,
+    ServiceAddress service,
+    LinkName parent
+)
 {
     /// <summary>Returns the port to look for in the container. With NAT, the option names the host's port.</summary>
     public ushort? GetPort(EndpointState endpoint) =>

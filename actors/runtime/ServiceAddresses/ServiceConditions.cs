@@ -26,7 +26,7 @@ public static class ServiceConditions
             .Concat(FindLeftovers(models));
 
     /// <summary>A host that has lost its journal changes nothing in the kernel, so it keeps a NAT address.</summary>
-    private static IEnumerable<HealthCondition> FindLeftovers(IRouteModels models)
+    private static IEnumerable<HealthCondition> FindLeftovers(ReadModels models)
     {
         var kernel = models.Kernel.Current;
         if (!kernel.Orphans.OutliveJournal(models.View.Current, models.Catalogue.Current))
@@ -42,7 +42,7 @@ public static class ServiceConditions
             );
     }
 
-    private static HealthCondition? Evaluate(NetworkSpec spec, ServiceAddress service, IRouteModels models)
+    private static HealthCondition? Evaluate(NetworkSpec spec, ServiceAddress service, ReadModels models)
     {
         var members = models.Directory.Current.FindMembers(service.Address);
         var subject = $"service address {service.Address} of network {spec.Name}";

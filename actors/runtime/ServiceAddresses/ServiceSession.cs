@@ -23,7 +23,7 @@ internal sealed class ServiceSession(NodeContext node, LocalService local, IServ
     /// <summary>The time that a starting host waits for the other hosts' claims.</summary>
     private static readonly TimeSpan StartPeriod = TimeSpan.FromSeconds(10);
 
-    private readonly IContainerModels _models = node.ReadModels;
+    private readonly ReadModels _models = node.ReadModels;
     private readonly Dictionary<EndpointId, MemberLink?> _links = [];
     private readonly Dictionary<EndpointId, (string Text, long At)> _refusals = [];
     private List<Member> _members = [];

@@ -148,7 +148,11 @@ public static class StateItems
     /// The parent link's name, its kind (given, vlan, dummy or container), and whether ipvland created it. The kind
     /// "given" means an existing link named by the user.
     /// </returns>
-    public static (string Link, string Kind, bool Made) GetParent(NetworkId id, NetworkSpec spec, INetworkModels models) =>
+    public static (string Link, string Kind, bool Made) GetParent(
+        NetworkId id,
+        NetworkSpec spec,
+        INetworkModels models
+    ) =>
         models.View.Current.Networks.GetValueOrDefault(id) is { Parent: { } parent } local
             ? (parent.Name.Value, FormatEnum(parent.Made), local.OwnsParent)
             : (

@@ -137,7 +137,7 @@ internal sealed class StateProjection
     /// <summary>
     /// Returns whether allocation is blocked, as a string constant that can be compared by reference.
     /// </summary>
-    private static string GetFenceState(IClusterModels models) => models.IsFenced ? "fenced" : "not fenced";
+    private static string GetFenceState(ReadModels models) => models.IsFenced ? "fenced" : "not fenced";
 
     /// <param name="Inputs">Returns the values that the items are computed from.</param>
     private sealed record Part(StateItemKind Kind, Func<object[]> Inputs)

@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Ctl.Commands;

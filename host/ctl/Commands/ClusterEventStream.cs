@@ -1,5 +1,4 @@
 using System.Net.ServerSentEvents;
-using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl.Commands;
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json;
 using IpvlanActors.Ctl.Node;
-using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl.Commands;
 

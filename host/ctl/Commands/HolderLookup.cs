@@ -1,6 +1,5 @@
 using System.Text.Json.Serialization.Metadata;
 using IpvlanActors.Client.Security;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Registry;
 
 namespace IpvlanActors.Ctl.Commands;

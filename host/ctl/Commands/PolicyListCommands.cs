@@ -1,6 +1,5 @@
 using System.Text.Json;
 using IpvlanActors.Ctl.Yaml;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Policy;
 
 namespace IpvlanActors.Ctl.Commands;

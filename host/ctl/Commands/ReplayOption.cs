@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Deciding;
-
 namespace IpvlanActors.Ctl.Commands;
 
 /// <summary>The <c>--at</c> option of a listing, which shows the whole cluster at a past time.</summary>

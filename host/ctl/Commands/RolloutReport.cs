@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Deciding;
-
 namespace IpvlanActors.Ctl.Commands;
 
 /// <summary>Tells the user on which hosts a command's change is not in force, and implements --require-all.</summary>

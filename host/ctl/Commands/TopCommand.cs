@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using IpvlanActors.Ctl.Node;
-using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl.Commands;
 

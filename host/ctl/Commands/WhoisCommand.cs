@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.Json;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 
 namespace IpvlanActors.Ctl.Commands;

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Ctl.Docker;

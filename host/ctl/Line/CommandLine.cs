@@ -1,5 +1,4 @@
 using IpvlanActors.Ctl.Commands;
-using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl.Line;
 

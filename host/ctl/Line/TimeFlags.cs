@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Deciding;
-
 namespace IpvlanActors.Ctl.Line;
 
 /// <summary>Builds options that take a time. As in Docker, they use the caller's clock and time zone.</summary>

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl.Node;
 

@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Deciding;
-
 namespace IpvlanActors.Ctl.Output;
 
 /// <summary>

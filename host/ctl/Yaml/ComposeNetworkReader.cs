@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Deciding;
-
 namespace IpvlanActors.Ctl.Yaml;
 
 /// <summary>Reads one network of a Compose file and checks its structure. The daemon validates the values.</summary>

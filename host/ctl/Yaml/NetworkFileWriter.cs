@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using IpvlanActors.Domain.Deciding;
 
 namespace IpvlanActors.Ctl.Yaml;
 

@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Policy;
 
 namespace IpvlanActors.Ctl.Yaml;

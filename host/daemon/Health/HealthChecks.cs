@@ -170,7 +170,7 @@ internal static class HealthChecks
     /// Checks the networks' parent interfaces that were up in the last kernel scan. Skips networks that already have a
     /// reported problem.
     /// </summary>
-    private static IEnumerable<HealthCondition> CheckWorkingParents(IRouteModels models)
+    private static IEnumerable<HealthCondition> CheckWorkingParents(ReadModels models)
     {
         var (view, report) = (models.View.Current, models.Kernel.Current);
         var reported = report.Problems.Where(p => p.Endpoint is null).SelectMany(p => p.Networks).ToHashSet();

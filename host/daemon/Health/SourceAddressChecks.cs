@@ -36,7 +36,7 @@ internal static class SourceAddressChecks
     }
 
     /// <summary>Selects a local and a remote container for each host, network and family with a native route.</summary>
-    private static IEnumerable<TraceSelection> SelectPairs(HostId self, IRouteModels models)
+    private static IEnumerable<TraceSelection> SelectPairs(HostId self, ReadModels models)
     {
         var directory = models.Directory.Current;
         var local = GetAddresses(directory, self).ToLookup(a => (a.Entry.Network, a.Address.Family));

@@ -113,7 +113,7 @@ internal static class EndpointApi
             await Task.Delay(RetryInterval);
     }
 
-    private static IResult List(HttpContext http, string? network, IContainerModels models)
+    private static IResult List(HttpContext http, string? network, ReadModels models)
     {
         var (id, refusal) = ReferenceResolver.ResolveFilter(network, models);
         if (refusal is not null)
@@ -128,7 +128,7 @@ internal static class EndpointApi
         );
     }
 
-    private static EndpointDetail GetDetail(EndpointState e, IContainerModels models, EndpointReply? reply = null)
+    private static EndpointDetail GetDetail(EndpointState e, ReadModels models, EndpointReply? reply = null)
     {
         var spec = models.View.Current.Networks.GetValueOrDefault(e.Network)?.Spec;
         var routes = StateItems.GetRoutes(e, models);

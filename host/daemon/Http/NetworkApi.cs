@@ -118,7 +118,7 @@ internal static class NetworkApi
         new(change.Subject, change.Before, change.After, SpecChange.GetName(change.Effect));
 
     /// <summary>Counts this host's own endpoints from its journal, because the directory lags.</summary>
-    private static IEnumerable<NetworkSummary> ListNetworks(IRouteModels models)
+    private static IEnumerable<NetworkSummary> ListNetworks(ReadModels models)
     {
         var (networks, directory) = (StateItems.ListNetworks(models), models.Directory.Current);
         if (models.Catalogue.Current.Hosts.Count < 2)
@@ -182,7 +182,7 @@ internal static class NetworkApi
             .ToJson(reply => detail with { Hosts = reply.Hosts, Warnings = reply.Warnings });
     }
 
-    private static NetworkDetail GetDetail(NetworkId id, IContainerModels models)
+    private static NetworkDetail GetDetail(NetworkId id, ReadModels models)
     {
         var local = models.View.Current.Networks.GetValueOrDefault(id);
         var entry = models.Catalogue.Current.Networks.GetValueOrDefault(id);

@@ -178,7 +178,7 @@ internal static class NodeApi
         };
     }
 
-    private static ClusterOutline GetOutline(DaemonContext daemon, IClusterModels models)
+    private static ClusterOutline GetOutline(DaemonContext daemon, ReadModels models)
     {
         var (cluster, self) = (models.Cluster.Current, daemon.Node.Context);
         var hosts = models.Catalogue.Current.Hosts.Keys.Union([self.Host]).ToList();

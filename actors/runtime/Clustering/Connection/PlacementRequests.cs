@@ -57,7 +57,7 @@ internal sealed class PlacementRequests(
     private bool _isLeaving;
     private bool _isWatching;
 
-    private IClusterModels Models => node.ReadModels;
+    private ReadModels Models => node.ReadModels;
 
     private ImmutableArray<HostId> Voters => node.View.Current.Host.Voters;
 

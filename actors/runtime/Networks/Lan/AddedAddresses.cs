@@ -110,7 +110,7 @@ internal sealed class AddedAddresses(NodeContext node, NetlinkWorkerPool netlink
         && (spec.FindSubnet(address) is not null || (spec.UsesDhcp && address is { IsV4: true, IsLoopback: false }))
         && state.FindHolder(address) is null;
 
-    private static string Describe(ObservedLink link, INetworkModels models) =>
+    private static string Describe(ObservedLink link, ReadModels models) =>
         Ownership.IsSlaveAlias(link.Alias, out _, out var id)
         && models.View.Current.Endpoints.TryGetValue(id, out var endpoint)
             ? $"container {endpoint.Names.GetDisplayName(endpoint.Name)}, which added it to its link {link.Name}"

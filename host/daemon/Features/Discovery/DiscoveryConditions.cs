@@ -51,7 +51,7 @@ internal static class DiscoveryConditions
         );
 
     /// <summary>The endpoints of Podman record only the short form of their container's ID.</summary>
-    private static IEnumerable<EndpointId> FindEndpoints(string container, IContainerModels models) =>
+    private static IEnumerable<EndpointId> FindEndpoints(string container, ReadModels models) =>
         models.DockerContainers.Current?.ById.GetValueOrDefault(container) is { } docker
             ? docker.Endpoints
             : from endpoint in models.View.Current.Endpoints.Values

@@ -5,12 +5,12 @@ namespace IpvlanActors.Daemon.Features.Dns;
 
 /// <summary>The zone and the UDP thread, which all listeners share. Thread-safe.</summary>
 /// <param name="onError">Receives unexpected exceptions. The query that caused one is dropped.</param>
-internal sealed partial class DnsServer(IContainerModels models, int rateLimit, Action<Exception> onError) : IDisposable
+internal sealed partial class DnsServer(ReadModels models, int rateLimit, Action<Exception> onError) : IDisposable
 {
     private readonly Lock _lock = new();
     private readonly DnsZone _zone = new(models);
 
-    public IContainerModels Models => models;
+    public ReadModels Models => models;
 
     /// <inheritdoc cref="DnsService.Events"/>
     public EventStream? Events { get; init; }

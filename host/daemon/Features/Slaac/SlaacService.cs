@@ -22,7 +22,7 @@ internal sealed class SlaacService(Node node)
             WaitUntilNeeded = stop => NetworkWorker.WaitForNetwork(Models, n => n.UsesSlaac, stop),
         };
 
-    private INetworkModels Models => node.Context.ReadModels;
+    private ReadModels Models => node.Context.ReadModels;
 
     private async Task Serve(CancellationToken stop)
     {
