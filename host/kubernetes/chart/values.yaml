@@ -13,7 +13,7 @@ podNetwork:
   # auto: ipvland is the pod network, unless the installation was upgraded from version 0.10 or older.
   # false: another plugin is, as with Multus. Configurations in the ConfigMap ipvland-networks take precedence.
   enabled: auto
-  # Default: the subnets that kubeadm or kube-proxy publish, and otherwise 10.244.0.0/16.
+  # Default: the subnets that the cluster publishes, and otherwise 10.244.0.0/16.
   subnets: []
   # The options of 'ipvlanctl network create'. Like the subnets, they apply when the network is created.
   options:
@@ -74,5 +74,7 @@ metrics:
     enabled: false
     labels: {}
 
-# The time limit of the Job that clears the nodes' conditions and taints after 'helm uninstall'.
+# The Job that clears the nodes' conditions and taints after 'helm uninstall', and its time limit.
+# auto: only for Helm and Argo CD, which run it as a hook. kubectl would run it at the installation.
+uninstallJob: auto
 uninstallDeadlineSeconds: 120

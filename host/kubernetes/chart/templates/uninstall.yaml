@@ -18,7 +18,13 @@ labels: {{- include "ipvland.labels" . | nindent 2 }}
 annotations:
   helm.sh/hook: post-delete
   helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded,hook-failed
-{{- end -}}
+{{- end }}
+{{- /*
+kubectl and kustomize would create a hook like any other object. Helm itself can read the cluster. Argo CD cannot, but
+passes the cluster's APIs, and runs the hook.
+*/}}
+{{- $runsHooks := or (lookup "v1" "Namespace" "" "kube-system") (.Capabilities.APIVersions.Has "argoproj.io/v1alpha1/Application") }}
+{{- if kindIs "bool" .Values.uninstallJob | ternary .Values.uninstallJob (not (empty $runsHooks)) }}
 # Clears ipvland's conditions and taints. It runs after the daemons have lost their permissions, so that none of them
 # can mark a node again, and so that a failure cannot prevent the uninstallation.
 apiVersion: v1
@@ -79,3 +85,4 @@ spec:
             - { name: credentials, mountPath: /run/kubernetes }
       volumes:
         {{- include "ipvland.credentials" . | nindent 8 }}
+{{- end }}
