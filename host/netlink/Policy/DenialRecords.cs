@@ -4,6 +4,7 @@ using IpvlanActors.Netlink.Icmp;
 using IpvlanActors.Netlink.Nftables;
 using IpvlanActors.Netlink.Tracing;
 using static IpvlanActors.Netlink.Nftables.RuleBuilder;
+using static IpvlanActors.Netlink.Uapi.NfFilters;
 using static IpvlanActors.Netlink.Uapi.NfTables;
 
 namespace IpvlanActors.Netlink.Policy;
@@ -97,8 +98,15 @@ internal sealed class DenialRecords(RuleBuilder rule, FilterSets sets)
     public void AddChain(NftTable table, string chain, IEnumerable<AddressFilter> families, bool isOnHost)
     {
         var rules = new List<NftRule>();
-        foreach (var (family, cluster) in families.Select(f => (f.Local.Family, f.ClusterAddresses)))
+
+        // The host may have tracking turned off for some packets, as for NodeLocal DNSCache.
+        var cases =
+            from isTracked in isOnHost ? [true, false] : new[] { true }
+            from filter in families
+            select (filter.Local.Family, filter.ClusterAddresses, isTracked);
+        foreach (var (family, cluster, isTracked) in cases)
         {
+            var usesClient = isOnHost && isTracked;
             var icmp = family == IpFamily.V4 ? PortRange.Icmp : PortRange.Icmp6;
 
             // The probes of doctor and trace are no application's traffic, so they must not become suggestions.
@@ -110,14 +118,19 @@ internal sealed class DenialRecords(RuleBuilder rule, FilterSets sets)
             End(Original().Meta(NFT_META_L4PROTO, PortRange.Tcp).Dscp(family, TcpProbe.Dscp));
             End(
                 HasNoPorts()
-                    .Record(family, Portless.Fields, 0, AddSet(table, chain, Portless, family, isOnHost), isOnHost)
+                    .Record(family, Portless.Fields, 0, AddSet(table, chain, Portless, family, isOnHost), usesClient)
             );
             End(HasNoPorts());
             RecordOutside(Inbound, isSource: true);
             RecordOutside(Outbound, isSource: false);
             Record(Between, Original);
 
-            RuleBuilder Original() => rule.Direction(IP_CT_DIR_ORIGINAL).Family(family);
+            RuleBuilder Original() =>
+                (
+                    isTracked
+                        ? rule.Direction(IP_CT_DIR_ORIGINAL)
+                        : rule.HasBits(NFT_CT_STATE, NF_CT_STATE_UNTRACKED_BIT)
+                ).Family(family);
 
             RuleBuilder HasNoPorts() =>
                 new[] { PortRange.Tcp, PortRange.Udp, PortRange.Sctp, icmp }.Aggregate(Original(), (match, protocol) =>
@@ -133,7 +146,7 @@ internal sealed class DenialRecords(RuleBuilder rule, FilterSets sets)
 
                 RuleBuilder IsOutside()
                 {
-                    var source = isOnHost ? AddressField.Client : AddressField.Source;
+                    var source = usesClient ? AddressField.Client : AddressField.Source;
                     var peer = new PeerField(table, family, isSource ? source : AddressField.Destination);
                     return sets.NotAmong(Original(), peer, cluster, isRestricting: false);
                 }
@@ -143,11 +156,11 @@ internal sealed class DenialRecords(RuleBuilder rule, FilterSets sets)
             void Record(Layout layout, Func<RuleBuilder> match)
             {
                 var set = AddSet(table, chain, layout, family, isOnHost);
-                End(match().Meta(NFT_META_L4PROTO, icmp).Record(family, layout.Fields, SourcePort, set, isOnHost));
+                End(match().Meta(NFT_META_L4PROTO, icmp).Record(family, layout.Fields, SourcePort, set, usesClient));
                 End(
                     match()
                         .MetaNot(NFT_META_L4PROTO, icmp)
-                        .Record(family, layout.Fields, DestinationPort, set, isOnHost)
+                        .Record(family, layout.Fields, DestinationPort, set, usesClient)
                 );
             }
         }

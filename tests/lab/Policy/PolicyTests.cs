@@ -98,6 +98,43 @@ public sealed class PolicyTests(ThreeHostCluster cluster) : IClassFixture<ThreeH
     }
 
     [NatFact]
+    public async Task Packets_that_the_host_does_not_track_are_listed_when_denied_and_pass_when_allowed()
+    {
+        await using var lab = await PolicyLab.Create(
+            cluster,
+            PolicyDifferentialTests.PodOptions,
+            "-o policy=closed shop"
+        );
+        var (web, ctl) = (await lab.Run(0, "shop", "web"), cluster.H1.Ctl);
+        const string Untracked = """
+            table ip cache {
+              chain output { type filter hook output priority raw; udp dport 99 notrack; }
+            }
+            """;
+        using var server = cluster.H1.Namespace.Enter(() => new UdpClient(99));
+        using var client = lab.Matrix[web].Enter(() => new UdpClient(99));
+        (await cluster.H1.Namespace.Run("nft", Untracked)).EnsureSuccess();
+        try
+        {
+            Send(client, Host1);
+            Assert.Matches(@"shop/web +\S+ +99/udp +denied", await ctl.RunChecked("policy denied"));
+            Assert.Equal(0, server.Available);
+
+            await ctl.RunChecked("policy allow shop/web 10.0.0.1 99/udp");
+            await Eventually.IsTrue(
+                () => Send(client, Host1) && server.Available > 0,
+                "nothing arrived",
+                10,
+                lab.Hosts
+            );
+        }
+        finally
+        {
+            await cluster.H1.Namespace.Run("nft", "delete table ip cache");
+        }
+    }
+
+    [NatFact]
     public async Task NodePort_of_any_node_admits_only_the_clients_that_a_rule_allows()
     {
         await using var lab = await PolicyLab.Create(
