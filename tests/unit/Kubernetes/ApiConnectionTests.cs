@@ -39,27 +39,66 @@ public sealed class ApiConnectionTests : IDisposable
         await Assert.ThrowsAsync<KubernetesException>(() => api.Get("echo", default));
     }
 
-    private static X509Certificate2 CreateCertificate(string name)
+    [Theory]
+    [InlineData("root", "", true)]
+    [InlineData("intermediate", "", true)]
+    [InlineData("server", "", true)]
+    [InlineData("other", "", false)]
+    [InlineData("intermediate", "forged", false)]
+    [InlineData("intermediate", "expired", false)]
+    [InlineData("intermediate", "misnamed", false)]
+    public async Task Any_certificate_of_a_valid_chain_can_be_the_trusted_one(
+        string trusted,
+        string flaw,
+        bool connects
+    )
+    {
+        using var root = CreateCertificate("root");
+        using var intermediate = CreateCertificate("intermediate", root);
+        using var namesake = CreateCertificate("intermediate", root);
+        using var leaf = CreateCertificate("server", flaw == "forged" ? namesake : intermediate, flaw);
+        await using var server = await Start(leaf, intermediate);
+        var anchor = new[] { root, intermediate, leaf }.FirstOrDefault(c => c.Subject == $"CN={trusted}") ?? namesake;
+        await File.WriteAllTextAsync(Credentials.AuthorityPath, anchor.ExportCertificatePem());
+        using var api = Connect(server);
+
+        var failure = await Record.ExceptionAsync(() => api.Get("echo", default));
+
+        Assert.Equal(connects ? null : typeof(KubernetesException), failure?.GetType());
+    }
+
+    private static X509Certificate2 CreateCertificate(string name, X509Certificate2? issuer = null, string flaw = "")
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var (request, names) = (
             new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256),
             new SubjectAlternativeNameBuilder()
         );
-        names.AddIpAddress(IPAddress.Loopback);
+        names.AddIpAddress(flaw == "misnamed" ? IPAddress.IPv6Loopback : IPAddress.Loopback);
         request.CertificateExtensions.Add(names.Build());
-        return request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
+        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(name != "server", false, 0, true));
+        if (issuer is null)
+            return request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
+        var end = flaw == "expired" ? issuer.NotBefore.AddHours(1) : issuer.NotAfter;
+        using var signed = request.Create(issuer, issuer.NotBefore, end, RandomNumberGenerator.GetBytes(8));
+        return signed.CopyWithPrivateKey(key);
     }
 
     /// <summary>Starts a server that describes each request in a compressed response.</summary>
-    private static async Task<WebApplication> Start(X509Certificate2 certificate)
+    private static async Task<WebApplication> Start(X509Certificate2 certificate, params X509Certificate2[] chain)
     {
         var builder = WebApplication.CreateEmptyBuilder(new());
         builder
             .WebHost.UseKestrelCore()
             .ConfigureKestrel(kestrel =>
                 kestrel.Listen(IPAddress.Loopback, 0, listener =>
-                    listener.UseHttps(new HttpsConnectionAdapterOptions { ServerCertificate = certificate })
+                    listener.UseHttps(
+                        new HttpsConnectionAdapterOptions
+                        {
+                            ServerCertificate = certificate,
+                            ServerCertificateChain = new(chain),
+                        }
+                    )
                 )
             );
         var app = builder.Build();

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 
 namespace IpvlanActors.Daemon.Runtimes.Kubernetes;
@@ -66,12 +67,27 @@ internal sealed class ApiServerHandler : HttpMessageHandler
             new SocketsHttpHandler
             {
                 UseProxy = false,
-                SslOptions = { CertificateChainPolicy = trust },
+                SslOptions = { CertificateChainPolicy = trust, RemoteCertificateValidationCallback = IsTrusted },
                 AutomaticDecompression = DecompressionMethods.GZip,
                 ConnectTimeout = ConnectTimeout,
                 KeepAlivePingDelay = PingDelay,
                 KeepAlivePingTimeout = PingTimeout,
             }
         );
+
+        // Go trusts every certificate in the file, whereas .NET accepts a chain only if it ends at a trusted root.
+        bool IsTrusted(object sender, X509Certificate? server, X509Chain? chain, SslPolicyErrors errors)
+        {
+            const X509ChainStatusFlags NoRoot = X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot;
+            if (errors != SslPolicyErrors.RemoteCertificateChainErrors)
+                return errors == SslPolicyErrors.None;
+            return chain!
+                .ChainElements.TakeWhile(e => e.ChainElementStatus.All(s => (s.Status & ~NoRoot) == 0))
+                .Any(e =>
+                    trust.CustomTrustStore.Any(c =>
+                        c.RawDataMemory.Span.SequenceEqual(e.Certificate.RawDataMemory.Span)
+                    )
+                );
+        }
     }
 }
