@@ -14,7 +14,7 @@ internal sealed class PodGrants(PeerIndex index, IReadOnlyList<NetworkId> networ
     /// </summary>
     public List<PodPolicy>? FindPolicies(DirectoryEntry pod, bool isInbound)
     {
-        if (index.Workloads.IsLoading)
+        if (index.Workloads is { IsLoading: true, Policies.IsEmpty: true })
             return [];
         var policies = _policies[pod.Names.Namespace]
             .Where(p => (isInbound ? p.Ingress : p.Egress) is not null)

@@ -13,7 +13,7 @@ public sealed record Workloads(string Network)
 
     public bool IsIgnored { get; private init; }
 
-    /// <summary>Whether the objects have not been read yet, so that any pod may be isolated.</summary>
+    /// <summary>Whether some objects have not been read yet. Without policies, any pod may then be isolated.</summary>
     public bool IsLoading { get; init; }
 
     public ImmutableArray<PodPolicy> Policies { get; init; } = [];

@@ -2,7 +2,6 @@ using System.IO.Pipelines;
 using System.Text;
 using IpvlanActors.Daemon.Features.Policy;
 using IpvlanActors.Daemon.Runtimes.Kubernetes;
-using Microsoft.Extensions.Time.Testing;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Kubernetes.FakeApiServer;
 
@@ -64,6 +63,7 @@ public sealed class ObjectMirrorTests : IDisposable
         await Update(Page("b"));
 
         Assert.Equal((start, names), (_server.GetParameters("continue")[^1], Names));
+        Assert.Null(_server.GetParameters("resourceVersion")[^1]);
     }
 
     [Theory]
@@ -80,19 +80,70 @@ public sealed class ObjectMirrorTests : IDisposable
         await Update(Reply(Added("c", "9")));
 
         Assert.Equal("a b c", Names);
-        Assert.Equal("|7|8|8", string.Join('|', _server.GetParameters("resourceVersion")));
+        Assert.Equal("0|7|8|8", string.Join('|', _server.GetParameters("resourceVersion")));
     }
 
     [Theory]
-    [InlineData(410, """{ "kind": "Status" }""")]
-    [InlineData(504, """{ "kind": "Status", "details": { "causes": [{ "reason": "ResourceVersionTooLarge" }] } }""")]
-    public async Task Objects_are_listed_again_if_the_server_lacks_their_version(int status, string body)
+    [InlineData(410, """{ "kind": "Status" }""", "?fieldSelector=a&resourceVersion=7")]
+    [InlineData(
+        504,
+        """{ "kind": "Status", "details": { "causes": [{ "reason": "ResourceVersionTooLarge" }] } }""",
+        "?fieldSelector=a&limit=500&continue="
+    )]
+    public async Task Objects_are_listed_again_if_the_server_lacks_their_version(int status, string body, string query)
     {
         await Update(Page("a"));
         await Update(Reply(body, status));
         await Update(Page("b"));
 
-        Assert.Equal("b", Names);
+        Assert.Equal(("b", query), (Names, _server.Requests.Last().Query));
+    }
+
+    [Fact]
+    public async Task Repeated_expiry_is_reported_and_doubles_the_pause_until_two_minutes_are_calm()
+    {
+        await Update(Page("a"));
+        await Update(Refuse(410));
+        for (var i = 0; i < 7; i++)
+        {
+            await Update(Page("a"));
+            await Assert.ThrowsAsync<KubernetesException>(() => Update(Refuse(410)));
+        }
+
+        await Update(Page("a"));
+        _clock.Advance(TimeSpan.FromMinutes(2));
+        await Update(Refuse(410));
+        await Update(Page("a"));
+
+        double[] expected = [0.8, 1.6, 3.2, 6.4, 12.8, 25.6, 30, 30, 0.8];
+        Assert.Equal(expected.Length, _clock.Pauses.Count);
+        Assert.All(_clock.Pauses.Select((p, i) => p.TotalSeconds / expected[i]), r => Assert.InRange(r, 0.99, 1.25));
+    }
+
+    [Fact]
+    public async Task List_may_arrive_slowly_and_in_pieces_but_not_stay_silent()
+    {
+        var stream = new Pipe(new(pauseWriterThreshold: 1, resumeWriterThreshold: 1));
+        var listing = Update(new HttpResponseMessage { Content = new StreamContent(stream.Reader.AsStream()) });
+        const string Body = """
+            { "kind": "PodList", "other": [{ "metadata": {} }],
+              "items": [{ "metadata": { "name": "a" } }, { "items": [{}], "metadata": { "name": "b" } }],
+              "metadata": { "resourceVersion": "7" } }
+            """;
+        foreach (var piece in Encoding.UTF8.GetBytes(Body).Chunk(7))
+        {
+            await stream.Writer.WriteAsync(piece);
+            _clock.Advance(TimeSpan.FromSeconds(5));
+        }
+
+        await stream.Writer.CompleteAsync();
+        await listing;
+        Assert.Equal("a b", Names);
+
+        _server.Script(new HttpResponseMessage { Content = new StreamContent(new Pipe().Reader.AsStream()) });
+        var silent = _server.Api.List("api/v1/pods", "", _ => 0, default);
+        _clock.Advance(TimeSpan.FromSeconds(25));
+        await Assert.ThrowsAsync<KubernetesException>(() => silent);
     }
 
     [Fact]
@@ -110,7 +161,7 @@ public sealed class ObjectMirrorTests : IDisposable
         var failure = await Assert.ThrowsAsync<KubernetesException>(() => watching.WaitAsync(TimeSpan.FromMinutes(1)));
         Assert.Contains("cannot reach the Kubernetes API", failure.Message, StringComparison.Ordinal);
         await Update(Reply(Added("c", "9")));
-        Assert.Equal("|7|8", string.Join('|', _server.GetParameters("resourceVersion")));
+        Assert.Equal("0|7|8", string.Join('|', _server.GetParameters("resourceVersion")));
     }
 
     private static HttpResponseMessage Page(string name, string next = "") =>
@@ -129,19 +180,5 @@ public sealed class ObjectMirrorTests : IDisposable
     {
         _server.Script(responses);
         return _mirror.Update(default);
-    }
-
-    /// <summary>Records each pause and ends it immediately. Timeouts expire only when the clock is advanced.</summary>
-    private sealed class PauselessClock : FakeTimeProvider
-    {
-        public List<TimeSpan> Pauses { get; } = [];
-
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
-        {
-            if (state is CancellationTokenSource)
-                return base.CreateTimer(callback, state, dueTime, period);
-            Pauses.Add(dueTime);
-            return System.CreateTimer(callback, state, TimeSpan.Zero, period);
-        }
     }
 }

@@ -91,6 +91,10 @@ public sealed partial class CompilerTests
         Assert.Equal((FilterVerdict.Deny, FilterVerdict.Allow), GetDefaults(known));
         Assert.Equal(
             (FilterVerdict.Allow, FilterVerdict.Allow),
+            GetDefaults(new("pods") { IsLoading = true, Policies = [policy with { Namespace = "b" }] })
+        );
+        Assert.Equal(
+            (FilterVerdict.Allow, FilterVerdict.Allow),
             GetDefaults(known with { Pods = known.Pods.Add("a/new", new([], []) { Uid = "new" }) })
         );
 

@@ -11,7 +11,7 @@ public sealed class WorkloadWatcherTests : IDisposable
 {
     private const string Empty = """{ "metadata": { "resourceVersion": "1" }, "items": [] }""";
 
-    private readonly FakeApiServer _server = new();
+    private readonly FakeApiServer _server = new(new PauselessClock());
     private readonly Func<Task>[] _steps;
     private Workloads _workloads = WorkloadWatcher.Loading;
 
@@ -38,6 +38,32 @@ public sealed class WorkloadWatcherTests : IDisposable
     }
 
     [Fact]
+    public async Task Policies_and_the_pods_of_this_node_are_published_while_the_list_of_all_pods_is_slow()
+    {
+        await Step(0, List("5", "", Item("a", "5")));
+        Assert.Equal((true, 1, 0), (_workloads.IsLoading, _workloads.Policies.Length, _workloads.Pods.Count));
+
+        await Assert.ThrowsAsync<KubernetesException>(() => Step(3, List("7", "", Item("web", "6")), "closed"));
+
+        Assert.EndsWith(",spec.nodeName=n1", _server.GetParameters("fieldSelector")[1], StringComparison.Ordinal);
+        Assert.Equal((true, "shop/web"), (_workloads.IsLoading, _workloads.Pods.Keys.Single().Text));
+
+        await Step(1, List("8", "", Item("db", "8")));
+        await Step(2, Empty);
+        await Step(3);
+        Assert.Equal((false, "shop/db"), (_workloads.IsLoading, _workloads.Pods.Keys.Single().Text));
+    }
+
+    [Fact]
+    public async Task First_policy_of_a_running_node_waits_for_the_pods()
+    {
+        await Step(0, Empty);
+        await Step(0, Event("ADDED", Item("a", "2")));
+
+        Assert.False(_workloads.IsActive);
+    }
+
+    [Fact]
     public async Task Watch_resumes_at_the_last_version_and_lists_again_when_that_has_expired()
     {
         await Step(1, Empty);
@@ -55,7 +81,7 @@ public sealed class WorkloadWatcherTests : IDisposable
         await Step(0, List("20", "", Item("c", "15")));
 
         Assert.Equal(["c"], _workloads.Policies.Select(p => p.Name));
-        Assert.Equal("1|4|9|", string.Join('|', _server.GetParameters("resourceVersion")[3..]));
+        Assert.Equal("0|0||1|4|9|9", string.Join('|', _server.GetParameters("resourceVersion")));
     }
 
     [Theory]
@@ -98,7 +124,7 @@ public sealed class WorkloadWatcherTests : IDisposable
 
     private static string Event(string type, string item) => $$"""{ "type": "{{type}}", "object": {{item}} }""" + "\n";
 
-    /// <summary>Runs the service for policies (0), pods (1) or namespaces (2) once.</summary>
+    /// <summary>Runs the service for policies (0), pods (1), namespaces (2) or this node's pods (3) once.</summary>
     private Task Step(int service, params string[] responses)
     {
         _server.Script([.. responses.Select(body => FakeApiServer.Reply(body))]);

@@ -15,7 +15,15 @@ internal sealed class ObjectMirror<T>(KubernetesApi api, string path, Func<JsonN
     /// <summary>A watch counts as working once it has been open for this long.</summary>
     private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(1);
 
+    /// <summary>The pauses before a new list, and the calm time that resets them. client-go uses the same.</summary>
+    private static readonly TimeSpan FirstRelistDelay = TimeSpan.FromSeconds(0.8);
+    private static readonly TimeSpan MaxRelistDelay = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan CalmTime = TimeSpan.FromMinutes(2);
+
     private volatile SortedMap<ObjectKey, T>? _items;
+
+    /// <summary>How many times in close succession a version was unavailable, and when it last was.</summary>
+    private (int Count, long Time) _expiries;
 
     /// <summary>The pages of an unfinished list, and the name of the next one.</summary>
     private (SortedMap<ObjectKey, T> Items, string Next)? _partial;
@@ -25,6 +33,9 @@ internal sealed class ObjectMirror<T>(KubernetesApi api, string path, Func<JsonN
 
     /// <summary>The watch that the last call left running, or null.</summary>
     private Task? _watch;
+
+    /// <summary>The oldest resource version that the next list may have, or empty for the newest.</summary>
+    public string ListVersion { private get; set; } = KubernetesApi.AnyVersion;
 
     /// <summary>The objects by <see cref="WorkloadReader.GetKey"/>, or null until they have been listed.</summary>
     public SortedMap<ObjectKey, T>? Items => _items;
@@ -44,19 +55,31 @@ internal sealed class ObjectMirror<T>(KubernetesApi api, string path, Func<JsonN
         }
         catch (KubernetesException e) when (e.IsVersionUnavailable || e.Status == HttpStatusCode.BadRequest)
         {
-            (_version, _partial) = (null, null);
-            if (version is null || !e.IsVersionUnavailable) // Only the expiry of a watch is routine.
+            // A cache that is at least as new as an expired watch will do. Anything else needs the database.
+            var hasExpired = version is not null && e.Status == HttpStatusCode.Gone;
+            (ListVersion, _version, _partial) = (hasExpired ? _version! : "", null, null);
+            var isRepeated = _expiries.Count > 0 && api.Clock.GetElapsedTime(_expiries.Time) < CalmTime;
+            _expiries = (isRepeated ? _expiries.Count + 1 : 1, api.Clock.GetTimestamp());
+            if (version is null || !e.IsVersionUnavailable || isRepeated) // Only a watch's single expiry is routine.
                 throw;
         }
     }
 
     private async Task List(CancellationToken stop)
     {
+        if (_expiries.Count > 0 && _partial is null)
+            await Task.Delay(Backoff.GetDelay(_expiries.Count - 1, FirstRelistDelay, MaxRelistDelay), api.Clock, stop);
         var (items, next) = _partial ?? (SortedMap<ObjectKey, T>.Empty, "");
         do
         {
             _partial = (items, next);
-            var page = await api.List(path, next, item => (Key: WorkloadReader.GetKey(item), Value: read(item)), stop);
+            var page = await api.List(
+                path,
+                next,
+                item => (Key: WorkloadReader.GetKey(item), Value: read(item)),
+                stop,
+                ListVersion
+            );
             items = page.Items.Aggregate(items, (all, item) => all.SetItem(item.Key, item.Value));
             next = page.Next;
             _version = next.Length == 0 ? page.Version : null;

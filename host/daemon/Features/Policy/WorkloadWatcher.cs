@@ -14,6 +14,9 @@ internal sealed class WorkloadWatcher
     private const string Pods =
         "api/v1/pods?fieldSelector=spec.hostNetwork%3Dfalse,status.phase!%3DSucceeded,status.phase!%3DFailed";
 
+    /// <summary>Most lists take less than this, and need no separate one of the node's own pods.</summary>
+    private static readonly TimeSpan SlowListTime = TimeSpan.FromSeconds(1);
+
     private readonly Lock _lock = new();
     private readonly TaskCompletionSource _hasPolicies = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly KubernetesApi _api;
@@ -25,10 +28,17 @@ internal sealed class WorkloadWatcher
     /// <summary>The policies as a list. It is replaced only with them, because that recompiles all filters.</summary>
     private (object? Source, ImmutableArray<PodPolicy> List) _listed;
 
+    /// <summary>The pods of this node, which stand in for all pods during a slow start.</summary>
+    private ObjectMirror<PodInfo>? _ownPods;
+    private volatile bool _isLoading = true;
+
     public WorkloadWatcher(KubernetesApi api, Action<Workloads> publish)
     {
         (_api, _publish) = (api, publish);
-        _policies = new(api, "apis/networking.k8s.io/v1/networkpolicies", WorkloadReader.ReadPolicy, Publish);
+        _policies = new(api, "apis/networking.k8s.io/v1/networkpolicies", WorkloadReader.ReadPolicy, Publish)
+        {
+            ListVersion = "", // An outdated cache could lack a policy that was in force before the restart.
+        };
         _pods = new(api, Pods, WorkloadReader.ReadPod, Publish);
         _namespaces = new(api, "api/v1/namespaces", WorkloadReader.ReadLabels, Publish);
     }
@@ -46,6 +56,11 @@ internal sealed class WorkloadWatcher
             Follow("namespaces", _namespaces) with
             {
                 WaitUntilNeeded = _hasPolicies.Task.WaitAsync,
+            },
+            new("the watch of this node's pods", FollowOwnPods)
+            {
+                WaitUntilNeeded = _hasPolicies.Task.WaitAsync,
+                ToleratedFailures = int.MaxValue, // The watch of all pods reports them.
             },
         ];
 
@@ -80,6 +95,16 @@ internal sealed class WorkloadWatcher
                 ),
         };
 
+    private async Task FollowOwnPods(CancellationToken stop)
+    {
+        await Task.Delay(SlowListTime, _api.Clock, stop);
+        var path = $"{Pods},spec.nodeName%3D{Uri.EscapeDataString(_api.Credentials.ReadIdentity().Name)}";
+        _ownPods ??= new(_api, path, WorkloadReader.ReadPod, Publish);
+        while (_isLoading)
+            await _ownPods.Update(stop);
+    }
+
+    /// <summary>At the start, partial objects are published too, so that fewer new pods are isolated.</summary>
     private void Publish()
     {
         lock (_lock)
@@ -88,21 +113,26 @@ internal sealed class WorkloadWatcher
                 return;
             if (policies.IsEmpty)
             {
+                _isLoading = false;
                 _publish(Loading with { IsLoading = false });
                 return;
             }
 
             _hasPolicies.TrySetResult();
-            if ((_pods.Items, _namespaces.Items) is not ({ } pods, { } namespaces))
+            var (pods, namespaces) = (_pods.Items, _namespaces.Items);
+            if (pods is not null && namespaces is not null)
+                _isLoading = false;
+            else if (!_isLoading)
                 return;
             if (_listed.Source != policies)
                 _listed = (policies, [.. policies.Values]);
             _publish(
                 new(PodNetwork.Name)
                 {
+                    IsLoading = _isLoading,
                     Policies = _listed.List,
-                    Pods = pods,
-                    Namespaces = namespaces,
+                    Pods = pods ?? _ownPods?.Items ?? Loading.Pods,
+                    Namespaces = namespaces ?? Loading.Namespaces,
                 }
             );
         }

@@ -18,6 +18,9 @@ internal sealed class KubernetesApi(
 {
     public const string Nodes = "api/v1/nodes";
 
+    /// <summary>The resource version that accepts whatever the server's cache has.</summary>
+    public const string AnyVersion = "0";
+
     private const string Json = "application/json";
     private const string MergePatch = "application/strategic-merge-patch+json";
     private const string MetadataOnly = $"{Json};as=PartialObjectMetadata;g=meta.k8s.io;v=v1";
@@ -30,7 +33,10 @@ internal sealed class KubernetesApi(
     private const int UnpingedWatchSeconds = 15;
 
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>The longest silence before or during a list.</summary>
     private static readonly TimeSpan PageTimeout = TimeSpan.FromSeconds(25);
+    private static readonly TimeSpan ListTime = TimeSpan.FromMinutes(10);
 
     /// <summary>The total time that a request waits while it is throttled. It then fails, which is reported.</summary>
     private static readonly TimeSpan MaxThrottledTime = TimeSpan.FromSeconds(10);
@@ -39,6 +45,8 @@ internal sealed class KubernetesApi(
     private volatile bool _hasPings;
 
     public PodCredentials Credentials => credentials;
+
+    public TimeProvider Clock => clock;
 
     /// <summary>The namespace of ipvland's own objects.</summary>
     public string Namespace => field ??= credentials.ReadIdentity().Namespace;
@@ -83,26 +91,30 @@ internal sealed class KubernetesApi(
     /// <param name="path">The path, with or without a query.</param>
     /// <param name="start">The previous page's <see cref="ListPage{T}.Next"/>, or empty for the first page.</param>
     /// <param name="read">Must not keep any node of the object, because its buffer is reused.</param>
-    public Task<ListPage<T>> List<T>(string path, string start, Func<JsonNode, T> read, CancellationToken cancel)
+    /// <param name="version">
+    /// The oldest acceptable resource version, which lets the server's cache reply, or empty for a consistent read.
+    /// </param>
+    public Task<ListPage<T>> List<T>(
+        string path,
+        string start,
+        Func<JsonNode, T> read,
+        CancellationToken cancel,
+        string version = ""
+    )
     {
-        var url = AddQuery(path, $"limit={PageSize}&continue={Uri.EscapeDataString(start)}");
-        return Send(new(HttpMethod.Get, url) { Timeout = PageTimeout }, Read, cancel);
+        // With a limit, the server would read exactly that version from its database.
+        var query =
+            start.Length > 0 || version.Length == 0 ? $"limit={PageSize}&continue={Uri.EscapeDataString(start)}"
+            : version == AnyVersion ? $"limit={PageSize}&resourceVersion={AnyVersion}"
+            : $"resourceVersion={Uri.EscapeDataString(version)}";
+        var request = new Request(HttpMethod.Get, AddQuery(path, query)) { Timeout = PageTimeout, BodyTime = ListTime };
+        return Send(request, Read, cancel);
 
         async Task<ListPage<T>> Read(Stream body, CancellationToken timeout)
         {
-            using var document = await JsonDocument.ParseAsync(body, default, timeout);
-            var page = document.RootElement is { ValueKind: JsonValueKind.Object } root
-                ? JsonObject.Create(root)
-                : null;
-
-            // Mistaking another response for an empty list would remove every policy.
-            return (string?)page?["metadata"]?["resourceVersion"] is { Length: > 0 } version
-                ? new(
-                    [.. (page["items"] as JsonArray ?? []).OfType<JsonNode>().Select(read)],
-                    version,
-                    (string?)page["metadata"]?["continue"] ?? ""
-                )
-                : throw new JsonException();
+            using var silence = new CancellationTokenSource(PageTimeout, clock);
+            using var ended = CancellationTokenSource.CreateLinkedTokenSource(silence.Token, timeout);
+            return await new ListReader<T>(read).Read(body, () => silence.CancelAfter(PageTimeout), ended.Token);
         }
     }
 
@@ -273,7 +285,3 @@ internal sealed class KubernetesApi(
         public override string ToString() => $"{Method} /{WithoutQuery(Path)}";
     }
 }
-
-/// <param name="Version">The resource version of the whole list.</param>
-/// <param name="Next">Names the next page, or is empty on the last one.</param>
-internal sealed record ListPage<T>(ImmutableArray<T> Items, string Version, string Next);
