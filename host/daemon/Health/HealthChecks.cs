@@ -107,6 +107,7 @@ internal static class HealthChecks
             .. PodmanChecks.Check(Files, view, Environment.MachineName, rules),
             .. DockerChecks.CheckPublishedPorts(view),
             .. KubernetesChecks.Check(Files, view, watchesPolicies: settings.Kubernetes?.EnforcesPolicies == true),
+            .. KubernetesChecks.CheckProxyMode(Files, view),
             .. settings.Kubernetes is null ? [] : KubernetesChecks.CheckPlugin(Files, view),
             .. ClusterChecks.CheckListeners(settings, DateTime.Now),
         ];

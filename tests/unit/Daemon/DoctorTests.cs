@@ -48,6 +48,24 @@ public sealed class DoctorTests : DoctorTestBase
         Assert.Single(KubernetesChecks.Check(Machine, Scene.View, watchesPolicies: true)); // It has no network "pods".
     }
 
+    [Fact]
+    public void Node_with_kube_proxy_in_ipvs_mode_gets_a_warning_if_it_has_a_NAT_network()
+    {
+        var network = Scene.View.Networks.Values.First();
+        var spec = Support.Domains.Spec("10.244.0.0/16", "parent=eth0 nat=on");
+        var view = Scene.View with
+        {
+            Networks = Scene.View.Networks.SetItem(network.Network, network with { Spec = spec }),
+        };
+        WriteFile("/proc/net/dev", "  eth0: 0 0");
+        Assert.Empty(KubernetesChecks.CheckProxyMode(Machine, view));
+
+        WriteFile("/proc/net/dev", "  eth0: 0 0\nkube-ipvs0: 0 0");
+
+        AssertFinding(KubernetesChecks.CheckProxyMode(Machine, view), "kubernetes", "warning", "ipvs", "nftables");
+        Assert.Empty(KubernetesChecks.CheckProxyMode(Machine, Scene.View));
+    }
+
     [Theory]
     [InlineData("containerd", "/etc/containerd/config.toml", "  bin_dir = \"/usr/lib/cni\"", "/usr/lib/cni")]
     [InlineData("containerd\0--config\0/etc/c.toml", "/etc/c.toml", "cni.bin_dirs = ['/a', '/b'] # '/c'", "/a")]

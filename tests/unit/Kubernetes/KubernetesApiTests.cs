@@ -92,10 +92,40 @@ public sealed class KubernetesApiTests : IDisposable
     {
         _responses["kubeadm-config"] = Map("ClusterConfiguration", kubeadm);
         _responses["kube-proxy"] = Map("config.conf", proxy);
+        _responses["nodes"] = (200, """{ "metadata": { "resourceVersion": "1" }, "items": [{ "spec": {} }] }""");
         Assert.Equal(expected, string.Join(' ', (await PodSubnets.Find(_api, default)).Subnets));
 
         static (int, string) Map(string key, string text) =>
             (200, new JsonObject { ["data"] = new JsonObject { [key] = text } }.ToJsonString());
+    }
+
+    [Theory]
+    [InlineData("k3s.io", "server", "10.42.1.0/24", "10.42.0.0/16")]
+    [InlineData("k3s.io", "server --cluster-cidr 10.42.0.0/20,fd42::/56", "10.42.1.0/24", "10.42.0.0/20 fd42::/56")]
+    [InlineData(
+        "rke2.io",
+        "server --cluster-cidr 10.42.0.0/20 --cluster-cidr fd42::/56",
+        "10.42.1.0/24",
+        "10.42.0.0/20 fd42::/56"
+    )]
+    [InlineData("example.com", "--cluster-cidr 10.1.0.0/16", "10.43.0.0/24", "10.42.0.0/15")]
+    public async Task Pod_subnets_otherwise_come_from_the_Nodes(
+        string domain,
+        string arguments,
+        string block,
+        string expected
+    )
+    {
+        var annotation = new JsonArray([.. arguments.Split(' ').Select(a => (JsonNode)a)]).ToJsonString();
+        var annotations = new JsonObject { [$"{domain}/node-args"] = annotation }.ToJsonString();
+        var list = $$"""
+            { "metadata": { "resourceVersion": "1" }, "items": [
+              { "spec": { "podCIDRs": ["10.42.0.0/24"] } },
+              { "metadata": { "annotations": {{annotations}} }, "spec": { "podCIDRs": ["{{block}}"] } }] }
+            """;
+        _responses["nodes"] = (200, list);
+
+        Assert.Equal(expected, string.Join(' ', (await PodSubnets.Find(_api, default)).Subnets));
     }
 
     [Theory]

@@ -26,6 +26,17 @@ public sealed class PodNetworkTests
     }
 
     [Theory]
+    [InlineData("10.42.1.0/24", true)]
+    [InlineData("10.244.1.0/24", false)]
+    [InlineData("fd42::/64", false)]
+    public void Network_that_does_not_include_the_podCIDR_of_its_family_is_reported(string block, bool isReported)
+    {
+        var warning = PodSubnets.FindMismatch(Spec("10.244.0.0/16", "parent=eth0"), [P(block)]);
+
+        Assert.Equal(isReported, warning?.Text.Contains($"podCIDR {block}", StringComparison.Ordinal) == true);
+    }
+
+    [Theory]
     [InlineData(true, "", "eth1")]
     [InlineData(true, "dummy", "eth0")]
     [InlineData(true, "wireguard", "eth0")]

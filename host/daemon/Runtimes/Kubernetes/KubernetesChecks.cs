@@ -24,6 +24,26 @@ internal static class KubernetesChecks
         );
     }
 
+    /// <summary>Recognises kube-proxy's ipvs mode by the link that holds the addresses of all Services.</summary>
+    public static IEnumerable<HealthCondition> CheckProxyMode(MachineFiles machine, HostView view)
+    {
+        if (
+            view.Networks.Values.Any(n => n.Spec is { HasNat: true })
+            && machine
+                .ReadLines("/proc/net/dev")
+                .Any(l => l.TrimStart().StartsWith("kube-ipvs0:", StringComparison.Ordinal))
+        )
+        {
+            yield return CheckResult.Warning(
+                "kubernetes",
+                "kube-proxy's ipvs mode is not supported, and this node has its link kube-ipvs0. Pods cannot reach "
+                    + "Services on other nodes, and NetworkPolicies may not apply to Services",
+                "Set kube-proxy's mode to iptables or nftables. Then reboot the node, or run 'ip link del kube-ipvs0' "
+                    + "and 'ipvsadm --clear'."
+            );
+        }
+    }
+
     /// <summary>Reports a plugin outside containerd's directories while no container is attached.</summary>
     public static IEnumerable<HealthCondition> CheckPlugin(MachineFiles machine, HostView view)
     {

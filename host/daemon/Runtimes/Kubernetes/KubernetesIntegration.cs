@@ -32,7 +32,7 @@ internal sealed class KubernetesIntegration
                 _jobs.Add(new AuthoritySecret(enrolment, _api, store).Job);
         }
 
-        _jobs.AddRange(network.Job, Readiness.Job, Readiness.TaintJob);
+        _jobs.AddRange(network.Job, network.NodeJob, Readiness.Job, Readiness.TaintJob);
         if (!settings.EnforcesPolicies)
             return;
         var watcher = new WorkloadWatcher(_api, w => enrolment.Node.Writers.Workloads.Current = w);

@@ -16,12 +16,21 @@ internal sealed class PodNetwork(EnrolmentService enrolment, KubernetesApi api, 
     private static readonly TimeSpan MismatchDelay = TimeSpan.FromSeconds(15);
 
     private long? _mismatchSince;
+    private volatile IReadOnlyList<Prefix> _nodeBlocks = [];
 
     public Job Job =>
         new(HealthCodes.PodNetwork, Run)
         {
             Interval = TimeSpan.FromSeconds(1),
             DescribeFailure = e => HealthCondition.Error(HealthCodes.PodNetwork, e.Message),
+        };
+
+    /// <summary>Reads this Node's podCIDRs. They never change, but are assigned some time after its creation.</summary>
+    public Job NodeJob =>
+        new("the Node's podCIDRs", ReadNodeBlocks)
+        {
+            Interval = TimeSpan.FromMinutes(1),
+            ToleratedFailures = int.MaxValue, // Other jobs report an outage of the API server.
         };
 
     /// <summary>Whether pods use this network, or null if this host cannot know yet.</summary>
@@ -95,8 +104,17 @@ internal sealed class PodNetwork(EnrolmentService enrolment, KubernetesApi api, 
             await Create(stop);
         enrolment.Node.Writers.CreationFailures.Current = [];
         ParentProblem = FindParentProblem();
-        var condition = ParentProblem ?? FindWarning();
+        var mismatch = Spec is { HasNat: true } spec ? PodSubnets.FindMismatch(spec, _nodeBlocks) : null;
+        var condition = ParentProblem ?? FindWarning() ?? mismatch;
         enrolment.Models.Reported.Set(HealthCodes.PodNetwork, condition is null ? [] : [condition]);
+    }
+
+    private async Task ReadNodeBlocks(CancellationToken stop)
+    {
+        if (_nodeBlocks.Count == 0)
+            _nodeBlocks = PodSubnets.ReadBlocks(
+                await api.Get(KubernetesApi.GetNodePath(api.Credentials.ReadIdentity().Name), stop)
+            );
     }
 
     private HealthCondition? FindParentProblem()
