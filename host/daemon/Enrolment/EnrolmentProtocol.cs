@@ -16,7 +16,11 @@ internal sealed record Greeting(
     Guid Cluster,
     string? Registry,
     IReadOnlyList<string>? Others = null
-);
+)
+{
+    /// <summary>The client's address as the server sees it, or null before version 1.2.</summary>
+    public string? Client { get; init; }
+}
 
 /// <summary>The only request of a connection. Only hosts that want to join need no certificate.</summary>
 /// <param name="Host">The ID of a joining host, or default from version 0.10.</param>

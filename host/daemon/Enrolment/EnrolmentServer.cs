@@ -30,7 +30,10 @@ internal sealed class EnrolmentServer(EnrolmentService enrolment)
                 enrolment.ClusterId,
                 enrolment.Registry,
                 [.. enrolment.ReachableHosts.Take(AddressFollower.MaxSeeds)]
-            );
+            )
+            {
+                Client = $"{(remote.Address.IsIPv4MappedToIPv6 ? remote.Address.MapToIPv4() : remote.Address)}",
+            };
             await EnrolmentProtocol.Write(stream, greeting, EnrolmentJson.Default.Greeting, timeout.Token);
             var request = await EnrolmentProtocol.Read(stream, EnrolmentJson.Default.PeerRequest, timeout.Token);
             var response = await Handle(request, remote.Address, peer, cancel);

@@ -64,8 +64,8 @@ internal sealed record JoinClusterCommand(EnrolmentService Enrolment, JoinCluste
             Request.Advertise ?? (isKept ? previous!.Address : null),
             source
         );
-        if (address.Refused is { } unusable)
-            return unusable;
+        if (address.Refusal is { } unusable)
+            return ExplainTranslation(unusable, greeting);
         var cluster = new ClusterContact(client, contact.Value, greeting, Enrolment.Node.Clock);
         var issued = hasCertificate
             ? null
@@ -116,6 +116,18 @@ internal sealed record JoinClusterCommand(EnrolmentService Enrolment, JoinCluste
             RefusalCodes.IdentityChanged,
             $"{cause} It is taking a new identity. Join again with a token in a few seconds."
         );
+
+    /// <summary>Names a NAT router between this host and the cluster, if the cluster has seen another address.</summary>
+    private Refusal ExplainTranslation(Refusal refusal, Greeting greeting) =>
+        Ip.TryParse(greeting.Client, out var seen) && !seen.IsLoopback && !Enrolment.Models.OwnAddresses.Contains(seen)
+            ? refusal with
+            {
+                Text =
+                    $"{refusal.Text} This host is behind NAT: the cluster sees it as {seen}. Hosts must reach each "
+                    + "other at their own addresses, so connect them with a VPN and join through that. See 'Hosts "
+                    + "behind NAT' in the manual's cluster.md.",
+            }
+            : refusal;
 
     private async Task<Result<PeerResponse>> RequestCertificate(
         EnrolmentClient client,
@@ -189,10 +201,10 @@ internal sealed record JoinClusterCommand(EnrolmentService Enrolment, JoinCluste
             var dialBack = new PeerRequest(PeerRequest.DialBack, Address: Enrolment.Self);
             if (
                 await cluster.Refresh(deadline) is { } host
-                && await Enrolment.Send(host, dialBack, deadline) is { Refused: { } unreachable }
+                && await Enrolment.Send(host, dialBack, deadline) is { Refusal: { } unreachable }
             )
             {
-                return unreachable;
+                return new(ExplainTranslation(unreachable, cluster.Greeting));
             }
         }
 

@@ -1,4 +1,5 @@
 using IpvlanActors.Tests.Lab.Kernel;
+using IpvlanActors.Tests.Lab.Nat;
 using IpvlanActors.Tests.Lab.Support;
 using Xunit;
 
@@ -117,6 +118,25 @@ public sealed class JoinTests : EnrolmentTestBase
         await H2.Daemon.Start();
         await H2.WaitForCondition("fenced");
         await H2.Ctl.RunChecked("cluster leave --force");
+        await AssertStandalone(H2);
+    }
+
+    [NatFact]
+    public async Task Host_whose_address_is_translated_is_told_so()
+    {
+        const string Translation = """
+            table ip router {
+              chain input { type nat hook input priority 100; ip saddr 10.0.0.2 snat to 10.0.0.99; }
+            }
+            """;
+        await StartStandalone(2);
+        var join = await H1.GetJoinCommand("init");
+        Assert.DoesNotContain("NAT", (await H2.Ctl.Run($"{join} --advertise 10.0.0.99")).Err, StringComparison.Ordinal);
+        (await H1.Namespace.Run("nft", Translation)).EnsureSuccess();
+        await H2.Namespace.Ip("addr add 10.5.0.2/24 dev eth0");
+
+        await H2.AssertRefused($"{join} --advertise 10.0.0.99", "behind NAT: the cluster sees it as 10.0.0.99");
+        await H2.AssertRefused($"{join} --advertise 10.5.0.2", "behind NAT: the cluster sees it as 10.0.0.99");
         await AssertStandalone(H2);
     }
 
