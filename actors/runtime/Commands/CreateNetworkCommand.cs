@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Runtime.Clients;
 using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Networks.Lan;
 using IpvlanActors.Runtime.Runtimes;
 using Wire = IpvlanActors.Client.Wire;
 
@@ -153,9 +154,14 @@ internal sealed class CreateNetworkHandler(CommandContext context)
         {
             if (PolicyNetworks.GetVerdict(spec) != FilterVerdict.Allow)
                 await context.Services.Steps.Sync(); // Probes the kernel for the warnings.
+            var warnings = ListNetworkHostsCommand.GetWarnings(id, spec, context.Node);
+            var misfit = context.Models.View.Current.Networks.GetValueOrDefault(id)
+                is { Spec.Mode: IpvlanMode.L2 } network
+                ? await await context.Kernel.Read(k => LanFit.Check(network, k))
+                : null;
             return new NetworkReply(id, spec.Name)
             {
-                Warnings = ListNetworkHostsCommand.GetWarnings(id, spec, context.Node),
+                Warnings = misfit is null ? warnings : warnings.Add(misfit.Message),
             };
         }
 

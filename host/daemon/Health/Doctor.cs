@@ -6,6 +6,7 @@ using IpvlanActors.Daemon.Runtimes.Podman;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Journal;
 using IpvlanActors.Netlink;
+using IpvlanActors.Runtime.Networks.Lan;
 using Microsoft.Data.Sqlite;
 using SQLitePCL;
 
@@ -32,6 +33,7 @@ internal static class Doctor
         var paths = PathChecks.Run(PathChecks.GetTargets(models));
         var tunnels = TunnelChecks.Run(daemon.Settings.Fabric, models);
         var routers = ReturnRouteChecks.Run(daemon.Node.Context, new("/"));
+        var gateways = CheckGateways(models.View.Current);
         var sources = SourceAddressChecks.Run(daemon.Node.Context);
         var containerRules = ContainerRuleChecks.Run(models.View.Current);
         var tracking = TrackingChecks.Run(models.View.Current);
@@ -61,6 +63,7 @@ internal static class Doctor
             .. await tunnels,
             .. Feature.All.SelectMany(f => f.Diagnose(models, observed)),
             .. await routers,
+            .. await gateways,
             .. await sources,
             .. await firewall,
             .. await containerRules,
@@ -162,6 +165,15 @@ internal static class Doctor
     {
         using var kernel = new LinuxKernel(asMacvlan: MacvlanOverride.IsEnabled);
         return kernel.FindObstacles(parents);
+    }
+
+    private static async Task<IEnumerable<HealthCondition>> CheckGateways(HostView view)
+    {
+        using var kernel = new LinuxKernel(asMacvlan: MacvlanOverride.IsEnabled);
+        var routers = DefaultRouters.Read(new("/"));
+        var routed = view.Networks.Values.Where(n => routers.ContainsKey((n.Parent?.Name.Value ?? "", IpFamily.V4)));
+        var problems = await Task.WhenAll(routed.Select(network => LanFit.Check(network, kernel)));
+        return problems.OfType<HealthCondition>().Select(p => CheckResult.Warning(p.Code, p.Text, p.Advice));
     }
 
     private static ObservedKernel ObserveKernel()

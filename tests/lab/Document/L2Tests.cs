@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using IpvlanActors.Tests.Lab.Support;
 using Xunit;
 
@@ -23,6 +24,34 @@ public class L2Tests(SingleHostFixture fixture) : SingleHostTestBase(fixture)
             ]
         );
         await container.AssertCanPing("192.168.1.1");
+    }
+
+    [LabFact]
+    public async Task Create_and_doctor_name_a_subnet_or_gateway_that_does_not_fit_the_LAN()
+    {
+        await Host.Namespace.Ip("route add default via 192.168.1.254 dev eth0");
+        try
+        {
+            await Check("--subnet=198.51.100.0/24", "'--subnet 192.168.1.0/24 --gateway 192.168.1.254'");
+            await Check("--subnet=192.168.1.0/24 --gateway=192.168.1.77", "'--gateway 192.168.1.254'");
+            await Check("--subnet=192.168.1.0/24 --gateway=192.168.1.254", null);
+            await Check("--subnet=192.168.1.0/24 --gateway=192.168.1.1", null); // a second router, which answers
+            await Check("--subnet=198.51.100.0/24", null, parent: "eth0.99");
+        }
+        finally
+        {
+            await Host.Namespace.Ip("route del default via 192.168.1.254");
+        }
+
+        async Task Check(string options, string? fix, string parent = "eth0")
+        {
+            var created = (await Host.Ctl.Run($"network create {options} -o parent={parent} lan")).EnsureSuccess();
+            var findings = (await Host.Ctl.Doctor()).Findings.Where(f => f.Check == "gateway");
+            await Host.Ctl.RunChecked("network rm lan");
+            Assert.All([created.Err, string.Concat(findings.Select(f => f.Advice))], text =>
+                Assert.Matches(fix is null ? "^$" : Regex.Escape(fix), text)
+            );
+        }
     }
 
     [LabFact]
