@@ -299,7 +299,7 @@ public sealed class LinuxKernel : IKernel
             CreateVlan o => _links.Create(o),
             CreateRuntimeLink o => _links.Create(o),
             CreateNatLink o => new NatLink(_connection, _links, _guard).Create(o),
-            SetHairpin o => HairpinOps.Set(_connection, o),
+            SetHairpin o => HairpinOps.Set(_connection, _links, o),
             SetEncryption o => new EncryptionOps(_connection).Set(o, _links),
             SetNat o => _nat.Set(o),
             DeleteConnections o => _nat.Delete(o),

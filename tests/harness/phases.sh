@@ -82,6 +82,11 @@ phase_unit-seeds() {
 # Nine daemons need a whole CPU. With a third of one, they miss their own deadlines.
 phase_agents() { IPVLAND_LAB_KERNELS=1 run_lab agents Enrolment.AgentTests; }
 
+# br_netfilter would change every bridge of the other tests, including their switches.
+phase_bridge-parent() {
+  LAB_MODULES+=" br_netfilter" IPVLAND_LAB_KERNELS=1 run_lab bridge-parent Nat.BridgeParentTests
+}
+
 # In a tier, the excluded tests have phases of their own.
 phase_lab() {
   ! is_tier || set -- --without Enrolment.AgentTests --without Probe_suggests_modprobe

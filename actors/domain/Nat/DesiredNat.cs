@@ -72,7 +72,10 @@ public sealed record DesiredNat(NatRules? Rules, ImmutableArray<LinkName> Parent
     {
         var (hairpins, names) = (Rules?.Hairpins ?? [], Parents.Select(CreateNatLink.GetName).ToHashSet());
         var surplus = observed.Hairpins.ExceptBy(hairpins.Select(h => h.Parent), h => h.Parent);
-        var unused = observed.Links.Where(l => l.Alias == CreateNatLink.Alias && !names.Contains(l.Name));
+        names.UnionWith(hairpins.Select(h => Hairpin.GetBypass(h.Parent)));
+        var unused = observed.Links.Where(l =>
+            l.Alias is CreateNatLink.Alias or Hairpin.BypassAlias && !names.Contains(l.Name)
+        );
         return new()
         {
             BeforeRoutes =

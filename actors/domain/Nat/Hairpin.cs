@@ -7,10 +7,21 @@ namespace IpvlanActors.Domain.Nat;
 /// <param name="Subnets">The networks' subnets in ascending order, or empty if the parent has no such filters.</param>
 public sealed record Hairpin(LinkName Parent, ImmutableArray<Prefix> Subnets)
 {
+    /// <summary>
+    /// A parent that is a bridge has a VLAN link, through which the packets that <c>br_netfilter</c> has already
+    /// translated pass ipvlan and enter the host.
+    /// </summary>
+    public const string BypassAlias = "ipvland:nat-bypass";
+
+    public const string BypassPrefix = "ipvfwd-";
+
     /// <summary>Whether an observed filter is missing, surplus or outdated.</summary>
     public bool NeedsRepair { get; init; }
 
     public LinkName NatLink => CreateNatLink.GetName(Parent);
+
+    public static LinkName GetBypass(LinkName parent) =>
+        LinkName.Parse(BypassPrefix + CreateNatLink.GetName(parent).Value[CreateNatLink.NamePrefix.Length..]);
 
     public bool Equals(Hairpin? other) =>
         other is not null
@@ -26,5 +37,5 @@ public sealed record SetHairpin(Hairpin Hairpin) : KernelOp
     public override bool IsNeededBy(NetworkSpec? spec, LinkName? parent) => parent == Hairpin.Parent;
 
     public override string ToString() =>
-        $"tc filter {(Hairpin.Subnets.IsEmpty ? "del" : "add")} dev {Hairpin.Parent} ingress (pref 210 to 212)";
+        $"tc filter {(Hairpin.Subnets.IsEmpty ? "del" : "add")} dev {Hairpin.Parent} ingress (pref 209 to 212)";
 }

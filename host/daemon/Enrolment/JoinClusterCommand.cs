@@ -117,7 +117,7 @@ internal sealed record JoinClusterCommand(EnrolmentService Enrolment, JoinCluste
             $"{cause} It is taking a new identity. Join again with a token in a few seconds."
         );
 
-    /// <summary>Names a NAT router between this host and the cluster, if the cluster has seen another address.</summary>
+    /// <summary>Adds the cause if the cluster sees this host at an address that it does not have.</summary>
     private Refusal ExplainTranslation(Refusal refusal, Greeting greeting) =>
         Ip.TryParse(greeting.Client, out var seen) && !seen.IsLoopback && !Enrolment.Models.OwnAddresses.Contains(seen)
             ? refusal with

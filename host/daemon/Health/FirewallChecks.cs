@@ -42,6 +42,7 @@ internal static class FirewallChecks
                     .Concat(EvaluateForwarding(n.Spec!, n.Parent.Name, ruleset, machine))
                     .Concat(PublishedPortChecks.CheckBans(n, view, ruleset))
                     .Concat(PublishedPortChecks.CheckOutboundBans(n, ruleset))
+                    .Concat(PublishedPortChecks.CheckBridgeBans(n, ruleset, machine))
                     .Concat(
                         kernel is null ? [] : PublishedPortChecks.CheckOtherLinks(n, view, ruleset, kernel, machine)
                     )
@@ -133,7 +134,8 @@ internal static class FirewallChecks
     ) =>
         from subnet in network.Subnets
         where network.HasNat
-        let uplink = GetUplink(machine, subnet)
+        let link = GetUplink(machine, subnet)
+        let uplink = link == parent ? NatChecks.FindBypass(machine, parent, subnet.Prefix.Family) ?? link : link
         where uplink is not null && (network.HasHairpin || uplink != parent)
         from drop in ruleset.FindDroppingChains(subnet.Prefix, uplink.Value, isForwarded: true, Traffic.Published)
         select CheckResult.Warning(

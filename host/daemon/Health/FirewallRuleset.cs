@@ -110,6 +110,30 @@ internal sealed class FirewallRuleset
                 && connection.IsAnyOf(Get(s.Body, "left"), GetElements(Get(s.Body, "right"), chain)) != true
             );
 
+    /// <summary>Returns the chains in which a rule may drop forwarded packets because of their input link.</summary>
+    public IEnumerable<FirewallChain> FindForwardBans(LinkName link)
+    {
+        var chains = _baseChains.Where(c => c.Hook == "forward").Select(c => c.Chain).ToList();
+        for (var i = 0; i < chains.Count; i++)
+        {
+            var (chain, rules) = (chains[i], _rules.GetValueOrDefault(chains[i], []));
+            var jumps = rules.SelectMany(GetStatements).Where(s => s.Kind is "jump" or "goto");
+            chains.AddRange([.. jumps.Select(s => chain with { Name = Text(Get(s.Body, "target")) }).Except(chains)]);
+            if (rules.Where(MayDrop).SelectMany(GetStatements).Any(s => s.Kind == "match" && NamesLink(s.Body, chain)))
+                yield return chain;
+        }
+
+        bool NamesLink(JsonElement match, FirewallChain chain) =>
+            Text(Get(Get(Get(match, "left"), "meta"), "key")) is "iifname" or "iif"
+            && Text(Get(match, "op")) == "=="
+            && GetElements(Get(match, "right"), chain)
+                .Select(Text)
+                .Any(name =>
+                    name == link.Value
+                    || (name.EndsWith('*') && link.Value.StartsWith(name[..^1], StringComparison.Ordinal))
+                );
+    }
+
     /// <summary>Returns whether a rule jumps to the target before another accepts a subnet's published ports.</summary>
     public bool JumpsTo(FirewallChain chain, string target, Prefix subnet) =>
         _rules

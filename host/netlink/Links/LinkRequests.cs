@@ -37,14 +37,26 @@ internal static class LinkRequests
         int index,
         int baseIndex,
         (LinkName Name, VlanId Id) vlan
+    ) => CreateVlan(ref writer, sequence, (index, baseIndex), vlan.Name, vlan.Id.Value, protocol: []);
+
+    /// <param name="protocol">The tag's EtherType in network byte order, or empty for 802.1Q.</param>
+    public static void CreateVlan(
+        ref NetlinkWriter writer,
+        uint sequence,
+        (int Link, int Base) indexes,
+        LinkName name,
+        ushort id,
+        scoped ReadOnlySpan<byte> protocol
     )
     {
-        BeginCreate(ref writer, sequence, index, vlan.Name);
-        writer.U32(IfLink.IFLA_LINK, (uint)baseIndex);
+        BeginCreate(ref writer, sequence, indexes.Link, name);
+        writer.U32(IfLink.IFLA_LINK, (uint)indexes.Base);
         var info = writer.Open(IfLink.IFLA_LINKINFO);
         writer.Bytes(IfLink.IFLA_INFO_KIND, "vlan"u8);
         var data = writer.Open(IfLink.IFLA_INFO_DATA);
-        writer.U16(IfLink.IFLA_VLAN_ID, vlan.Id.Value);
+        writer.U16(IfLink.IFLA_VLAN_ID, id);
+        if (!protocol.IsEmpty)
+            writer.Bytes(IfLink.IFLA_VLAN_PROTOCOL, protocol);
         writer.Close(data);
         writer.Close(info);
         writer.End();

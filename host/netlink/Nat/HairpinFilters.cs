@@ -8,11 +8,13 @@ namespace IpvlanActors.Netlink.Nat;
 /// <summary>Lists and encodes the tc filters of a <see cref="Hairpin"/>.</summary>
 /// <param name="Parent">The index of the parent.</param>
 /// <param name="NatLink">The index of the parent's NAT link.</param>
-internal sealed record HairpinFilters(int Parent, int NatLink)
+/// <param name="IsBridge">Whether the parent is a bridge.</param>
+internal sealed record HairpinFilters(int Parent, int NatLink, bool IsBridge)
 {
     /// <summary>The mark of packets that the host hands to the parent. Containers do not see it.</summary>
     public const uint Mark = (uint)Ownership.RouteProtocol << 24;
 
+    private const ushort BypassPriority = 209;
     private const ushort DeliverPriority = 210;
     private const ushort Ipv4Priority = 211;
     private const ushort Ipv6Priority = 212;
@@ -21,6 +23,9 @@ internal sealed record HairpinFilters(int Parent, int NatLink)
     /// <summary>Lets ipvlan deliver the packets that come from the NAT link.</summary>
     private Filter Deliver => new(Parent, Filter.Ingress, 0, DeliverPriority, ETH_P_ALL, Mark);
 
+    /// <summary>Tags translated packets for the <see cref="BypassLink"/>. A redirect would detach conntrack.</summary>
+    private Filter Bypass => new(Parent, Filter.Ingress, 0, BypassPriority, ETH_P_ALL, NatLayout.TranslatedMark);
+
     /// <summary>Returns the filters in the order of installation, in which no packet loops or is lost.</summary>
     public List<FilterReply> List(IReadOnlyCollection<Prefix> subnets) =>
         subnets.Count == 0
@@ -28,6 +33,7 @@ internal sealed record HairpinFilters(int Parent, int NatLink)
             :
             [
                 new(Deliver, null, null, 0),
+                .. IsBridge ? [new(Bypass, null, null, 0)] : Array.Empty<FilterReply>(),
                 new(Turn(Filter.Egress), null, null, 0),
                 new(Turn(Filter.Ingress), null, null, 0),
                 .. subnets.Select(s => new FilterReply(ForSubnet(NatLink, s), null, s, 0)),
@@ -49,7 +55,7 @@ internal sealed record HairpinFilters(int Parent, int NatLink)
     {
         var kind =
             filter.Destination is not null ? "flower"
-            : filter.Filter == Deliver ? "fw"
+            : filter.Filter == Deliver || filter.Filter == Bypass ? "fw"
             : "matchall";
         var options = FilterMessages.Begin(ref writer, sequence, filter.Filter, kind);
         if (filter.Destination is { } subnet)
@@ -67,6 +73,10 @@ internal sealed record HairpinFilters(int Parent, int NatLink)
             SetMark(ref writer, 0, TC_ACT_OK);
             writer.Close(actions);
         }
+        else if (filter.Filter == Bypass)
+        {
+            WriteTagging(ref writer);
+        }
         else
         {
             var actions = writer.Open(TCA_MATCHALL_ACT);
@@ -81,7 +91,7 @@ internal sealed record HairpinFilters(int Parent, int NatLink)
     private bool IsOurs(FilterReply found) =>
         found.Destination is { } subnet
             ? found.Filter == ForSubnet(found.Filter.Link, subnet)
-            : found.Filter == Deliver || found.Filter == Turn(found.Filter.Parent);
+            : found.Filter == Deliver || found.Filter == Bypass || found.Filter == Turn(found.Filter.Parent);
 
     /// <summary>Sends packets from the NAT link to the parent's ingress, without their conntrack entry.</summary>
     private Filter Turn(uint direction) => new(NatLink, direction, 0, TurnPriority, ETH_P_ALL, 1);
@@ -90,6 +100,18 @@ internal sealed record HairpinFilters(int Parent, int NatLink)
         subnet.Family == IpFamily.V4
             ? new(link, Filter.Ingress, 0, Ipv4Priority, ETH_P_IP, TunnelHop.GetHostNumber(subnet.First))
             : new(link, Filter.Ingress, 0, Ipv6Priority, ETH_P_IPV6, TunnelHop.GetHostNumber(subnet.First));
+
+    private static void WriteTagging(ref NetlinkWriter writer)
+    {
+        writer.U32(TCA_FW_MASK, NatLayout.TranslatedMark);
+        var actions = writer.Open(TCA_FW_ACT);
+        var parameters = new tc_vlan { action = TC_ACT_OK, v_action = TCA_VLAN_ACT_PUSH };
+        var push = FilterMessages.BeginAction(ref writer, "vlan", TCA_VLAN_PARMS, parameters);
+        writer.U16(TCA_VLAN_PUSH_VLAN_ID, 0);
+        writer.Bytes(TCA_VLAN_PUSH_VLAN_PROTOCOL, BypassLink.Protocol);
+        FilterMessages.EndAction(ref writer, push);
+        writer.Close(actions);
+    }
 
     private static void WriteTracking(ref NetlinkWriter writer)
     {

@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Nat;
+using IpvlanActors.Netlink.Links;
 using IpvlanActors.Netlink.Traffic;
 
 namespace IpvlanActors.Netlink.Nat;
@@ -12,25 +13,46 @@ internal static class HairpinOps
         {
             if (links.Find(l => l.Index == natLink.ParentIndex) is not { } parent)
                 continue;
-            var filters = new HairpinFilters(parent.Index, natLink.Index);
+            var filters = new HairpinFilters(parent.Index, natLink.Index, parent.Kind == "bridge");
             var found = filters.Read(socket);
             var subnets = found.Select(f => f.Destination).OfType<Prefix>().Distinct().OrderBy(s => s.First).ToList();
             if (found.Count > 0)
             {
                 yield return new(parent.Name, [.. subnets])
                 {
-                    NeedsRepair = !found.ToHashSet().SetEquals(filters.List(subnets)),
+                    NeedsRepair =
+                        !found.ToHashSet().SetEquals(filters.List(subnets))
+                        || (
+                            filters.IsBridge
+                            && parent.Up
+                            && !BypassLink.IsComplete(links.Find(l => l.Name == Hairpin.GetBypass(parent.Name)))
+                        ),
                 };
             }
         }
     }
 
-    public static KernelFault? Set(NetlinkConnection connection, SetHairpin op)
+    public static KernelFault? Set(NetlinkConnection connection, HostLinks links, SetHairpin op)
     {
         var (hairpin, socket) = (op.Hairpin, connection.Host);
-        var filters = new HairpinFilters(connection.IndexOf(hairpin.Parent), connection.IndexOf(hairpin.NatLink));
+        var parent = KernelTables.FindLink(socket, hairpin.Parent)?.Link;
+        var filters = new HairpinFilters(
+            parent?.Index ?? 0,
+            connection.IndexOf(hairpin.NatLink),
+            parent?.Kind == "bridge"
+        );
         if (filters.Parent == 0 || (filters.NatLink == 0 && !hairpin.Subnets.IsEmpty))
             return Errno.Fault(Errno.ENODEV, op.ToString(), $"link {hairpin.Parent} or {hairpin.NatLink} not found");
+        if (
+            filters.IsBridge
+            && parent!.Up
+            && !hairpin.Subnets.IsEmpty
+            && BypassLink.Create(connection, links, parent) is { } fault
+        )
+        {
+            return fault;
+        }
+
         var (found, desired) = (filters.Read(socket), filters.List(hairpin.Subnets));
         foreach (var surplus in found.Except(desired))
         {
@@ -66,7 +88,7 @@ internal static class HairpinOps
             {
                 SuggestedFix =
                     "Use a kernel with the modules sch_ingress, cls_flower, cls_fw, cls_matchall, act_ct, act_mirred "
-                    + "and act_skbedit, or use ipvlan_mode=l3s without ipvlan_flag.",
+                    + "and act_skbedit, and act_vlan for a bridge, or use ipvlan_mode=l3s without ipvlan_flag.",
             }
             : failure.ToFault(op.ToString());
 }

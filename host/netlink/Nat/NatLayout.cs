@@ -10,10 +10,10 @@ namespace IpvlanActors.Netlink.Nat;
 internal sealed class NatLayout
 {
     /// <summary>
-    /// The packet mark that triggers a second route lookup. ipvlan considers only routes through the parent, whereas
-    /// translated traffic must follow all of the host's routes.
+    /// The mark bit of translated packets. On output it triggers a second route lookup, because ipvlan considers only
+    /// routes through the parent. On a bridge's input it selects the <see cref="BypassLink"/>.
     /// </summary>
-    private const uint RerouteMark = 0x100000;
+    public const uint TranslatedMark = 0x100000;
 
     private const AddressField Source = AddressField.Source;
     private const AddressField Destination = AddressField.Destination;
@@ -64,9 +64,9 @@ internal sealed class NatLayout
 
         // Replies to clients that have a route to the container are not translated, and stay on the parent.
         chains["mark_translated"] = new([
-            _rule.Direction(IP_CT_DIR_ORIGINAL).AddPacketMark(RerouteMark),
-            IsForwardedPort().AddPacketMark(RerouteMark),
-            _rule.IsLocal(Destination).AddPacketMark(RerouteMark),
+            _rule.Direction(IP_CT_DIR_ORIGINAL).AddPacketMark(TranslatedMark),
+            IsForwardedPort().AddPacketMark(TranslatedMark),
+            _rule.IsLocal(Destination).AddPacketMark(TranslatedMark),
         ]);
         chains["confine"] = new(_confine);
 
@@ -86,6 +86,8 @@ internal sealed class NatLayout
         chains["output"] = ToPorts(NF_INET_LOCAL_OUT, except: Loopback6);
         chains["reroute"] = new(_reroute, new(NF_INET_LOCAL_OUT, -150) { Type = "route" });
         chains["postrouting"] = new(_postrouting, new(NF_INET_POST_ROUTING, 100) { Type = "nat" });
+        if (!rules.Hairpins.IsEmpty)
+            chains["bridged"] = MarkBridged(rules.Hairpins.SelectMany(h => h.Subnets));
         if (!rules.ServiceAddresses.IsEmpty)
             chains["services"] = CloseHostPorts(rules.ServiceAddresses);
         return _table;
@@ -95,6 +97,33 @@ internal sealed class NatLayout
         new(
             [_rule.Address(except, isSource: false).Return(), _rule.IsLocal(Destination).Jump("ports")],
             new(hook, -100) { Type = "nat" }
+        );
+
+    /// <summary>
+    /// Follows destination NAT. With <c>br_netfilter</c>, a bridge runs this hook before its filters and ipvlan.
+    /// Bypassed packets do not pass it again, so any from the bypass link were tagged by another machine.
+    /// </summary>
+    private NftChain MarkBridged(IEnumerable<Prefix> subnets) =>
+        new(
+            [
+                _rule.Meta(NFT_META_IIFNAME, Encoding.ASCII.GetBytes(Hairpin.BypassPrefix)).Drop(),
+                _rule.MetaNot(NFT_META_IIFKIND, [.. "bridge"u8, .. new byte[10]]).Return(),
+                .. subnets.SelectMany(
+                    IEnumerable<NftRule> (subnet) =>
+                        [
+                            IsForwardedPort()
+                                .Direction(IP_CT_DIR_ORIGINAL)
+                                .Address(subnet, isSource: false)
+                                .AddPacketMark(TranslatedMark),
+                            _rule
+                                .HasBits(NFT_CT_STATUS, IPS_SRC_NAT)
+                                .Direction(IP_CT_DIR_REPLY)
+                                .Address(subnet, isSource: false)
+                                .AddPacketMark(TranslatedMark),
+                        ]
+                ),
+            ],
+            new(NF_INET_PRE_ROUTING, -99)
         );
 
     /// <summary>Connections to published ports have another destination by the time they reach this hook.</summary>
@@ -158,7 +187,7 @@ internal sealed class NatLayout
 
             // IPv6 finds the route through the NAT link in the first lookup.
             if (family == IpFamily.V4)
-                _reroute.Add(IsIn(family, set, set).AddPacketMark(RerouteMark));
+                _reroute.Add(IsIn(family, set, set).AddPacketMark(TranslatedMark));
             else
                 _confine.Add(IsIn(family, set, set).Link(NFT_META_OIFNAME, hairpin.NatLink).Return());
         }

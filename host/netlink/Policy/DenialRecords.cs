@@ -100,8 +100,9 @@ internal sealed class DenialRecords(RuleBuilder rule, FilterSets sets)
         var rules = new List<NftRule>();
 
         // The host may have tracking turned off for some packets, as for NodeLocal DNSCache.
+        bool[] tracking = isOnHost ? [true, false] : [true];
         var cases =
-            from isTracked in isOnHost ? [true, false] : new[] { true }
+            from isTracked in tracking
             from filter in families
             select (filter.Local.Family, filter.ClusterAddresses, isTracked);
         foreach (var (family, cluster, isTracked) in cases)

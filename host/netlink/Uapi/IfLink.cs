@@ -27,6 +27,7 @@ internal static class IfLink
     public const ushort IFLA_INFO_DATA = 2;
 
     public const ushort IFLA_VLAN_ID = 1;
+    public const ushort IFLA_VLAN_PROTOCOL = 5;
 
     public const ushort IFLA_MACVLAN_MODE = 1;
     public const uint MACVLAN_MODE_BRIDGE = 4;

@@ -40,14 +40,18 @@ internal static class TrafficControl
     public const ushort TCA_MATCHALL_ACT = 2;
 
     public const ushort TCA_FW_ACT = 4;
+    public const ushort TCA_FW_MASK = 5;
 
     public const ushort TCA_SKBEDIT_PARMS = 2;
     public const ushort TCA_SKBEDIT_PRIORITY = 3;
     public const ushort TCA_SKBEDIT_MARK = 5;
 
     public const ushort TCA_VLAN_PARMS = 2;
+    public const ushort TCA_VLAN_PUSH_VLAN_ID = 3;
+    public const ushort TCA_VLAN_PUSH_VLAN_PROTOCOL = 4;
     public const ushort TCA_VLAN_PUSH_ETH_DST = 7;
     public const ushort TCA_VLAN_PUSH_ETH_SRC = 8;
+    public const int TCA_VLAN_ACT_PUSH = 2;
     public const int TCA_VLAN_ACT_POP_ETH = 4;
     public const int TCA_VLAN_ACT_PUSH_ETH = 5;
 

@@ -62,7 +62,7 @@ public sealed class NatNodeTests : IAsyncLifetime
 
         foreach (var name in new[] { "db", "web" })
             Assert.IsNotType<Refused>(await _node.Ask(new RemoveNetworkCommand(name)));
-        const string Removal = "tc filter del dev eth0 ingress (pref 210 to 212)";
+        const string Removal = "tc filter del dev eth0 ingress (pref 209 to 212)";
         await Eventually.True(() => _host.Kernel.Log.Contains(Removal), "the filters are removed");
     }
 

@@ -73,6 +73,13 @@ internal static class NatChecks
             );
     }
 
+    /// <summary>Returns the input link that forward chains see instead of a bridge, or null if there is none.</summary>
+    public static LinkName? FindBypass(MachineFiles machine, LinkName parent, IpFamily family) =>
+        machine.ReadNumber($"/proc/sys/net/bridge/bridge-nf-call-{(family == IpFamily.V4 ? "ip" : "ip6")}tables") == 1
+        && machine.Exists($"/proc/sys/net/ipv4/conf/{Hairpin.GetBypass(parent)}")
+            ? Hairpin.GetBypass(parent)
+            : null;
+
     /// <summary>Returns the links of the default routes, which the kernel lists in order of preference.</summary>
     public static List<string> GetDefaultLinks(MachineFiles machine, IpFamily family) =>
         [

@@ -30,6 +30,24 @@ internal static class PublishedPortChecks
                 + "nat=full."
         );
 
+    /// <summary>Warns of bans that name a bridge, whose translated packets arrive on another link.</summary>
+    public static IEnumerable<HealthCondition> CheckBridgeBans(
+        HostNetworkState network,
+        FirewallRuleset ruleset,
+        MachineFiles machine
+    ) =>
+        from bypass in network
+            .Spec!.Subnets.Select(s => NatChecks.FindBypass(machine, network.Parent!.Name, s.Prefix.Family))
+            .OfType<LinkName>()
+            .Distinct()
+        from chain in ruleset.FindForwardBans(network.Parent!.Name).Except(ruleset.FindForwardBans(bypass))
+        select CheckResult.Warning(
+            FirewallChecks.Check,
+            $"the rules for {network.Parent!.Name} in {chain} do not apply to the published ports of network "
+                + $"{network.Spec!.Name}. With br_netfilter, their packets arrive on {bypass}",
+            $"Repeat those rules with the input interface {bypass}."
+        );
+
     /// <summary>In every mode, packets from containers pass OUTPUT instead of FORWARD.</summary>
     public static IEnumerable<HealthCondition> CheckOutboundBans(HostNetworkState network, FirewallRuleset ruleset) =>
         from subnet in network.Spec!.Subnets
