@@ -111,10 +111,10 @@ internal sealed class PodNetwork(EnrolmentService enrolment, KubernetesApi api, 
 
     private async Task ReadNodeBlocks(CancellationToken stop)
     {
-        if (_nodeBlocks.Count == 0)
-            _nodeBlocks = PodSubnets.ReadBlocks(
-                await api.Get(KubernetesApi.GetNodePath(api.Credentials.ReadIdentity().Name), stop)
-            );
+        if (_nodeBlocks.Count > 0)
+            return;
+        var path = KubernetesApi.GetNodePath(api.Credentials.ReadIdentity().Name);
+        _nodeBlocks = PodSubnets.ReadBlocks(await api.Get(path, stop));
     }
 
     private HealthCondition? FindParentProblem()
