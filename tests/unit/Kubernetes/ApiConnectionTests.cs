@@ -96,7 +96,7 @@ public sealed class ApiConnectionTests : IDisposable
                         new HttpsConnectionAdapterOptions
                         {
                             ServerCertificate = certificate,
-                            ServerCertificateChain = new(chain),
+                            ServerCertificateChain = [.. chain],
                         }
                     )
                 )
