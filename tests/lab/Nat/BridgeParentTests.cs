@@ -46,9 +46,8 @@ public sealed class BridgeParentTests(NatHostFixture fixture) : IClassFixture<Na
             10,
             Host
         );
-        await Nft(
-            "table ip bans { chain forward { type filter hook forward priority 0; iifname br0 ip saddr 192.168.1.1 drop; }; }"
-        );
+        await Nft("table ip bans { chain forward { type filter hook forward priority 0; }; }");
+        await Nft("add rule ip bans forward iifname br0 ip saddr 192.168.1.1 drop");
         Assert.Equal("192.168.1.1", await Connect());
         Assert.EndsWith($"input interface {bypass}.", Assert.Single(await GetFindings()), StringComparison.Ordinal);
         await Nft($"add rule ip bans forward iifname {bypass} ip saddr 192.168.1.1 drop");
