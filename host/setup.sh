@@ -2,6 +2,8 @@
 # shellcheck shell=bash
 
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 DEBIAN_FRONTEND=noninteractive
+# cloud-init and systemd services set no HOME, which the caches and the .NET SDK need.
+export HOME=${HOME:-$(getent passwd "$(id -u)" | cut -d: -f6)}
 RID=linux-$(uname -m | sed 's/x86_64/x64/; s/aarch64/arm64/') # .NET's name for this machine
 LAB_KERNEL=tests/lab/uml/umlab.sh
 # what a lab kernel needs for tunnels between racks; others load it by themselves

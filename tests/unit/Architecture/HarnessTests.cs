@@ -46,6 +46,10 @@ public sealed class HarnessTests : IDisposable
         }
     }
 
+    [Fact]
+    public async Task Run_needs_no_HOME_variable() =>
+        Assert.Equal(0, (await Run("env -u HOME -u XDG_CACHE_HOME \"$0/tests/run\" jobs")).Code);
+
     [Theory]
     [InlineData("exit 0", 0)]
     [InlineData("exit 3", 1)]
