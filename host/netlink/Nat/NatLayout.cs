@@ -103,28 +103,22 @@ internal sealed class NatLayout
     /// Follows destination NAT. With <c>br_netfilter</c>, a bridge runs this hook before its filters and ipvlan.
     /// Bypassed packets do not pass it again, so any from the bypass link were tagged by another machine.
     /// </summary>
-    private NftChain MarkBridged(IEnumerable<Prefix> subnets) =>
-        new(
-            [
-                _rule.Meta(NFT_META_IIFNAME, Encoding.ASCII.GetBytes(Hairpin.BypassPrefix)).Drop(),
-                _rule.MetaNot(NFT_META_IIFKIND, [.. "bridge"u8, .. new byte[10]]).Return(),
-                .. subnets.SelectMany(
-                    IEnumerable<NftRule> (subnet) =>
-                        [
-                            IsForwardedPort()
-                                .Direction(IP_CT_DIR_ORIGINAL)
-                                .Address(subnet, isSource: false)
-                                .AddPacketMark(TranslatedMark),
-                            _rule
-                                .HasBits(NFT_CT_STATUS, IPS_SRC_NAT)
-                                .Direction(IP_CT_DIR_REPLY)
-                                .Address(subnet, isSource: false)
-                                .AddPacketMark(TranslatedMark),
-                        ]
-                ),
-            ],
-            new(NF_INET_PRE_ROUTING, -99)
-        );
+    private NftChain MarkBridged(IEnumerable<Prefix> subnets)
+    {
+        List<NftRule> rules = [_rule.Meta(NFT_META_IIFNAME, Encoding.ASCII.GetBytes(Hairpin.BypassPrefix)).Drop()];
+        foreach (var subnet in subnets)
+            rules.AddRange(Mark(subnet, IPS_DST_NAT, IP_CT_DIR_ORIGINAL), Mark(subnet, IPS_SRC_NAT, IP_CT_DIR_REPLY));
+        return new(rules, new(NF_INET_PRE_ROUTING, -99));
+
+        // A physical link has no kind, so a negated match could not exclude it.
+        NftRule Mark(Prefix subnet, uint translation, byte direction) =>
+            _rule
+                .Meta(NFT_META_IIFKIND, [.. "bridge"u8, .. new byte[10]])
+                .HasBits(NFT_CT_STATUS, translation)
+                .Direction(direction)
+                .Address(subnet, isSource: false)
+                .AddPacketMark(TranslatedMark);
+    }
 
     /// <summary>Connections to published ports have another destination by the time they reach this hook.</summary>
     private NftChain CloseHostPorts(IEnumerable<Ip> addresses) =>
