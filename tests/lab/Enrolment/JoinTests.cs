@@ -122,7 +122,7 @@ public sealed class JoinTests : EnrolmentTestBase
     }
 
     [NatFact]
-    public async Task Host_whose_address_is_translated_is_told_so()
+    public async Task Join_reports_a_translated_address()
     {
         const string Translation = """
             table ip router {
