@@ -37,7 +37,7 @@ internal sealed record ExpectedNetwork(
         {
             var nat = options.GetValueOrDefault("nat", "");
             var mode =
-                nat == CniConventions.FullNat ? "l3"
+                nat is CniConventions.FullNat or CniConventions.OnlyNat ? "l3"
                 : BooleanText.Parse(nat) == true ? "l3s"
                 : "l2";
             options.TryAdd("ipvlan_mode", mode);

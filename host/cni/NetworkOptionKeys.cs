@@ -22,6 +22,7 @@ internal static class NetworkOptionKeys
         "default_route",
         "host_access",
         "nat",
+        "nat_allow",
         "addresses",
         "host_address",
         "dns",

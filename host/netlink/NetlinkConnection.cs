@@ -103,14 +103,14 @@ internal sealed class NetlinkConnection : IDisposable
             return 0;
         });
 
-    /// <summary>Returns whether a host link exists, and does not forward the IPv4 packets that it receives.</summary>
-    public bool IsForwardingOff(LinkName link) => RunInHost(() => _sysctls.IsForwardingOff(link));
+    /// <summary>Returns a host link's IPv4 forwarding setting, or an empty string if the link is missing.</summary>
+    public string ReadForwarding(LinkName link) => RunInHost(() => _sysctls.ReadForwarding(link));
 
     /// <exception cref="NetlinkException">The sysctl cannot be written.</exception>
-    public void EnableForwarding(LinkName link) =>
+    public void SetForwarding(LinkName link, string value) =>
         RunInHost(() =>
         {
-            _sysctls.EnableForwarding(link);
+            _sysctls.SetForwarding(link, value);
             return 0;
         });
 

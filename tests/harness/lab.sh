@@ -8,6 +8,8 @@ LAB_PROGRAM=tests/lab/bin/Release/net10.0/IpvlanActors.Tests.Lab.dll
 LAB_MODULES="$TUNNEL_MODULES $NAT_MODULES $ENCRYPTION_MODULES act_pedit act_csum sch_tbf act_police cls_bpf nft_numgen"
 # The rules of ufw and firewalld need these.
 LAB_MODULES+=" nft_limit nft_log nf_log_syslog xt_limit xt_LOG xt_hl ip6t_rt ipt_REJECT ip6t_REJECT udp_diag"
+# br_netfilter changes every bridge of its kernel, so only the tests of host profiles load it.
+PROFILE_MODULES="br_netfilter bonding"
 # Managed programs find .NET through this variable, if it is not in a standard place.
 DOTNET_ROOT=${DOTNET_ROOT:-$(dirname "$(readlink -f "$(command -v dotnet || echo .)")")}
 export DOTNET_ROOT
@@ -100,7 +102,7 @@ run_traffic() {
   local old=""
   [ -z "$2" ] || old=$(tests/upgrade/previous)
   IPVLAND_MINUTES=$2 IPVLAND_OLD_BIN=$old IPVLAND_LAB_SECONDS=$((${2:-0} * 60 + 3600)) IPVLAND_LAB_KERNELS=1 \
-    run_lab "$1" GeneratedTests.Selected_traffic
+    LAB_MODULES="$LAB_MODULES $PROFILE_MODULES" run_lab "$1" GeneratedTests.Selected_traffic
 }
 
 # run_guards [GUARD...]

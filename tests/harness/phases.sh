@@ -82,9 +82,12 @@ phase_unit-seeds() {
 # Nine daemons need a whole CPU. With a third of one, they miss their own deadlines.
 phase_agents() { IPVLAND_LAB_KERNELS=1 run_lab agents Enrolment.AgentTests; }
 
-# br_netfilter would change every bridge of the other tests, including their switches.
-phase_bridge-parent() {
-  LAB_MODULES+=" br_netfilter" IPVLAND_LAB_KERNELS=1 run_lab bridge-parent Nat.BridgeParentTests
+phase_profiles() {
+  LAB_MODULES+=" $PROFILE_MODULES" IPVLAND_LAB_KERNELS=1 run_lab profiles Nat.BridgeParentTests Readme_works_on_a_virt
+}
+
+phase_profiles-slow() {
+  LAB_MODULES+=" $PROFILE_MODULES" IPVLAND_LAB_KERNELS=1 run_lab profiles-slow Nat.HostProfileTests
 }
 
 # In a tier, the excluded tests have phases of their own.

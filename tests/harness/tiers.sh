@@ -3,9 +3,9 @@
 
 # Each phase names the native build in out/bin that it needs: none, with fault injection, or as it is shipped.
 CI_PHASES=({format,lint,analyzers,cluster,web,sample}:none
-  {binaries,install,missing-modules,control,kubernetes,agents,bridge-parent,lab,e2e,upgrade}:faults)
+  {binaries,install,missing-modules,control,kubernetes,agents,profiles,lab,e2e,upgrade}:faults)
 NIGHTLY_PHASES=({lint-selftest,audit-selftest,unit-slow,unit-seeds,web-slow,guards}:none
-  {native,lab-slow,upgrade-slow,kubernetes-slow,control-seeds,traffic-seeds,mutations,runtimes}:faults)
+  {native,lab-slow,profiles-slow,upgrade-slow,kubernetes-slow,control-seeds,traffic-seeds,mutations,runtimes}:faults)
 RELEASE_PHASES=(release:none
   {docker-20,nat,upgrade-0.10,upgrade-oldest,upgrade-first,kubernetes-0.10,load-soak,sample-cluster}:faults
   {docker-long,package,power-cut,compose,image,daemonset,services,arm64}:shipped)
@@ -149,7 +149,7 @@ run_ci() {
   collect_suite e2e upgrade
   ! can_run_kubernetes kubernetes || start_job kubernetes taskset -c "$other" tests/kubernetes/run --built
   phase_agents
-  phase_bridge-parent
+  phase_profiles
   [ -z "${JOBS[kubernetes]:-}" ] || collect_suite kubernetes
   phase_lab
   lab_kernel_has_nat || phase_nat

@@ -108,7 +108,7 @@ public enum KernelChanges : byte
     /// </summary>
     Slaves = 8,
 
-    /// <summary>A policy rule or neighbour entry of ipvland, or any ingress or clsact qdisc or its filters.</summary>
+    /// <summary>A rule or neighbour entry of ipvland, an ingress or clsact qdisc or filter, or forwarding.</summary>
     Forwarding = 16,
 
     /// <summary>Another program's IPv6 route in the main table.</summary>

@@ -112,6 +112,15 @@ public sealed record ObservedAddress(int LinkIndex, InterfaceAddress Address)
 
     /// <summary>Whether ipvland has added it as a <see cref="ServiceBinding"/>.</summary>
     public bool IsService { get; init; }
+
+    /// <summary>Whether its lifetime is limited, as with DHCP and SLAAC.</summary>
+    public bool IsDynamic { get; init; }
+
+    /// <summary>Whether keepalived has recorded that it added the address, which it does since Linux 5.18.</summary>
+    public bool IsFromKeepalived { get; init; }
+
+    /// <summary>Whether it probably moves between hosts. A static /32 or /128 is usually such an address.</summary>
+    public bool MayFloat => IsService || IsFromKeepalived || (Address.Prefix.IsSingle && !IsDynamic);
 }
 
 /// <summary>A container's network namespace and the ipvland links in it.</summary>

@@ -1,6 +1,7 @@
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Domain.Policy;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Domain.ServiceAddresses;
 
@@ -14,25 +15,39 @@ namespace IpvlanActors.Domain.Nat;
 /// <param name="Parents">The parents that need a NAT link.</param>
 public sealed record DesiredNat(NatRules? Rules, ImmutableArray<LinkName> Parents) : IDesiredFeature
 {
+    public ImmutableArray<Hairpin> Hairpins { get; init; } = Rules?.Hairpins ?? [];
+
+    /// <param name="kernel">The host's addresses, or null to omit the gateways.</param>
     /// <param name="leaving">Endpoints that the journal still shows as joined, but whose ports must be closed.</param>
     /// <returns>The rules, or null if no network on this host uses NAT.</returns>
-    public static NatRules? GetRules(HostView view, Fabric? fabric = null, IReadOnlySet<EndpointId>? leaving = null)
+    public static NatRules? GetRules(
+        HostView view,
+        Fabric? fabric = null,
+        IReadOnlySet<EndpointId>? leaving = null,
+        ObservedKernel? kernel = null
+    )
     {
         var sources = GetSubnets(GetNetworks(view));
         if (sources.IsEmpty)
             return null;
-        var forwards = view
+        var publishers = view
             .Endpoints.Values.Where(e => e is { IsJoined: true, Spec.Published: not null })
             .Where(e => leaving?.Contains(e.Endpoint) != true)
             .Where(e => view.Networks.GetValueOrDefault(e.Network) is { Spec.HasNat: true } n && n.Owns(e.Addresses))
             .OrderBy(e => e.Created)
-            .SelectMany(GetForwards);
+            .ToList();
         // L2 subnets are masqueraded too, because the machines on them have no route back to L3S containers.
-        return new(sources, GetSubnets(view.Networks.Values.Where(n => n.Spec is { IsRouted: true })), [.. forwards])
+        return new(
+            sources,
+            GetSubnets(view.Networks.Values.Where(n => n.Spec is { IsRouted: true })),
+            [.. publishers.SelectMany(GetForwards)]
+        )
         {
             TunnelPort = fabric?.LocalVtep?.Port,
             Hairpins = GetHairpins(view),
             ServiceAddresses = [.. DesiredServices.GetHolders(view).Where(h => h.Spec.HasNat).Select(h => h.Address)],
+            Gateways = kernel is null ? [] : [.. GetGateways(view, kernel)],
+            Relays = [.. publishers.SelectMany(e => RelayedPorts.List(e, view.Networks[e.Network].Spec!))],
             Confined = [.. WithParents(GetNetworks(view)).Where(s => s.Subnet.Family == IpFamily.V6)],
             Forwarded = [.. WithParents(GetNetworks(view).Where(n => n.Spec!.HasFullNat))],
         };
@@ -51,14 +66,27 @@ public sealed record DesiredNat(NatRules? Rules, ImmutableArray<LinkName> Parent
         [
             .. GetNetworks(view)
                 .Where(n => n.Spec!.HasHairpin)
-                .GroupBy(n => n.Parent!.Name, (parent, networks) => new Hairpin(parent, GetSubnets(networks))),
+                .GroupBy(n => n.Parent!.Name, (parent, networks) => GetHairpin(parent, networks)),
         ];
+
+    /// <summary>Lets the other hosts and all routed containers reach the subnets with <c>nat=only</c>.</summary>
+    public DesiredNat Admit(IEnumerable<Ip> hosts)
+    {
+        var sources = hosts.Select(Prefix.Single).Concat(Rules?.Routed ?? []);
+        return this with { Hairpins = [.. Hairpins.Select(h => h with { Admitted = h.Admitted.Union(Select(h)) })] };
+
+        IEnumerable<Admission> Select(Hairpin hairpin) =>
+            hairpin.Protected.IsEmpty
+                ? []
+                : sources.Where(s => hairpin.Protected.Any(p => p.Family == s.Family)).Select(s => new Admission(s));
+    }
 
     public static IEnumerable<Route> GetRoutes(HostView view) =>
         from network in GetNetworks(view)
-        from holder in network.Holders.Values
-        where !holder.IsReservation
-        from address in holder.Addresses
+        from address in network
+            .Holders.Values.Where(holder => !holder.IsReservation)
+            .SelectMany(holder => holder.Addresses)
+            .Concat(GetGatewaySubnets(network.Spec!).Select(s => s.Gateway!.Value))
         select RouteTo(network, address);
 
     public static Route RouteTo(HostNetworkState network, Ip address) =>
@@ -70,7 +98,7 @@ public sealed record DesiredNat(NatRules? Rules, ImmutableArray<LinkName> Parent
     /// <summary>Unused links are deleted last, because they tell a restarted daemon that a table may exist.</summary>
     public FeatureOps Diff(ObservedKernel observed, IReadOnlySet<LinkName> available)
     {
-        var (hairpins, names) = (Rules?.Hairpins ?? [], Parents.Select(CreateNatLink.GetName).ToHashSet());
+        var (hairpins, names) = (Hairpins, Parents.Select(CreateNatLink.GetName).ToHashSet());
         var surplus = observed.Hairpins.ExceptBy(hairpins.Select(h => h.Parent), h => h.Parent);
         names.UnionWith(hairpins.Select(h => Hairpin.GetBypass(h.Parent)));
         var unused = observed.Links.Where(l =>
@@ -101,6 +129,36 @@ public sealed record DesiredNat(NatRules? Rules, ImmutableArray<LinkName> Parent
     private static IEnumerable<HostNetworkState> GetNetworks(HostView view) =>
         view.Networks.Values.Where(n => n is { Spec.HasNat: true, Parent: not null });
 
+    private static Hairpin GetHairpin(LinkName parent, IEnumerable<HostNetworkState> networks) =>
+        new(parent, GetSubnets(networks))
+        {
+            Protected = GetSubnets(networks.Where(n => n.Spec!.HasOnlyNat)),
+            Admitted =
+            [
+                .. from network in networks
+                from source in NatAllowOption.GetAll(network.Spec!)
+                from subnet in network.Spec!.GetSubnets(source.Family)
+                select new Admission(source, subnet.Prefix),
+            ],
+        };
+
+    /// <summary>Omits closed networks, whose rules would take the gateway for one of their containers.</summary>
+    private static IEnumerable<SubnetSpec> GetGatewaySubnets(NetworkSpec spec) =>
+        spec.HasFullNat && PolicyOption.GetValue(spec) != PolicyOption.Closed
+            ? spec.Subnets.Where(s => s.Gateway is { } gateway && s.Prefix.Contains(gateway))
+            : [];
+
+    private static IEnumerable<(Prefix, Ip, Ip)> GetGateways(HostView view, ObservedKernel kernel) =>
+        from network in GetNetworks(view)
+        from subnet in GetGatewaySubnets(network.Spec!)
+        let parent = kernel.Link(network.Parent!.Name)?.Index
+        from host in kernel
+            .Addresses.Where(a => a is { Tentative: false, Address.Address: { IsLoopback: false, IsLinkLocal: false } })
+            .Where(a => a.Address.Address.Family == subnet.Prefix.Family)
+            .OrderBy(a => (a.LinkIndex != parent, a.MayFloat, a.Secondary))
+            .Take(1)
+        select (subnet.Prefix, subnet.Gateway!.Value, host.Address.Address);
+
     private static IEnumerable<(Prefix Subnet, LinkName Parent)> WithParents(IEnumerable<HostNetworkState> networks) =>
         networks
             .SelectMany(n => n.Spec!.Subnets, (n, subnet) => (subnet.Prefix, n.Parent!.Name))
@@ -124,6 +182,6 @@ public sealed record DesiredNat(NatRules? Rules, ImmutableArray<LinkName> Parent
     private static IEnumerable<PortForward> GetForwards(EndpointState endpoint) =>
         from port in PublishedPort.Merge(endpoint.Spec.Published!.All)
         from target in endpoint.Addresses.Select(a => a.Address).DistinctBy(a => a.Family)
-        where port.HostAddress is not { } address || address.Family == target.Family
+        where port.HostAddress is not { } address || (address.Family == target.Family && !RelayedPorts.IsLoopback(port))
         select new PortForward(port, target);
 }

@@ -15,6 +15,12 @@ public sealed record Hairpin(LinkName Parent, ImmutableArray<Prefix> Subnets)
 
     public const string BypassPrefix = "ipvfwd-";
 
+    /// <summary>The subnets with <c>nat=only</c>, in ascending order.</summary>
+    public ImmutableArray<Prefix> Protected { get; init; } = [];
+
+    /// <summary>The senders whose untranslated packets may reach <see cref="Protected"/>.</summary>
+    public ImmutableHashSet<Admission> Admitted { get; init; } = [];
+
     /// <summary>Whether an observed filter is missing, surplus or outdated.</summary>
     public bool NeedsRepair { get; init; }
 
@@ -26,10 +32,15 @@ public sealed record Hairpin(LinkName Parent, ImmutableArray<Prefix> Subnets)
     public bool Equals(Hairpin? other) =>
         other is not null
         && (Parent, NeedsRepair) == (other.Parent, other.NeedsRepair)
-        && Subnets.SequenceEqual(other.Subnets);
+        && Subnets.SequenceEqual(other.Subnets)
+        && Protected.SequenceEqual(other.Protected)
+        && Admitted.SetEquals(other.Admitted);
 
     public override int GetHashCode() => HashCode.Combine(Parent, Subnets.Length);
 }
+
+/// <param name="Subnet">The one subnet that the source may reach, or null for all.</param>
+public readonly record struct Admission(Prefix Source, Prefix? Subnet = null);
 
 /// <summary>Installs a parent's hairpin from any partial state, or removes it if it has no subnets.</summary>
 public sealed record SetHairpin(Hairpin Hairpin) : KernelOp

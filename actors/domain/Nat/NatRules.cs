@@ -32,8 +32,14 @@ public sealed record NatRules(
     /// <summary>The parents on which traffic between containers passes the host.</summary>
     public ImmutableArray<Hairpin> Hairpins { get; init; } = [];
 
-    /// <summary>The subnets with <c>nat=full</c>, for which the host must forward translated traffic.</summary>
+    /// <summary>The subnets with <c>nat=full</c> or <c>only</c>, whose traffic the host must forward.</summary>
     public ImmutableArray<(Prefix Subnet, LinkName Parent)> Forwarded { get; init; } = [];
+
+    /// <summary>The gateways at which containers reach the host, and the addresses that they stand for.</summary>
+    public ImmutableArray<(Prefix Subnet, Ip Gateway, Ip Host)> Gateways { get; init; } = [];
+
+    /// <summary>The ports that the daemon relays, because the kernel cannot translate their IPv6 clients.</summary>
+    public ImmutableArray<PortForward> Relays { get; init; } = [];
 
     /// <summary>The service addresses on the host's links. Only published ports are open there.</summary>
     public ImmutableArray<Ip> ServiceAddresses { get; init; } = [];
@@ -71,6 +77,8 @@ public sealed record NatRules(
         && Hairpins.SequenceEqual(other.Hairpins)
         && ServiceAddresses.SequenceEqual(other.ServiceAddresses)
         && Forwarded.SequenceEqual(other.Forwarded)
+        && Gateways.SequenceEqual(other.Gateways)
+        && Relays.SequenceEqual(other.Relays)
         && Confined.SequenceEqual(other.Confined)
         && Sources.SequenceEqual(other.Sources)
         && Routed.SequenceEqual(other.Routed)

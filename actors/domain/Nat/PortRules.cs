@@ -33,8 +33,6 @@ public static class PortRules
             return Refuse(TooMany);
         foreach (var (index, port) in merged.Index())
         {
-            if (port.HostAddress is { IsV6: true, IsLoopback: true })
-                return Refuse($"cannot publish port {port}: the kernel cannot forward from ::1. Use 127.0.0.1.");
             if (merged.FindIndex(0, index, port.Overlaps) is >= 0 and var other)
                 return Refuse($"ports {merged[other]} and {port} use the same host port. Remove one of them.");
         }
@@ -49,7 +47,7 @@ public static class PortRules
     }
 
     /// <summary>Returns why the network cannot publish the ports, or null if it can.</summary>
-    public static Refusal? CheckNetwork(PortList ports, NetworkSpec network)
+    public static Refusal? CheckNetwork(PortList ports, NetworkSpec network, string runtime = "")
     {
         if (!network.HasNat)
         {
@@ -60,14 +58,22 @@ public static class PortRules
             );
         }
 
-        return ports
-            .All.Where(p => p.HostAddress is { } address && !network.GetSubnets(address.Family).Any())
-            .Select(p => new Refusal(
+        return (
+            from port in ports.All
+            where
+                port.HostAddress is { } address
+                && (RelayedPorts.IsLoopback(port) || !network.GetSubnets(address.Family).Any())
+            let obstacle = port.HostAddress!.Value.IsV6 ? RelayedPorts.FindObstacle(port, network, runtime) : ""
+            where obstacle is not null
+            let relay = obstacle.Length > 0 ? $", and no relay is possible because {obstacle}" : ""
+            select new Refusal(
                 RefusalCodes.PortInvalid,
-                $"cannot publish port {p}: network {network.Name} has no subnet of that address family. Omit the "
-                    + "host address."
-            ))
-            .FirstOrDefault();
+                RelayedPorts.IsLoopback(port)
+                    ? $"cannot publish port {port}: the kernel cannot forward from ::1{relay}. Use 127.0.0.1."
+                    : $"cannot publish port {port}: network {network.Name} has no subnet of that address family{relay}"
+                        + ". Omit the host address."
+            )
+        ).FirstOrDefault();
     }
 
     /// <summary>

@@ -67,6 +67,18 @@ public sealed class NetworkOption(string key, string help)
 
     public string EffectText => SpecChange.Describe(Effect);
 
+    /// <summary>Returns when a change takes effect. NAT can change at any time if the links stay as they are.</summary>
+    public ChangeEffect GetEffect(
+        ImmutableSortedDictionary<string, string> old,
+        ImmutableSortedDictionary<string, string> next
+    ) =>
+        this == NetworkOptions.Nat
+        && IsEnabled(old)
+        && IsEnabled(next)
+        && NetworkOptions.Mode.GetValue(old) == NetworkOptions.Mode.GetValue(next)
+            ? ChangeEffect.Immediate
+            : Effect;
+
     public bool MatchesName(string name) =>
         Key.EndsWith(HostSuffix, StringComparison.Ordinal)
             ? name.StartsWith(Key[..^(HostSuffix.Length - 1)], StringComparison.Ordinal)
@@ -95,7 +107,7 @@ public sealed class NetworkOption(string key, string help)
 
     /// <summary>Reads an option whose values include on and off, yes and no, or true and false.</summary>
     public bool IsEnabled(ImmutableSortedDictionary<string, string> options) =>
-        GetValue(options) is "on" or "yes" or "true" or CniConventions.FullNat;
+        GetValue(options) is "on" or "yes" or "true" or CniConventions.FullNat or CniConventions.OnlyNat;
 
     /// <returns>The number, or null if the option is unset or invalid.</returns>
     public int? GetNumber(ImmutableSortedDictionary<string, string> options) =>

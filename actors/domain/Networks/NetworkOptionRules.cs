@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Policy;
 
 namespace IpvlanActors.Domain.Networks;
@@ -12,6 +13,7 @@ internal static class NetworkOptionRules
             .. CheckHostAccess(options, parents),
             .. CheckWithinRack(options, parents),
             .. PolicyOption.Check(options, parents),
+            .. NatAllowOption.Check(options),
         ];
 
     private static Refusal? CheckOption(string name, string value, ImmutableSortedDictionary<string, string> options)
@@ -196,7 +198,9 @@ internal static class NatOptionRules
     }
 
     public static string DescribeMode(ImmutableSortedDictionary<string, string> options) =>
-        NetworkOptions.IsFullNat(options) ? "nat=full requires L3 mode" : "nat=on requires L3S mode";
+        NetworkOptions.IsFullNat(options)
+            ? $"{NetworkOptions.Nat.Format(options)} requires L3 mode"
+            : "nat=on requires L3S mode";
 }
 
 /// <summary>Validates <c>addresses6=slaac</c> against the rest of a network's definition.</summary>

@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Encryption;
+using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Domain.ServiceAddresses;
@@ -79,7 +80,7 @@ public static class NetworkOptions
                 IsFullNat(options) ? "l3"
                 : Nat!.IsEnabled(options) ? "l3s"
                 : "l2",
-            DefaultText = "l2, but l3s with nat=on and l3 with nat=full",
+            DefaultText = "l2, but l3s with nat=on and l3 with nat=full or only",
             FormatError = value =>
                 $"requested ipvlan mode '{value}' is not valid, 'l2' mode is the ipvlan driver default",
         };
@@ -96,7 +97,7 @@ public static class NetworkOptions
             Synonyms = [("", "bridge")],
             Default = "bridge",
             DefaultFor = options => IsFullNat(options) ? "vepa" : "bridge",
-            DefaultText = "bridge, but vepa with nat=full",
+            DefaultText = "bridge, but vepa with nat=full or only",
             FormatError = value =>
                 $"requested ipvlan flag '{value}' is not valid, 'bridge' is the ipvlan driver default",
         };
@@ -177,11 +178,12 @@ public static class NetworkOptions
         new(
             "nat",
             "Whether outbound traffic uses the host's address, and containers can publish ports. With full, the "
-                + "host forwards that traffic as it does for a bridge"
+                + "host forwards that traffic as it does for a bridge. With only, it also closes all other ports to "
+                + "machines outside the cluster. A network can change between these two at any time"
         )
         {
             Effect = ChangeEffect.RequiresNoEndpoints,
-            Values = ["on", CniConventions.FullNat, "off"],
+            Values = ["on", CniConventions.FullNat, CniConventions.OnlyNat, "off"],
             Synonyms = [("true", "on"), ("yes", "on"), ("false", "off"), ("no", "off")],
             Default = "off",
         };
@@ -290,6 +292,7 @@ public static class NetworkOptions
         HostAccess,
         HostAddress,
         Nat,
+        NatAllowOption.Option,
         Dns,
         Discovery,
         ServiceAddressOption.Option,
@@ -309,7 +312,10 @@ public static class NetworkOptions
         Gateway.GetValue(options) == None;
 
     public static bool IsFullNat(ImmutableSortedDictionary<string, string> options) =>
-        Nat.GetValue(options) == CniConventions.FullNat;
+        Nat.GetValue(options) is CniConventions.FullNat or CniConventions.OnlyNat;
+
+    public static bool IsOnlyNat(ImmutableSortedDictionary<string, string> options) =>
+        Nat.GetValue(options) == CniConventions.OnlyNat;
 
     /// <returns>The option, or null if the name is unknown.</returns>
     public static NetworkOption? Find(string name) => All.FirstOrDefault(o => o.MatchesName(name));

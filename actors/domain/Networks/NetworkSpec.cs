@@ -58,6 +58,10 @@ public sealed record NetworkSpec(
     [JsonIgnore]
     public bool HasFullNat => NetworkOptions.IsFullNat(Options);
 
+    /// <summary>Whether machines outside the cluster reach only the network's published ports.</summary>
+    [JsonIgnore]
+    public bool HasOnlyNat => NetworkOptions.IsOnlyNat(Options);
+
     /// <summary>Whether the network uses NAT in L3 mode, where all of its traffic takes the host's hairpin.</summary>
     [JsonIgnore]
     public bool HasHairpin => Mode == IpvlanMode.L3 && HasNat;

@@ -60,6 +60,7 @@ public sealed class ParentUsageIndex
         var alternative =
             !spec.HasNat ? FormatMode(other)
             : !other.HasNat ? null
+            : other.HasOnlyNat ? "nat=only"
             : other.HasHairpin ? "nat=full"
             : "nat=on in its default mode";
         return $"parent {parent} is in use by network {other.Name} in mode {FormatMode(other)}, but {subject} "

@@ -88,7 +88,15 @@ public sealed record SpecChange(string Subject, string? Before, string? After, C
         NetworkOptions.All.SelectMany(option =>
             option == NetworkOptions.ParentAt
                 ? Compare("", old, next, option.Effect).Where(change => option.MatchesName(change.Subject))
-                : [new(option.Key, OrNull(option.GetValue(old)), OrNull(option.GetValue(next)), option.Effect)]
+                :
+                [
+                    new(
+                        option.Key,
+                        OrNull(option.GetValue(old)),
+                        OrNull(option.GetValue(next)),
+                        option.GetEffect(old, next)
+                    ),
+                ]
         );
 
     private static IEnumerable<SpecChange> Compare<T>(

@@ -54,7 +54,8 @@ public sealed record UpdateImpact(ImmutableArray<(Prefix Subnet, string Change)>
             : NetworkOptions
                 .All.Where(o => o != NetworkOptions.Parent && o != NetworkOptions.ParentAt)
                 .FirstOrDefault(o =>
-                    o.Effect == ChangeEffect.RequiresNoEndpoints && o.GetValue(old.Options) != o.GetValue(next.Options)
+                    o.GetEffect(old.Options, next.Options) == ChangeEffect.RequiresNoEndpoints
+                    && o.GetValue(old.Options) != o.GetValue(next.Options)
                 )
                 ?.Key;
 }

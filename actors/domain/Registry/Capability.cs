@@ -63,6 +63,9 @@ public enum Capability
     /// <summary>As the registry, has a request for its current version.</summary>
     VersionRequest = 1 << 16,
 
+    /// <summary>Honours <c>nat=only</c>.</summary>
+    OnlyNat = 1 << 17,
+
     /// <summary>Forwards connections between hosts that cannot reach each other, and uses such detours.</summary>
     Detours = 1 << 20,
 
@@ -133,6 +136,10 @@ public static class UpgradeAdvice
     public static string FullNat(IEnumerable<string> hosts) =>
         "nat=full requires version 1.1 on every host, because older hosts would not apply it. Upgrade "
         + $"{string.Join(", ", hosts)}, or use nat=on.";
+
+    public static string OnlyNat(IEnumerable<string> hosts) =>
+        "nat=only requires version 1.2 on every host, because older hosts would not apply it. Upgrade "
+        + $"{string.Join(", ", hosts)}, or use nat=full.";
 
     public static string Services(string option, IEnumerable<string> hosts) =>
         $"{option} requires version 1.1 on every host, because older hosts would not apply it. Upgrade "

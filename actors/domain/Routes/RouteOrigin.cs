@@ -25,7 +25,13 @@ public static class RouteOrigin
                     .Select(family =>
                         (
                             Family: family,
-                            Hop: SelectNextHop(network, family, kernel, FindAdvertisedHop(advertised, family))
+                            Hop: SelectNextHop(
+                                network,
+                                family,
+                                kernel,
+                                FindAdvertisedHop(advertised, family),
+                                fabric?.LocalVtep?.Address
+                            )
                         )
                     )
                     .Where(h => h.Hop is not null)
@@ -73,11 +79,13 @@ public static class RouteOrigin
     /// The previously advertised address. It is kept while it exists, because a newer one may be a floating address,
     /// such as keepalived's.
     /// </param>
+    /// <param name="own">The host's cluster address. It replaces any other address of its subnet.</param>
     public static Ip? SelectNextHop(
         HostNetworkState network,
         IpFamily family,
         ObservedKernel kernel,
-        Ip? advertised = null
+        Ip? advertised = null,
+        Ip? own = null
     )
     {
         if (network.Parent is not { } parent || kernel.Link(parent.Name) is not { Up: true } link)
@@ -89,13 +97,17 @@ public static class RouteOrigin
         var candidates = linkAddresses
             .Where(a => a.Address.Address.Family == family && !a.Address.Address.IsLinkLocal)
             .ToList();
-        if (advertised is { } previous && candidates.Exists(a => a.Address.Address == previous))
-            return previous;
         if (family == IpFamily.V6)
             candidates.Reverse(); // The kernel lists IPv6 addresses newest first, but IPv4 oldest first.
-        return (candidates.Find(IsStable) ?? candidates.FirstOrDefault() ?? linkAddresses.Find(IsLinkLocal6))
-            ?.Address
-            .Address;
+        if (candidates.Exists(a => !a.MayFloat))
+            candidates.RemoveAll(a => a.MayFloat && a.Address.Address != own);
+        var chosen = candidates.Find(a => a.Address.Address == advertised)
+            ?? candidates.Find(IsStable)
+            ?? candidates.FirstOrDefault()
+            ?? linkAddresses.Find(IsLinkLocal6);
+        return candidates.Exists(a => a.Address.Address == own && a.Address.Prefix.Contains(chosen!.Address.Address))
+            ? own
+            : chosen?.Address.Address;
     }
 
     /// <summary>

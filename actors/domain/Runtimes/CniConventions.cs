@@ -21,6 +21,9 @@ public static class CniConventions
     /// <summary>The value of the option <c>nat</c> that selects L3 mode and sets up forwarding.</summary>
     public const string FullNat = "full";
 
+    /// <summary>Like <see cref="FullNat"/>, but machines outside the cluster reach only published ports.</summary>
+    public const string OnlyNat = "only";
+
     /// <summary>The start of an endpoint's name if its network has the name of the CNI configuration.</summary>
     public const string EndpointPrefix = "cni.";
 

@@ -176,6 +176,8 @@ public static class CniPlanner
             options = options.Add(PolicyOption.Option.Key, PolicyOption.GetValue(definition.Spec));
         if (isOwn && definition.Spec.IsEncrypted && !network.IsEncrypted)
             options = options.Add(EncryptionOption.Option.Key, "on");
+        if (isOwn && definition.Spec.HasOnlyNat && network is { HasHairpin: true, HasOnlyNat: false })
+            options = options.SetItem(NetworkOptions.Nat.Key, CniConventions.OnlyNat);
         var added = definition
             .Subnets.Where(s => !definition.IsCovered(s, network))
             .SelectMany(s => GetSubnetsToAdd(definition, s, network, networks))

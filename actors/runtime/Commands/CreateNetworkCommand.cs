@@ -159,6 +159,8 @@ internal sealed class CreateNetworkHandler(CommandContext context)
                 is { Spec.Mode: IpvlanMode.L2 } network
                 ? await await context.Kernel.Read(k => LanFit.Check(network, k))
                 : null;
+            foreach (var feature in context.Services.Features.Where(f => f.ReviewNetwork is not null))
+                warnings = warnings.AddRange((await feature.ReviewNetwork!(id)).Select(c => c.Message));
             return new NetworkReply(id, spec.Name)
             {
                 Warnings = misfit is null ? warnings : warnings.Add(misfit.Message),

@@ -189,7 +189,7 @@ internal sealed class JoinEndpointHandler(CommandContext context)
         var join = request.Value;
         if (BandwidthReader.Check(join.Spec.Bandwidth, context.Models.GetSpec(network)) is { } unsupported)
             return unsupported;
-        if (context.Ports.CheckNetwork(join.Spec.Published, network) is { } unpublishable)
+        if (context.Ports.CheckNetwork(join.Spec.Published, network, join.Names.Runtime) is { } unpublishable)
             return unpublishable;
         var (sandbox, refusal) = await SandboxLookup.Find(command.Netns, context.Kernel);
         if (sandbox is null)

@@ -14,6 +14,15 @@ internal static class OptionSupport
         if (next.IsEncrypted && current?.IsEncrypted != true && CheckEncryption(current, models) is { } refusal)
             return refusal;
         if (
+            next.HasOnlyNat
+            && current?.HasOnlyNat != true
+            && KnownMembers.GetNamesLacking(Capability.OnlyNat, models) is [_, ..] unaware
+        )
+        {
+            return new(RefusalCodes.OptionInvalid, UpgradeAdvice.OnlyNat(unaware));
+        }
+
+        if (
             next.HasFullNat
             && current?.HasFullNat != true
             && KnownMembers.GetNamesLacking(Capability.FullNat, models) is [_, ..] lacking

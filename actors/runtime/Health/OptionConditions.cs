@@ -9,7 +9,8 @@ internal static class OptionConditions
     [
         (ServiceAddressOption.Key, Capability.Services, spec => spec.HasServiceAddresses),
         ("discovery=on", Capability.Services, spec => spec.HasDiscovery),
-        ("nat=full", Capability.FullNat, spec => spec.HasFullNat),
+        ("nat=full", Capability.FullNat, spec => spec is { HasFullNat: true, HasOnlyNat: false }),
+        ("nat=only", Capability.OnlyNat, spec => spec.HasOnlyNat),
     ];
 
     public static IEnumerable<HealthCondition> Evaluate(IClusterModels models) =>

@@ -171,6 +171,7 @@ public sealed class NodeActor(NodeContext node, NodeMachine machine) : UntypedAc
         var services = new NetworkServices(netlink, reconciler, cluster, routes, machine.DefaultLink)
         {
             Steps = steps,
+            Features = machine.Features,
             Host = host,
             Catalogue = catalogue,
         };

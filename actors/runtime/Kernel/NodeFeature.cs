@@ -8,6 +8,9 @@ public sealed record NodeFeature
     /// <summary>Derives the feature's conditions whenever the node's health is read.</summary>
     public Func<ReadModels, IEnumerable<HealthCondition>> Conditions { get; init; } = static _ => [];
 
+    /// <summary>Finds what keeps a new network from working on this host, for the warnings of its creation.</summary>
+    public Func<NetworkId, Task<IEnumerable<HealthCondition>>>? ReviewNetwork { get; init; }
+
     public FeatureActor? Actor { get; init; }
 }
 

@@ -9,12 +9,20 @@ public sealed class NatStep(NodeContext node, NetlinkWorkerPool netlink) : Recon
     /// <summary>Whether the table was desired or present in the last run.</summary>
     private bool _hasTable;
 
+    private ObservedKernel? _observed;
+
+    /// <summary>The hosts that a previous process admitted, and that this one has not heard from yet.</summary>
+    private HashSet<Ip>? _retainedHosts;
+
     /// <summary>Reads the table only if one is desired or may remain, so that other hosts load no modules.</summary>
     public override async Task Plan(ReconcilePlan plan)
     {
         var (view, observed) = (plan.View, plan.Observed);
-        var rules = DesiredNat.GetRules(view, node.Fabric, plan.Leaving);
-        plan.Add(new DesiredNat(rules, DesiredNat.GetParents(view)), DesiredNat.GetRoutes(view));
+        var rules = DesiredNat.GetRules(view, node.Fabric, plan.Leaving, _observed = observed);
+        plan.Add(
+            new DesiredNat(rules, DesiredNat.GetParents(view)).Admit(GetHosts(observed)),
+            DesiredNat.GetRoutes(view)
+        );
         if (rules is not null)
             plan.Desired = plan.Desired with { Tunnels = plan.Desired.Tunnels?.WithHairpins(rules.Hairpins) };
         if (
@@ -64,7 +72,24 @@ public sealed class NatStep(NodeContext node, NetlinkWorkerPool netlink) : Recon
         return result;
     }
 
+    private IEnumerable<Ip> GetHosts(ObservedKernel observed)
+    {
+        var isComplete = node.ReadModels.Routes.Current.KnowsAllHosts;
+        var known = node.ReadModels.OtherHosts.Current;
+        _retainedHosts ??=
+        [
+            .. from hairpin in observed.Hairpins
+            from admission in hairpin.Admitted
+            where admission is { Subnet: null, Source.IsSingle: true }
+            select admission.Source.First,
+        ];
+        _retainedHosts.RemoveWhere(address => isComplete || known.ContainsKey(address));
+        return known.Keys.Concat(_retainedHosts);
+    }
+
     /// <summary>Sends the table before it waits, so that tables are applied in the order of their derivation.</summary>
     private async Task<KernelFault?> SetTable(IReadOnlySet<EndpointId> leaving) =>
-        (await netlink.Apply([new SetNat(DesiredNat.GetRules(node.View.Current, node.Fabric, leaving))])).Faults[0];
+        (
+            await netlink.Apply([new SetNat(DesiredNat.GetRules(node.View.Current, node.Fabric, leaving, _observed))])
+        ).Faults[0];
 }

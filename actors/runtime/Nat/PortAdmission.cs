@@ -15,8 +15,10 @@ internal sealed class PortAdmission(NodeContext node, NetlinkWorkerPool kernel)
     private readonly KeyedLock<bool> _choices = new();
 
     /// <inheritdoc cref="PortRules.CheckNetwork"/>
-    public Refusal? CheckNetwork(PortList? ports, NetworkId network) =>
-        ports is not null && node.ReadModels.GetSpec(network) is { } spec ? PortRules.CheckNetwork(ports, spec) : null;
+    public Refusal? CheckNetwork(PortList? ports, NetworkId network, string runtime = "") =>
+        ports is not null && node.ReadModels.GetSpec(network) is { } spec
+            ? PortRules.CheckNetwork(ports, spec, runtime)
+            : null;
 
     /// <summary>
     /// Runs a join if its ports are free. Sockets on the host are ignored if a runtime sent it, because Podman and

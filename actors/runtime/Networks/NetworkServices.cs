@@ -20,6 +20,8 @@ public sealed record NetworkServices(
 
     public ReconcilerSteps Steps { get; init; } = ReconcilerSteps.None;
 
+    public ImmutableArray<NodeFeature> Features { get; init; } = [];
+
     /// <summary>The actor that journals this host's cluster state.</summary>
     public IActorRef Host { get; init; } = ActorRefs.Nobody;
 

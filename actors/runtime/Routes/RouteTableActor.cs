@@ -40,6 +40,7 @@ public sealed class RouteTableActor : UntypedActor, IWithTimers
     private readonly MembershipChanges _membership = new();
     private bool _hasUnregisteredHost;
     private bool _hasSentRoutes;
+    private bool _knowsAllHosts;
 
     public RouteTableActor(NodeContext node, IActorRef reconciler, IActorRef cluster)
     {
@@ -76,7 +77,7 @@ public sealed class RouteTableActor : UntypedActor, IWithTimers
                 ApplyChanges(_table.ApplyPeerUpdate(hops.Host, hops.IsFull, hops.Advertised, hops.Withdrawn));
                 _hosts.Update(hops.Host, hops.Advertised);
                 _hasUnregisteredHost |= !_basis.Catalogue.Hosts.ContainsKey(hops.Host);
-                _node.Writers.OtherHosts.Current = _hosts.All;
+                PublishHostAddresses();
                 if (_table.Verdicts.GetValueOrDefault(hops.Host)?.Values.Any(v => v.Route?.Tunnel is not null) == true)
                     _reconciler.Tell(new RunRequested(WithSandboxes: false)); // updates the route to that host itself
                 break;
@@ -178,8 +179,29 @@ public sealed class RouteTableActor : UntypedActor, IWithTimers
             .ToDictionary(m => m.Host!.Value, m => m.Ip);
         _hosts.UpdateMembers(members.Where(m => m.Value is not null).Select(m => (m.Key, m.Value!.Value)));
         _hosts.Retain(host => members.ContainsKey(host) || _basis.Catalogue.Hosts.ContainsKey(host));
-        _node.Writers.OtherHosts.Current = _hosts.All;
+        PublishHostAddresses();
     }
+
+    private void PublishHostAddresses()
+    {
+        var hasChanged = !ReferenceEquals(_node.ReadModels.OtherHosts.Current, _hosts.All);
+        _node.Writers.OtherHosts.Current = _hosts.All;
+        if (
+            !_knowsAllHosts
+            && !_basis.IsCatalogueCached
+            && _basis.Catalogue.Hosts.Keys.All(h => h == _node.Host || _table.GetAdvertisements(h) is not null)
+        )
+        {
+            hasChanged = _knowsAllHosts = true;
+            UpdateReadModel();
+        }
+
+        if (hasChanged && HasOnlyNat)
+            _reconciler.Tell(new RunRequested(WithSandboxes: false));
+    }
+
+    /// <summary>The filters of such a network list the other hosts.</summary>
+    private bool HasOnlyNat => _node.View.Current.Networks.Values.Any(n => n.Spec is { HasOnlyNat: true });
 
     private PeerRoutes AllRoutes => new(IsFullTable: true, [.. _table.Desired.Values], []);
 
@@ -193,6 +215,7 @@ public sealed class RouteTableActor : UntypedActor, IWithTimers
             Retained = _table.RetainedRoutes,
             HostRoutes = after,
             EncryptedHosts = hosts,
+            KnowsAllHosts = _knowsAllHosts,
         };
         if (!hosts.Equals(knownHosts) || (!ReferenceEquals(before, after) && (before?.Count > 0 || after?.Count > 0)))
             _reconciler.Tell(new RunRequested(WithSandboxes: false));

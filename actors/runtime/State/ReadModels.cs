@@ -291,6 +291,9 @@ public sealed record RouteReadModel(
     /// <summary>The tunnelled routes to the addresses of hosts with NAT networks, or null until known.</summary>
     public IReadOnlyList<Route>? HostRoutes { get; init; }
 
+    /// <summary>Whether every registered host has reported its addresses since this one started.</summary>
+    public bool KnowsAllHosts { get; init; }
+
     /// <summary>The peers for WireGuard. They are known only while this host has the link.</summary>
     public EncryptedHosts EncryptedHosts { get; init; } = EncryptedHosts.Unknown;
 

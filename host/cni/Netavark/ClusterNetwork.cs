@@ -42,7 +42,7 @@ internal sealed record ClusterNetwork(
             ]
         )
         {
-            HasNat = nat == CniConventions.FullNat || BooleanText.Parse(nat) == true,
+            HasNat = nat is CniConventions.FullNat or CniConventions.OnlyNat || BooleanText.Parse(nat) == true,
             HasDns = BooleanText.Parse(network.ReadObject("options")?.ReadString("dns") ?? "") == true,
             UsesDhcp = network.ReadObject("options")?.ReadString("addresses") == "dhcp",
         };

@@ -31,8 +31,9 @@ internal sealed class AddressFollower(EnrolmentService enrolment)
         {
             return HealthCondition.Error(
                 HealthCodes.AddressMissing,
-                $"this host's cluster address {lost} is gone, and the interface has no other",
-                "Assign one, or run 'ipvlanctl cluster join HOST --advertise INTERFACE' to use another interface."
+                $"this host's cluster address {lost} is gone, and the interface has no other of its own",
+                "Assign one, or run 'ipvlanctl cluster join HOST --advertise INTERFACE' to use another interface. A "
+                    + "static /32 or /128 counts as floating, so name such an address instead of the interface."
             );
         }
 

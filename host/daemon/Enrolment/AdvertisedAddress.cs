@@ -24,19 +24,29 @@ internal sealed record AdvertisedAddress(Ip Address, string Interface)
         return links is [var only] ? only : Refuse(kernel, "cannot choose an address without a default route");
     }
 
-    /// <summary>Returns another address of the same family on the interface, or null if it has none.</summary>
+    /// <summary>
+    /// Returns another address of the same family on the interface, or null if it has none. A floating address may be
+    /// the only one while a lease is missing, and is not this host's.
+    /// </summary>
     public AdvertisedAddress? FindReplacement(ObservedKernel kernel) =>
-        List(kernel).Find(a => a.Interface == Interface && a.Address.Family == Address.Family);
+        List(kernel with { Addresses = kernel.Addresses.RemoveAll(a => a.MayFloat) })
+            .Find(a => a.Interface == Interface && a.Address.Family == Address.Family);
 
     public override string ToString() => $"{Address} ({Interface})";
 
     private static List<AdvertisedAddress> List(ObservedKernel kernel) =>
         [
-            .. from address in kernel.Addresses
+            .. from entry in kernel.Addresses.Index()
+            let address = entry.Item
             let ip = address.Address.Address
             let link = kernel.Link(address.LinkIndex)
-            where link is { Up: true } && !address.Tentative && !ip.IsLoopback && !ip.IsLinkLocal
-            orderby ip.IsV6, address.Secondary
+            where
+                link is { Up: true }
+                && address is { Tentative: false, IsService: false }
+                && !ip.IsLoopback
+                && !ip.IsLinkLocal
+            // The kernel lists the IPv6 addresses of a link newest first, but IPv4 oldest first.
+            orderby ip.IsV6, address.MayFloat, address.Secondary, link.Index, ip.IsV6 ? -entry.Index : entry.Index
             select new AdvertisedAddress(ip, link.Name.Value),
         ];
 

@@ -43,7 +43,7 @@ internal static class ContainerRuleChecks
         var (owner, findings) = (PortRules.DescribeOwner(endpoint), new List<HealthCondition>());
         var (cause, fix) = (
             $"because network {network.Name} uses L3S mode",
-            $"Use a network with {(network.HasNat ? "nat=full" : "ipvlan_mode=l3")}"
+            $"Use a network with {(network.HasNat ? "nat=only" : "ipvlan_mode=l3")}"
         );
         try
         {

@@ -1,4 +1,5 @@
 using IpvlanActors.Daemon.Features;
+using IpvlanActors.Daemon.Features.Nat;
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Daemon.Runtimes.Docker;
@@ -46,6 +47,7 @@ internal static class Doctor
         var (seeds, database) = (ClusterChecks.CheckSeeds(daemon.Settings.Seeds), HealthChecks.RefreshDatabase(daemon));
         var view = models.View.Current;
         var observed = LinkChecks.RefreshIfParentIsMissing(view, models.Kernel.Current.Observed, ObserveKernel);
+        var translation = new NatTrafficChecks(view, observed, new("/")).Run();
         await HealthChecks.RefreshFirewall(models);
         List<HealthCondition> findings =
         [
@@ -66,6 +68,7 @@ internal static class Doctor
             .. await gateways,
             .. await sources,
             .. await firewall,
+            .. await translation,
             .. await containerRules,
             .. await tracking,
         ];

@@ -51,7 +51,7 @@ internal static class FirewallAdvice
     {
         if (traffic == Traffic.Published || drop.Hook != "input")
         {
-            return $"accept that traffic to {subnet} in firewalld. 'firewall-cmd --list-all-policies' shows its "
+            return $"accept that traffic of {subnet} in firewalld. 'firewall-cmd --list-all-policies' shows its "
                 + "policies, and StrictForwardPorts in firewalld.conf blocks ports that other programs publish";
         }
 
@@ -74,6 +74,8 @@ internal static class FirewallAdvice
     {
         var file = subnet.Family == IpFamily.V4 ? "/etc/ufw/before.rules" : "/etc/ufw/before6.rules";
         var source = traffic == Traffic.BetweenHosts ? $"from {subnet} " : "";
+        if (traffic == Traffic.Outbound)
+            return $"run 'ufw allow out from {subnet}'";
         var allow = $"'ufw {(drop.Hook == "forward" ? "route " : "")}allow {source}to {subnet}'";
         return traffic == Traffic.Published ? AddLine($"{ufw}-before-{drop.Hook} -d {subnet} {PublishedMatch}-j ACCEPT")
             : drop.Visited[^1] == UfwNotLocalChain
@@ -91,19 +93,20 @@ internal static class FirewallAdvice
         var protocol = subnet.Family == IpFamily.V4 ? "ip" : "ip6";
         var (iptablesMatch, nftMatch) = traffic switch
         {
-            Traffic.Published => (PublishedMatch, "ct status dnat "),
-            Traffic.BetweenHosts => ($"-s {subnet} ", $"{protocol} saddr {subnet} "),
-            _ => ("", ""),
+            Traffic.Published => ($"-d {subnet} {PublishedMatch}", $"daddr {subnet} ct status dnat "),
+            Traffic.BetweenHosts => ($"-d {subnet} -s {subnet} ", $"daddr {subnet} {protocol} saddr {subnet} "),
+            Traffic.Outbound => ($"-s {subnet} ", $"saddr {subnet} "),
+            _ => ($"-d {subnet} ", $"daddr {subnet} "),
         };
         return
             chain
                 is {
                     Family: "ip" or "ip6",
-                    Name: "INPUT" or "PREROUTING" or "FORWARD" or DockerUserChain,
+                    Name: "INPUT" or "OUTPUT" or "PREROUTING" or "FORWARD" or DockerUserChain,
                     Table: "filter" or "mangle" or "raw"
                 }
-            ? $"{chain.Family}tables -t {chain.Table} -{(appends ? 'A' : 'I')} {chain.Name} -d {subnet} "
+            ? $"{chain.Family}tables -t {chain.Table} -{(appends ? 'A' : 'I')} {chain.Name} "
                 + $"{iptablesMatch}-j ACCEPT"
-            : $"nft {(appends ? "add" : "insert")} rule {chain} {protocol} daddr {subnet} {nftMatch}accept";
+            : $"nft {(appends ? "add" : "insert")} rule {chain} {protocol} {nftMatch}accept";
     }
 }

@@ -40,6 +40,7 @@ internal static class FirewallChecks
                 Evaluate(n.Spec!, n.Parent!.Name, ruleset)
                     .Concat(hasPeers ? EvaluatePeers(n.Spec!, n.Parent.Name, ruleset) : [])
                     .Concat(EvaluateForwarding(n.Spec!, n.Parent.Name, ruleset, machine))
+                    .Concat(EvaluateOutput(n.Spec!, n.Parent!.Name, ruleset))
                     .Concat(PublishedPortChecks.CheckBans(n, view, ruleset))
                     .Concat(PublishedPortChecks.CheckOutboundBans(n, ruleset))
                     .Concat(PublishedPortChecks.CheckBridgeBans(n, ruleset, machine))
@@ -75,7 +76,13 @@ internal static class FirewallChecks
             .ToList();
         if (networks.Count == 0 || await listRuleset() is not { } json || TryParse(json) is not { } ruleset)
             return [];
-        return [.. networks.SelectMany(n => EvaluateForwarding(n.Spec!, n.Parent!.Name, ruleset, machine))];
+        return
+        [
+            .. networks.SelectMany(n =>
+                EvaluateForwarding(n.Spec!, n.Parent!.Name, ruleset, machine)
+                    .Concat(EvaluateOutput(n.Spec!, n.Parent!.Name, ruleset))
+            ),
+        ];
     }
 
     public static Task<string?> ListRuleset() => Task.Run(NftProgram.ListRuleset);
@@ -144,6 +151,22 @@ internal static class FirewallChecks
                 + $"{network.Name}. The host must forward it, because "
                 + (network.HasHairpin ? "the network uses L3 mode" : $"the parent is {parent}"),
             $"To allow it, {FirewallAdvice.Format(ruleset, drop, subnet.Prefix)}."
+        );
+
+    /// <summary>Unlike on a bridge, the containers' own packets pass the output chains.</summary>
+    private static IEnumerable<HealthCondition> EvaluateOutput(
+        NetworkSpec network,
+        LinkName parent,
+        FirewallRuleset ruleset
+    ) =>
+        from subnet in network.Subnets
+        where network.HasFullNat
+        from drop in ruleset.FindDroppingChains(subnet.Prefix, parent, traffic: Traffic.Outbound)
+        select CheckResult.Warning(
+            Check,
+            $"the host's firewall ({drop.Chain}) drops connections from the containers of NAT network {network.Name} "
+                + "by default, including those to each other",
+            $"To allow them, {FirewallAdvice.Format(ruleset, drop, subnet.Prefix, Traffic.Outbound)}."
         );
 
     public static LinkName? GetUplink(MachineFiles machine, SubnetSpec subnet) =>

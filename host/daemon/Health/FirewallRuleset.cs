@@ -1,4 +1,5 @@
 using System.Text.Json;
+using IpvlanActors.Domain.Nat;
 
 namespace IpvlanActors.Daemon.Health;
 
@@ -23,6 +24,9 @@ internal enum Traffic
 
     /// <summary>Connections from the subnet's containers on other hosts.</summary>
     BetweenHosts,
+
+    /// <summary>Connections from the subnet's containers on this host, which pass the output hook.</summary>
+    Outbound,
 }
 
 /// <summary>Predicts the verdict of an nftables ruleset on a new incoming connection to a subnet.</summary>
@@ -62,7 +66,7 @@ internal sealed class FirewallRuleset
                 dormant.Add((family, chain.Name));
             else if (kind == "table" && HasOwnerFlag(Get(body, "flags")))
                 ruleset._ownedTables.Add((family, chain.Name));
-            else if (hook.Length > 0 && !dormant.Contains((family, table)))
+            else if (hook.Length > 0 && !dormant.Contains((family, table)) && !IsNatTable(table))
                 ruleset._baseChains.Add((chain, hook, Text(Get(body, "policy")) == "drop"));
             else if (kind is "set" or "map")
                 ruleset._sets[(family, table, $"@{chain.Name}")] = Get(body, "elem");
@@ -82,7 +86,10 @@ internal sealed class FirewallRuleset
         Traffic traffic = Traffic.All
     ) =>
         from input in _baseChains
-        where isForwarded ? input.Hook == "forward" : input.Hook is "prerouting" or "input"
+        where
+            traffic == Traffic.Outbound ? input.Hook == "output"
+            : isForwarded ? input.Hook == "forward"
+            : input.Hook is "prerouting" or "input"
         where input.Chain.Family == "inet" || input.Chain.Family == GetProtocol(subnet)
         let visited = new List<string>()
         let verdict = RunChain(input.Chain, new(subnet, link.Value, traffic), visited, depth: 0)
@@ -141,6 +148,8 @@ internal sealed class FirewallRuleset
             .TakeWhile(rule => GetAction(rule, chain, new(subnet, "", Traffic.Published)).Name != "accept")
             .SelectMany(GetStatements)
             .Any(s => s.Kind is "jump" or "goto" && Text(Get(s.Body, "target")) == target);
+
+    private static bool IsNatTable(string name) => name is NatRules.Table or $"{NatRules.Table}_guard ";
 
     private static bool MayDrop(JsonElement rule) =>
         GetStatements(rule)
@@ -207,7 +216,7 @@ internal sealed class FirewallRuleset
                     if (isEqual == (op == "!="))
                         return ("", default);
                     isCertain &= isEqual is not null;
-                    namesSubnet |= op == "==" && connection.IsDestination(left);
+                    namesSubnet |= op == "==" && connection.IsSubnetKey(left);
                     break;
                 case "vmap":
                     var entry = GetElements(Get(body, "data"), chain)
@@ -219,7 +228,7 @@ internal sealed class FirewallRuleset
                 case "xt" when Text(Get(body, "name")) == "REJECT":
                     return (isCertain ? "reject" : "", default);
                 // nft does not list the state that iptables matches, so the rule may not accept this connection.
-                case "xt" when Text(Get(body, "name")) == "conntrack" && connection.Traffic == Traffic.BetweenHosts:
+                case "xt" when Text(Get(body, "name")) == "conntrack" && connection.IsFromSubnet:
                     return ("", default);
                 case "accept":
                     return (isCertain || namesSubnet ? kind : "", body);
@@ -265,6 +274,10 @@ internal sealed class FirewallRuleset
     {
         public bool IsDestination(JsonElement key) => IsAddress(key, "daddr");
 
+        public bool IsFromSubnet => Traffic is Traffic.BetweenHosts or Traffic.Outbound;
+
+        public bool IsSubnetKey(JsonElement key) => IsAddress(key, Traffic == Traffic.Outbound ? "saddr" : "daddr");
+
         /// <summary>Returns whether the key has one of the values, or null if that depends on the connection.</summary>
         public bool? IsAnyOf(JsonElement key, IEnumerable<JsonElement> elements)
         {
@@ -272,12 +285,12 @@ internal sealed class FirewallRuleset
             var (kind, body) = Unwrap(key);
             return (kind, Text(Get(body, "key"))) switch
             {
-                ("meta", "iif" or "iifname") => values.Select(Text).Any(IsLink),
+                ("meta", "iif" or "iifname") when Traffic != Traffic.Outbound => values.Select(Text).Any(IsLink),
                 ("meta", "nfproto") => values.Any(v => Text(v) == (Subnet.Family == IpFamily.V4 ? "ipv4" : "ipv6")),
                 ("ct", "state") => values.Any(v => Text(v) == "new"),
                 ("ct", "status") when Traffic != Traffic.All && values.Any(v => Text(v) == "dnat") => Traffic
                     == Traffic.Published,
-                _ when IsDestination(key) => IsWithin([.. values.SelectMany(v => ParseRange(v))]),
+                _ when IsSubnetKey(key) => IsWithin([.. values.SelectMany(v => ParseRange(v))]),
                 _ when IsAddress(key, "saddr") => IsSource([.. values.SelectMany(v => ParseRange(v))]),
                 _ => null,
             };

@@ -76,7 +76,7 @@ internal static class AddressMessages
             return false;
         Ip? local = null,
             peer = null;
-        var isService = false;
+        var (isService, isFromKeepalived) = (false, false);
         while (attributes.Next(out var attribute))
         {
             if (attribute.Type == IfAddr.IFA_LOCAL)
@@ -85,6 +85,8 @@ internal static class AddressMessages
                 peer = attribute.Address;
             else if (attribute.Type == IfAddr.IFA_RT_PRIORITY)
                 isService = attribute.I32 == Ownership.ServiceMetric;
+            else if (attribute.Type == IfAddr.IFA_PROTO)
+                isFromKeepalived = attribute.Value is [IfAddr.RTPROT_KEEPALIVED];
         }
 
         // IFA_ADDRESS is the peer on a point-to-point link. An IPv6 address without a peer has no IFA_LOCAL.
@@ -96,6 +98,8 @@ internal static class AddressMessages
             IsDuplicate = (header.ifa_flags & IfAddr.IFA_F_DADFAILED) != 0,
             Secondary = (header.ifa_flags & (IfAddr.IFA_F_SECONDARY | IfAddr.IFA_F_DEPRECATED)) != 0,
             IsService = isService && header.ifa_prefixlen == ip.BitWidth,
+            IsDynamic = (header.ifa_flags & IfAddr.IFA_F_PERMANENT) == 0,
+            IsFromKeepalived = isFromKeepalived,
         };
         return true;
     }

@@ -6,7 +6,7 @@ using static IpvlanActors.Netlink.Uapi.TrafficControl;
 namespace IpvlanActors.Netlink.Changes;
 
 /// <summary>
-/// Recognizes notifications that may concern ipvland's policy rules, tc filters and permanent neighbour entries.
+/// Recognizes notifications that may concern ipvland's rules, tc filters, neighbour entries and forwarding setting.
 /// </summary>
 internal sealed class ForwardingChanges
 {
@@ -26,8 +26,18 @@ internal sealed class ForwardingChanges
             FibRules.RTM_NEWRULE or FibRules.RTM_DELRULE => RuleMessages.TryParse(message, out _),
             RTM_NEWQDISC or RTM_DELQDISC or RTM_NEWTFILTER or RTM_DELTFILTER or RTM_DELCHAIN => IsOnClsact(message),
             Rtnetlink.RTM_NEWNEIGH or Rtnetlink.RTM_DELNEIGH => IsNeighbourLost(message),
+            Rtnetlink.RTM_NEWNETCONF => IsForwardingSetting(message),
             _ => false,
         };
+
+    /// <summary>A change lists only that setting, whereas a new link lists all of them.</summary>
+    private static bool IsForwardingSetting(NetlinkMessage message)
+    {
+        var isRelevant = message.TryReadHeader(out int _, out var attributes);
+        while (isRelevant && attributes.Next(out var attribute))
+            isRelevant = attribute.Type is Rtnetlink.NETCONFA_IFINDEX or Rtnetlink.NETCONFA_FORWARDING;
+        return isRelevant;
+    }
 
     /// <summary>Matches ingress and clsact qdiscs, and their filters and chains.</summary>
     private static bool IsOnClsact(NetlinkMessage message) =>

@@ -64,6 +64,7 @@ internal sealed class NetlinkMonitor : IDisposable
             socket.JoinGroup(FibRules.RTNLGRP_IPV6_RULE);
             socket.JoinGroup(Rtnetlink.RTNLGRP_NEIGH);
             socket.JoinGroup(Rtnetlink.RTNLGRP_TC);
+            socket.JoinGroup(Rtnetlink.RTNLGRP_IPV4_NETCONF);
             ReadNeighbours();
             return socket;
         }

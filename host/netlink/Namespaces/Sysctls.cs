@@ -68,9 +68,9 @@ internal sealed partial class Sysctls : IDisposable
     public bool HasOwnSecret(LinkName link) =>
         Ip.TryParse(Read($"ipv6/conf/{link}/stable_secret"), out var secret) && SlaacSettings.IsOwnSecret(secret);
 
-    public bool IsForwardingOff(LinkName link) => Read($"ipv4/conf/{link}/forwarding") == "0";
+    public string ReadForwarding(LinkName link) => Read($"ipv4/conf/{link}/forwarding");
 
-    public void EnableForwarding(LinkName link) => Write($"ipv4/conf/{link}/forwarding", "1");
+    public void SetForwarding(LinkName link, string value) => Write($"ipv4/conf/{link}/forwarding", value);
 
     /// <returns>The value, or an empty string if the setting is missing or has none.</returns>
     private unsafe string Read(string setting)

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Netlink.Traffic;
 using IpvlanActors.Netlink.Tunnels;
@@ -6,10 +7,8 @@ using static IpvlanActors.Netlink.Uapi.TrafficControl;
 namespace IpvlanActors.Netlink.Nat;
 
 /// <summary>Lists and encodes the tc filters of a <see cref="Hairpin"/>.</summary>
-/// <param name="Parent">The index of the parent.</param>
 /// <param name="NatLink">The index of the parent's NAT link.</param>
-/// <param name="IsBridge">Whether the parent is a bridge.</param>
-internal sealed record HairpinFilters(int Parent, int NatLink, bool IsBridge)
+internal sealed record HairpinFilters(ObservedLink ParentLink, int NatLink)
 {
     /// <summary>The mark of packets that the host hands to the parent. Containers do not see it.</summary>
     public const uint Mark = (uint)Ownership.RouteProtocol << 24;
@@ -20,6 +19,12 @@ internal sealed record HairpinFilters(int Parent, int NatLink, bool IsBridge)
     private const ushort Ipv6Priority = 212;
     private const ushort TurnPriority = 213;
 
+    public bool IsBridge => ParentLink.Kind == "bridge";
+
+    private int Parent => ParentLink.Index;
+
+    private AdmissionFilters Gate => new(Parent, NatLink, ParentLink.Mac);
+
     /// <summary>Lets ipvlan deliver the packets that come from the NAT link.</summary>
     private Filter Deliver => new(Parent, Filter.Ingress, 0, DeliverPriority, ETH_P_ALL, Mark);
 
@@ -27,8 +32,8 @@ internal sealed record HairpinFilters(int Parent, int NatLink, bool IsBridge)
     private Filter Bypass => new(Parent, Filter.Ingress, 0, BypassPriority, ETH_P_ALL, NatLayout.TranslatedMark);
 
     /// <summary>Returns the filters in the order of installation, in which no packet loops or is lost.</summary>
-    public List<FilterReply> List(IReadOnlyCollection<Prefix> subnets) =>
-        subnets.Count == 0
+    public List<FilterReply> List(Hairpin hairpin) =>
+        hairpin.Subnets.IsEmpty
             ? []
             :
             [
@@ -36,8 +41,14 @@ internal sealed record HairpinFilters(int Parent, int NatLink, bool IsBridge)
                 .. IsBridge ? [new(Bypass, null, null, 0)] : Array.Empty<FilterReply>(),
                 new(Turn(Filter.Egress), null, null, 0),
                 new(Turn(Filter.Ingress), null, null, 0),
-                .. subnets.Select(s => new FilterReply(ForSubnet(NatLink, s), null, s, 0)),
-                .. subnets.Select(s => new FilterReply(ForSubnet(Parent, s), null, s, NatLink)),
+                .. hairpin.Subnets.Select(s => new FilterReply(ForSubnet(NatLink, s), null, s, 0)),
+                .. Gate.List(hairpin),
+                .. hairpin.Subnets.Select(s => new FilterReply(
+                    ForSubnet(Parent, s),
+                    null,
+                    s,
+                    hairpin.Protected.Contains(s) ? 0 : NatLink
+                )),
             ];
 
     /// <summary>Reads the installed filters, in the order of removal.</summary>
@@ -48,11 +59,34 @@ internal sealed record HairpinFilters(int Parent, int NatLink, bool IsBridge)
                 .Concat(FilterReply.Read(socket, NatLink, Filter.Ingress))
                 .Concat(FilterReply.Read(socket, NatLink, Filter.Egress))
                 .Where(IsOurs)
-                .OrderBy(f => f.Filter == Deliver),
+                .OrderBy(f => (f.Filter == Deliver, f.Filter.Chain)),
         ];
+
+    /// <summary>Returns the hairpin that installed filters amount to.</summary>
+    public Hairpin Describe(List<FilterReply> found)
+    {
+        var bySubnet = found.FindAll(f => f.Destination is not null && !Gate.Owns(f));
+        return new(ParentLink.Name, GetSubnets(bySubnet))
+        {
+            Protected = GetSubnets(bySubnet.Where(f => f.Filter.Link == Parent && f.Target == 0)),
+            Admitted =
+            [
+                .. found.Where(f => f.Source is not null).Select(f => new Admission(f.Source!.Value, f.Destination)),
+            ],
+        };
+
+        static ImmutableArray<Prefix> GetSubnets(IEnumerable<FilterReply> filters) =>
+            [.. filters.Select(f => f.Destination!.Value).Distinct().OrderBy(s => s.First)];
+    }
 
     public void Add(ref NetlinkWriter writer, uint sequence, FilterReply filter)
     {
+        if (Gate.Owns(filter))
+        {
+            AdmissionFilters.Add(ref writer, sequence, filter);
+            return;
+        }
+
         var kind =
             filter.Destination is not null ? "flower"
             : filter.Filter == Deliver || filter.Filter == Bypass ? "fw"
@@ -63,9 +97,12 @@ internal sealed record HairpinFilters(int Parent, int NatLink, bool IsBridge)
             TunnelFilters.MatchProtocol(ref writer, filter.Filter);
             TunnelFilters.MatchDestination(ref writer, subnet);
             if (filter.Target == NatLink)
-                TunnelFilters.Redirect(ref writer, TCA_INGRESS_REDIR, NatLink);
+                TunnelFilters.WriteRedirect(ref writer, TCA_FLOWER_ACT, TCA_INGRESS_REDIR, NatLink);
+            else if (filter.Filter.Link == Parent)
+                TunnelFilters.WriteVerdict(ref writer, TCA_FLOWER_ACT, AdmissionFilters.Check);
             else
                 WriteTracking(ref writer);
+            TunnelFilters.SkipHardware(ref writer);
         }
         else if (filter.Filter == Deliver)
         {
@@ -89,9 +126,12 @@ internal sealed record HairpinFilters(int Parent, int NatLink, bool IsBridge)
     }
 
     private bool IsOurs(FilterReply found) =>
-        found.Destination is { } subnet
-            ? found.Filter == ForSubnet(found.Filter.Link, subnet)
-            : found.Filter == Deliver || found.Filter == Bypass || found.Filter == Turn(found.Filter.Parent);
+        Gate.Owns(found)
+        || (
+            found.Destination is { } subnet
+                ? found.Filter == ForSubnet(found.Filter.Link, subnet)
+                : found.Filter == Deliver || found.Filter == Bypass || found.Filter == Turn(found.Filter.Parent)
+        );
 
     /// <summary>Sends packets from the NAT link to the parent's ingress, without their conntrack entry.</summary>
     private Filter Turn(uint direction) => new(NatLink, direction, 0, TurnPriority, ETH_P_ALL, 1);
@@ -118,7 +158,6 @@ internal sealed record HairpinFilters(int Parent, int NatLink, bool IsBridge)
         var actions = writer.Open(TCA_FLOWER_ACT);
         Track(ref writer, TC_ACT_UNSPEC, order: 1);
         writer.Close(actions);
-        TunnelFilters.SkipHardware(ref writer);
     }
 
     /// <summary>

@@ -13,15 +13,15 @@ internal static class HairpinOps
         {
             if (links.Find(l => l.Index == natLink.ParentIndex) is not { } parent)
                 continue;
-            var filters = new HairpinFilters(parent.Index, natLink.Index, parent.Kind == "bridge");
+            var filters = new HairpinFilters(parent, natLink.Index);
             var found = filters.Read(socket);
-            var subnets = found.Select(f => f.Destination).OfType<Prefix>().Distinct().OrderBy(s => s.First).ToList();
+            var hairpin = filters.Describe(found);
             if (found.Count > 0)
             {
-                yield return new(parent.Name, [.. subnets])
+                yield return hairpin with
                 {
                     NeedsRepair =
-                        !found.ToHashSet().SetEquals(filters.List(subnets))
+                        !found.Select(AdmissionFilters.Normalize).ToHashSet().SetEquals(filters.List(hairpin))
                         || (
                             filters.IsBridge
                             && parent.Up
@@ -36,16 +36,13 @@ internal static class HairpinOps
     {
         var (hairpin, socket) = (op.Hairpin, connection.Host);
         var parent = KernelTables.FindLink(socket, hairpin.Parent)?.Link;
-        var filters = new HairpinFilters(
-            parent?.Index ?? 0,
-            connection.IndexOf(hairpin.NatLink),
-            parent?.Kind == "bridge"
-        );
-        if (filters.Parent == 0 || (filters.NatLink == 0 && !hairpin.Subnets.IsEmpty))
+        var natLink = connection.IndexOf(hairpin.NatLink);
+        if (parent is null || (natLink == 0 && !hairpin.Subnets.IsEmpty))
             return Errno.Fault(Errno.ENODEV, op.ToString(), $"link {hairpin.Parent} or {hairpin.NatLink} not found");
+        var filters = new HairpinFilters(parent, natLink);
         if (
             filters.IsBridge
-            && parent!.Up
+            && parent.Up
             && !hairpin.Subnets.IsEmpty
             && BypassLink.Create(connection, links, parent) is { } fault
         )
@@ -53,8 +50,11 @@ internal static class HairpinOps
             return fault;
         }
 
-        var (found, desired) = (filters.Read(socket), filters.List(hairpin.Subnets));
-        foreach (var surplus in found.Except(desired))
+        var (found, desired) = (filters.Read(socket), filters.List(hairpin));
+
+        // A filter whose action changes is replaced, so that no packet misses both.
+        var kept = desired.Select(f => f with { Target = 0 }).ToHashSet();
+        foreach (var surplus in found.Where(f => !kept.Contains(AdmissionFilters.Normalize(f) with { Target = 0 })))
         {
             var failure = socket.Execute(
                 (ref writer, sequence) => FilterMessages.Delete(ref writer, sequence, surplus.Filter)
@@ -72,7 +72,7 @@ internal static class HairpinOps
                 return Explain(refused, op);
         }
 
-        foreach (var missing in desired.Except(found))
+        foreach (var missing in desired.Except(found.Select(AdmissionFilters.Normalize)))
         {
             if (socket.Execute((ref writer, sequence) => filters.Add(ref writer, sequence, missing)) is { } refused)
                 return Explain(refused, op);
@@ -88,7 +88,8 @@ internal static class HairpinOps
             {
                 SuggestedFix =
                     "Use a kernel with the modules sch_ingress, cls_flower, cls_fw, cls_matchall, act_ct, act_mirred "
-                    + "and act_skbedit, and act_vlan for a bridge, or use ipvlan_mode=l3s without ipvlan_flag.",
+                    + "and act_skbedit, and act_gact and act_vlan for nat=only or a bridge, or use "
+                    + "ipvlan_mode=l3s without ipvlan_flag.",
             }
             : failure.ToFault(op.ToString());
 }

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Netlink.Nftables;
 
@@ -5,10 +6,11 @@ namespace IpvlanActors.Netlink.Nat;
 
 /// <summary>
 /// Lets the host forward the translated traffic of <see cref="NatRules.Forwarded"/>. Docker sets the policy of
-/// iptables' FORWARD chain to DROP, which no other table can override. The rules are therefore appended to that chain,
-/// behind DOCKER-USER. They are written with iptables, which selects the same backend as for Docker.
+/// iptables' FORWARD chain to DROP, which no other table can override. The rules therefore go into that chain, behind
+/// DOCKER-USER and just before any rule that rejects everything. They are written with iptables, which selects the same
+/// backend as for Docker.
 /// </summary>
-internal sealed class HostForwarding(NetlinkConnection connection)
+internal sealed partial class HostForwarding(NetlinkConnection connection)
 {
     public const string Chain = "FORWARD";
 
@@ -25,14 +27,11 @@ internal sealed class HostForwarding(NetlinkConnection connection)
     ];
 
     /// <summary>Returns whether the host still has what <see cref="Set"/> has set up.</summary>
-    public bool IsSet(NatRules rules) =>
-        !GetParentsToEnable(rules).Any() && !GetFamilies(rules).Any(family => GetCommands(family, rules).Any());
+    public bool IsSet(NatRules rules) => !GetFamilies(rules).Any(family => GetCommands(family, rules).Any());
 
     /// <param name="previous">The rules that were set before, or null if they are unknown.</param>
     public KernelFault? Set(NatRules? rules, NatRules? previous)
     {
-        foreach (var parent in GetParentsToEnable(rules))
-            connection.EnableForwarding(parent);
         var families = previous is null ? [IpFamily.V4, IpFamily.V6] : GetFamilies(previous).Union(GetFamilies(rules));
         return families
             .SelectMany(family => GetCommands(family, rules), (_, command) => Run(command).Fault)
@@ -49,15 +48,27 @@ internal sealed class HostForwarding(NetlinkConnection connection)
         if (fault?.Text.Contains("incompatible", StringComparison.Ordinal) == true)
             return GetCommandsForSavedChain(protocol, subnets);
 
-        var listing = output.Split('\n');
-        var desired = listing.Contains(DropPolicy) ? subnets.SelectMany(Format).ToList() : [];
+        var listing = output
+            .Split('\n')
+            .Where(r => r.StartsWith("-A ", StringComparison.Ordinal))
+            .Select(r => r[3..])
+            .ToList();
+        var end = listing.FindIndex(RejectsAll);
+        var desired =
+            end >= 0 || output.Contains(DropPolicy, StringComparison.Ordinal)
+                ? subnets.SelectMany(Format).ToList()
+                : [];
         var found = listing
-            .Where(r => RuleEnds.Any(end => r.EndsWith(end, StringComparison.Ordinal)))
-            .Select(r => r["-A ".Length..]);
+            .Index()
+            .Where(r => RuleEnds.Any(e => r.Item.EndsWith(e, StringComparison.Ordinal)))
+            .ToLookup(r => end < 0 || r.Index < end, r => r.Item);
         return
         [
-            .. desired.Except(found).Select(r => $"{iptables} -A {r}"),
-            .. found.Except(desired).Select(r => $"{iptables} -D {r}"),
+            .. found[false].Select(r => $"{iptables} -D {r}"),
+            .. desired
+                .Except(found[true])
+                .Select(r => end < 0 ? $"{iptables} -A {r}" : $"{iptables} -I {Chain} {end + 1}{r[Chain.Length..]}"),
+            .. found[true].Except(desired).Select(r => $"{iptables} -D {r}"),
         ];
     }
 
@@ -90,19 +101,16 @@ internal sealed class HostForwarding(NetlinkConnection connection)
             ? connection.RunInHost(() => SystemProgram.Run(program, command, arguments))
             : ("", null);
 
+    /// <summary>ufw's last chain has such a rule after <c>ufw default reject routed</c>.</summary>
+    private static bool RejectsAll(string rule) =>
+        Comment().Replace(rule, "").Split(' ')
+            is [Chain, "-j", "REJECT" or "DROP" or "ufw-reject-forward" or "ufw6-reject-forward", ..];
+
+    [GeneratedRegex(""" -m comment --comment ("[^"]*"|\S+)""")]
+    private static partial Regex Comment();
+
     private static IEnumerable<string> Format(Prefix subnet) => RuleEnds.Select(end => $"{Chain} -d {subnet} {end}");
 
     private static IEnumerable<IpFamily> GetFamilies(NatRules? rules) =>
         (rules?.Forwarded ?? []).Select(f => f.Subnet.Family).Distinct();
-
-    /// <summary>
-    /// The global IPv4 setting stays as it is, because Docker sets its DROP policy only if that is off. IPv6 has only a
-    /// global setting, which makes the host ignore router advertisements, so it is left to the operator.
-    /// </summary>
-    private IEnumerable<LinkName> GetParentsToEnable(NatRules? rules) =>
-        (rules?.Forwarded ?? [])
-            .Where(f => f.Subnet.Family == IpFamily.V4)
-            .Select(f => f.Parent)
-            .Distinct()
-            .Where(connection.IsForwardingOff);
 }

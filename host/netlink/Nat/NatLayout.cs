@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Netlink.Nftables;
@@ -29,7 +30,9 @@ internal sealed class NatLayout
     private readonly List<NftRule> _reroute = [];
     private readonly List<NftRule> _postrouting = [];
 
-    public static NftTable Create(NatRules rules) => new NatLayout().Build(rules);
+    /// <param name="forwarding">The parents that forward IPv4 only because ipvland has turned that on.</param>
+    public static NftTable Create(NatRules rules, IReadOnlyCollection<LinkName>? forwarding = null) =>
+        new NatLayout().Build(rules, forwarding ?? []);
 
     /// <summary>The copy's NAT chains run first, to precede an outdated table from a saved firewall.</summary>
     public static NftTable CreateGuard(NftTable original)
@@ -43,7 +46,7 @@ internal sealed class NatLayout
 
     private static string GetName(string set, IpFamily family) => set + (family == IpFamily.V4 ? 4 : 6);
 
-    private NftTable Build(NatRules rules)
+    private NftTable Build(NatRules rules, IReadOnlyCollection<LinkName> forwarding)
     {
         _confine.AddRange(
             _rule.Direction(IP_CT_DIR_REPLY).Return(),
@@ -80,24 +83,80 @@ internal sealed class NatLayout
         chains["isolate"] = new(_isolate, new(NF_INET_POST_ROUTING, 99));
 
         // A machine on the segment must not reach ports that are published only on 127.0.0.1.
-        chains["prerouting"] = ToPorts(NF_INET_PRE_ROUTING, except: Loopback4);
+        chains["prerouting"] = ToPorts(NF_INET_PRE_ROUTING, except: Loopback4, []);
 
         // The kernel does not route packets from ::1. Leave them to be refused, so that clients try 127.0.0.1.
-        chains["output"] = ToPorts(NF_INET_LOCAL_OUT, except: Loopback6);
+        chains["output"] = ToPorts(NF_INET_LOCAL_OUT, except: Loopback6, [.. rules.Gateways.SelectMany(ToHost)]);
         chains["reroute"] = new(_reroute, new(NF_INET_LOCAL_OUT, -150) { Type = "route" });
         chains["postrouting"] = new(_postrouting, new(NF_INET_POST_ROUTING, 100) { Type = "nat" });
         if (!rules.Hairpins.IsEmpty)
             chains["bridged"] = MarkBridged(rules.Hairpins.SelectMany(h => h.Subnets));
+        if (forwarding.Count > 0 || rules.Hairpins.Any(h => !h.Protected.IsEmpty))
+            chains["transit"] = LimitTransit(rules.Hairpins, forwarding);
         if (!rules.ServiceAddresses.IsEmpty)
             chains["services"] = CloseHostPorts(rules.ServiceAddresses);
         return _table;
     }
 
-    private NftChain ToPorts(uint hook, Prefix except) =>
+    private NftChain ToPorts(uint hook, Prefix except, NftRule[] others) =>
         new(
-            [_rule.Address(except, isSource: false).Return(), _rule.IsLocal(Destination).Jump("ports")],
+            [_rule.Address(except, isSource: false).Return(), _rule.IsLocal(Destination).Jump("ports"), .. others],
             new(hook, -100) { Type = "nat" }
         );
+
+    /// <summary>Containers reach the host and its published ports at their gateway, as on a bridge.</summary>
+    private NftRule[] ToHost((Prefix Subnet, Ip Gateway, Ip Host) gateway)
+    {
+        return [IsToGateway().Jump("ports"), IsToGateway().Dnat(new(gateway.Host, 0))];
+
+        RuleBuilder IsToGateway() =>
+            _rule
+                .Address(gateway.Subnet, isSource: true)
+                .Address(RuleBuilder.GetOffset(gateway.Host.Family, isSource: false), Prefix.Single(gateway.Gateway));
+    }
+
+    /// <summary>
+    /// Drops what the host would forward to a protected subnet from links without <see cref="AdmissionFilters"/>, and
+    /// unrelated packets that it would forward only because of ipvland.
+    /// </summary>
+    private NftChain LimitTransit(ImmutableArray<Hairpin> hairpins, IEnumerable<LinkName> forwarding)
+    {
+        List<NftRule> rules = [_rule.Direction(IP_CT_DIR_REPLY).Return(), IsForwardedPort().Return()];
+        foreach (var hairpin in hairpins)
+        {
+            // With br_netfilter, the frames of other machines on a bridge pass this hook too.
+            rules.Add(
+                IsFromBridge().Link(NFT_META_IIFNAME, hairpin.Parent).Link(NFT_META_OIFNAME, hairpin.Parent).Return()
+            );
+            rules.AddRange(
+                hairpin
+                    .Admitted.OrderBy(a => (a.Subnet!.Value.First, a.Source.First, a.Source.Length))
+                    .Select(a =>
+                        _rule.Address(a.Subnet!.Value, isSource: false).Address(a.Source, isSource: true).Return()
+                    )
+            );
+            rules.AddRange(
+                from subnet in hairpin.Protected
+                from link in new[] { hairpin.NatLink, hairpin.Parent }
+                select _rule
+                    .Address(subnet, isSource: false)
+                    .AddressIn(subnet.Family, Source, GetName("routed", subnet.Family), isNegated: true)
+                    .Link(NFT_META_OIFNAME, link)
+                    .Drop()
+            );
+        }
+
+        rules.AddRange(
+            forwarding.Select(parent =>
+                _rule
+                    .Link(NFT_META_IIFNAME, parent)
+                    .Family(IpFamily.V4)
+                    .AddressIn(IpFamily.V4, Destination, "routed4", isNegated: true)
+                    .Drop()
+            )
+        );
+        return new(rules, new(NF_INET_FORWARD, 0));
+    }
 
     /// <summary>
     /// Follows destination NAT. With <c>br_netfilter</c>, a bridge runs this hook before its filters and ipvlan.
@@ -110,10 +169,8 @@ internal sealed class NatLayout
             rules.AddRange(Mark(subnet, IPS_DST_NAT, IP_CT_DIR_ORIGINAL), Mark(subnet, IPS_SRC_NAT, IP_CT_DIR_REPLY));
         return new(rules, new(NF_INET_PRE_ROUTING, -99));
 
-        // A physical link has no kind, so a negated match could not exclude it.
         NftRule Mark(Prefix subnet, uint translation, byte direction) =>
-            _rule
-                .Meta(NFT_META_IIFKIND, [.. "bridge"u8, .. new byte[10]])
+            IsFromBridge()
                 .HasBits(NFT_CT_STATUS, translation)
                 .Direction(direction)
                 .Address(subnet, isSource: false)
@@ -216,6 +273,9 @@ internal sealed class NatLayout
 
     private RuleBuilder IsIn(IpFamily family, string sources, string destinations) =>
         _rule.Family(family).AddressIn(family, Source, sources).AddressIn(family, Destination, destinations);
+
+    /// <summary>A physical link has no kind, so a negated match could not exclude it.</summary>
+    private RuleBuilder IsFromBridge() => _rule.Meta(NFT_META_IIFKIND, [.. "bridge"u8, .. new byte[10]]);
 
     private RuleBuilder IsForwardedPort() => _rule.HasBits(NFT_CT_STATUS, IPS_DST_NAT);
 

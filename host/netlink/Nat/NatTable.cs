@@ -8,9 +8,12 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
 {
     private readonly GuardTable _guard = new(connection, NatRules.Table);
     private readonly HostForwarding _forwarding = new(connection);
-    private (NatRules Rules, NftTable Table, long Handle)? _written;
+    private readonly ParentForwarding _parents = new(connection);
+    private readonly PortRelays _relays = new(connection);
+    private (NatRules Rules, NftTable Table, long Handle, List<LinkName> Parents)? _written;
 
-    public PublishedPort? FindBoundPort(PortList ports) => connection.RunInHost(() => HostPorts.FindBound(ports));
+    public PublishedPort? FindBoundPort(PortList ports) =>
+        connection.RunInHost(() => HostPorts.FindBound(ports, _relays.Has));
 
     public NatRules? ReadNat()
     {
@@ -27,7 +30,13 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
 
     public KernelFault? Set(SetNat op)
     {
-        var (previous, table) = (_written?.Rules, op.Rules is null ? new() : NatLayout.Create(op.Rules));
+        var (previous, parents) = (_written?.Rules, _parents.FindOwn(op.Rules));
+        var table = op.Rules is null ? new() : NatLayout.Create(op.Rules, parents);
+
+        // Forwarding is on only while the table limits it.
+        if (_written?.Parents.SequenceEqual(parents) != true)
+            _parents.Restore(parents);
+        _relays.Set(op.Rules?.Relays ?? []);
         _written = null;
         long handle;
         try
@@ -51,6 +60,7 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
         }
 
         _guard.Replace(NatLayout.CreateGuard(table));
+        _parents.Enable(parents);
         if (_forwarding.Set(rules, previous) is { } refused)
             return refused;
 
@@ -66,7 +76,7 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
             bool IsLocal(Ip address) => address.IsLoopback || local.Contains(address);
         }
 
-        _written = (rules, table, handle);
+        _written = (rules, table, handle, parents);
         return null;
     }
 
@@ -76,7 +86,11 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
         return null;
     }
 
-    public void Dispose() => _guard.Dispose();
+    public void Dispose()
+    {
+        _relays.Set([]);
+        _guard.Dispose();
+    }
 
     /// <summary>A missing expression or chain type is ENOENT. Without nftables, a read fails with EINVAL too.</summary>
     private bool IsUnsupported(KernelFault fault) =>
@@ -100,16 +114,19 @@ internal sealed class NatTable(NetlinkConnection connection) : INatKernel, IDisp
     {
         var handle = GetHandle(socket);
         if (
-            _written is not var (rules, table, written)
+            _written is not var (rules, table, written, parents)
             || handle != written
             || !NftTableWriter.IsInstalled(socket, NfTables.NFPROTO_INET, NatRules.Table, table)
             || new NftReader(socket, NfTables.NFPROTO_INET, NatRules.Table).HasDropPolicy()
+            || !_parents.IsSet(rules, parents)
             || !_forwarding.IsSet(rules)
         )
         {
             _written = null;
         }
 
+        if (_written is { } intact)
+            _relays.Set(intact.Rules.Relays); // Another program may have given up a port.
         return handle is null ? null : _written?.Rules ?? NatRules.Unknown;
     }
 }

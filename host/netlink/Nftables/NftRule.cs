@@ -233,12 +233,9 @@ internal sealed class RuleBuilder
     public NftRule AddPacketMark(uint bits) =>
         Add((ref w) => w.LoadMeta(NFT_META_MARK))
             .Add((ref w) => w.Mask(BitConverter.GetBytes(~bits), xor: BitConverter.GetBytes(bits)))
-            .Expression("meta", (ref w) =>
-            {
-                w.Number(NFTA_META_KEY, NFT_META_MARK);
-                w.Number(NFTA_META_SREG, NFT_REG_1);
-            })
-            .Finish();
+            .StoreMeta(NFT_META_MARK);
+
+    public NftRule Trace() => Add((ref w) => w.LoadValue(NFT_REG_1, [1])).StoreMeta(NFT_META_NFTRACE);
 
     public NftRule SetOriginalZone(ushort zone) =>
         Add((ref w) => w.LoadValue(NFT_REG_1, BitConverter.GetBytes(zone)))
@@ -298,6 +295,14 @@ internal sealed class RuleBuilder
         writer.Close(verdict);
         writer.Close(data);
     }
+
+    private NftRule StoreMeta(uint key) =>
+        Expression("meta", (ref w) =>
+            {
+                w.Number(NFTA_META_KEY, key);
+                w.Number(NFTA_META_SREG, NFT_REG_1);
+            })
+            .Finish();
 
     private NftRule Verdict(int code, string? chain = null) =>
         Expression("immediate", (ref w) =>

@@ -187,7 +187,7 @@ public sealed class PathInspector : IPathInspector
         link is null ? null : new(link.Name.Value, link.Up, link.Running, link.Mtu) { Vlan = link.Vlan?.Value ?? 0 };
 
     /// <summary>Opens the namespace that contains the endpoint's link, or returns null if there is none.</summary>
-    private static Container? FindContainer(NetlinkConnection connection, Sandbox sandbox, string alias)
+    internal static Container? FindContainer(NetlinkConnection connection, Sandbox sandbox, string alias)
     {
         if (sandbox.Inode != 0)
             return TryOpen(connection, alias, () => NetworkNamespace.Find(sandbox, "trace"));
@@ -230,7 +230,7 @@ public sealed class PathInspector : IPathInspector
         }
     }
 
-    private sealed record Container(NetworkNamespace Namespace, ObservedLink Link) : IDisposable
+    internal sealed record Container(NetworkNamespace Namespace, ObservedLink Link) : IDisposable
     {
         public void Dispose() => Namespace.Dispose();
     }

@@ -15,7 +15,7 @@ internal static class TcpProbe
     public const byte Dscp = 3;
 
     /// <summary>Long enough for one retransmitted SYN.</summary>
-    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(1.5);
+    public static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(1.5);
 
     /// <summary>Opens a TCP socket in the calling thread's namespace.</summary>
     public static Socket Open(Ip source)
@@ -28,12 +28,12 @@ internal static class TcpProbe
     }
 
     /// <summary>Attempts a TCP connection, and sends no data.</summary>
-    public static PortState Connect(Socket socket, Ip source, IPEndPoint peer)
+    public static PortState Connect(Socket socket, Ip source, IPEndPoint peer, ushort port = 0)
     {
         SocketError result;
         try
         {
-            socket.Bind(new IPEndPoint(source.ToIPAddress(), 0));
+            socket.Bind(new IPEndPoint(source.ToIPAddress(), port));
             socket.Connect(peer);
             result = SocketError.Success;
         }

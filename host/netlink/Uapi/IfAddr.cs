@@ -12,6 +12,8 @@ internal static class IfAddr
     public const ushort IFA_FLAGS = 8;
     public const ushort IFA_RT_PRIORITY = 9;
     public const ushort IFA_TARGET_NETNSID = 10;
+    public const ushort IFA_PROTO = 11;
+    public const byte RTPROT_KEEPALIVED = 18;
 
     /// <summary>A secondary IPv4 address or, as IFA_F_TEMPORARY, an IPv6 privacy address.</summary>
     public const byte IFA_F_SECONDARY = 0x1;

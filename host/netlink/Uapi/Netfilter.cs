@@ -7,6 +7,7 @@ internal static class Netfilter
 {
     public const int NETLINK_NETFILTER = 12;
     public const int NFNLGRP_NFTABLES = 7;
+    public const int NFNLGRP_NFTRACE = 9;
 
     /// <summary>Chains, rules, sets and set elements name their table in an attribute of the same number.</summary>
     public const ushort NFTA_TABLE_NAME = 1;

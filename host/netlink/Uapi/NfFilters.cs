@@ -98,4 +98,11 @@ internal static class NfFilters
     public const ushort NFTA_DYNSET_SREG_KEY = 4;
     public const ushort NFTA_DYNSET_EXPR = 7;
     public const uint NFT_DYNSET_OP_UPDATE = 1;
+
+    public const uint NFT_META_NFTRACE = 12;
+    public const ushort NFTA_TRACE_TABLE = 1;
+    public const ushort NFTA_TRACE_CHAIN = 2;
+    public const ushort NFTA_TRACE_RULE_HANDLE = 3;
+    public const ushort NFTA_TRACE_VERDICT = 5;
+    public const ushort NFTA_TRACE_POLICY = 16;
 }

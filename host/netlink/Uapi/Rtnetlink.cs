@@ -26,6 +26,11 @@ internal static class Rtnetlink
     public const int RTNLGRP_IPV4_ROUTE = 7;
     public const int RTNLGRP_IPV6_IFADDR = 9;
     public const int RTNLGRP_IPV6_ROUTE = 11;
+    public const int RTNLGRP_IPV4_NETCONF = 24;
+
+    public const ushort RTM_NEWNETCONF = 80;
+    public const ushort NETCONFA_IFINDEX = 1;
+    public const ushort NETCONFA_FORWARDING = 2;
 
     public const ushort RTA_DST = 1;
     public const ushort RTA_SRC = 2;

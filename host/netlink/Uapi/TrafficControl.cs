@@ -29,6 +29,8 @@ internal static class TrafficControl
     public const ushort ETH_P_ALL = 0x0003;
     public const ushort ETH_P_IP = 0x0800;
     public const ushort ETH_P_IPV6 = 0x86DD;
+    public const ushort ETH_P_8021Q = 0x8100;
+    public const ushort ETH_P_8021AD = 0x88a8;
 
     public const byte TC_LINKLAYER_ETHERNET = 1;
     public const int TC_RTAB_SIZE = 1024;
@@ -51,6 +53,7 @@ internal static class TrafficControl
     public const ushort TCA_VLAN_PUSH_VLAN_PROTOCOL = 4;
     public const ushort TCA_VLAN_PUSH_ETH_DST = 7;
     public const ushort TCA_VLAN_PUSH_ETH_SRC = 8;
+    public const int TCA_VLAN_ACT_POP = 1;
     public const int TCA_VLAN_ACT_PUSH = 2;
     public const int TCA_VLAN_ACT_POP_ETH = 4;
     public const int TCA_VLAN_ACT_PUSH_ETH = 5;
@@ -110,6 +113,8 @@ internal static class TrafficControl
     public const ushort TCA_FLOWER_KEY_IPV6_DST = 16;
     public const ushort TCA_FLOWER_KEY_IPV6_DST_MASK = 17;
     public const ushort TCA_FLOWER_FLAGS = 22;
+    public const ushort TCA_FLOWER_KEY_VLAN_ID = 23;
+    public const ushort TCA_FLOWER_KEY_VLAN_ETH_TYPE = 25;
     public const ushort TCA_FLOWER_KEY_ENC_IPV4_SRC = 27;
     public const ushort TCA_FLOWER_KEY_ENC_IPV4_SRC_MASK = 28;
     public const ushort TCA_FLOWER_KEY_ENC_IPV6_SRC = 31;

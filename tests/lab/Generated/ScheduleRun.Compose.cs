@@ -88,7 +88,7 @@ internal sealed partial class ScheduleRun
                 name: {{Shared}}
                 driver: {{driver}}
                 ipam: { driver: {{driver}} }
-                driver_opts: { parent: eth0, nat: full, dns: "on", discovery: "on"{{options}} }
+                driver_opts: { parent: eth0, nat: only, dns: "on", discovery: "on"{{options}} }
             """
         );
         string[] command =
@@ -124,7 +124,7 @@ internal sealed partial class ScheduleRun
                         new()
                         {
                             ["parent"] = "eth0",
-                            ["nat"] = NetworkPlan.Full,
+                            ["nat"] = NetworkPlan.Only,
                             ["dns"] = "on",
                             ["discovery"] = "on",
                         }

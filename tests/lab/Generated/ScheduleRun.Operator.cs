@@ -36,7 +36,9 @@ internal sealed partial class ScheduleRun
         }
 
         if (_schedule.Has(Traits.Docker))
-            _modes["eth0"] = NetworkPlan.Full;
+            _modes["eth0"] = NetworkPlan.Only;
+        if (_schedule.Has(Traits.Ufw | Traits.Firewalld | Traits.RejectForward))
+            (_modes["eth0.10"], _modes["eth0.20"]) = ("l2", "l3"); // L3S needs the rules that doctor prints.
         var hosts = _machines[.._schedule.Hosts];
         foreach (var host in hosts.Where(h => _schedule.Has(Traits.Used) && (h != first || _cluster.Database is null)))
             await RunStandalone(host);

@@ -68,6 +68,9 @@ internal sealed partial class ScheduleRun : IAsyncDisposable
                     : schedule.Has(Traits.Files) ? Formation.Files
                     : Formation.Enrolled,
                 Settings = schedule.Has(Traits.OneVoter) ? "registry.voters = 1" : "",
+                Profile = Enum.GetValues<HostProfile>()
+                    .Where(p => Enum.TryParse<Traits>($"{p}", out var trait) && schedule.Has(trait))
+                    .Aggregate(HostProfile.Plain, (all, part) => all | part),
                 Docker = schedule.Has(Traits.Docker) ? new() { HasFirewall = true } : null,
             }
         );
@@ -203,6 +206,8 @@ internal sealed partial class ScheduleRun : IAsyncDisposable
         var lan = await _cluster.AddRouter($"{addresses[0]}/24", $"{addresses[1]}/64");
         if (_schedule.Has(Traits.Racks))
             await lan.Ip("route add default via 10.1.0.254", "route add default via fd01::fe");
+        else if (_schedule.Has(Traits.Docker))
+            await lan.Ip("route add default via 10.0.0.1", "route add default via fd00::1");
         AddMachine(new(Party.Lan, Party.Lan, lan.Path), addresses);
     }
 

@@ -26,7 +26,7 @@ public sealed class BridgeParentTests(NatHostFixture fixture) : IClassFixture<Na
             "route replace default via fd01::1 dev br0"
         );
         await Host.Namespace.SetSysctl("ipv6/conf/all/forwarding", "1");
-        await Host.CreateNetwork("--subnet 10.9.0.0/24 --subnet fd09::/64 -o parent=br0 -o nat=full shop");
+        await Host.CreateNetwork("--subnet 10.9.0.0/24 --subnet fd09::/64 -o parent=br0 -o nat=only shop");
         var web = await Host.RunContainer("shop --publish 8080:80 --publish 8080:80/udp");
         using var server = new AddressEcho(web.Namespace.Path);
         foreach (var isFiltered in new[] { "0", "1" })
@@ -38,6 +38,12 @@ public sealed class BridgeParentTests(NatHostFixture fixture) : IClassFixture<Na
             await AssertSeenAs("192.168.1.1", fixture.Router.Path, "192.168.1.250:8080");
             await AssertSeenAs("fd01::1", fixture.Router.Path, "[fd01::250]:8080");
         }
+
+        // Another machine on the bridge keeps its connection to the LAN, although ipvland limits forwarding.
+        await using var guest = (await Netns.Create("guest"))[0];
+        await Host.Namespace.Ip($"link add tap0 up master br0 type veth peer name eth0 netns {guest.Name}");
+        await guest.Ip("link set eth0 up", "addr add 192.168.1.77/24 dev eth0");
+        await AssertSeenAs("192.168.1.77", guest.Path, "192.168.1.1:80");
 
         var bypass = (await GetBypasses()).Split(' ', '@')[0];
         await Host.Namespace.Ip($"link del {bypass}");
@@ -71,11 +77,7 @@ public sealed class BridgeParentTests(NatHostFixture fixture) : IClassFixture<Na
         await Eventually.Holds(async () => Assert.Empty(await GetBypasses()), 10, Host);
     }
 
-    private async Task<string> Connect(int port = 8080)
-    {
-        using var socket = Open(fixture.Router.Path, ProtocolType.Tcp);
-        return await Query(socket, $"192.168.1.250:{port}");
-    }
+    private Task<string> Connect(int port = 8080) => AddressEcho.Connect(fixture.Router.Path, $"192.168.1.250:{port}");
 
     private async Task Nft(string script) => (await Host.Namespace.Run("nft", script)).EnsureSuccess();
 

@@ -60,6 +60,13 @@ internal sealed class AddressEcho : IDisposable
         }
     }
 
+    /// <inheritdoc cref="Query"/>
+    public static async Task<string> Connect(string netns, string server, ProtocolType protocol = ProtocolType.Tcp)
+    {
+        using var socket = Open(netns, protocol);
+        return await Query(socket, server);
+    }
+
     /// <returns>The client's address as the server sees it, or the error.</returns>
     public static async Task<string> Query(Socket socket, string server)
     {

@@ -41,6 +41,9 @@ public sealed record ClusterOptions(int Hosts = 2)
     /// <summary>Additional configuration lines for every host.</summary>
     public string Settings { get; init; } = "";
 
+    /// <summary>The links, routing and firewall of every host.</summary>
+    public HostProfile Profile { get; init; }
+
     /// <summary>The hosts' dockerd, or null for none.</summary>
     public DockerOptions? Docker { get; init; }
 

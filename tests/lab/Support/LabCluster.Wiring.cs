@@ -11,6 +11,7 @@ public partial class LabCluster
     private readonly HashSet<LabHost> _unwired = [];
     private readonly HashSet<LabHost> _disconnected = [];
     private readonly Dictionary<LabHost, int> _numbers = [];
+    private readonly Dictionary<LabHost, HostSetup> _setups = [];
     private IReadOnlyCollection<BrokenPath> _brokenPaths = [];
 
     /// <summary>The switch of each rack.</summary>
@@ -63,8 +64,16 @@ public partial class LabCluster
     }
 
     /// <inheritdoc cref="Underlay.DeleteUplink"/>
-    public Task DeleteUplink(LabHost host) =>
-        _unwired.Add(host) ? GetSegment(host).DeleteUplink(GetPort(host)) : Task.CompletedTask;
+    public async Task DeleteUplink(LabHost host)
+    {
+        if (!_unwired.Add(host))
+            return;
+        await GetSegment(host).DeleteUplink(GetPort(host));
+        await _setups[host].UnstackLinks();
+    }
+
+    /// <inheritdoc cref="HostSetup.Run"/>
+    public Task Administer(LabHost host, string script) => _setups[host].Run(script);
 
     /// <summary>Creates a host's eth0 if it is missing, and restores its addresses and default routes.</summary>
     public async Task RestoreUplink(LabHost host)
@@ -72,6 +81,7 @@ public partial class LabCluster
         if (_unwired.Remove(host))
         {
             await GetSegment(host).RestoreUplink(GetPort(host));
+            await StackLinks(host);
             await SetBrokenPaths(_brokenPaths);
         }
 
@@ -101,7 +111,24 @@ public partial class LabCluster
         foreach (var container in host.Containers.ToArray())
             await host.DeleteNamespace(container);
         await host.Namespace.Recreate();
+        await Boot(host);
         host.Daemon.BootId = Guid.NewGuid();
+    }
+
+    private Task Boot(LabHost host) => _setups[host].Boot(GetSubnets(GetRack(host)).V4, _machines.IndexOf(host) + 1);
+
+    private async Task StackLinks(LabHost host)
+    {
+        await _setups[host].StackLinks(GetMac(host));
+        var port = $"p{GetPort(host)}";
+        if (options.Profile.HasFlag(HostProfile.Vlan))
+        {
+            await GetSegment(host)
+                .Switch.Ip(
+                    $"link set {port} nomaster",
+                    $"link add {port}.v link {port} up master br0 type vlan id {HostSetup.VlanId}"
+                );
+        }
     }
 
     private int GetRack(int index) => options.HasTwoRacks && index % 3 == 2 ? 1 : 0;
@@ -156,6 +183,7 @@ public partial class LabCluster
             var space = _segments[GetRack(index)].Hosts[indexes.Take(index).Count(i => GetRack(i) == GetRack(index))];
             var host = LabHost.On(space, new($"h{index + 1}"));
             _machines.Add(host);
+            _setups[host] = new(space, options.Profile);
             SetNumber(host, index + 1);
             host.Daemon.InjectedBugs = Machine.SkipReason is null ? null : "macvlan";
             (host.Daemon.BootId, host.Daemon.MachineId) = (Guid.NewGuid(), Guid.NewGuid());
@@ -163,6 +191,13 @@ public partial class LabCluster
 
         if (options.HasTwoRacks)
             await ConnectRacks();
+        foreach (var host in _machines.Where(_ => options.Profile != HostProfile.Plain))
+        {
+            await host.Namespace.Ip("addr flush dev eth0 scope global");
+            await StackLinks(host);
+            await RestoreUplink(host);
+            await Boot(host);
+        }
     }
 
     private async Task ConnectRacks()

@@ -265,6 +265,8 @@ public partial class LabCluster(ClusterOptions options) : IAsyncLifetime
     {
         foreach (var host in _machines)
             await host.DisposeAsync();
+        foreach (var setup in _setups.Values)
+            await setup.DisposeAsync();
         if (Database is not null)
             await Database.DisposeAsync();
         foreach (var segment in _segments)

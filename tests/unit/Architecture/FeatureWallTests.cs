@@ -20,7 +20,7 @@ public sealed class FeatureWallTests
         ["Discovery"] = ["ServiceAddresses"],
         ["Dns"] = ["Policy"],
         ["Encryption"] = ["Nat"],
-        ["Nat"] = ["ServiceAddresses"],
+        ["Nat"] = ["Policy", "ServiceAddresses"],
         ["Policy"] = ["Dhcp", "Dns"],
         ["ServiceAddresses"] = ["Nat"],
         ["Slaac"] = [],

@@ -8,7 +8,9 @@ public class ScheduleTests
 {
     private static readonly List<Schedule> Generated =
     [
-        .. Enumerable.Range(0, 400).Select(seed => ScheduleGenerator.Generate(seed, new(HasTraffic: seed % 2 == 0))),
+        .. Enumerable
+            .Range(0, 400)
+            .Select(seed => ScheduleGenerator.Generate(seed, new(HasTraffic: seed % 2 == 0) { HasProfiles = true })),
     ];
 
     [Fact]

@@ -88,6 +88,30 @@ public sealed class NatNodeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Protection_is_installed_once_and_refused_while_an_older_host_is_a_member()
+    {
+        await _node.Create(
+            "web",
+            "10.9.0.0/24",
+            ("parent", "eth0"),
+            ("nat", "only"),
+            ("nat_allow", "192.0.2.7,fd00::7")
+        );
+        var subnet = Prefix.Parse("10.9.0.0/24");
+        Assert.Equal(
+            [new(subnet), new(Prefix.Parse("192.0.2.7/32"), subnet)],
+            _host.Kernel.Observe([]).Hairpins.Single().Admitted.OrderBy(a => a.Source.First)
+        );
+        Assert.Equal(0, (await _node.Reconcile()).Writes);
+
+        var request = TestNode.BuildCreate("db", "10.8.0.0/24", ("parent", "eth0"), ("nat", "only")).Request;
+        var models = new ReadModels(new HostViewStore(HostView.Empty));
+        models.Writers.Cluster.Current = new([new(Domains.HostB, "b:1", "Up", true, false, false)], null);
+        var refusal = OptionSupport.Check(null, NetworkSpecReader.Read(request).Spec!, models);
+        Assert.StartsWith("nat=only requires version 1.2", refusal?.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Port_is_published_before_the_join_returns_and_closed_before_the_removal_returns()
     {
         await _node.Create("web", "10.9.0.0/24", NatOptions);

@@ -95,7 +95,6 @@ public sealed class NatRuleTests
     [InlineData("80-81:80", "same length")]
     [InlineData("1-1025:2-1026", "at most 1024")]
     [InlineData("1-2000:1-2000 1999:80", "same host port")]
-    [InlineData("[::1]:80:80", "Use 127.0.0.1")]
     [InlineData("80:80 10.0.0.1:80:81", "same host port")]
     [InlineData("10.0.0.1:80:80 0.0.0.0:80:81", "same host port")]
     public void Invalid_ports_are_refused(string text, string reason)
@@ -151,6 +150,41 @@ public sealed class NatRuleTests
             ReplyDestination = client,
         };
         Assert.Equal(isMisdirected, rules.IsMisdirected(connection, a => a == host));
+    }
+
+    [Theory]
+    [InlineData("nat=only", "[::]:80:80", "", null)]
+    [InlineData("nat=full", "[::1]:80:80", "docker", null)]
+    [InlineData("nat=on", "[::1]:80:80", "", "Use 127.0.0.1")]
+    [InlineData("nat=only policy=audit", "[::]:80:80", "", "hide the clients")]
+    [InlineData("nat=only", "[::]:80:80", "podman", "may bind the port")]
+    [InlineData("nat=only", "[::]:1-2000:1-2000", "", "limited to 1024")]
+    public void IPv6_port_of_an_IPv4_network_needs_a_relay(string options, string port, string runtime, string? reason)
+    {
+        var network = NetworkSpecReader.Read(Request($"parent=eth0 {options}")).Spec!;
+        var refusal = PortRules.CheckNetwork(PortRules.Read([port], [])!, network, runtime);
+        Assert.Matches(reason ?? "^$", refusal?.Text ?? "");
+    }
+
+    [Theory]
+    [InlineData("nat=full nat_allow=192.0.2.0/24", "it requires nat=only")]
+    [InlineData("nat=only nat_allow=192.0.2.1,lan", "'lan' is not valid")]
+    [InlineData("nat=only nat_allow=0.0.0.0/0", "use nat=full")]
+    public void Invalid_exception_is_refused(string options, string reason) =>
+        Assert.Matches(reason, Assert.Single(NetworkSpecReader.Read(Request($"parent=eth0 {options}")).Refusals).Text);
+
+    [Theory]
+    [InlineData("nat=full", "nat=only", true)]
+    [InlineData("nat=only", "nat=full", true)]
+    [InlineData("nat=on ipvlan_mode=l3 ipvlan_flag=vepa", "nat=only", true)]
+    [InlineData("nat=on", "nat=only", false)]
+    [InlineData("ipvlan_mode=l3 ipvlan_flag=vepa", "nat=only", false)]
+    public void NAT_changes_under_running_containers_if_their_links_stay(string before, string after, bool isLive)
+    {
+        var old = NetworkSpecReader.Read(Request($"parent=eth0 {before}")).Spec!;
+        var next = NetworkSpecReader.Read(Request($"parent=eth0 {after}")).Spec!;
+        Assert.Equal(isLive, UpdateImpact.Of(old, next, "h1").IsEmpty);
+        Assert.Equal(before == "nat=only", ProtectionGap.Find(old.Options, next) is not null);
     }
 
     private static NetworkRequest Request(string options) =>

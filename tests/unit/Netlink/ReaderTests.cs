@@ -107,6 +107,7 @@ public class ReaderTests
         Assert.Equal(peer, ParseSingle<RouteReply>(bytes, RouteMessages.TryParse).ToRoute(peer.Device));
         var address = InterfaceAddress.Parse("10.1.0.2/16");
         bytes = Convert.FromHexString(Hex.Encode((ref w, s) => AddressMessages.Add(ref w, s, 5, address)));
+        bytes[18] |= IfAddr.IFA_F_PERMANENT; // as the kernel reports an address without a lifetime
         Assert.Equal(new ObservedAddress(5, address), ParseSingle<ObservedAddress>(bytes, AddressMessages.TryParse));
         bytes[18] |= IfAddr.IFA_F_TENTATIVE;
         Assert.Equal(

@@ -25,6 +25,7 @@ public class UapiTests
         #include <linux/if_ether.h>
         #include <linux/neighbour.h>
         #include <linux/net_namespace.h>
+        #include <linux/netconf.h>
         #include <linux/pkt_sched.h>
         #include <linux/pkt_cls.h>
         #include <linux/tc_act/tc_ct.h>

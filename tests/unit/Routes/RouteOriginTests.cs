@@ -1,5 +1,8 @@
+using IpvlanActors.Daemon.Enrolment;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Routes;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
@@ -77,6 +80,46 @@ public class RouteOriginTests
         Assert.Empty(hops.Update(scene.View, scene.Kernel.Observe([])).Told);
         scene.Kernel.RemoveAddress("eth0", shared);
         Assert.Empty(hops.Update(scene.View, scene.Kernel.Observe([])).Told);
+    }
+
+    [Fact]
+    public void Cluster_address_is_the_next_hop_even_if_a_floating_one_came_first()
+    {
+        var scene = new RouteScene();
+        scene.Allocate('1', "10.1.0.2");
+        scene.Kernel.RemoveAddress("eth0", "10.0.0.1/24");
+        scene.Kernel.AddAddress("eth0", "10.0.0.100/24");
+        var hops = new LocalHopTracker(new(BetweenRacks.Off, new(I("10.0.0.1"), 4055)));
+        Assert.Contains(RouteScene.Hop("10.0.0.100"), hops.Update(scene.View, scene.Kernel.Observe([])).Told);
+        scene.Kernel.AddAddress("eth0", "10.0.0.1/24");
+        Assert.Equal([LocalHops[0]], hops.Update(scene.View, scene.Kernel.Observe([])).Told.ToArray());
+    }
+
+    [Theory]
+    [InlineData("10.0.0.100/32", false, false, null)]
+    [InlineData("10.0.0.100/24", false, true, null)]
+    [InlineData("10.0.0.7/32", true, false, "10.0.0.7")]
+    [InlineData("10.0.0.7/24", false, false, "10.0.0.7")]
+    public void Lost_cluster_address_is_not_replaced_with_a_floating_one(
+        string other,
+        bool isDynamic,
+        bool isFromKeepalived,
+        string? expected
+    )
+    {
+        var kernel = new RouteScene().Kernel.Observe([]);
+        var address = new ObservedAddress(kernel.Link(LinkName.Parse("eth0"))!.Index, InterfaceAddress.Parse(other))
+        {
+            IsDynamic = isDynamic,
+            IsFromKeepalived = isFromKeepalived,
+        };
+        var replacement = new AdvertisedAddress(I("10.0.0.1"), "eth0").FindReplacement(
+            kernel with
+            {
+                Addresses = [address],
+            }
+        );
+        Assert.Equal(expected, replacement?.Address.ToString());
     }
 
     [Fact]

@@ -87,7 +87,7 @@ internal static class OlderReleases
         (roles.Contains(RelayRole) ? Capability.All & ~Capability.RegistryHandover : Capability.None)
         | (roles.Contains(PolicyRole) ? Capability.Policy : Capability.None)
         | (roles.Contains(ConfirmationRole) ? AddedIn11 : Capability.None)
-        | (roles.Contains(VersionRequestRole) ? Capability.VersionRequest : Capability.None)
+        | (roles.Contains(VersionRequestRole) ? Capability.VersionRequest | Capability.OnlyNat : Capability.None)
         | (roles.Contains(DeduplicationRole) ? Capability.Deduplication : Capability.None)
         | (roles.Contains(VotingRole) ? Capability.Voting | Capability.Credentials : Capability.None)
         | (roles.Contains(VotingRole) ? Capability.PodNetworks : Capability.None)

@@ -1,11 +1,14 @@
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Domain.Nat;
+using IpvlanActors.Domain.Policy;
 
 namespace IpvlanActors.Daemon.Features.Nat;
 
 /// <summary>Checks published ports, and the host settings that <c>nat=on</c> needs but does not change.</summary>
 internal static class NatChecks
 {
+    private static readonly Prefix PublicIpv6 = Prefix.Parse("2000::/3");
+
     /// <summary>
     /// Warns if the default route is not on a NAT network's parent and forwarding is off. Replies then arrive on
     /// another link, where ipvlan does not receive them. In L3 mode, it does not receive them on the parent either.
@@ -73,6 +76,42 @@ internal static class NatChecks
             );
     }
 
+    /// <summary>Warns of ports on a loopback address that the LAN can reach at the container's own address.</summary>
+    public static IEnumerable<HealthCondition> CheckLoopbackPorts(HostView view) =>
+        from endpoint in GetPublishers(view)
+            .Where(e => e.Spec.Published!.All.Any(IsOnLoopback))
+            .DistinctBy(e => e.Network)
+        let network = view.Networks.GetValueOrDefault(endpoint.Network)?.Spec
+        where network is { HasNat: true, HasOnlyNat: false } && PolicyOption.GetValue(network) != PolicyOption.Closed
+        select CheckResult.Warning(
+            "nat",
+            $"{PortRules.DescribeOwner(endpoint)} publishes {endpoint.Spec.Published!.All.First(IsOnLoopback)}, but a "
+                + $"machine on the LAN that adds a route to network {network.Name} reaches all of its ports",
+            $"Run 'ipvlanctl network update -o nat=only {network.Name}'"
+                + (network.HasHairpin ? "." : " while its containers are stopped.")
+        );
+
+    /// <summary>Warns if the host has a public IPv6 address, on which ports without an address are closed.</summary>
+    public static IEnumerable<HealthCondition> CheckIpv6Clients(HostView view, ObservedKernel kernel) =>
+        (
+            from endpoint in GetPublishers(view)
+            where !endpoint.Addresses.Any(a => a.Address.IsV6)
+            where kernel.Addresses.Any(a => PublicIpv6.Contains(a.Address.Address))
+            let network = view.Networks.GetValueOrDefault(endpoint.Network)?.Spec
+            where network is { HasNat: true } && !RelayedPorts.List(endpoint, network).Any()
+            where endpoint.Spec.Published!.All.Any(p => p.HostAddress is null)
+            select network.Name
+        )
+            .Distinct()
+            .Select(network =>
+                CheckResult.Warning(
+                    "nat",
+                    $"the published ports of network {network} refuse IPv6 clients, because its containers have no "
+                        + "IPv6 address",
+                    "Add an IPv6 subnet to the network and restart them. For IPv4 only, publish the ports on 0.0.0.0."
+                )
+            );
+
     /// <summary>Returns the input link that forward chains see instead of a bridge, or null if there is none.</summary>
     public static LinkName? FindBypass(MachineFiles machine, LinkName parent, IpFamily family) =>
         machine.ReadNumber($"/proc/sys/net/bridge/bridge-nf-call-{(family == IpFamily.V4 ? "ip" : "ip6")}tables") == 1
@@ -96,6 +135,8 @@ internal static class NatChecks
                 .OfType<string>()
                 .Where(link => link is not ("lo" or "*")), // unreachable routes
         ];
+
+    private static bool IsOnLoopback(PublishedPort port) => port.HostAddress is { IsLoopback: true };
 
     private static List<EndpointState> GetPublishers(HostView view) =>
         [

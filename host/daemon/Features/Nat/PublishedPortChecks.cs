@@ -27,7 +27,7 @@ internal static class PublishedPortChecks
                 + $"network {network.Spec!.Name}, because it uses L3S mode",
             $"Run '{family}tables -I INPUT -d {subnet.Prefix} {FirewallAdvice.PublishedMatch}-j "
                 + $"{FirewallAdvice.DockerUserChain}' and add that rule to the firewall's configuration, or use "
-                + "nat=full."
+                + "nat=only."
         );
 
     /// <summary>Warns of bans that name a bridge, whose translated packets arrive on another link.</summary>

@@ -136,6 +136,11 @@ internal sealed class FlowModel(ProductModel model, IConditions conditions)
             if (!hasNat || host is null || lan is null)
                 continue;
             yield return new(end, lan, null, true);
+
+            // The LAN's machine routes through h1, whose firewall forwards nothing to other hosts.
+            var isAdmitted = family == AddressFamily.InterNetwork && network["nat_allow"] == "10.0.0.48/29";
+            if (network["nat"] == NetworkPlan.Only && (!isAdmitted || end.Party.Host == "h1"))
+                yield return new(lan, end, null, isAdmitted);
             if (end.Party.PublishedPort is { } port)
                 yield return new(lan, end, new(host.Address, port), true);
         }

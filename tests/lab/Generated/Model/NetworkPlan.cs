@@ -16,9 +16,9 @@ internal sealed record NetworkPlan(string Name, int Number, Dictionary<string, s
     public string Parent => Options["parent"];
 
     /// <summary>The value of <c>nat</c> that also selects the parent's mode.</summary>
-    public const string Full = "full";
+    public const string Only = "only";
 
-    public string Mode => this["nat"] == Full ? "l3" : Options["ipvlan_mode"];
+    public string Mode => this["nat"] == Only ? "l3" : Options["ipvlan_mode"];
 
     public bool IsRouted => Mode != "l2";
 
@@ -31,7 +31,7 @@ internal sealed record NetworkPlan(string Name, int Number, Dictionary<string, s
 
     public string this[string option] => Read(Options, option);
 
-    public bool IsOn(string option) => this[option] is "on" or Full;
+    public bool IsOn(string option) => this[option] is "on" or Only;
 
     /// <summary>Reads an option from a definition, which may omit defaults.</summary>
     public static string Read(IReadOnlyDictionary<string, string> options, string option) =>
@@ -50,7 +50,7 @@ internal sealed record NetworkPlan(string Name, int Number, Dictionary<string, s
         var options = new Dictionary<string, string>
         {
             ["parent"] = parent,
-            [modes[parent] == Full ? "nat" : "ipvlan_mode"] = modes[parent],
+            [modes[parent] == Only ? "nat" : "ipvlan_mode"] = modes[parent],
         };
         if (modes[parent] == "l3s" && random.Next(4) > 0)
             options["nat"] = "on";
@@ -99,6 +99,8 @@ internal sealed record NetworkPlan(string Name, int Number, Dictionary<string, s
     {
         yield return ("policy", ["closed", "closed", "closed", "open", "open", "audit"]);
         yield return ("dns", ["on", "on", "off"]);
+        if (this["nat"] == Only)
+            yield return ("nat_allow", ["10.0.0.48/29", "10.0.0.51"]);
         if (!hasTraffic || Number == 0)
             yield break;
         yield return ("mtu", ["1300", "1400"]);

@@ -32,6 +32,16 @@ public enum Traits
 
     /// <summary>Every host has run containers standalone.</summary>
     Used = 256,
+
+    // The parts of a HostProfile, under the same names.
+    Bridge = 1 << 9,
+    Bond = 1 << 10,
+    StrictPaths = 1 << 11,
+    SecondLink = 1 << 12,
+    Vpn = 1 << 13,
+    Ufw = 1 << 14,
+    Firewalld = 1 << 15,
+    RejectForward = 1 << 16,
 }
 
 /// <param name="Hosts">

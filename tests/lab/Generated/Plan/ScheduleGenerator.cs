@@ -50,6 +50,8 @@ public sealed partial class ScheduleGenerator
         _random = new(seed);
         (_hosts, _traits) = limits.HasTraffic ? DrawTrafficCluster() : DrawControlCluster();
         (_hosts, _traits) = (limits.Hosts ?? _hosts, _traits & ~limits.WithoutTraits);
+        if (limits is { HasTraffic: true, HasProfiles: true } && !_traits.HasFlag(Traits.Old))
+            _traits |= DrawProfile(new(seed), _traits.HasFlag(Traits.Docker));
         _waits = [.. new[] { 0, 0, 1, 3, 15, 15, 20, 40 }.Where(w => w <= limits.LongestWait)];
         var possible = Moves
             .Where(m =>
@@ -99,6 +101,20 @@ public sealed partial class ScheduleGenerator
         Chance(30)
             ? (2, Traits.Traffic | Traits.Docker)
             : (3, Traits.Traffic | Maybe(Traits.Racks, 30) | Maybe(Traits.Old, 20));
+
+    /// <summary>Has a generator of its own, so that a seed has the same steps with and without a profile.</summary>
+    private static Traits DrawProfile(Random random, bool hasDocker)
+    {
+        Traits[][] choices =
+        [
+            [Traits.None, Traits.Bridge, Traits.Bond],
+            [Traits.None, Traits.StrictPaths],
+            [Traits.None, Traits.SecondLink],
+            hasDocker ? [Traits.None, Traits.Vpn] : [Traits.None],
+            hasDocker ? [Traits.None, Traits.Ufw, Traits.Firewalld, Traits.RejectForward] : [Traits.None],
+        ];
+        return choices.Aggregate(Traits.None, (all, options) => all | options[random.Next(options.Length)]);
+    }
 
     private (int, Traits) DrawControlCluster()
     {
@@ -202,6 +218,9 @@ public sealed record Limits(bool HasTraffic, int Rounds = 5)
     public int LongestWait { get; init; } = int.MaxValue;
 
     public Traits WithoutTraits { get; init; }
+
+    /// <summary>Whether traffic runs draw host profiles, which need further kernel modules.</summary>
+    public bool HasProfiles { get; init; }
 
     public ImmutableArray<Act> WithoutActs { get; init; } = [];
 }

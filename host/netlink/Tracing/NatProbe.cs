@@ -1,0 +1,62 @@
+using IpvlanActors.Domain.Nat;
+using IpvlanActors.Domain.Tracing;
+
+namespace IpvlanActors.Netlink.Tracing;
+
+/// <summary>The outcome of a TCP handshake through NAT. A reset from the server counts as an answer.</summary>
+/// <param name="DroppedBy">The rule or policy on the host that dropped a packet, or null if none is known.</param>
+public sealed record NatProbeResult(bool IsAnswered, string? DroppedBy);
+
+/// <summary>Tests NAT with TCP. Every method blocks for a few seconds at most.</summary>
+public static class NatProbe
+{
+    /// <summary>A router usually has one of these open, or resets connections to it.</summary>
+    private static readonly ushort[] RouterPorts = [53, 80];
+
+    /// <summary>Connects from a container to its peer, on a port that answers the host.</summary>
+    /// <returns>Null if the container is gone, or the peer does not answer the host.</returns>
+    public static NatProbeResult? ConnectOut(InspectedEndpoint endpoint)
+    {
+        using var connection = new NetlinkConnection();
+        using var container = PathInspector.FindContainer(connection, endpoint.Sandbox, endpoint.Alias);
+        var servers = RouterPorts.Select(port => new SocketEnd(endpoint.Peer, port));
+        if (
+            container is null
+            || servers.FirstOrDefault(s => ConnectFromHost(s, 0) != PortState.NoResponse) is not { Port: > 0 } server
+        )
+            return null;
+        using var socket = connection.RunIn(container.Namespace, () => TcpProbe.Open(endpoint.Address));
+        return Trace(connection, port => TcpProbe.Connect(socket, endpoint.Address, server.ToEndPoint(), port));
+    }
+
+    /// <summary>Connects to a published port.</summary>
+    /// <param name="client">The machine to stand in for, which requires a hairpin, or null for the host itself.</param>
+    /// <returns>Null if the parent or its NAT link is missing.</returns>
+    public static NatProbeResult? ConnectIn(LinkName parent, SocketEnd server, Ip? client)
+    {
+        using var connection = new NetlinkConnection();
+        var natLink = connection.IndexOf(CreateNatLink.GetName(parent));
+        if (natLink == 0 || KernelTables.FindLink(connection.Host, parent)?.Link is not { } link)
+            return null;
+        return Trace(connection, port =>
+            client is { } other
+                ? InjectedClient.Connect(link, natLink, new(other, port), server)
+                : ConnectFromHost(server, port)
+        );
+    }
+
+    private static PortState ConnectFromHost(SocketEnd server, ushort port)
+    {
+        using var socket = TcpProbe.Open(server.Address);
+        return TcpProbe.Connect(socket, Ip.FromBits(0, 0, server.Address.Family), server.ToEndPoint(), port);
+    }
+
+    private static NatProbeResult Trace(NetlinkConnection connection, Func<ushort, PortState> connect)
+    {
+        var port = (ushort)Random.Shared.Next(20_000, 30_000); // below the ports that the kernel and runtimes choose
+        using var tracer = new DropTracer(connection, port);
+        var state = connect(port);
+        var drop = state == PortState.Open ? null : tracer.FindDrop();
+        return new(state != PortState.NoResponse && drop is null, drop);
+    }
+}
