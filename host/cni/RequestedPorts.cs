@@ -26,8 +26,15 @@ internal static class RequestedPorts
             ? ports
             : null;
 
+    /// <summary>Podman passes 0.0.0.0 as no address, which already includes the same port on <c>[::]</c>.</summary>
+    public static List<string> ReadPodman(IEnumerable<JsonElement> mappings)
+    {
+        var ports = mappings.SelectMany(ReadPodman).ToList();
+        return [.. ports.Except(ports.Select(port => $"[::]:{port}"))];
+    }
+
     /// <summary>Reads one of Podman's <c>port_mappings</c>, which may cover a range and several protocols.</summary>
-    public static IEnumerable<string> ReadPodman(JsonElement mapping) =>
+    private static IEnumerable<string> ReadPodman(JsonElement mapping) =>
         mapping
             .ReadString("protocol")
             .Split(',')

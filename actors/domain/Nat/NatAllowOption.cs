@@ -33,7 +33,7 @@ public static class NatAllowOption
             ? null
             : new(
                 RefusalCodes.OptionInvalid,
-                $"invalid option {Key}: '{text}' is not valid. Use addresses or prefixes, as in "
+                $"invalid option {Key}: '{text}' is not valid. Use addresses, or prefixes without host bits, as in "
                     + "192.0.2.7,198.51.100.0/24. To allow every machine, use nat=full."
             );
 
@@ -42,6 +42,6 @@ public static class NatAllowOption
 
     private static Prefix? Parse(string text) =>
         Ip.TryParse(text, out var address) ? Prefix.Single(address)
-        : Prefix.TryParse(text, out var prefix) ? prefix
+        : Prefix.TryParseExact(text, out var prefix) ? prefix
         : null;
 }

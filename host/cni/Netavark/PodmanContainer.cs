@@ -92,8 +92,7 @@ internal sealed class PodmanContainer
             MustBeNew = true,
             Routes = routes,
             DefaultRoute = defaultRoute,
-            Publish =
-                _ports.Count > 0 && getNetwork().HasNat ? [.. _ports.SelectMany(RequestedPorts.ReadPodman)] : null,
+            Publish = _ports.Count > 0 && getNetwork().HasNat ? RequestedPorts.ReadPodman(_ports) : null,
             Names = new()
             {
                 Runtime = "podman",

@@ -26,7 +26,7 @@ internal sealed class NodeApi(NodeSocket socket)
     public EndpointDetail Join(JoinEndpointRequest request)
     {
         var (status, body) = SendJoin(NodeJson.Write(request));
-        return status == BadRequest && request.Names is { } names
+        return status == BadRequest && request.Names is { } names && ReadReasons(status, body)[0].Code != "port-invalid"
             ? Join(request with { Names = names.HostName is null ? null : names with { HostName = null } })
             : Read(Body(status, body), NodeJson.ReadEndpoint);
     }

@@ -26,6 +26,8 @@ internal sealed partial class HostForwarding(NetlinkConnection connection)
         $"-o {CreateNatLink.NamePrefix}+ -m conntrack --ctstate DNAT -j ACCEPT",
     ];
 
+    private static readonly string[] SavedStates = ["state established,related", "status dnat"];
+
     /// <summary>Returns whether the host still has what <see cref="Set"/> has set up.</summary>
     public bool IsSet(NatRules rules) => !GetFamilies(rules).Any(family => GetCommands(family, rules).Any());
 
@@ -78,22 +80,29 @@ internal sealed partial class HostForwarding(NetlinkConnection connection)
     /// </summary>
     private IEnumerable<string> GetCommandsForSavedChain(string protocol, List<Prefix> subnets)
     {
-        var found = Run($"nft --handle list chain {protocol} filter {Chain}")
-            .Output.Split('\n')
-            .Select(line => line.Split(' '))
-            .Where(words => words.Contains($"\"{CreateNatLink.NamePrefix}*\"") && words.Contains("accept"))
-            .ToLookup(words => words.SkipWhile(w => w != "daddr").ElementAtOrDefault(1), words => words[^1]);
-        var complete = subnets.FindAll(s => found[$"{s}"].Count() == RuleEnds.Length);
+        var (chain, link) = ($"{protocol} filter {Chain}", $"\"{CreateNatLink.NamePrefix}*\"");
+        var lines = Run($"nft --handle list chain {chain}").Output.Split('\n');
+        var end = Array.FindIndex(lines, SavedRejection().IsMatch);
+        var found = lines
+            .Select((line, index) => (Words: line.Split(' '), IsReached: end < 0 || index < end))
+            .Where(rule => rule.Words.Contains(link) && rule.Words.Contains("accept"))
+            .ToLookup(rule => rule.Words.SkipWhile(w => w != "daddr").ElementAtOrDefault(1));
+        var complete = subnets.FindAll(s => found[$"{s}"].Count(rule => rule.IsReached) == RuleEnds.Length);
         return
         [
-            .. subnets.Except(complete).SelectMany(Format).Select(rule => $"{protocol}tables -w -A {rule}"),
+            .. subnets.Except(complete).SelectMany(Add),
             .. found
                 .Where(rules => rules.Key is not null && !complete.Exists(s => $"{s}" == rules.Key))
-                .SelectMany(
-                    handles => handles,
-                    (_, handle) => $"nft delete rule {protocol} filter {Chain} handle {handle}"
-                ),
+                .SelectMany(rules => rules, (_, rule) => $"nft delete rule {chain} handle {rule.Words[^1]}"),
         ];
+
+        IEnumerable<string> Add(Prefix subnet) =>
+            end < 0
+                ? Format(subnet).Select(rule => $"{protocol}tables -w -A {rule}")
+                : SavedStates.Select(state =>
+                    $"nft insert rule {chain} position {lines[end].Split(' ')[^1]} {protocol} daddr {subnet} "
+                    + $"oifname {link} ct {state} counter accept"
+                );
     }
 
     private (string Output, KernelFault? Fault) Run(string command) =>
@@ -108,6 +117,9 @@ internal sealed partial class HostForwarding(NetlinkConnection connection)
 
     [GeneratedRegex(""" -m comment --comment ("[^"]*"|\S+)""")]
     private static partial Regex Comment();
+
+    [GeneratedRegex(@"^\s*(counter packets \d+ bytes \d+ )?(drop|reject|jump ufw6?-reject-forward) ")]
+    private static partial Regex SavedRejection();
 
     private static IEnumerable<string> Format(Prefix subnet) => RuleEnds.Select(end => $"{Chain} -d {subnet} {end}");
 

@@ -12,7 +12,7 @@ namespace IpvlanActors.Netlink.Nat;
 /// <summary>Relays the IPv6 clients of one published port through connections of the host's own.</summary>
 internal sealed class PortRelay(Socket listener, IPEndPoint target) : IDisposable
 {
-    /// <summary>The limit for all ports together, which protects the daemon's memory and descriptors.</summary>
+    /// <summary>The limit for all ports of each protocol, which protects the daemon's memory and descriptors.</summary>
     private const int MaxClients = 2048;
 
     private const int StreamBuffer = 16 * 1024;
@@ -22,6 +22,9 @@ internal sealed class PortRelay(Socket listener, IPEndPoint target) : IDisposabl
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
     private static readonly SemaphoreSlim Slots = new(MaxClients);
+
+    /// <summary>The time of each flow's last datagram, for all ports.</summary>
+    private static readonly ConcurrentDictionary<Flow, long> LastUses = new();
 
     private readonly CancellationTokenSource _stop = new();
     private readonly ConcurrentDictionary<(IPEndPoint Client, IPPacketInformation Local), Flow> _flows = new();
@@ -138,11 +141,20 @@ internal sealed class PortRelay(Socket listener, IPEndPoint target) : IDisposabl
         var key = ((IPEndPoint)received.RemoteEndPoint, received.PacketInformation);
         if (!_flows.TryGetValue(key, out var flow))
         {
-            if (!await Slots.WaitAsync(0, stop))
-                return;
-            _ = RelayReplies(key, _flows[key] = flow = new(CancellationTokenSource.CreateLinkedTokenSource(stop)));
+            // UDP clients never say that they are done, so the one that has been silent longest makes room.
+            if (LastUses.Count >= MaxClients && LastUses.MinBy(use => use.Value).Key is var oldest)
+            {
+                LastUses.TryRemove(oldest, out _);
+                await oldest.Idle.CancelAsync();
+            }
+
+            flow = _flows[key] = new(CancellationTokenSource.CreateLinkedTokenSource(stop));
+            LastUses[flow] = Environment.TickCount64;
+            _ = RelayReplies(key, flow);
         }
 
+        if (LastUses.TryGetValue(flow, out var previous))
+            LastUses.TryUpdate(flow, Environment.TickCount64, previous);
         flow.Idle.CancelAfter(IdleTimeout);
         if (flow.Server is { } server)
             await server.SendAsync(buffer.Memory[..received.ReceivedBytes], stop);
@@ -169,8 +181,8 @@ internal sealed class PortRelay(Socket listener, IPEndPoint target) : IDisposabl
         }
         finally
         {
+            LastUses.TryRemove(flow, out _);
             flow.Idle.Dispose();
-            Slots.Release();
         }
     }
 
@@ -214,8 +226,10 @@ internal sealed class PortRelay(Socket listener, IPEndPoint target) : IDisposabl
         }
     }
 
-    private sealed record Flow(CancellationTokenSource Idle)
+    private sealed class Flow(CancellationTokenSource idle)
     {
+        public CancellationTokenSource Idle => idle;
+
         public Socket? Server { get; set; }
     }
 }

@@ -45,8 +45,10 @@ internal static class InjectedClient
         {
             if (replies.Receive(reply, out var isOutgoing) == reply.Length && isOutgoing)
             {
+                if ((reply[tcp + 13] & Syn) == 0)
+                    return PortState.Refused;
                 sender.Send(CreateFrame(mac, client, server, Reset));
-                return (reply[tcp + 13] & Syn) != 0 ? PortState.Open : PortState.Refused;
+                return PortState.Open;
             }
 
             Thread.Sleep(PollInterval);

@@ -128,6 +128,11 @@ public sealed partial class BridgeBehaviourTests(NatHostFixture fixture) : IClas
         await fixture.Host.Daemon.Start();
         await Docker.RunChecked("run -d --network saved -p 8082:80 alpine sleep 1000");
         Assert.Equal("2", (await OnHost(CountRules)).Trim());
+
+        await OnHost("nft add rule ip filter FORWARD counter drop");
+        await Docker.RunChecked("network create -d ipvland --subnet 10.4.0.0/24 -o parent=eth0 -o nat=full late");
+        await Docker.RunChecked("run -d --name late --network late alpine sleep 1000");
+        await AssertSeenAs(Lan, await GetNamespace("late"), "192.168.1.1:80");
         await Docker.Clear("ipvland");
         await Eventually.Holds(() => OnHost($"! {CountRules}"), 10, fixture.Host);
         await OnHost("nft delete table ip filter; iptables -P FORWARD DROP");

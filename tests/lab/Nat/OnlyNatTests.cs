@@ -56,6 +56,12 @@ public sealed class OnlyNatTests : OwnClusterTestBase
 
         await H1.Ctl.RunChecked("network update -o nat_allow=10.0.0.48/29,fd03::2 shop");
         await Task.WhenAll(AssertReplies(_laptop, "10.0.0.50", TimedOut), AssertDatagramsArrive(false, true));
+
+        // Docker's bridge masquerades its containers in this way.
+        await Administer(H1, "iptables -t nat -A POSTROUTING -s 203.0.113.0/24 ! -o eth1 -j MASQUERADE");
+        Assert.Equal(TimedOut, await Connect(phone.Path, Db[0]));
+        await H1.Ctl.RunChecked("network update -o nat_allow=203.0.113.0/24 shop");
+        Assert.Equal("10.0.0.1", await Connect(phone.Path, Db[0]));
         await H1.Ctl.RunChecked("network update -o nat=full --opt-rm nat_allow shop");
         await AssertReplies(_laptop, "10.0.0.50", "fd00::50");
         Assert.DoesNotContain(
@@ -126,6 +132,11 @@ public sealed class OnlyNatTests : OwnClusterTestBase
         // A UDP reply must come from the address that the client used.
         await AssertSeenAs("10.0.0.1", _laptop.Path, "[fd00::1]:8080");
         await AssertSeenAs("10.0.0.1", _laptop.Path, "[fd00::77]:8080");
+
+        // DNS clients use a new socket for each query, which must not use up the relay.
+        const string Queries = "for i in $(seq 2200); do echo > /dev/udp/fd00::1/8080; done";
+        (await _laptop.Run("bash", "-c", Queries)).EnsureSuccess();
+        await AssertSeenAs("10.0.0.1", _laptop.Path, "[fd00::1]:8080");
         Assert.Equal("10.0.0.1", await Connect(H1.Namespace.Path, "[::1]:8081"));
         Assert.Equal($"{SocketError.ConnectionRefused}", await Connect(_laptop.Path, "[fd00::1]:8081"));
 
@@ -144,6 +155,8 @@ public sealed class OnlyNatTests : OwnClusterTestBase
         await Administer(H1, "iptables -N DOCKER-USER; iptables -A FORWARD -j DOCKER-USER; iptables -P FORWARD DROP");
         await CreateNetwork("--subnet 10.9.0.0/24 -o parent=eth0 -o nat=only shop");
         var web = await H1.RunContainer("shop --publish 8080:80");
+        await Administer(H1, "iptables -A INPUT -p tcp --dport 8080 -j DROP");
+        Assert.Equal(["works", "works"], await GetProbes()); // The container refuses, which is no fault of a firewall.
         using var server = new AddressEcho(web.Namespace.Path);
         await Administer(
             H1,

@@ -169,6 +169,7 @@ public sealed class NatRuleTests
     [Theory]
     [InlineData("nat=full nat_allow=192.0.2.0/24", "it requires nat=only")]
     [InlineData("nat=only nat_allow=192.0.2.1,lan", "'lan' is not valid")]
+    [InlineData("nat=only nat_allow=192.0.2.7/24", "without host bits")]
     [InlineData("nat=only nat_allow=0.0.0.0/0", "use nat=full")]
     public void Invalid_exception_is_refused(string options, string reason) =>
         Assert.Matches(reason, Assert.Single(NetworkSpecReader.Read(Request($"parent=eth0 {options}")).Refusals).Text);

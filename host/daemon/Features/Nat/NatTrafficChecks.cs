@@ -68,8 +68,11 @@ internal sealed class NatTrafficChecks(HostView view, ObservedKernel kernel, Mac
     {
         var (network, endpoint, address) = target;
         var parent = network.Parent!.Name;
+
+        // An injected packet would miss the bridge's netfilter hooks, and so meet other rules than a real one.
         Ip? client =
             network.Spec!.HasHairpin
+            && NatChecks.FindBypass(machine, parent, address.Family) is null
             && _routers.TryGetValue((parent.Value, address.Family), out var router)
             && !router.IsLinkLocal
                 ? router
