@@ -15,6 +15,12 @@ internal sealed class AddressFollower(EnrolmentService enrolment)
     /// <summary>Moves to a new address if the current one is gone. Returns the problem if it cannot, or null.</summary>
     public async Task<HealthCondition?> Check()
     {
+        if (FindReturnedAddress() is { } returned)
+        {
+            await MoveTo(returned);
+            return null;
+        }
+
         if (!IsAddressMissing)
             return null;
         if (enrolment.Settings.Enrolment is not { } record)
@@ -37,11 +43,20 @@ internal sealed class AddressFollower(EnrolmentService enrolment)
             );
         }
 
-        await MoveTo(replacement);
+        await MoveTo(replacement, record.LostAddress ?? record.Address);
         return null;
     }
 
-    public Task MoveTo(AdvertisedAddress next) =>
+    /// <summary>Prefers the lost address, because a floating one can look like any other.</summary>
+    private AdvertisedAddress? FindReturnedAddress() =>
+        enrolment.Settings.Enrolment is { LostAddress: { } lost } record
+        && lost != record.Address
+        && AdvertisedAddress.Resolve(enrolment.Models.Kernel.Current.Observed, lost) is { Refused: null } found
+        && found.Value.Interface == record.Interface
+            ? found.Value
+            : null;
+
+    public Task MoveTo(AdvertisedAddress next, string? lost = null) =>
         next.Address == Current
             ? Task.CompletedTask
             : enrolment.Reconnect($"this host's cluster address is changing from {Current} to {next}.", () =>
@@ -50,6 +65,7 @@ internal sealed class AddressFollower(EnrolmentService enrolment)
                     {
                         Address = next.Address.ToString(),
                         Interface = next.Interface,
+                        LostAddress = lost,
                     }
                 )
             );

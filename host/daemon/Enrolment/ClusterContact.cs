@@ -39,13 +39,26 @@ internal sealed class ClusterContact(EnrolmentClient client, EndPoint contact, G
         {
             Result<PeerResponse> result = Greeting.Registry is { } registry ? await send(registry) : NoRegistry;
             if (!IsTransient(result.Refusal) || clock.GetElapsedTime(started) >= RetryTimeout)
-                return result;
+                return result.Refusal is { } refusal ? ExplainTranslation(refusal) : result;
             await Task.Delay(RetryInterval, clock, deadline).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (deadline.IsCancellationRequested)
                 return result;
             await Refresh(deadline);
         }
     }
+
+    /// <summary>Adds a likely cause if the cluster answered at an address that it does not list as its own.</summary>
+    private Refusal ExplainTranslation(Refusal refusal) =>
+        refusal.Code == RefusalCodes.HostUnreachable
+        && contact is IPEndPoint
+        && !Hosts.Append(Greeting.Registry).Contains($"{contact}")
+            ? refusal with
+            {
+                Text =
+                    $"{refusal.Text} The cluster answered at {contact}, but gives its registry's address as "
+                    + $"{Greeting.Registry}. If it is behind NAT, see 'Hosts behind NAT' in the manual's cluster.md.",
+            }
+            : refusal;
 
     /// <summary>Fetches a new greeting. Hosts that do not respond are tried last from then on.</summary>
     /// <returns>The IP address and port of the host that responded, or null if none did.</returns>

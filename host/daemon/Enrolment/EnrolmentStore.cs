@@ -174,4 +174,8 @@ public sealed record EnrolmentRecord(
     IReadOnlyList<string> Peers,
     IReadOnlyList<string> KeyHolders,
     bool HasLeft = false
-);
+)
+{
+    /// <summary>The address that the host left because it had disappeared, or null.</summary>
+    public string? LostAddress { get; init; }
+}

@@ -26,20 +26,21 @@ public static class LanFit
 
         var host = kernel.ObserveLinks();
         var own = host.Addresses.Where(a => a.LinkIndex == host.Link(parent)?.Index).ToList();
-        var gateways = spec.GetSubnets(IpFamily.V4)
-            .Select(s => s.Gateway)
-            .OfType<Ip>()
-            .Except(own.Select(a => a.Address.Address).Append(router))
-            .ToImmutableArray();
-        if (gateways.IsEmpty || own.Find(a => a.Address.Prefix.Contains(router))?.Address is not { } lan)
+        var gateways = spec.GetSubnets(IpFamily.V4).Select(s => s.Gateway).OfType<Ip>().Except([router]).ToList();
+        var local = gateways.Intersect(own.Select(a => a.Address.Address)).ToList();
+        if (own.Find(a => a.Address.Prefix.Contains(router))?.Address is not { } lan)
             return null;
-        foreach (var gateway in gateways.Except(await FindAnswering(gateways, parent, kernel)))
+        var answering = await FindAnswering([.. gateways.Except(local)], parent, kernel);
+        foreach (var gateway in gateways.Except(answering).Except(spec.HasHostAccess ? local : []))
         {
             var subnet = spec.FindSubnet(gateway)?.Prefix;
             var fix = subnet?.Contains(router) == true ? "" : $"--subnet {lan.Prefix} ";
+            var cause = local.Contains(gateway)
+                ? "is this host's own address, which containers cannot reach"
+                : "does not answer";
             return HealthCondition.Warning(
                 "gateway",
-                $"the gateway {gateway} of network {spec.Name} does not answer on {parent}, where this host has {lan} "
+                $"the gateway {gateway} of network {spec.Name} {cause} on {parent}, where this host has {lan} "
                     + $"and the router {router}. Its containers cannot leave their subnet",
                 $"Create the network again with '{fix}--gateway {router}', and an --ip-range that the LAN does not use."
             );
@@ -51,6 +52,8 @@ public static class LanFit
     /// <summary>A probe that cannot run proves nothing, and other checks report its cause.</summary>
     private static async Task<IEnumerable<Ip>> FindAnswering(ImmutableArray<Ip> all, LinkName parent, IKernel kernel)
     {
+        if (all.IsEmpty)
+            return [];
         try
         {
             return (await kernel.ProbeAddresses(parent, IpvlanMode.L2, all, ProbeOptions.Thorough)).Select(r =>
