@@ -21,6 +21,9 @@ public sealed record JournalChange(
 
     public EndpointId? Endpoint { get; init; }
 
+    /// <summary>The last name of the endpoint's container, or empty if it has not been looked up.</summary>
+    public string EndpointName { get; init; } = "";
+
     /// <inheritdoc cref="Stamp.Asker"/>
     public string Caller { get; init; } = "";
 

@@ -56,6 +56,7 @@ namespace IpvlanActors.Api;
 [JsonSerializable(typeof(IReadOnlyList<JournalSummary>))]
 [JsonSerializable(typeof(WhoisReport))]
 [JsonSerializable(typeof(PastListing))]
+[JsonSerializable(typeof(PastDefinitions))]
 [JsonSerializable(typeof(IReadOnlyList<RuleDetail>))]
 [JsonSerializable(typeof(IReadOnlyList<HostCertificate>))]
 [JsonSerializable(typeof(RuleChanges))]

@@ -56,6 +56,18 @@ public sealed record JournalMessage(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? EndpointId { get; init; }
 
+    /// <summary>The network's name as its users know it, also after its removal.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? NetworkName { get; init; }
+
+    /// <summary>The last name of the endpoint's container or pod, or else of the endpoint.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? EndpointName { get; init; }
+
+    /// <summary>The name of the host that caused the event.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? HostName { get; init; }
+
     /// <summary>In the events of all hosts, the name of the host whose journal has it, or <c>registry</c>.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Host { get; init; }
@@ -130,4 +142,13 @@ public sealed record CompactionReply(
     long BytesBefore,
     long BytesAfter,
     long ReusableBytes
+);
+
+/// <summary>The networks and rules at a past time, in the form that the apply route accepts.</summary>
+/// <param name="Gaps">The reasons why some may be missing.</param>
+public sealed record PastDefinitions(
+    DateTimeOffset At,
+    IReadOnlyList<CreateNetworkRequest> Networks,
+    IReadOnlyList<RuleDetail> Rules,
+    IReadOnlyList<WhoisReportGap> Gaps
 );

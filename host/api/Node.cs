@@ -119,7 +119,11 @@ public sealed record MergeReply(
 public sealed record ReloadReply(IReadOnlyList<string> Taken, IReadOnlyList<string> Waiting);
 
 /// <summary>A recently removed network that can still be recovered.</summary>
-public sealed record RemovedNetworkSummary(string Id, string Name, DateTimeOffset Removed);
+public sealed record RemovedNetworkSummary(string Id, string Name, DateTimeOffset Removed)
+{
+    /// <summary>Docker's name for a network with a generated name, if known, and otherwise its own name.</summary>
+    public string DisplayName { get; init; } = "";
+}
 
 /// <summary>An entry in the cluster's revocation list for certificates and tokens.</summary>
 /// <param name="Holder">The revoked name, or the SHA-256 of a single certificate or token.</param>

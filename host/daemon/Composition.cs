@@ -82,7 +82,9 @@ public static class Composition
             FenceRule = (state, cluster, registration) =>
                 ended.Task.IsCompleted
                     ? RetiredFence
-                    : parts.Fence(state, cluster, registration) ?? EnrolmentMonitor.GetFence(current()),
+                    : EnrolmentMonitor.CheckKeys(current(), state)
+                        ?? parts.Fence(state, cluster, registration)
+                        ?? EnrolmentMonitor.GetFence(current()),
             OwnName = settings.HostName,
             Reported = { Log = system.Log },
         };
@@ -122,7 +124,7 @@ public static class Composition
             () => CreateClusterOptions(current(), host)
         )
         {
-            ClusterSetup = ClusterSetup(current, daemon, RegistryJournal.CreateMonitor(context)),
+            ClusterSetup = ClusterSetup(current, daemon, models.View, RegistryJournal.CreateMonitor(context)),
             RegistryStore = settings is { Registry: true, Journal.IsShared: true } ? settings.Journal.Identify : null,
             Probe = CreateProbeSettings(current),
             DirectoryFolder = Path.Join(settings.Data, "endpoints"),
@@ -202,11 +204,14 @@ public static class Composition
     private static Func<ActorSystemSetup> ClusterSetup(
         Func<DaemonSettings> current,
         Func<DaemonContext?> daemon,
+        HostViewStore view,
         Setup monitor
     ) =>
         () =>
             current().IsUnresolvedCopy
                 ? throw new InvalidOperationException("this host is a copy of another. See 'ipvlanctl status'.")
+            : EnrolmentMonitor.CheckKeys(current(), view.Current.Host) is not null
+                ? throw new InvalidOperationException("this host's cluster keys are missing. See 'ipvlanctl status'.")
             : current().Tls is { } files
                 ? ActorSystemSetup.Create(monitor, CreateTlsSetup(HostCredentials.Load(files), current(), daemon))
             : ActorSystemSetup.Create(monitor);

@@ -70,6 +70,7 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
         if (Log.Voters is [var only] && only == Log.Self)
         {
             var term = await AuditTrail.IncrementTermAsync(RaftPeer.GetId(only.Id), token);
+            Timer.Restore(); // No request for votes follows, which would do that.
             Log.Append(new() { Term = term }, token);
         }
 

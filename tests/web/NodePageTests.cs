@@ -80,7 +80,7 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
         await Choose(then);
         await Expect(page.Locator("#past-networks [role=row]").Last).ToHaveTextAsync("webl310.1.0.0/241");
         await Expect(page.Locator("#past-endpoints [role=row]").Last)
-            .ToHaveTextAsync($"c1h1web{endpoint.Addresses[0]}joined");
+            .ToHaveTextAsync($"c1h1web{endpoint.Addresses[0]}joinedremoved");
         await Expect(page.Locator("#past-note")).ToBeEmptyAsync();
         await page.ScreenshotAsync(
             new() { Path = Path.Combine(Browser.ScreenshotDirectory, "past.png"), FullPage = true }

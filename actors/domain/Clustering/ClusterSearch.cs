@@ -27,6 +27,12 @@ public sealed record SearchInput(MembershipReport Own, ImmutableArray<string> Pe
     /// <summary>This machine has just booted, so its switch port may not be forwarding yet.</summary>
     public bool IsBooting { get; init; }
 
+    /// <summary>
+    /// Whether the host may have peers that it does not know, as after restoring a backup from before they joined. They
+    /// query it, so it waits for that before it forms a cluster alone.
+    /// </summary>
+    public bool AwaitsContact { get; init; }
+
     /// <summary>This host has never shared a cluster with another host. Standalone use does not count.</summary>
     public bool IsNew { get; init; }
 
@@ -167,9 +173,15 @@ public sealed record ClusterSearch(TimeSpan StartedAt)
 
     public SearchStep Next(SearchInput input, TimeSpan now)
     {
-        if (input.Peers.IsEmpty)
-            return SearchStep.Form;
         var fresh = Reports.Where(a => IsFresh(a.Value, now)).ToList();
+        if (input.Peers.IsEmpty)
+        {
+            return !input.AwaitsContact ? SearchStep.Form
+                : FindBestMember(input.Own, fresh) is { } caller ? new(caller, ShouldForm: false)
+                : now - StartedAt < HungTimeout ? SearchStep.KeepSearching
+                : SearchStep.Form;
+        }
+
         var silent = input.Peers.Where(o => !HasReplied(o, now)).ToList();
         var allReplied = silent.Count == 0;
         if (FindBestMember(input.Own, fresh) is { } member)

@@ -98,6 +98,13 @@ public sealed record MembershipReport(HostId Host, Guid Cluster, long Term, long
         ClusterSearch.CanJoin(this, other)
         && (Cluster == other.Cluster || IsPristine == other.IsPristine ? other.Outranks(this) : IsPristine);
 
+    /// <summary>
+    /// Returns whether this host takes itself for its whole cluster, although that cluster has moved on. Its disk was
+    /// reverted to a time before the other hosts joined.
+    /// </summary>
+    public bool IsOutdatedAloneAgainst(MembershipReport other) =>
+        IsAlone && Cluster != default && Cluster == other.Cluster && other.IsMember && other.Term > Term;
+
     /// <summary>The fields to compare, without KnownHosts, because arrays would be compared by reference.</summary>
     private (
         HostId,

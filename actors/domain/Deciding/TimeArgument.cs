@@ -3,15 +3,15 @@ using System.Text.RegularExpressions;
 
 namespace IpvlanActors.Domain.Deciding;
 
-/// <summary>Parses a point in time in the forms that <c>docker events --since</c> accepts.</summary>
+/// <summary>Parses a point in time in the forms of <c>docker events --since</c>, and as people type it.</summary>
 public static partial class TimeArgument
 {
     private const string Number = @"(?:[0-9]{1,12}(?:\.[0-9]{1,9})?)";
 
     /// <summary>Returns the error message for text that <see cref="Parse"/> rejects.</summary>
     public static string FormatError(string text) =>
-        $"invalid time '{text}'. Use a timestamp (2026-03-01T14:30:00Z), a date (2026-03-01), Unix seconds, or a "
-        + "duration before now (90s, 1h30m, 7d)";
+        $"invalid time '{text}'. Use a timestamp (2026-03-01T14:30:00Z), a date (2026-03-01), a time of "
+        + "today (14:30), Unix seconds, or a duration before now (90s, 1h30m, 7d)";
 
     /// <summary>Parses an RFC 3339 timestamp or its leading part, Unix seconds, or a duration before now.</summary>
     /// <param name="zone">The time zone of a timestamp that has no offset.</param>
@@ -21,6 +21,7 @@ public static partial class TimeArgument
     {
         try
         {
+            text = Normalize(text, TimeZoneInfo.ConvertTime(now, zone).Date);
             if (UnixSeconds().IsMatch(text))
                 return DateTimeOffset.UnixEpoch.AddTicks(ToTicks(text, "s"));
             if (Duration().Match(text) is { Success: true } duration)
@@ -62,6 +63,22 @@ public static partial class TimeArgument
     public static string Format(DateTimeOffset time) =>
         time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.FFFFFFF'Z'", CultureInfo.InvariantCulture);
 
+    /// <summary>Rewrites other spellings as a timestamp or a duration.</summary>
+    private static string Normalize(string text, DateTime today)
+    {
+        if (TimeOfDay().Match(text) is { Success: true } clock)
+        {
+            var day = today.AddDays(clock.Groups["yesterday"].Success ? -1 : 0);
+            return string.Create(CultureInfo.InvariantCulture, $"{day:yyyy-MM-dd}T{clock.Groups["time"]}");
+        }
+
+        if (Compact().Match(text) is { Success: true } digits)
+            return digits.Result("${y}-${mo}-${d}T${h}:${mi}:${s}").TrimEnd(':', 'T') + digits.Groups["zone"];
+        if (Words().Match(text) is { Success: true } words)
+            return $"{words.Groups["value"]}{words.Groups["unit"].Value[0]}";
+        return text == "now" ? "0s" : text;
+    }
+
     private static long SumTicks(Match duration) =>
         duration
             .Groups["value"]
@@ -79,6 +96,7 @@ public static partial class TimeArgument
                 "s" => TimeSpan.TicksPerSecond,
                 "m" => TimeSpan.TicksPerMinute,
                 "h" => TimeSpan.TicksPerHour,
+                "w" => 7 * TimeSpan.TicksPerDay,
                 _ => TimeSpan.TicksPerDay,
             }
         );
@@ -99,6 +117,9 @@ public static partial class TimeArgument
 
         var offset = match.Groups["zone"].Value switch
         {
+            "" when match.Groups["h"].Success && zone.IsAmbiguousTime(local) => throw new ArgumentException(
+                "The time occurs twice."
+            ),
             "" => zone.GetUtcOffset(local),
             ['-', ..] => -new TimeSpan(Get("zh"), Get("zm"), 0),
             _ => new TimeSpan(Get("zh"), Get("zm"), 0),
@@ -109,16 +130,29 @@ public static partial class TimeArgument
             match.Groups[group].Success ? int.Parse(match.Groups[group].ValueSpan, CultureInfo.InvariantCulture) : 0;
     }
 
-    [GeneratedRegex($@"^{Number}\z")]
+    /// <summary>A smaller number is a year, a date or a duration without its unit. Zero is Docker's "ever".</summary>
+    [GeneratedRegex(@"^(?:0|[1-9][0-9]{8,11})(?:\.[0-9]{1,9})?\z")]
     private static partial Regex UnixSeconds();
 
-    [GeneratedRegex($@"^-?(?:(?<value>{Number})(?<unit>ns|us|ms|s|m|h|d))+\z")]
+    [GeneratedRegex($@"^-?(?:(?<value>{Number})(?<unit>ns|us|ms|s|m|h|d|w))+(?: ago)?\z")]
     private static partial Regex Duration();
 
+    [GeneratedRegex($@"^(?<value>{Number}) ?(?<unit>sec|second|min|minute|hour|day|week)s?(?: ago)?\z")]
+    private static partial Regex Words();
+
+    [GeneratedRegex(@"^(?:today |(?<yesterday>yesterday ))?(?<time>[0-9]{1,2}:[0-9]{2}.*)\z")]
+    private static partial Regex TimeOfDay();
+
     [GeneratedRegex(
-        "^(?<y>[0-9]{4})-(?<mo>[0-9]{2})-(?<d>[0-9]{2})"
-            + @"(?:[Tt ](?<h>[0-9]{2})(?::(?<mi>[0-9]{2})(?::(?<s>[0-9]{2})(?<fraction>\.[0-9]{1,9})?)?)?)?"
-            + @"(?<zone>[Zz]|[+-](?<zh>[0-9]{2}):(?<zm>[0-5][0-9]))?\z"
+        "^(?<y>20[0-9]{2})(?<mo>[0-9]{2})(?<d>[0-9]{2})"
+            + @"(?:[T-]?(?<h>[0-9]{2})(?<mi>[0-9]{2})(?<s>[0-9]{2})?)?(?<zone>Z)?\z"
+    )]
+    private static partial Regex Compact();
+
+    [GeneratedRegex(
+        "^(?<y>[0-9]{4})-(?<mo>[0-9]{1,2})-(?<d>[0-9]{1,2})"
+            + @"(?:[Tt ](?<h>[0-9]{1,2})(?::(?<mi>[0-9]{2})(?::(?<s>[0-9]{2})(?<fraction>\.[0-9]{1,9})?)?)?)?"
+            + @"(?: ?(?<zone>[Zz]|UTC|[+-](?<zh>[0-9]{2}):?(?<zm>[0-5][0-9])))?\z"
     )]
     private static partial Regex Timestamp();
 }

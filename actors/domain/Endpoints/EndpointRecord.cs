@@ -23,6 +23,9 @@ public sealed record EndpointRecord(
     /// <summary>The SLAAC address that was searched for was lost while the endpoint still existed.</summary>
     public const string Expired = "expired";
 
+    /// <summary>The endpoint existed when its host became unreachable, which is the start of the record.</summary>
+    public const string LastKnown = "last-known";
+
     /// <summary>The endpoint gave up the service address that was searched for.</summary>
     public const string Released = "released";
 

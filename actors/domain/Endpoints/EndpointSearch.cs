@@ -79,6 +79,26 @@ public sealed record EndpointSearch(string Text, DateTimeOffset? At = null, int 
             ? MatchExactly(events)
             : Narrow(events).Select(search => search.MatchExactly(events)).FirstOrDefault(record => record is not null);
 
+    /// <summary>Summarizes an endpoint of an unreachable host, or returns null if it does not match.</summary>
+    public EndpointRecord? MatchLastKnown(DirectoryEntry entry, DateTimeOffset lostAt)
+    {
+        ImmutableArray<Ip> addresses = [.. entry.AllAddresses.Select(a => a.Address)];
+        var record = new EndpointRecord(entry.Endpoint, entry.Network, entry.Name, addresses, lostAt, Stamp.Unknown)
+        {
+            Name = entry.DisplayName,
+            Runtime = entry.Names.Runtime,
+            ContainerId = entry.Names.ContainerId,
+            RuntimeNetwork = entry.Names.Network,
+            State = EndpointRecord.LastKnown,
+        };
+        return
+            addresses.Any(a => a == Address || Prefix?.Contains(a) == true)
+            || HasId(record)
+            || entry.Names.GetLookupNames(entry.Name).Contains(Text, StringComparer.OrdinalIgnoreCase)
+            ? record
+            : null;
+    }
+
     /// <summary>Like <see cref="Match"/>, but with a record for each period of holding a service address.</summary>
     public IEnumerable<EndpointRecord> MatchAll(IReadOnlyList<EndpointEvent> events)
     {

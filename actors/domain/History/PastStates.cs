@@ -68,7 +68,7 @@ public sealed record PastRegistry
                 Policy = e.State.Policy,
             },
             (RegistryBaseline e, false) => WithCompacted(e.Stamp.At),
-            (RegistryDoubted e, false) => this with { Recovered = e.Stamp.At },
+            (RegistryDoubted e, false) when e.FollowsLoss() => this with { Recovered = e.Stamp.At },
             (PolicyChanged or NetworkNameReserved, false) => this with { LastAddition = @event.Stamp.At },
             (TombstoneRecorded { Tombstone: MergedCluster } e, false) when e.Stamp.At == LastAddition => this with
             {

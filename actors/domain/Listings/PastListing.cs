@@ -11,4 +11,8 @@ public sealed record PastListing(
     IReadOnlyList<RuleDetail> Rules,
     bool Complete,
     IReadOnlyList<WhoisReportGap> Gaps
-);
+)
+{
+    /// <summary>The revision of each network, by its ID.</summary>
+    public IReadOnlyDictionary<string, long> Revisions { get; init; } = ImmutableDictionary<string, long>.Empty;
+}

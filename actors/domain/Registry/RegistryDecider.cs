@@ -163,7 +163,7 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
         var reserved = Reserve(new(c.Stamp, c.Network, spec, []), state);
         return reserved is Decision<RegistryEvent>.Accepted accepted
             ? Accept([
-                new RegistryDoubted(c.Stamp, $"network {spec.Name} is being recovered", c.Version),
+                RegistryDoubted.ForNetwork(c.Stamp, spec.Name, c.Version),
                 new TombstoneRecorded(c.Stamp, new ReplacedNetwork(removed, c.Network)),
                 .. accepted.Events,
             ])

@@ -53,7 +53,16 @@ public sealed record AccessAllowed(Stamp Stamp, string Holder) : RegistryEvent(S
 /// host has reported its state.
 /// </summary>
 /// <param name="Version">The version of the registry's published state according to this journal.</param>
-public sealed record RegistryDoubted(Stamp Stamp, string Why, long Version) : RegistryEvent(Stamp);
+public sealed record RegistryDoubted(Stamp Stamp, string Why, long Version) : RegistryEvent(Stamp)
+{
+    private const string NetworkRecovery = " is being recovered";
+
+    public static RegistryDoubted ForNetwork(Stamp stamp, string network, long version) =>
+        new(stamp, $"network {network}{NetworkRecovery}", version);
+
+    /// <summary>Returns whether the journal may lack events, which is not so for <c>network recover</c>.</summary>
+    public bool FollowsLoss() => !Why.EndsWith(NetworkRecovery, StringComparison.Ordinal);
+}
 
 /// <summary>The registry imported a host's state during recovery. Written only by version 0.9 and older.</summary>
 /// <param name="Version">The latest version of the registry's state that the host had seen.</param>

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using IpvlanActors.Domain.Runtimes;
 
 namespace IpvlanActors.Domain.Registry;
 
@@ -15,6 +16,12 @@ public sealed record RemovedNetwork(NetworkId Network, string Name, DateTimeOffs
 {
     /// <summary>The removed network's definition, kept so that it can be restored, or null if unknown.</summary>
     public NetworkSpec? Spec { get; init; }
+
+    /// <summary>Returns the name by which users knew the network.</summary>
+    public string GetDisplayName() =>
+        Spec is not null && DockerOrigin.IsGenerated(Name) ? DockerOrigin.GetLastName(Spec) ?? Name : Name;
+
+    public bool IsNamed(string text) => text == Name || text == GetDisplayName();
 
     public static RemovedNetwork Create(NetworkId network, NetworkSpec spec, DateTimeOffset at) =>
         new(network, spec.Name, at) { Spec = spec };

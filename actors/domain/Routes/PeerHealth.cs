@@ -21,6 +21,9 @@ public readonly record struct PeerHealth(PeerState State, DateTimeOffset Since)
     /// <summary>How long a peer stays suspect before it is considered stale.</summary>
     public static readonly TimeSpan SuspectTimeout = TimeSpan.FromMinutes(1);
 
+    /// <summary>When the peer stopped being live, or null if it is live or this daemon never saw it so.</summary>
+    public DateTimeOffset? LostAt { get; init; }
+
     /// <param name="reachable">Whether the peer is reachable, or null if it is not a member.</param>
     public PeerHealth Next(bool? reachable, DateTimeOffset now)
     {
@@ -33,6 +36,14 @@ public readonly record struct PeerHealth(PeerState State, DateTimeOffset Since)
                     || (State == PeerState.Suspect && (now - Since).Duration() < SuspectTimeout) => PeerState.Suspect,
             false => PeerState.Stale,
         };
-        return state == State ? this : new(state, now);
+        return state == State
+            ? this
+            : new(state, now)
+            {
+                LostAt =
+                    state == PeerState.Live ? null
+                    : State == PeerState.Live ? now
+                    : LostAt,
+            };
     }
 }

@@ -29,23 +29,25 @@ public sealed record ReplayCommand(DateTimeOffset At) : ReaderCommand<PastListin
 
     public override async Task<Result<PastListing>> Handle(CommandContext context)
     {
-        var (at, now) = (new Stamp(At, default).At, context.Node.Clock.GetUtcNow());
-        if (at - now > MaxLead)
-        {
-            return new Refusal(
-                RefusalCodes.RequestInvalid,
-                $"cannot replay to {TimeArgument.Format(at)}: the time on host {context.Node.HostName} is "
-                    + $"{TimeArgument.Format(new Stamp(now, default).At)}. Specify a past time."
-            );
-        }
-
+        var at = new Stamp(At, default).At;
+        if (CheckIsPast(at, context.Node) is { } future)
+            return future;
         if (IsContinuation && context.LastReplay.TryGetTarget(out var last) && last.At == at)
             return last;
-        var listing = await PastListingBuilder.Build(context.Node, at, IncludesEndpoints);
+        var (listing, _) = await PastListingBuilder.Build(context.Node, at, IncludesEndpoints);
         if (IncludesEndpoints)
             context.LastReplay.SetTarget(listing);
         return Network.Length == 0 ? listing : SelectNetwork(listing);
     }
+
+    internal static Refusal? CheckIsPast(DateTimeOffset at, NodeContext node) =>
+        node.Clock.GetUtcNow() is var now && at - now > MaxLead
+            ? new(
+                RefusalCodes.RequestInvalid,
+                $"cannot replay to {TimeArgument.Format(at)}: the time on host {node.HostName} is "
+                    + $"{TimeArgument.Format(new Stamp(now, default).At)}. Specify a past time."
+            )
+            : null;
 
     [ModuleInitializer]
     internal static void ServeClients() =>
@@ -104,4 +106,15 @@ public sealed record ReplayCommand(DateTimeOffset At) : ReaderCommand<PastListin
         var ids = found.Select(n => n.Id).ToHashSet();
         return listing with { Endpoints = [.. listing.Endpoints.Where(e => ids.Contains(e.NetworkId))] };
     }
+}
+
+/// <summary>Replays only the registry, for the definitions of the networks.</summary>
+public sealed record ReplayDefinitionsCommand(DateTimeOffset At) : ReaderCommand<PastCluster>(CommandQueue.None)
+{
+    public override Refusal? CheckLimits() => null;
+
+    public override async Task<Result<PastCluster>> Handle(CommandContext context) =>
+        ReplayCommand.CheckIsPast(At, context.Node) is { } future
+            ? future
+            : await PastListingBuilder.Build(context.Node, new Stamp(At, default).At, includesEndpoints: false);
 }

@@ -25,9 +25,23 @@ public sealed record WhoisCommand(EndpointSearch Search) : ReaderCommand<WhoisRe
         var replies = await hosts.AskAll(new WhoisQuery(search), needed);
         return WhoisReportBuilder.Build(
             search,
-            [.. replies.Select(r => new HostMatches(r.Host, hosts.GetName(r.Host), r.Result.Map(m => m.Matches)))],
+            [
+                .. replies.Select(r => new HostMatches(r.Host, hosts.GetName(r.Host), r.Result.Map(m => m.Matches))
+                {
+                    LastKnown = JournalHosts.IsUnreachable(r.Result.Refusal) ? FindLastKnown(r.Host) : [],
+                }),
+            ],
             hosts.Forgotten.Select(hosts.GetName)
         );
+
+        IEnumerable<EndpointRecord> FindLastKnown(HostId host) =>
+            from entry in context.Models.Directory.Current.GetEndpoints(host)
+            let record = search.MatchLastKnown(entry, hosts.FindFailure(host) ?? context.Node.Clock.GetUtcNow())
+            where record is not null
+            select record with
+            {
+                NetworkName = HistoryQueries.GetNetworkName(entry.Network, context.Models),
+            };
     }
 
     /// <summary>Events and the wire format have millisecond precision.</summary>

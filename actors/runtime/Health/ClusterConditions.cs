@@ -173,7 +173,11 @@ internal static class ClusterConditions
                 caution
                     + Advise("Start or reconnect", voters.Missing)
                     + Advise("Repair the disk of", voters.Failed)
-                    + "Run 'ipvlanctl cluster promote' on one host only if most voters are permanently lost."
+                    + (
+                        2 * voters.Missing.Length >= voters.Names.Length
+                            ? "Run 'ipvlanctl cluster promote' on one host only if most voters are permanently lost."
+                            : "The registry then continues by itself."
+                    )
             );
         }
 

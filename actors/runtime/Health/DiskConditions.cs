@@ -17,7 +17,7 @@ public static class DiskConditions
             {
                 DiskState.Slow => $"the disk of host {name} is slow",
                 DiskState.Hung => $"the disk of host {name} does not complete writes",
-                _ => $"the journal of host {name} cannot be written",
+                _ => $"the journal of host {name} cannot be written, or its disk is full",
             },
             $"Run 'ipvlanctl doctor' on {name}."
         );
@@ -38,7 +38,7 @@ public static class DiskConditions
                 {
                     HealthCodes.DiskSlow => DiskState.Slow,
                     HealthCodes.DiskHung => DiskState.Hung,
-                    HealthCodes.JournalUnwritable => DiskState.Unwritable,
+                    HealthCodes.JournalUnwritable or HealthCodes.DiskFull => DiskState.Unwritable,
                     _ => DiskState.Normal,
                 }
             )

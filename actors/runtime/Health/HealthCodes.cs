@@ -12,6 +12,7 @@ public static class HealthCodes
     public const string Disk = "disk";
     public const string DiskSlow = "disk-slow";
     public const string DiskHung = "disk-hung";
+    public const string DiskFull = "disk-full";
     public const string JournalUnwritable = "journal-unwritable";
     public const string JournalRetention = "journal-retention";
     public const string Kernel = "kernel";

@@ -23,6 +23,7 @@ public sealed class ClusterEventReader(NodeContext node, EventSearch search)
     private readonly Dictionary<HostId, Source> _sources = [];
     private readonly Source _registry = new(null);
     private readonly HashSet<string> _reported = [];
+    private readonly HashSet<(HostId, DateTimeOffset)> _failures = [];
     private JournalHosts _hosts = new(node);
     private bool _hasRead;
 
@@ -33,7 +34,7 @@ public sealed class ClusterEventReader(NodeContext node, EventSearch search)
         var current = NetworkId.TryParse(text, out var fullId)
             ? fullId
             : ReferenceResolver.ResolveNetwork(text, models);
-        var removed = catalogue.Tombstones.Networks.Values.Where(n => n.Name == text).Select(n => n.Network);
+        var removed = catalogue.Tombstones.Networks.Values.Where(n => n.IsNamed(text)).Select(n => n.Network);
         List<NetworkId> found = [.. current.Refusal is null ? removed.Append(current.Value) : removed];
         return found.Count > 0 ? found.SelectMany(catalogue.GetIds).Distinct().ToImmutableArray() : current.Refusal!;
     }
@@ -56,6 +57,7 @@ public sealed class ClusterEventReader(NodeContext node, EventSearch search)
         await Parallel.ForEachAsync(sources, options, (source, stop) => new(Fill(source, stop)));
         foreach (var gap in TakeGaps(sources))
             yield return gap;
+        sources.Add(new(node.Host) { Events = new(TakeFailures()) });
 
         var next = new PriorityQueue<int, (DateTimeOffset, int)>();
         for (var index = 0; index < sources.Count; index++)
@@ -81,6 +83,19 @@ public sealed class ClusterEventReader(NodeContext node, EventSearch search)
                 next.Enqueue(index, (first.At, index));
         }
     }
+
+    /// <summary>A failed host cannot record its failure, so this host's observation stands in for that event.</summary>
+    private IEnumerable<JournalChange> TakeFailures() =>
+        from host in _hosts.Current
+        where search is { Endpoint.Length: 0, Networks.IsEmpty: true }
+        let at = _hosts.FindFailure(host)
+        where at is { } time && search.Range.Contains(time) && _failures.Add((host, time))
+        orderby at
+        let text = $"lost contact with host {_hosts.GetName(host)}"
+        select new JournalChange("", at!.Value, node.Host, $"observed-{host}", 0, "HostUnreachable", text, "{}")
+        {
+            Caller = Stamp.Node,
+        };
 
     private Source GetSource(HostId host) =>
         _sources.TryGetValue(host, out var source) ? source : _sources[host] = new(host);

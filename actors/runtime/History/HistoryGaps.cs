@@ -16,6 +16,7 @@ internal sealed class HistoryGaps
     private const string Unreadable = "unreadable";
     private const string Recovered = "recovered";
     private const string Clock = "clock";
+    private const string BeforeStart = "before-start";
 
     private const int MaxHostsInText = 5;
 
@@ -36,7 +37,8 @@ internal sealed class HistoryGaps
     {
         var refused = replies.Where(r => r.Refusal is not null).ToLookup(r => GetReason(r.Refusal!));
         Add(Unreachable, refused[Unreachable].Select(r => r.Host), hosts =>
-            $"no reply from {hosts}. Check 'ipvlanctl cluster status'."
+            $"no reply from {hosts}. Any endpoints listed for it are only its last known ones. Check 'ipvlanctl "
+            + "cluster status'."
         );
         Add(OldVersion, refused[OldVersion].Select(r => r.Host), hosts =>
             $"ipvland on {hosts} is too old to be searched. Upgrade it, or run 'ipvlanctl events' there."
@@ -79,6 +81,8 @@ internal sealed class HistoryGaps
         Add(Clock, names, hosts =>
             $"the clock of {hosts} was set or differs from the registry's, so the result may be for another time."
         );
+
+    public void AddBeforeStart() => _gaps.Add(new(BeforeStart, [], "the registry's history begins after that time."));
 
     public void AddRegistryRefusal(Refusal refusal) =>
         _gaps.Add(new(GetReason(refusal), [], $"the registry's history is unavailable: {refusal.Text}"));

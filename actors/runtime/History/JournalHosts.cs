@@ -38,6 +38,11 @@ internal sealed class JournalHosts
 
     private ReadModels Models => _node.ReadModels;
 
+    public static bool IsUnreachable(Refusal? refusal) => refusal?.Code == RefusalCodes.HostUnreachable;
+
+    /// <summary>Returns when this host lost contact with another, or null if it has not seen that happen.</summary>
+    public DateTimeOffset? FindFailure(HostId host) => Models.Peers.Current.Peers.GetValueOrDefault(host).LostAt;
+
     public string GetName(HostId host) => host == _node.Host ? _node.HostName : KnownMembers.GetName(host, Models);
 
     /// <summary>Returns why a host cannot answer a query that needs a capability, or null if it may.</summary>

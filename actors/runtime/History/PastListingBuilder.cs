@@ -18,7 +18,7 @@ internal sealed class PastListingBuilder
         (_models, _hosts, _registry) = (models, hosts, registry);
 
     /// <param name="includesEndpoints">Whether to query every host, and not only the registry.</param>
-    public static async Task<PastListing> Build(NodeContext node, DateTimeOffset at, bool includesEndpoints)
+    public static async Task<PastCluster> Build(NodeContext node, DateTimeOffset at, bool includesEndpoints)
     {
         var (hosts, gaps) = (new JournalHosts(node), new HistoryGaps());
         var asked = hosts.AskRegistry(_ => new PastRegistryQuery(at));
@@ -44,11 +44,28 @@ internal sealed class PastListingBuilder
         gaps.AddUnreadable(found.Where(r => r.State.HasUnreadable).Select(r => hosts.GetName(r.Host)));
         gaps.AddClockSteps(found.Where(r => r.State.HasClockStep).Select(r => hosts.GetName(r.Host)));
 
-        var endpoints = builder.ListEndpoints(
-            found.SelectMany(r => r.State.Endpoints, (r, e) => e with { Host = r.Host })
-        );
+        if (areHostsKnown && registry is { Hosts.IsEmpty: true, Networks.IsEmpty: true })
+            gaps.AddBeforeStart();
+
+        var silent = replies
+            .Where(r => JournalHosts.IsUnreachable(r.Result.Refusal) && WasMember(r.Host))
+            .Select(r => r.Host)
+            .ToList();
+        var endpoints = builder
+            .ListEndpoints(
+                found
+                    .SelectMany(r => r.State.Endpoints, (r, e) => e with { Host = r.Host })
+                    .Concat(silent.SelectMany(h => node.ReadModels.Directory.Current.GetEndpoints(h)))
+            )
+            .ConvertAll(e => e with { Stale = silent.Exists(host => $"{host}" == e.HostId) });
         var rules = RuleListBuilder.Describe(registry.Policy.Rules, null);
-        return new(at, builder.ListNetworks(endpoints), endpoints, [.. rules], gaps.All.Count == 0, gaps.All);
+        return new(
+            new(at, builder.ListNetworks(endpoints), endpoints, [.. rules], gaps.All.Count == 0, gaps.All)
+            {
+                Revisions = registry.Networks.ToDictionary(n => n.Key.Value, n => n.Value.Revision),
+            },
+            registry.Networks
+        );
 
         bool WasMember(HostId host) => !areHostsKnown || registry.Hosts.ContainsKey(host);
     }
@@ -117,3 +134,6 @@ internal sealed class PastListingBuilder
         ];
     }
 }
+
+/// <param name="Specs">The definitions of the listed networks.</param>
+public sealed record PastCluster(PastListing Listing, IEnumerable<KeyValuePair<NetworkId, NetworkSpec>> Specs);

@@ -13,8 +13,11 @@ internal static class WhoisReportBuilder
     )
     {
         var found = replies.Where(r => r.Matches.Refusal is null).ToList();
-        var entries = found
-            .SelectMany(r => r.Matches.Value.Records.Select(record => RowMapper.ToRow(record, r.HostName, r.Host)))
+        var entries = replies
+            .SelectMany(
+                r => r.Matches.Refusal is null ? r.Matches.Value.Records : r.LastKnown,
+                (r, record) => RowMapper.ToRow(record, r.HostName, r.Host)
+            )
             .OrderByDescending(e => e.From)
             .ToList();
         var omitted = found
@@ -37,4 +40,8 @@ internal static class WhoisReportBuilder
 }
 
 /// <summary>One host's reply to a search.</summary>
-internal sealed record HostMatches(HostId Host, string HostName, Result<EndpointMatches> Matches);
+internal sealed record HostMatches(HostId Host, string HostName, Result<EndpointMatches> Matches)
+{
+    /// <summary>What the directory knows instead, if the host is unreachable.</summary>
+    public IEnumerable<EndpointRecord> LastKnown { get; init; } = [];
+}

@@ -16,8 +16,16 @@ public static partial class NetworkNames
         DockerOrigin.IsGenerated(name)
             ? models.Directory.Current.FindNetworkName(network, models.View.Current.Host.Id ?? default)
                 ?? (models.GetSpec(network) is { } spec ? DockerOrigin.GetLastName(spec) : null)
+                ?? FindRemoved(network, models)?.GetDisplayName()
                 ?? name
             : name;
+
+    /// <summary>Returns the display name of a current or removed network, or null if it is unknown.</summary>
+    public static string? FindDisplayName(NetworkId network, IClusterModels models) =>
+        (models.GetSpec(models.Catalogue.Current.GetKey(network))?.Name ?? FindRemoved(network, models)?.Name)
+            is { } name
+            ? GetDisplayName(network, name, models)
+            : null;
 
     /// <summary>Like <see cref="GetDisplayName"/>, unless that name refers to another network on this host.</summary>
     public static string GetUniqueName(NetworkId network, string name, IClusterModels models) =>
@@ -64,6 +72,9 @@ public static partial class NetworkNames
                     .Select(n => n.Key),
             ];
     }
+
+    private static RemovedNetwork? FindRemoved(NetworkId network, IClusterModels models) =>
+        models.Catalogue.Current.Tombstones.Networks.GetValueOrDefault(network);
 
     /// <summary>Matches a whole word, but not the end of a label's key.</summary>
     [GeneratedRegex(@"(?<command>network=|network rm )?(?<![\w.-])(?<name>docker-[0-9a-f]{12})(?![\w-])")]

@@ -120,7 +120,7 @@ public static class ReferenceResolver
     /// <summary>Finds a removed network by its name or by any of its IDs.</summary>
     public static Result<RemovedNetwork> ResolveRemovedNetwork(string text, Catalogue catalogue)
     {
-        var found = catalogue.Tombstones.Recoverable.Where(n => n.Name == text).ToList();
+        var found = catalogue.Tombstones.Recoverable.Where(n => n.IsNamed(text)).ToList();
         if (found.Count == 0)
         {
             found =

@@ -184,16 +184,22 @@ internal static class ClusterCommands
     private static ListCommandBuilder<MemberDetail> CreateHostList() =>
         new(c => c.MemberDetail, "names", MemberDetail.Columns)
         {
-            Formatters = { ["status"] = FormatStatus },
+            Formatters = { ["status"] = FormatStatus, ["registry"] = FormatRegistry },
             RowsProperty = "members",
         };
 
-    private static string FormatStatus(JsonElement host)
+    /// <summary>Akka keeps calling a member Up until it is removed.</summary>
+    private static string FormatStatus(JsonElement row)
     {
-        var (status, copyOf) = (
-            JsonFields.GetValue(host, "status"),
-            JsonFields.Format(JsonFields.GetValue(host, "copyOf"))
-        );
-        return copyOf.Length == 0 ? JsonFields.Format(status) : $"{JsonFields.Format(status)}, a copy of {copyOf}";
+        var (status, copyOf) = (GetText(row, "status"), GetText(row, "copyOf"));
+        if (status is "Up" or "WeaklyUp" && row.GetProperty("reachable").ValueKind == JsonValueKind.False)
+            status = "down";
+        return copyOf.Length == 0 ? status : $"{status}, a copy of {copyOf}";
     }
+
+    /// <summary>Version 1.0 reports no role.</summary>
+    private static string FormatRegistry(JsonElement row) =>
+        GetText(row, "role") is ("voter" or "standby") and var role ? role : GetText(row, "registry");
+
+    private static string GetText(JsonElement row, string field) => JsonFields.Format(JsonFields.GetValue(row, field));
 }

@@ -71,6 +71,7 @@ internal static class EventCommands
                 var range = new TimeRange(TimeFlags.Parse(s.Get(since)), TimeFlags.Parse(s.Get(until)));
                 if (range.Error is { } error)
                     return s.ReportError(error, "usage", ExitCode.Usage);
+                TimeFlags.WriteNote(s, range);
                 var eventFilter = Filter.Parse(s.Get(filter) ?? [], ContractJson.Default.JournalMessage);
                 if (s.Get(allHosts))
                 {
@@ -175,9 +176,24 @@ internal static class EventCommands
                 CultureInfo.InvariantCulture,
                 $"{e.At.UtcDateTime:yyyy-MM-dd HH:mm:ss.fff'Z'} "
                     + $"{e.Host?.PadRight(8) ?? e.Cursor.Split('-')[0], 6}  {e.Name, -19} "
-                    + $"{FormatSubject(e)}{e.Text}{FormatCaller(e)}"
+                    + $"{WithNames(FormatSubject(e) + e.Text, e)}{FormatCaller(e)}"
             )
         );
+
+    private static string WithNames(string text, JournalMessage e)
+    {
+        (string Kind, string? Id, string? Name)[] names =
+        [
+            ("endpoint", e.EndpointId, e.EndpointName),
+            ("network", e.NetworkId, e.NetworkName),
+            ("host", e.HostId, e.HostName),
+        ];
+        return names
+            .Where(n => n is { Id.Length: > 0, Name: not null })
+            .Aggregate(text, (all, n) =>
+                all.Replace($"{n.Kind} {Table.ShortenId(n.Id!)}", $"{n.Kind} {n.Name}", StringComparison.Ordinal)
+            );
+    }
 
     private static string FormatCaller(JournalMessage e) =>
         string.IsNullOrEmpty(e.AskedBy) || e.AskedBy == SystemCaller ? "" : $" [requested by {e.AskedBy}]";

@@ -86,7 +86,8 @@ internal sealed class ListCommandBuilder<T>(
         var exitCode = await session.SendAndHandle(HttpMethod.Get, options.Path, null, body =>
         {
             Write(session, options, body, session.Out);
-            Replay?.WriteNotes(session, body);
+            if (Replay?.GetPath(session) is not null)
+                ReplayOption.WriteNotes(session, body);
             return ExitCode.Success;
         });
         if (exitCode == ExitCode.Success && WriteNotes is not null)

@@ -85,7 +85,7 @@ internal static class NetworkCommands
             c => c.RemovedNetworkSummary,
             "IDs",
             new("NETWORK ID", "id"),
-            new("NAME", "name"),
+            new("NAME", "name") { PreferredField = "displayName" },
             new("REMOVED", "removed")
         )
         {

@@ -12,15 +12,57 @@ internal static class NetworkExportCommand
     {
         var names = Flags.Refs("NETWORK", "Name, ID or unique ID prefix (default: all networks)");
         names.Arity = ArgumentArity.ZeroOrMore;
+        var at = TimeFlags.Create("--at", "Print the networks and, without NETWORK, the rules of a past time");
         return new Verb(
             "export",
             "Print network definitions as YAML for 'ipvlanctl apply'",
             "ipvlanctl network export",
-            "ipvlanctl network export db_net isolated1"
+            "ipvlanctl network export db_net isolated1",
+            "ipvlanctl network export --at 2h"
         )
-            .With(names)
-            .WithAction(globals, s => Run(s, s.Parsed.GetValue(names) ?? []));
+            .With(names, at)
+            .WithAction(globals, s =>
+                TimeFlags.Parse(s.Get(at)) is { } time
+                    ? s.SendAndHandle(
+                        HttpMethod.Get,
+                        $"v1/history/definitions?at={TimeArgument.Format(time)}",
+                        null,
+                        body => PrintPast(s, s.Parsed.GetValue(names) ?? [], Session.Read(body, c => c.PastDefinitions))
+                    )
+                    : Run(s, s.Parsed.GetValue(names) ?? [])
+            );
     }
+
+    private static int PrintPast(Session session, string[] names, PastDefinitions past)
+    {
+        var time = TimeFlags.Describe(past.At);
+        if (past.Gaps is [var gap, ..])
+            return session.ReportError(
+                $"cannot export the networks of {time}: {gap.Text}",
+                RefusalCodes.RequestInvalid,
+                ExitCode.Refused
+            );
+        if (names.Except(past.Networks.Select(n => n.Name)).FirstOrDefault() is { } unknown)
+            return session.ReportError(
+                $"no network was named {unknown} at {time}. Omit the name to print all.",
+                RefusalCodes.NetworkUnknown,
+                ExitCode.Refused
+            );
+        session.WriteNote($"this is the state at {time}");
+        List<CreateNetworkRequest> networks =
+        [
+            .. past.Networks.Where(n => names.Length == 0 || names.Contains(n.Name)),
+        ];
+        var rules = names.Length == 0 && !session.Json ? RuleWriter.Write(RuleWriter.Combine(past.Rules)) : "";
+        return session.Print(Format(networks, session.Json) + rules);
+    }
+
+    private static string Format(IReadOnlyList<CreateNetworkRequest> networks, bool isJson) =>
+        isJson
+            ? JsonText.Format(
+                JsonSerializer.SerializeToUtf8Bytes(networks, ContractJson.Default.IReadOnlyListCreateNetworkRequest)
+            )
+            : NetworkFileWriter.Write(networks);
 
     private static async Task<int> Run(Session session, string[] names)
     {
@@ -35,14 +77,7 @@ internal static class NetworkExportCommand
         // Print nothing after an error, because 'apply --prune' would remove the networks that a partial file lacks.
         if (code != ExitCode.Success)
             return code;
-        IReadOnlyList<CreateNetworkRequest> unique = [.. networks.DistinctBy(n => n.Name)];
-        return session.Print(
-            session.Json
-                ? JsonText.Format(
-                    JsonSerializer.SerializeToUtf8Bytes(unique, ContractJson.Default.IReadOnlyListCreateNetworkRequest)
-                )
-                : NetworkFileWriter.Write(unique)
-        );
+        return session.Print(Format([.. networks.DistinctBy(n => n.Name)], session.Json));
 
         Task<int> Fetch(string path, Func<byte[], IReadOnlyList<CreateNetworkRequest>> read) =>
             session.SendAndHandle(HttpMethod.Get, path, null, body =>

@@ -87,7 +87,7 @@ internal static class PolicyListCommands
                 rows.RemoveAll(row => Parse(Read(row)) is not { } rule || !matches(rule));
             var exitCode = write(session, rows);
             if (at.IsSet(session))
-                at.WriteNotes(session, body);
+                ReplayOption.WriteNotes(session, body);
             return exitCode;
         }
     }

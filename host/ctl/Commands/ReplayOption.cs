@@ -14,12 +14,11 @@ internal sealed class ReplayOption(string items)
     public string? GetPath(Session session) =>
         TimeFlags.Parse(session.Get(Option)) is { } at ? $"v1/history/state?at={TimeArgument.Format(at)}" : null;
 
-    /// <summary>Names what the replay lacks, and its exact time if the option named a whole period.</summary>
-    public void WriteNotes(Session session, byte[] body)
+    /// <summary>Names the replay's exact time, and what it lacks.</summary>
+    public static void WriteNotes(Session session, byte[] body)
     {
         var listing = Session.Read(body, c => c.PastListing);
-        if (TimeFlags.ParsePeriod(session.Get(Option)) is { } period && period.Since != period.Until)
-            session.WriteNote($"this is the state at {TimeArgument.Format(listing.At)}");
+        session.WriteNote($"this is the state at {TimeFlags.Describe(listing.At)}");
         foreach (var gap in listing.Gaps)
             WriteGap(session, gap);
     }

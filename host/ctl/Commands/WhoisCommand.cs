@@ -34,6 +34,7 @@ internal static class WhoisCommand
     {
         var path = $"v1/whois?query={Session.Escape(text)}" + (limit is null ? "" : $"&limit={limit}");
         var period = TimeFlags.ParsePeriod(at);
+        TimeFlags.WriteNote(session, period ?? default);
         var response = await Send(period is { } range ? $"&at={TimeArgument.Format(range)}" : "");
 
         // Version 1.0 rejects prefixes and periods, and takes a date, an hour or a minute to mean its start.

@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace IpvlanActors.Ctl.Line;
 
 /// <summary>Builds options that take a time. As in Docker, they use the caller's clock and time zone.</summary>
@@ -37,6 +39,22 @@ internal static class TimeFlags
     /// <returns>The time, or null if the option was omitted or is invalid.</returns>
     public static DateTimeOffset? Parse(string? text) =>
         text is null ? null : TimeArgument.Parse(text, DateTimeOffset.UtcNow, TimeZoneInfo.Local);
+
+    /// <summary>Formats a time in the caller's zone, so that a mistyped one is noticed.</summary>
+    public static string Describe(DateTimeOffset time) =>
+        time.ToLocalTime().ToString("yyyy-MM-dd HH:mm:ss.FFF zzz", CultureInfo.InvariantCulture);
+
+    /// <summary>Writes a note with the resolved ends of a range, unless it has none.</summary>
+    public static void WriteNote(Session session, TimeRange range)
+    {
+        var (since, until) = (range.Since is { } s ? Describe(s) : null, range.Until is { } u ? Describe(u) : null);
+        if (range.IsBounded)
+            session.WriteNote(
+                since == until
+                    ? $"searching at {since}"
+                    : $"searching from {since ?? "the start"} until {until ?? "the end"}"
+            );
+    }
 
     /// <summary>Formats a query parameter with its leading separator, or returns an empty string for null.</summary>
     public static string ToParameter(string name, DateTimeOffset? time) =>

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Diagnostics;
+using IpvlanActors.Daemon.Enrolment;
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Journal;
 using IpvlanActors.Journal.Inspection;
@@ -141,17 +142,42 @@ internal sealed class JournalCommand(TextWriter output, TextWriter error, Progre
 
     private int Backup(ParseResult parsed)
     {
-        var copy = JournalBackup.Create(GetJournalPath(parsed), parsed.GetRequiredValue(_syntax.Output), progress);
+        var (path, file) = (GetJournalPath(parsed), parsed.GetRequiredValue(_syntax.Output));
+        var isWhole = parsed.GetValue(_syntax.All);
+        var copy = isWhole ? OpenArchive(parsed).Create(_directory!, file) : JournalBackup.Create(path, file, progress);
         CreatePrinter(parsed).Print(copy);
+        if (isWhole)
+            Note("the file contains this host's private keys. It omits files outside /etc/ipvland that settings name.");
+        else if (File.Exists(new EnrolmentStore(_directory!).RecordPath))
+            Note("this backup omits the cluster keys and the configuration. For a new disk, add --all.");
         return 0;
     }
 
     private int Restore(ParseResult parsed)
     {
         var file = parsed.GetRequiredValue(_syntax.BackupFile);
-        var result = JournalRestore.Run(GetJournalPath(parsed), file, DateTimeOffset.UtcNow, progress);
+        var result = HostArchive.IsArchive(file)
+            ? OpenArchive(parsed).Restore(file, parsed.GetValue(_data))
+            : JournalRestore.Run(GetJournalPath(parsed), file, DateTimeOffset.UtcNow, progress);
         CreatePrinter(parsed).Print(result);
         return 0;
+    }
+
+    /// <summary>The machine's configuration belongs to a node only if it names that node's data directory.</summary>
+    private HostArchive OpenArchive(ParseResult parsed) =>
+        new(
+            parsed.GetValue(_data) is not { } data
+            || Path.TrimEndingDirectorySeparator(Path.GetFullPath(data)) == DaemonSettings.GetConfiguredDataDirectory()
+                ? Path.GetDirectoryName(NodeCommand.DefaultConfigFile)
+                : null,
+            Note,
+            progress
+        );
+
+    private void Note(string text)
+    {
+        progress.Dispose();
+        error.WriteLine($"ipvland journal: note: {text}");
     }
 
     private async Task<CompactionReport> Compact(string path, string keep)

@@ -46,6 +46,12 @@ internal sealed class JournalSyntax(string program)
             HelpName = "FILE",
         };
 
+    public Option<bool> All { get; } =
+        new("--all")
+        {
+            Description = "Also include the cluster keys and /etc/ipvland, which a host needs on an empty machine",
+        };
+
     public Argument<string> Output { get; } = new("FILE") { Description = "Output file, which must not already exist" };
 
     public Argument<string> BackupFile { get; } =
@@ -76,12 +82,18 @@ internal sealed class JournalSyntax(string program)
         );
 
     public JournalVerb Backup =>
-        new("backup", "Back up the journal, even while ipvland is running", [Output], "backup /root/journal.db");
+        new(
+            "backup",
+            "Back up the journal, even while ipvland is running",
+            [Output, All],
+            "backup --all /root/host.tar",
+            "backup /root/journal.db"
+        );
 
     public JournalVerb Restore =>
         new(
             "restore",
-            "Restore a stopped node's journal from a backup, keeping a copy of the current journal",
+            "Restore a stopped node from either kind of backup, keeping a copy of what it replaces",
             [BackupFile],
             "restore /root/journal.db"
         );

@@ -26,7 +26,7 @@ namespace IpvlanActors.Daemon.Cli;
 /// </summary>
 public static class NodeCommand
 {
-    private const string DefaultConfigFile = "/etc/ipvland/ipvland.conf";
+    internal const string DefaultConfigFile = "/etc/ipvland/ipvland.conf";
 
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(20);
 

@@ -1,3 +1,4 @@
+using System.Net;
 using IpvlanActors.Daemon.Identity;
 
 namespace IpvlanActors.Daemon.Enrolment;
@@ -39,6 +40,26 @@ internal sealed class EnrolmentMonitor(EnrolmentService enrolment)
             ),
             _ => null,
         };
+
+    /// <summary>
+    /// Returns an error if the journal belongs to a member of a cluster, but the host has nothing to connect with.
+    /// </summary>
+    public static Refusal? CheckKeys(DaemonSettings settings, HostState host) =>
+        settings is { Enrolment: null, ManualSetting: null, Kubernetes: null, JoinFile: null }
+        && IPAddress.IsLoopback(settings.Bind)
+        && host.Cluster?.Members is { Length: > 1 } members
+        && members.FirstOrDefault(m => m.Host == host.Id) is { } self
+        && IPEndPoint.TryParse(self.Address, out var address)
+        && !IPAddress.IsLoopback(address.Address)
+            ? new(
+                RefusalCodes.Fenced,
+                $"this host's cluster keys are missing: its journal is that of cluster member {self.Name}, but "
+                    + $"{Path.Combine(settings.Data, EnrolmentStore.FolderName)} has none. Restore a backup from "
+                    + "'journal backup --all', or that directory, or the host's configuration if it used files. "
+                    + "Without any, run 'ipvlanctl cluster token create' on the registry's host and the printed "
+                    + "command here."
+            )
+            : null;
 
     public void Start(JobRunner jobs)
     {

@@ -58,6 +58,23 @@ internal static class DiskChecks
             )
         : null;
 
+    /// <summary>
+    /// Reports a disk on which the journal cannot grow. Writes that reuse its files still succeed for a while, so a
+    /// test write does not show this.
+    /// </summary>
+    /// <param name="total">The free bytes including those for root. ext4 keeps up to 16 MiB of them to itself.</param>
+    public static IEnumerable<HealthCondition> CheckFull(string data, long available, long total) =>
+        available < 1 << 20 && total < 20 << 20
+            ?
+            [
+                CheckResult.Error(
+                    HealthCodes.DiskFull,
+                    $"the disk of {data} is full, so the cluster does not count on this host as a voter",
+                    "Free some space. No restart is needed."
+                ),
+            ]
+            : [];
+
     /// <summary>Returns how long the journal may be idle. The cluster relies on the disks of its voters.</summary>
     internal static TimeSpan GetProbeInterval(bool isSlow, bool isVoter) =>
         TimeSpan.FromSeconds(

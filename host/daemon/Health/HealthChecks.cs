@@ -80,8 +80,13 @@ internal static class HealthChecks
         );
     }
 
-    public static IEnumerable<HealthCondition> CheckDisk(string data) =>
-        MachineChecks.CheckDisk(data, new DriveInfo(data).AvailableFreeSpace, Inodes.CountFree(data));
+    public static IEnumerable<HealthCondition> CheckDisk(string data)
+    {
+        var drive = new DriveInfo(data);
+        return MachineChecks
+            .CheckDisk(data, drive.AvailableFreeSpace, Inodes.CountFree(data))
+            .Concat(DiskChecks.CheckFull(data, drive.AvailableFreeSpace, drive.TotalFreeSpace));
+    }
 
     /// <summary>On a full disk, SQLite may report only an I/O error or a file that it cannot open.</summary>
     /// <returns>Sentences to add to such an error, or null if the disk has space.</returns>

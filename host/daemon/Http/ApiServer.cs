@@ -103,7 +103,7 @@ internal static partial class ApiServer
         NodeApi.Map(app, daemon, isPublic);
         BgpApi.Map(app, daemon);
         AccessApi.Map(app, daemon.Node);
-        EventApi.Map(app, daemon.Node);
+        EventApi.Map(app, daemon.Node, daemon.Settings.JournalPath);
         JournalApi.Map(app, daemon.Settings.JournalPath);
         HistoryApi.MapState(app, daemon.Node);
         if (isPublic)

@@ -42,6 +42,32 @@ internal static class ApplyApi
                     : Problems.From(RefusalCodes.NetworkUnknown, $"network {name} has been removed.");
             })
             .WithOperation("Get a network's definition by name, ID or unique ID prefix", typeof(CreateNetworkRequest));
+        app.MapGet("/v1/history/definitions", (string? at) => ExportPast(node, at))
+            .WithCommand<ReplayDefinitionsCommand>(
+                "List the definitions of all networks, and the rules, at a past time",
+                typeof(PastDefinitions),
+                TimeParameter.Describe("at", "The time to replay the registry's journal to. Required.")
+            );
+    }
+
+    private static async Task<IResult> ExportPast(Node node, string? at)
+    {
+        var (time, error) = TimeParameter.Parse("at", at ?? "", node);
+        return time is { } value
+            ? await node.Send(new ReplayDefinitionsCommand(value)).ToJson(ToDefinitions)
+            : Problems.From(RefusalCodes.RequestInvalid, error!);
+
+        PastDefinitions ToDefinitions(Runtime.History.PastCluster past) =>
+            new(
+                past.Listing.At,
+                [
+                    .. past
+                        .Specs.Select(n => ToDefinition(WithDockerName(n.Key, n.Value, node.Context.ReadModels)))
+                        .OrderBy(n => n.Name, StringComparer.Ordinal),
+                ],
+                past.Listing.Rules,
+                past.Listing.Gaps
+            );
     }
 
     private static ApplyNetworksCommand ToCommand(ApplyRequest request)
@@ -79,7 +105,9 @@ internal static class ApplyApi
     private static NetworkSpec WithDockerName(NetworkId id, NetworkSpec spec, IClusterModels models) =>
         spec with
         {
-            Name = NetworkNames.GetUniqueName(id, spec.Name, models),
+            Name = models.GetSpec(id) is null
+                ? NetworkNames.GetDisplayName(id, spec.Name, models)
+                : NetworkNames.GetUniqueName(id, spec.Name, models),
         };
 
     private static CreateNetworkRequest ToDefinition(NetworkSpec spec)

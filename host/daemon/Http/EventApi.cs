@@ -43,7 +43,7 @@ internal static class EventApi
         ],
     };
 
-    public static void Map(IEndpointRouteBuilder app, Node node)
+    public static void Map(IEndpointRouteBuilder app, Node node, string journal)
     {
         var stopping = app.ServiceProvider.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
         app.MapGet(Path, Serve).WithOperation(Description);
@@ -87,7 +87,7 @@ internal static class EventApi
                 Range = new(first.Time, last.Time),
                 Limit = BatchSize,
             };
-            return await StreamEvents(node, http, follow ?? true, command, cancellation.Token);
+            return await StreamEvents(node, http, follow ?? true, command, journal, cancellation.Token);
         }
     }
 
@@ -118,6 +118,7 @@ internal static class EventApi
         HttpContext http,
         bool follow,
         WatchCommand command,
+        string journal,
         CancellationToken cancellation
     )
     {
@@ -125,11 +126,11 @@ internal static class EventApi
         if (first.Refused is { } refused)
             return Problems.From(refused);
         var reply = first.Value;
-        var stream = new EventStream(http.Response);
+        var stream = new EventStream(http.Response, node.Context.ReadModels);
         stream.Begin();
         try
         {
-            await stream.Write(reply, cancellation);
+            await stream.Write(reply, journal, cancellation);
             while (!reply.IsLast && (follow || reply.More))
             {
                 command = command with
@@ -144,7 +145,7 @@ internal static class EventApi
                 if (next.Refused is not null || RemoteAccess.IsCredentialInvalid(http))
                     break;
                 reply = next.Value;
-                await stream.Write(reply, cancellation);
+                await stream.Write(reply, journal, cancellation);
             }
         }
         catch (Exception e) when (e is OperationCanceledException or IOException or AskTimeoutException)

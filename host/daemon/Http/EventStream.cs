@@ -2,13 +2,14 @@ using System.Buffers;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using IpvlanActors.Daemon.Journal;
 using IpvlanActors.Runtime.History;
 using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Daemon.Http;
 
 /// <summary>Writes batches of journal events and state changes as a text/event-stream response.</summary>
-internal sealed class EventStream(HttpResponse response)
+internal sealed class EventStream(HttpResponse response, IClusterModels models)
 {
     /// <summary>The reconnection delay. A node restarts within a second, but browsers default to three.</summary>
     private const string RetryDirective = "retry: 1000\n\n";
@@ -27,8 +28,12 @@ internal sealed class EventStream(HttpResponse response)
     }
 
     /// <summary>Writes and flushes a reply before the next is requested, so slow clients apply backpressure.</summary>
-    public async Task Write(WatchReply reply, CancellationToken cancellation)
+    /// <param name="journal">The path of the journal that the events are from.</param>
+    public async Task Write(WatchReply reply, string journal, CancellationToken cancellation)
     {
+        var events = reply.Events.Any(EventDetails.IsNeededBy)
+            ? await HostHistory.RunScan(() => EventDetails.Add(journal, reply.Events))
+            : [.. reply.Events];
         if (reply.EventsReset || reply.StateReset)
         {
             WriteEvent(
@@ -41,14 +46,9 @@ internal sealed class EventStream(HttpResponse response)
 
         foreach (var change in reply.State)
             WriteEvent(EventNames.State, null, ContractMapper.Map(change), ContractJson.Default.StateMessage);
-        foreach (var change in reply.Events)
+        foreach (var change in events)
         {
-            WriteEvent(
-                EventNames.Journal,
-                change.Cursor,
-                ContractMapper.Map(change),
-                ContractJson.Default.JournalMessage
-            );
+            WriteEvent(EventNames.Journal, change.Cursor, WithNames(change), ContractJson.Default.JournalMessage);
         }
 
         if (!reply.More && (!_isLive || reply.EventsMark != _lastId))
@@ -74,7 +74,7 @@ internal sealed class EventStream(HttpResponse response)
             WriteEvent(EventNames.Gap, null, gap, ContractJson.Default.WhoisReportGap);
         if (item.Event is not { } change)
             return;
-        var message = ContractMapper.Map(change) with { Host = item.Source };
+        var message = WithNames(change) with { Host = item.Source };
         WriteEvent(EventNames.Journal, null, message, ContractJson.Default.JournalMessage);
     }
 
@@ -98,6 +98,14 @@ internal sealed class EventStream(HttpResponse response)
         await response.BodyWriter.FlushAsync(cancellation);
         _buffer.ResetWrittenCount();
     }
+
+    private JournalMessage WithNames(JournalChange change) =>
+        ContractMapper.Map(change) with
+        {
+            EndpointName = change.EndpointName.Length > 0 ? change.EndpointName : null,
+            NetworkName = change.Network is { } network ? NetworkNames.FindDisplayName(network, models) : null,
+            HostName = KnownMembers.GetName(change.By, models) is var name && name != $"{change.By}" ? name : null,
+        };
 
     /// <summary>Writes one event. Compact JSON has no line breaks, so one data line is enough.</summary>
     private void WriteEvent<T>(string name, string? id, T data, JsonTypeInfo<T> type)

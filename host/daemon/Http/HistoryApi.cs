@@ -106,7 +106,7 @@ internal static class HistoryApi
         CancellationToken cancellation
     )
     {
-        var (reader, stream) = (new ClusterEventReader(node, search), new EventStream(http.Response));
+        var (reader, stream) = (new ClusterEventReader(node, search), new EventStream(http.Response, node.ReadModels));
         stream.Begin();
         try
         {

@@ -61,7 +61,7 @@ internal static class NetworkApi
                     node.Context.ReadModels.Catalogue.Current.Tombstones.Recoverable,
                     n => n.Network.Value,
                     all => all.OrderByDescending(n => n.At),
-                    n => new RemovedNetworkSummary(n.Network.Value, n.Name, n.At),
+                    n => new RemovedNetworkSummary(n.Network.Value, n.Name, n.At) { DisplayName = n.GetDisplayName() },
                     ContractJson.Default.RemovedNetworkSummary
                 )
             )

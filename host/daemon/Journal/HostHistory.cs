@@ -72,7 +72,7 @@ internal sealed class HostHistory(string path) : IHistory
         RunScan(() => PastStateReader.ReadEndpoints(path, at, cancellationToken));
 
     public Task<EventPage> FindEvents(EventSearch search, CancellationToken cancellationToken) =>
-        RunScan(() => ToPage(EventFinder.Find(path, search, cancellationToken)));
+        RunScan(() => FindPage(path, search, cancellationToken));
 
     public JournalChange ToChange(RecordedEvent recorded) => CreateChange(recorded);
 
@@ -80,6 +80,12 @@ internal sealed class HostHistory(string path) : IHistory
     /// Converts one journal entry to its API form. Among an endpoint's events, only EndpointCreated gets a network ID.
     /// </summary>
     public static JournalChange ConvertEntry(JournalEntry entry) => CreateChange(CreateRecord(entry, entry.Network));
+
+    public static EventPage FindPage(string path, EventSearch search, CancellationToken cancellationToken)
+    {
+        var page = ToPage(EventFinder.Find(path, search, cancellationToken));
+        return page with { Events = EventDetails.Add(path, page.Events) };
+    }
 
     /// <summary>Converts found events, and ends the page early if they are large.</summary>
     public static EventPage ToPage(FoundEvents found)

@@ -6,12 +6,12 @@ namespace IpvlanActors.Daemon.Telemetry;
 internal sealed class AddressGauges(IClusterModels models)
 {
     /// <summary>The subnets from which ipvland allocates, with the range that it uses.</summary>
-    private IEnumerable<(NetworkId Id, string Name, SubnetSpec Subnet, AddressRange Range)> Subnets =>
+    private IEnumerable<(NetworkId Id, SubnetSpec Subnet, AddressRange Range)> Subnets =>
         from network in models.Catalogue.Current.Networks
         let spec = network.Value.Spec
         from subnet in spec.Subnets
         where !(spec.UsesDhcp && subnet.Prefix.Family == IpFamily.V4)
-        select (network.Key, spec.Name, subnet, subnet.Range ?? subnet.Prefix);
+        select (network.Key, subnet, subnet.Range ?? subnet.Prefix);
 
     public void AddTo(Meter meter)
     {
@@ -40,7 +40,10 @@ internal sealed class AddressGauges(IClusterModels models)
 
     private IEnumerable<Measurement<double>> ObserveSizes() =>
         from s in Subnets
-        select new Measurement<double>(GetSize(s.Subnet, s.Range), Tags.Network(s.Name), Tags.Subnet(s.Subnet.Prefix));
+        select new Measurement<double>(
+            GetSize(s.Subnet, s.Range),
+            Tags.Network(s.Id, models, Tags.Subnet(s.Subnet.Prefix))
+        );
 
     private IEnumerable<Measurement<int>> ObserveUse()
     {
@@ -50,8 +53,7 @@ internal sealed class AddressGauges(IClusterModels models)
         return from s in Subnets
             select new Measurement<int>(
                 used[s.Id].Count(s.Range.Contains),
-                Tags.Network(s.Name),
-                Tags.Subnet(s.Subnet.Prefix)
+                Tags.Network(s.Id, models, Tags.Subnet(s.Subnet.Prefix))
             );
     }
 }

@@ -259,52 +259,29 @@ internal sealed class NodeGauges : IDisposable
         yield return Measure(ReadModels.AttachFailures.Current.Count, StateTag, "waiting");
     }
 
-    private IEnumerable<Measurement<long>> ObserveEndpoints()
-    {
-        var view = ReadModels.View.Current;
-        return view
-            .Endpoints.Values.GroupBy(e => (e.Network, e.IsJoined))
-            .Select(g =>
-                Measure(
-                    g.Count(),
-                    NetworkTag,
-                    GetNetworkName(view, g.Key.Network),
-                    StateTag,
-                    g.Key.IsJoined ? "joined" : "left"
-                )
-            );
-    }
+    private IEnumerable<Measurement<long>> ObserveEndpoints() =>
+        ReadModels
+            .View.Current.Endpoints.Values.GroupBy(e => (e.Network, e.IsJoined))
+            .Select(g => Measure(g.Count(), g.Key.Network, g.Key.IsJoined ? "joined" : "left"));
 
     private IEnumerable<Measurement<long>> ObserveBlocks() =>
-        ReadModels.View.Current.Networks.Values.Select(n => Measure(n.Blocks.Count, NetworkTag, n.Spec!.Name));
+        ReadModels.View.Current.Networks.Select(n => new Measurement<long>(
+            n.Value.Blocks.Count,
+            Tags.Network(n.Key, ReadModels)
+        ));
 
     private IEnumerable<Measurement<long>> ObserveAddresses()
     {
-        foreach (var network in ReadModels.View.Current.Networks.Values)
+        foreach (var (id, network) in ReadModels.View.Current.Networks)
         {
-            yield return Measure(
-                network.Blocks.Values.Sum(b => b.Used.Count),
-                NetworkTag,
-                network.Spec!.Name,
-                StateTag,
-                "used"
-            );
-            yield return Measure(
-                network.Blocks.Values.Sum(b => b.CoolingDown.Count),
-                NetworkTag,
-                network.Spec.Name,
-                StateTag,
-                "resting"
-            );
-            yield return Measure(
-                network.Blocks.Values.Sum(b => b.Lent.Count),
-                NetworkTag,
-                network.Spec.Name,
-                StateTag,
-                "lent"
-            );
+            yield return Measure(network.Blocks.Values.Sum(b => b.Used.Count), id, "used");
+            yield return Measure(network.Blocks.Values.Sum(b => b.CoolingDown.Count), id, "resting");
+            yield return Measure(network.Blocks.Values.Sum(b => b.Lent.Count), id, "lent");
         }
     }
+
+    private Measurement<long> Measure(long value, Domain.Addressing.NetworkId network, string state) =>
+        new(value, Tags.Network(network, ReadModels, Tags.State(state)));
 
     private IEnumerable<Measurement<long>> ObserveRoutes() =>
         RouteListBuilder
@@ -343,9 +320,6 @@ internal sealed class NodeGauges : IDisposable
 
     private IEnumerable<Domain.Addressing.HostId> GetOtherHosts() =>
         ReadModels.Catalogue.Current.Hosts.Keys.Where(h => h != _daemon.Node.Context.Host);
-
-    private static string GetNetworkName(HostView view, Domain.Addressing.NetworkId network) =>
-        view.Networks.GetValueOrDefault(network)?.Spec?.Name ?? network.Short;
 
     private IEnumerable<Measurement<double>> ObserveCertificate() =>
         _daemon.Settings.Tls is { } files ? [new(GetSecondsUntilExpiry(files))] : [];

@@ -9,7 +9,21 @@ internal static class Tags
 
     public static KeyValuePair<string, object?> Host(string name) => new(HostTag, name);
 
-    public static KeyValuePair<string, object?> Network(string name) => new(NetworkTag, name);
+    /// <summary>Returns a network's name, the name by which its users know it, and further tags.</summary>
+    public static KeyValuePair<string, object?>[] Network(
+        NetworkId id,
+        IClusterModels models,
+        params KeyValuePair<string, object?>[] others
+    )
+    {
+        var name = models.GetSpec(id)?.Name ?? id.Short;
+        return
+        [
+            new(NetworkTag, name),
+            new($"{NetworkTag}.display_name", NetworkNames.GetDisplayName(id, name, models)),
+            .. others,
+        ];
+    }
 
     public static KeyValuePair<string, object?> Part(string part) => new("ipvland.part", part);
 

@@ -32,6 +32,35 @@ public sealed class EnrolledClusterTests : EnrolmentTestBase
     }
 
     [KernelFact]
+    public async Task Whole_backup_restores_a_host_on_an_empty_disk_and_a_journal_alone_names_the_missing_keys()
+    {
+        await StartCluster(new(2));
+        await CreateNetwork(H1, "web");
+        await H2.RunContainer("web");
+        var (data, id) = (H2.Daemon.Data, (await H2.Ctl.Status()).HostId);
+        await H2.Daemon.RunProgram("journal", "backup", $"{data}.db", "--data", data);
+        await H2.Daemon.RunProgram("journal", "backup", "--all", $"{data}.tar", "--data", data);
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode($"{data}.tar"));
+
+        await Restore($"{data}.db");
+        await H2.WaitForOutput("status", "cluster keys are missing", 10);
+        Assert.DoesNotMatch("cluster (forget|form|promote)", (await H2.Ctl.Run("status")).Out);
+
+        await Restore($"{data}.tar");
+        await WaitUntilSettled(H1, H2);
+        Assert.Equal(id, (await H2.Ctl.Status()).HostId);
+        Assert.Single(await H2.Ctl.Endpoints());
+
+        async Task Restore(string file)
+        {
+            await H2.Daemon.Stop();
+            Directory.Delete(data, recursive: true);
+            await H2.Daemon.RunProgram("journal", "restore", file, "--data", data);
+            await H2.Daemon.Start();
+        }
+    }
+
+    [KernelFact]
     public async Task Hosts_follow_their_address_changes()
     {
         await StartCluster(new(2));
@@ -45,6 +74,10 @@ public sealed class EnrolledClusterTests : EnrolmentTestBase
         await H2.WaitForRoutesVia("10.0.0.71", 40);
         await WaitUntilSettled(H1, H2);
         await CreateNetwork(H2, "db", 8);
+
+        // The address 72 may have been a floating one, so the host prefers its first address.
+        await H2.Namespace.Ip("addr add 10.0.0.2/24 dev eth0");
+        await H1.WaitForRoutesVia("10.0.0.2", 40);
     }
 
     [KernelFact]

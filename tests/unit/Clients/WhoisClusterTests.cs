@@ -92,7 +92,7 @@ public sealed class WhoisClusterTests : IAsyncLifetime
         var socket = Path.Combine(_hosts[2].Folder, "api.sock");
         await using var api = await ApiServer.Start(new(_hosts[2].Node, CreateSettings(socket), 0, default));
         var table = await Tool.Run($"whois OLD --at {TimeArgument.Format(old.From)}", socket);
-        Assert.Equal((0, ""), (table.Code, table.Error));
+        Assert.Equal((0, false), (table.Code, table.Error.Contains("incomplete", StringComparison.Ordinal)));
         Assert.Matches(@"^NAME .*\nold +10\.1\.7\.9 +h2 +web +removed +20\S+ \S+Z +20\S+ \S+Z +ipvland\n$", table.Out);
 
         await Voting.VotingCluster.Settle(_hosts, voters: 3); // Otherwise the registry may need h2.
@@ -107,6 +107,7 @@ public sealed class WhoisClusterTests : IAsyncLifetime
                 0,
                 "new\n",
                 "ipvlanctl: note: the result may be incomplete: no reply from host h2. "
+                    + "Any endpoints listed for it are only its last known ones. "
                     + "Check 'ipvlanctl cluster status'.\n"
             ),
             await Tool.Run("whois 10.1.7.9 --format {{.name}}", socket)
@@ -167,6 +168,11 @@ public sealed class WhoisClusterTests : IAsyncLifetime
         var reversed = await Tool.Run("whois db --at 1h/2h", socket);
         Assert.Contains("ends before it starts", reversed.Error, StringComparison.Ordinal);
 
+        await _hosts[1].Join("web", "last", "10.1.7.10");
+        await Eventually.True(
+            () => _hosts[2].ReadModels.Directory.Current.GetEndpoints(_hosts[1].View.Host.Id!.Value).Any(),
+            "h3 knows the endpoint"
+        );
         await _hosts[1].Kill();
         await Eventually.True(
             () => _hosts[2].ReadModels.IsHostStale(_hosts[1].View.Host.Id!.Value),
@@ -178,6 +184,11 @@ public sealed class WhoisClusterTests : IAsyncLifetime
             Assert.Equal((0, true), (result.Code, result.Out.Contains("app", StringComparison.Ordinal)));
             Assert.Contains("may be incomplete: no reply from host h2", result.Error, StringComparison.Ordinal);
         }
+
+        Assert.Matches("last +10.1.7.10 +h2 +web +last-known", (await Tool.Run("whois last", socket)).Out);
+        Assert.Matches("h2 +last .* stale", (await Tool.Run("endpoint ls --at 0s", socket)).Out);
+        Assert.Matches("HostUnreachable .*host h2", (await Tool.Run("events --all-hosts --since 1m", socket)).Out);
+        Assert.Matches("h2 .* down ", (await Tool.Run("cluster ls", socket)).Out);
 
         var beforeJoin = await Tool.Run($"{Endpoints} --at 1h", socket);
         Assert.Contains("no reply from host h2", beforeJoin.Error, StringComparison.Ordinal);
@@ -247,10 +258,10 @@ public sealed class WhoisClusterTests : IAsyncLifetime
         }
     }
 
-    private DaemonSettings CreateSettings(string socket) =>
+    internal static DaemonSettings CreateSettings(string socket) =>
         new(
             "h3",
-            _hosts[2].Folder,
+            Path.GetDirectoryName(socket)!,
             socket,
             IPAddress.Loopback,
             0,

@@ -38,7 +38,7 @@ public sealed class VoterSummaryTests
     [Theory]
     [InlineData(DiskState.Slow, 1, "the disk of host h3 is slow")]
     [InlineData(DiskState.Hung, 0, "the disk of host h3 does not complete writes")]
-    [InlineData(DiskState.Unwritable, 0, "the journal of host h3 cannot be written")]
+    [InlineData(DiskState.Unwritable, 0, "the journal of host h3 cannot be written, or its disk is full")]
     public void Disk_of_another_voter_is_reported_and_counts_as_a_failure_unless_it_is_only_slow(
         DiskState state,
         int tolerance,
@@ -63,7 +63,10 @@ public sealed class VoterSummaryTests
 
         Assert.Equal<string>(["h1"], VoterSummary.Of(models, usesDatabase: false)!.Failed);
         var error = Assert.Single(NodeHealth.Evaluate(models), c => c.Code == HealthCodes.RegistryMissing);
-        Assert.StartsWith("Start or reconnect h3. Repair the disk of h1. Run", error.Advice, StringComparison.Ordinal);
+        Assert.Equal(
+            "Start or reconnect h3. Repair the disk of h1. The registry then continues by itself.",
+            error.Advice
+        );
     }
 
     [Theory]

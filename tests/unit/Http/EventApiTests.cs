@@ -87,9 +87,9 @@ public sealed class EventApiTests : IAsyncLifetime
     public async Task Stream_advances_its_event_ID_when_all_new_events_are_filtered_out()
     {
         using var body = new MemoryStream();
-        var stream = new EventStream(new DefaultHttpContext { Response = { Body = body } }.Response);
+        var stream = new EventStream(new DefaultHttpContext { Response = { Body = body } }.Response, null!);
         foreach (var cursor in (string[])["5", "5", "9", "9"])
-            await stream.Write(new([], []) { EventsMark = cursor }, CancellationToken.None);
+            await stream.Write(new([], []) { EventsMark = cursor }, "", CancellationToken.None);
 
         body.Position = 0;
         Assert.Equal(

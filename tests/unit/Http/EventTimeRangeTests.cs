@@ -45,7 +45,8 @@ public sealed class EventTimeRangeTests
         {
             var line = $"events {options} --filter name=EndpointCreated --format {{{{.at}}}}";
             var result = await Tool.Run(line, node.Socket).WaitAsync(Timeout);
-            Assert.Equal((0, ""), (result.Code, result.Error));
+            Assert.Equal(0, result.Code);
+            Assert.Matches(@"^ipvlanctl: note: searching [^\n]*\n$", result.Error);
             return
             [
                 .. result

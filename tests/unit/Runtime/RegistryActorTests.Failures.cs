@@ -76,7 +76,7 @@ public sealed partial class RegistryActorTests
     {
         var two = CreateTestProbe();
         _hosts.Known[Two] = two;
-        AssertRefused("Waiting for h1, h2", await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 20)));
+        AssertRefused("Waiting for h1.", await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 20)));
         await two.ExpectMsgAsync<HostReportRequest>(WaitTimeout);
         Gate.Of(Sys).FailBeforeWrite = typeof(ClaimRecovered);
         _hosts.Known[One] = Sys.ActorOf(Props.Create<CooperativeHost>(One));
@@ -102,7 +102,7 @@ public sealed partial class RegistryActorTests
         _hosts.Known.Remove(One);
         Gate.Of(Sys).FailBeforeWrite = null;
         Start();
-        AssertRefused("Waiting for h1, h2", await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 20)));
+        AssertRefused("Waiting for h1.", await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 20)));
     }
 
     private async Task RestartAfterFailure()

@@ -51,6 +51,7 @@ public sealed class RoleAuthorizationTests : IAsyncLifetime
         new(Reader, "GET /v1/endpoints/{name}", null, Ask.Endpoint),
         new(Reader, "GET /v1/events", null, Ask.Follow),
         new(Reader, "GET /v1/history/events"),
+        new(Reader, "GET /v1/history/definitions", new ReplayDefinitionsCommand(DateTimeOffset.UnixEpoch)),
         new(Reader, "GET /v1/history/state", new ReplayCommand(DateTimeOffset.UnixEpoch), Ask.ListPast),
         new(Reader, "GET /v1/journal"),
         new(Reader, "GET /v1/journal/{id}"),

@@ -208,6 +208,10 @@ internal sealed class MembershipActor(
         {
             QueryHosts(report.Referrals.Except(GetReachable())); // its members may have formed a separate cluster
         }
+        else if (IsMember && own.IsOutdatedAloneAgainst(report))
+        {
+            supervisor.Tell(new JoinInstead(address));
+        }
         else if (IsMember)
         {
             // A reinstalled host may know no peers. If a cluster member contacts it, query that member to rejoin.

@@ -62,6 +62,14 @@ internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster,
         return new(own, IsStandalone ? [] : GetPeerAddresses(), MayForm: own.KnownHosts.Length > 0)
         {
             IsNew = IsNew,
+            AwaitsContact =
+                settings.JoinTarget is not null
+                || node.View.Current.Host.Voters.Any(voter => voter != node.Host)
+                || (
+                    node.View.Current.Host.MustConfirm
+                    && Ip.TryParse(cluster.SelfAddress.Host.Trim('[', ']'), out var ip)
+                    && !ip.IsLoopback
+                ),
             VoterAddresses =
             [
                 .. KnownMembers

@@ -15,7 +15,13 @@ internal static class SearchStatusFormatter
     )
     {
         if (input.Peers.IsEmpty)
-            return "this host is standalone and is starting its registry.";
+        {
+            return input.AwaitsContact
+                ? $"this host knows no other, and waits up to {ClusterSearch.HungTimeout.TotalSeconds:0} s to be "
+                    + "contacted by any that have joined since its backup."
+                : "this host is standalone and is starting its registry.";
+        }
+
         var since = (node.Clock.GetUtcNow() - (now - search.StartedAt)).UtcDateTime;
         if (search.FindMember(now) is { } member)
         {
@@ -45,12 +51,19 @@ internal static class SearchStatusFormatter
 
         if (searching.Count > 0)
             peerSummary += $" Also waiting to join: {FormatHosts(searching, node)}.";
+
+        // Forgetting a host that answers, or forming a cluster without it, would split the cluster.
+        var self = KnownMembers.GetAll(node.ReadModels).FirstOrDefault(m => m.Host == node.Host)?.Address;
+        var silent = unresponsive.FindAll(o =>
+            input.AcceptingSince.GetValueOrDefault(o) is null && KnownMembers.HostPort(o) != self
+        );
+        var isRefused = rejected.Count + hung.Count > 0;
         if (!input.MayForm)
         {
             return "this host is waiting to join a cluster for the first time (since "
                 + $"{since:yyyy-MM-dd HH:mm:ss}Z).{peerSummary}"
                 + (
-                    rejected.Count > 0
+                    isRefused
                         ? ""
                         : " To create the cluster, start ipvland on the first host in ipvland.cluster.seeds. If every "
                             + "host has lost its data, run 'ipvlanctl cluster form' there."
@@ -67,11 +80,10 @@ internal static class SearchStatusFormatter
         {
             return "this host has never been in a cluster. It will create one once every other seed refuses the "
                 + $"connection or responds as a non-member, or after {ClusterSearch.FoundingDelay.TotalSeconds:0} s "
-                + $"(waiting since {since:yyyy-MM-dd HH:mm:ss}Z).{peerSummary} If no cluster exists yet, run "
-                + "'ipvlanctl cluster form' to create it now.";
+                + $"(waiting since {since:yyyy-MM-dd HH:mm:ss}Z).{peerSummary}"
+                + (isRefused ? "" : " If no cluster exists yet, run 'ipvlanctl cluster form' to create it now.");
         }
 
-        var self = KnownMembers.GetAll(node.ReadModels).FirstOrDefault(m => m.Host == node.Host)?.Address;
         if (unresponsive.Exists(o => KnownMembers.HostPort(o) == self))
         {
             peerSummary +=
@@ -83,11 +95,11 @@ internal static class SearchStatusFormatter
             ? ""
             : ", and this host still allocates addresses from its own blocks";
         var advice =
-            now - search.StartedAt < ClusterSearch.ResponseTimeout
-                ? "After a restart, this takes a few seconds."
-                : "Start the missing hosts: re-forming the cluster requires a quorum (more than half of its hosts). If "
-                    + "they are permanently gone, run 'ipvlanctl cluster forget HOST' here for each one, or 'ipvlanctl "
-                    + "cluster form' to continue without them.";
+            now - search.StartedAt < ClusterSearch.ResponseTimeout ? "After a restart, this takes a few seconds."
+            : silent.Count == 0 || isRefused ? "Run 'ipvlanctl status' on the hosts that answer."
+            : "Start the missing hosts: re-forming the cluster requires a quorum (more than half of its hosts). If "
+                + "they are permanently gone, run 'ipvlanctl cluster forget HOST' here for each one, or 'ipvlanctl "
+                + "cluster form' to continue without them.";
         return $"this host is waiting to rejoin its cluster (since {since:yyyy-MM-dd HH:mm:ss}Z).{peerSummary} "
             + $"Containers keep running{allocation}. {advice}";
     }

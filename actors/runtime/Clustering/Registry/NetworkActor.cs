@@ -224,9 +224,8 @@ internal sealed class NetworkActor(NodeContext node, NetworkId network, IHostDir
         return new(
             RefusalCodes.HostUnreachable,
             $"cannot allocate address {loan.Address}: its block belongs to host {loan.From}, which is unreachable. "
-                + "Bring that host online or choose another address. If the host is permanently gone, run "
-                + $"'ipvlanctl cluster forget {loan.From}'. For an address that fails over, use the network option "
-                + $"{ServiceAddressOption.Key}."
+                + $"{AdviseOnSilence(loan.From)} Or choose another address. For one that fails over, use the network "
+                + $"option {ServiceAddressOption.Key}."
         );
     }
 
@@ -333,6 +332,11 @@ internal sealed class NetworkActor(NodeContext node, NetworkId network, IHostDir
             ? node.ReadModels.Catalogue.Current.Hosts.Keys.Where(hosts.IsRunning)
             : [];
 
+    private string AdviseOnSilence(HostId host) =>
+        hosts.IsRunning(host)
+            ? "It is connected but did not reply in time, so run 'ipvlanctl doctor' there."
+            : $"Bring that host online. If it is permanently gone, run 'ipvlanctl cluster forget {host}'.";
+
     /// <summary>Asks a host to release blocks or an address.</summary>
     /// <param name="condition">What the host is to confirm, for the error if it is unreachable.</param>
     private async Task<BlocksSurrendered> RequestRelease(HostId host, IClusterMessage request, string condition)
@@ -357,7 +361,7 @@ internal sealed class NetworkActor(NodeContext node, NetworkId network, IHostDir
             new(
                 RefusalCodes.HostUnreachable,
                 $"cannot verify that {condition}: host {host} owns some of its addresses and is unreachable. "
-                    + $"Bring that host online. If it is permanently gone, run 'ipvlanctl cluster forget {host}'."
+                    + AdviseOnSilence(host)
             )
         );
     }

@@ -193,9 +193,8 @@ internal sealed partial class RegistryActor
             RefusalCodes.Fenced,
             $"address allocation is disabled on {request.Name}: its data directory was copied from the host at "
                 + $"{other.HostPort()}, so both have host ID {request.Stamp.Host}. A copy takes a new identity once it "
-                + "reaches that host; before version 1.1, give it a new directory with '--data'. If the other host is "
-                + "gone, run 'ipvlanctl cluster forget HOST'. If this host has only changed its address, this clears "
-                + "within seconds."
+                + "reaches that host; before version 1.1, give it a new directory with '--data'. If this host has only "
+                + "changed its address, this clears within seconds."
         );
 
     private void Forget(ForgetHostRequest request, IActorRef replyTo)

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering.Registry;
@@ -108,6 +109,16 @@ internal sealed partial class RegistryActor
     private void ReleaseName(NetworkDeleted deleted)
     {
         var (network, events, replyTo) = deleted;
+
+        // Docker's name for the network is about to disappear from the directory, but users will recover it by that.
+        if (events > 0 && !replyTo.IsNobody() && State.Networks.GetValueOrDefault(network) is { } spec)
+        {
+            var named = DockerOrigin.RecordName(spec, NetworkNames.GetDisplayName(network, spec.Name, node.ReadModels));
+            if (!named.Equals(spec))
+                Decide(new RedefineNetwork(GetCompletionStamp(network) with { RequestId = 0 }, network, named), _ =>
+                { });
+        }
+
         Decide(
             new FreeNetworkName(GetCompletionStamp(network), network, events),
             PersistCallback.OnSuccess(replyTo, () =>

@@ -179,16 +179,24 @@ internal sealed partial class RegistryActor : IWithTimers
         var state = PendingState;
         var missing = state
             .Hosts.Where(h => !_reports.ContainsKey(h.Key) && !state.GetSuccessors(h.Key).Any(_reports.ContainsKey))
-            .Select(h => h.Value.Name)
-            .Order(StringComparer.Ordinal)
+            .OrderBy(h => h.Value.Name, StringComparer.Ordinal)
             .ToList();
+        var absent = missing.FindAll(h => !hosts.IsRunning(h.Key));
+        missing = absent.Count > 0 ? absent : missing;
         var more = missing.Count > MaxNamedHosts ? $" and {missing.Count - MaxNamedHosts} more" : "";
-        var names = missing.Count == 0 ? "the other members" : string.Join(", ", missing.Take(MaxNamedHosts)) + more;
+        var names =
+            missing.Count == 0
+                ? "the other members"
+                : string.Join(", ", missing.Take(MaxNamedHosts).Select(h => h.Value.Name)) + more;
         return Refuse(
             RefusalCodes.NotReady,
             "the registry is recovering and accepts no changes until all hosts report their state. Waiting for "
-                + $"{names}. Start those hosts, or run 'ipvlanctl cluster forget HOST' for any that are "
-                + "permanently gone."
+                + $"{names}. "
+                + (
+                    absent.Count > 0
+                        ? "Start those hosts, or run 'ipvlanctl cluster forget HOST' for any that are permanently gone."
+                        : "If this persists, run 'ipvlanctl doctor' there."
+                )
         );
     }
 

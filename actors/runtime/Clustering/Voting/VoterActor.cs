@@ -183,6 +183,8 @@ internal sealed class VoterActor(
     private VoterStatus GetStatus()
     {
         var (models, state) = (node.ReadModels, replica.State);
+        if (state.Failure.Length == 0 && models.Reported.All.Any(c => c.Code == HealthCodes.DiskFull))
+            state = state with { Failure = "its disk is full" };
         var catalogue = models.Catalogue.Current;
         var isCurrent = catalogue.Cluster == Host.Cluster?.Id;
         return new(node.Host, state)

@@ -22,17 +22,20 @@ internal sealed class DhcpFeature : Feature
     public override void AddMetrics(Meter meter, NodeContext node) =>
         meter.CreateObservableGauge(
             "ipvland.leases",
-            () => ObserveLeases(node.View.Current, node.Clock.GetUtcNow()),
+            () => ObserveLeases(node.ReadModels, node.Clock.GetUtcNow()),
             "{lease}",
             "DHCP leases of this host's endpoints that are current, past their time of renewal, or lost."
         );
 
-    private static IEnumerable<Measurement<int>> ObserveLeases(HostView view, DateTimeOffset now) =>
-        from network in view.Networks.Values
+    private static IEnumerable<Measurement<int>> ObserveLeases(IClusterModels models, DateTimeOffset now) =>
+        from network in models.View.Current.Networks.Values
         where network.Spec is { UsesDhcp: true }
         let states = network.Holders.Values.Select(h => h.Lease).OfType<Lease>().Select(l => GetState(l, now)).ToList()
         from state in LeaseStates
-        select new Measurement<int>(states.Count(s => s == state), Tags.Network(network.Spec!.Name), Tags.State(state));
+        select new Measurement<int>(
+            states.Count(s => s == state),
+            Tags.Network(network.Network, models, Tags.State(state))
+        );
 
     private static string GetState(Lease lease, DateTimeOffset now) =>
         lease.Loss is not null ? "lost"

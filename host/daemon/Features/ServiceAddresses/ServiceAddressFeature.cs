@@ -41,7 +41,10 @@ internal sealed class ServiceAddressFeature : Feature
         from service in ServiceConditions.GetAll(models)
         select new Measurement<int>(
             models.Directory.Current.FindMembers(service.Service.Address).Count(predicate),
-            Tags.Network(service.Spec.Name),
-            new("ipvland.address", service.Service.Address.ToString())
+            Tags.Network(
+                service.Network,
+                models,
+                new KeyValuePair<string, object?>("ipvland.address", service.Service.Address.ToString())
+            )
         );
 }

@@ -20,8 +20,10 @@ import { Grid } from './grid.js';
  * @property {string} as
  * @property {string} port
  * @property {string} rule
+ * @property {string} change
+ * @property {boolean} stale
  */
-/** @typedef {{networks: Row[], endpoints: Row[], rules: Row[], gaps: {text: string}[]}} PastState */
+/** @typedef {{networks: Row[], endpoints: Row[], rules: Row[], revisions: Record<string, number>, gaps: {text: string}[]}} PastState */
 /** @typedef {{matches: (kind: string, value: Row) => boolean}|null} Search */
 
 const TIMEOUT_MS = 30_000;
@@ -54,7 +56,7 @@ const LISTS = [
       column('Host', (e) => e.host),
       column('Network', (e) => e.network),
       column('Addresses', (e) => e.addresses.join(', ')),
-      column('State', (e) => e.state),
+      column('State', (e) => (e.stale ? 'last known' : e.state)),
     ],
   },
   {
@@ -77,7 +79,7 @@ export function startTimeControl(input, note, container) {
     const root = el('div', { id: `past-${key}` });
     container.append(el('h3', {}, title), root);
     const grid = new Grid(root, { label: `${title} at the chosen time`, empty: 'None.', stacks: true });
-    grid.setColumns(columns);
+    grid.setColumns([...columns, column('Since then', (row) => row.change)]);
     return grid;
   });
   /** @type {PastState|null} */
@@ -88,7 +90,7 @@ export function startTimeControl(input, note, container) {
   function draw() {
     container.hidden = state === null;
     for (const [i, { key, kind }] of LISTS.entries()) {
-      const rows = (state?.[key] ?? []).map((row) => ({ ...withDisplayNames(row), key: row.rule ?? `${row.host}.${row.id}` }));
+      const rows = (state?.[key] ?? []).map((row) => ({ ...withDisplayNames(row), key: getKey(row) }));
       grids[i].setRows(rows.filter((row) => search?.matches(kind, /** @type {Row} */ (row)) ?? true));
     }
   }
@@ -99,9 +101,9 @@ export function startTimeControl(input, note, container) {
     setText(note, chosen && 'Replaying the journals.');
     draw();
     if (!chosen) return;
-    const result = await replay(new Date(chosen));
+    const [result, present] = await Promise.all([replay(new Date(chosen)), replay('now')]);
     if (input.value !== chosen) return;
-    state = result.state;
+    state = result.state && compare(result.state, present.state);
     setText(note, result.notes.map((text) => text[0].toUpperCase() + text.slice(1)).join(' '));
     draw();
   });
@@ -111,13 +113,37 @@ export function startTimeControl(input, note, container) {
   };
 }
 
+/** @param {Row} row */
+const getKey = (row) => row.rule ?? `${row.host}.${row.id}`;
+
 /**
- * @param {Date} time
+ * Marks the rows that have been removed or changed since, and appends those that have been added.
+ * @param {PastState} past
+ * @param {PastState|null} present
+ * @returns {PastState}
+ */
+function compare(past, present) {
+  const describe = (/** @type {PastState} */ state, /** @type {Row} */ row) => JSON.stringify([state.revisions[row.id], row.addresses, row.state]);
+  const mark = (/** @type {'networks'|'endpoints'|'rules'} */ list) => {
+    if (!present) return past[list].map((row) => ({ ...row, change: 'unknown' }));
+    const now = new Map(present[list].map((row) => [getKey(row), row]));
+    const rows = past[list].map((row) => {
+      const later = now.get(getKey(row));
+      now.delete(getKey(row));
+      return { ...row, change: !later ? 'removed' : describe(past, row) === describe(present, later) ? '' : 'changed' };
+    });
+    return [...rows, ...[...now.values()].map((row) => ({ ...row, change: 'added' }))];
+  };
+  return { ...past, networks: mark('networks'), endpoints: mark('endpoints'), rules: mark('rules') };
+}
+
+/**
+ * @param {Date|'now'} time
  * @returns {Promise<{state: PastState|null, notes: string[]}>}
  */
 async function replay(time) {
-  if (Number.isNaN(time.getTime())) return { state: null, notes: ['invalid time.'] };
-  const path = `/v1/history/state?at=${encodeURIComponent(time.toISOString())}`;
+  if (time !== 'now' && Number.isNaN(time.getTime())) return { state: null, notes: ['invalid time.'] };
+  const path = `/v1/history/state?at=${time === 'now' ? time : encodeURIComponent(time.toISOString())}`;
   const response = await fetch(path, { signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(() => null);
   const body = await response?.json().catch(() => null);
   if (!response?.ok || !body) return { state: null, notes: [body?.detail ?? 'this host did not reply.'] };

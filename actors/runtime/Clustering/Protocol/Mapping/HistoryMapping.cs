@@ -145,6 +145,7 @@ internal static class HistoryMapping
             Network = e.Network?.ToBytes() ?? ByteString.Empty,
             Endpoint = e.Endpoint?.Value ?? "",
             Caller = e.Caller,
+            EndpointName = e.EndpointName,
         };
 
     private static JournalChange ToDomain(Wire.FoundEvent p) =>
@@ -162,6 +163,7 @@ internal static class HistoryMapping
             Network = p.Network.IsEmpty ? null : p.Network.ToNetworkId(),
             Endpoint = p.Endpoint.Length == 0 ? null : EndpointId.Parse(p.Endpoint),
             Caller = p.Caller,
+            EndpointName = p.EndpointName,
         };
 
     private static void SetTime(DateTimeOffset? time, Action<long> set)
