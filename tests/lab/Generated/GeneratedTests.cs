@@ -123,7 +123,7 @@ public class GeneratedTests
         limits = (minutes is null ? limits with { Rounds = 2, LongestWait = 3 } : limits) with
         {
             Hosts = ReadNumber("IPVLAND_HOSTS"),
-            HasProfiles = !IsDefaultRun,
+            IsLong = !IsDefaultRun,
             WithoutActs = [.. without.Select(ParseAct)],
             WithoutTraits = ScheduleRun.OldPrograms is null ? Traits.Old : Traits.None,
         };

@@ -211,6 +211,7 @@ internal sealed partial class ScheduleRun
         await CheckOverview();
         await CheckHistory();
         await CheckRoutes();
+        await RecordCheckpoint();
         await _watch.Start(confirmed);
         return true;
     }

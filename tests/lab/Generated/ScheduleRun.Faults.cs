@@ -61,7 +61,7 @@ internal sealed partial class ScheduleRun
             Act.Destroy => Destroy(host),
             Act.Forget when !host.IsOn => Forget(host),
             Act.Revert when host.Disk is { HasSnapshot: true } => Revert(host),
-            Act.Restore when File.Exists(host.BackupFile) => Restore(host, usesCommand: number % 2 == 1),
+            Act.Restore when host.Backups.Count > 0 => Restore(host, number),
             _ when !host.IsOn => Impossible,
             Act.Stop => host.Stop(),
             Act.Kill => host.Kill(),
@@ -89,10 +89,12 @@ internal sealed partial class ScheduleRun
             Act.Reload => ReloadFirewall(host),
             Act.Meddle => Meddle(host, number),
             Act.Misfit => Misconfigure(host),
-            Act.Promote when IsCalm => Promote(host),
-            Act.Leave when IsCalm => Leave(host),
+            Act.Compact => Compact(host),
+            Act.Flicker when !host.Faults.Contains(Act.Unplug) => Flicker(host, number),
+            Act.Promote when IsCalm || _conditions.MustWork(host) => Promote(host, mayFail: !IsCalm),
+            Act.Leave when IsCalm || _conditions.MustWork(host) => Leave(host),
             Act.Recreate when IsCalm => Recreate(host),
-            Act.Renumber when IsCalm => Renumber(host, number),
+            Act.Renumber when IsCalm || (IsEnrolled && !host.Faults.Contains(Act.Unplug)) => Renumber(host, number),
             _ => Impossible,
         };
 
@@ -226,6 +228,18 @@ internal sealed partial class ScheduleRun
         await Configure(host);
     }
 
+    private async Task Flicker(FaultyHost host, int number)
+    {
+        var random = new Random(number);
+        _conditions.Disturbed.Add(host.Name);
+        _watch.Dispose();
+        for (var change = 0; change < 10; change++)
+        {
+            await _cluster.SetConnected(host.Lab, change % 2 == 1);
+            await Task.Delay(random.Next(100, 4000));
+        }
+    }
+
     /// <summary>A table's guard ends with the daemon, so the next step must wait until the table is restored.</summary>
     private async Task ReloadFirewall(FaultyHost host)
     {
@@ -278,31 +292,6 @@ internal sealed partial class ScheduleRun
             if (host.Daemon.Log.IndexOf("stopped voting", logged, StringComparison.Ordinal) >= 0)
                 return;
         }
-    }
-
-    private static Task Backup(FaultyHost host)
-    {
-        File.Delete(host.BackupFile);
-        return host.Daemon.RunProgram("journal", "backup", host.BackupFile, "--data", host.Daemon.Data);
-    }
-
-    private async Task Restore(FaultyHost host, bool usesCommand)
-    {
-        if (host.Faults.Contains(Act.Fill))
-            return;
-        await (usesCommand ? host.Stop() : PowerOff([host]));
-        Damage(host, Act.Restore);
-        host.Journal.SaveJournal();
-        if (!usesCommand)
-        {
-            const string Script = """rm -f "$2"*; cp "$1" "$2"; sync --file-system "$2" """;
-            (await Shell.Run("sh", ["-ec", Script, "sh", host.BackupFile, host.Daemon.Journal])).EnsureSuccess();
-            return;
-        }
-
-        await host.Daemon.RunProgram("journal", "restore", host.BackupFile, "--data", host.Daemon.Data);
-        if (host.IsOn)
-            await host.Start();
     }
 
     private async Task Revert(FaultyHost host)

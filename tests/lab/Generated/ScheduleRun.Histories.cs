@@ -174,6 +174,7 @@ internal sealed partial class ScheduleRun
 
         if (Violations.Count > 0 || _schedule.Has(Traits.Docker))
             return;
+        await CheckUndo();
         await Require("left behind", Bound.Detection, async () =>
         {
             foreach (var host in Members)

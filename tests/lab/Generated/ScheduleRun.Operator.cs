@@ -47,13 +47,13 @@ internal sealed partial class ScheduleRun
         await Task.WhenAll(hosts.Select(host => host.Lab.Docker?.Start() ?? Task.CompletedTask));
         if (IsEnrolled)
         {
-            await LabCluster.Enrol(
-                await first.Lab.GetJoinCommand($"init --advertise {first.Lab.Address}"),
-                [.. hosts.Skip(1).Select(h => h.Lab)]
-            );
+            var join = await first.Lab.GetJoinCommand($"init --advertise {first.Lab.Address}");
+            await BackUpEarly([first]);
+            await LabCluster.Enrol(join, [.. hosts.Skip(1).Select(h => h.Lab)]);
         }
 
         await _cluster.WaitUntilSettled();
+        await BackUpEarly(hosts);
         await CreateBaseNetworks();
         await Synchronize();
         _initialRecoveries = Recoveries;
@@ -140,13 +140,25 @@ internal sealed partial class ScheduleRun
             await LabCluster.Enrol(await sponsor.Lab.GetJoinCommand(command), host.Lab);
     }
 
+    /// <summary>During faults the command may be refused. A host whose outcome is unknown is replaced.</summary>
     private async Task Leave(FaultyHost host)
     {
         if (host == _roles[0] && !_cluster.CanHaveVoters)
             return;
         await host.Client.Stop();
         await RemoveEndpoints(host, _ => true);
-        await Retry(() => host.Ctl.RunChecked("cluster leave"));
+        if (IsCalm)
+        {
+            await Retry(() => host.Ctl.RunChecked("cluster leave"));
+        }
+        else if (await host.Ctl.Run("cluster leave") is { ExitCode: not Support.Ctl.Success } failure)
+        {
+            Log(Describe(failure));
+            if (failure.Err.Contains(RefusalCodes.OutcomeUnknown, StringComparison.Ordinal))
+                await Destroy(host);
+            return;
+        }
+
         await Erase(host);
     }
 
@@ -202,7 +214,7 @@ internal sealed partial class ScheduleRun
             return;
         await host.Client.Stop(); // When it returns, the host has a registry of its own until it is enrolled again.
         Damage(host, Act.Forget);
-        File.Delete(host.BackupFile);
+        host.Backups.Clear();
         await Require("liveness", Bound.Detection, () => TryForget(other, host.Name));
     }
 
@@ -213,9 +225,12 @@ internal sealed partial class ScheduleRun
             ? $"{at.Name} does not forget {name}: {result.Err.Trim()}"
             : null;
 
-    private async Task Promote(FaultyHost host)
+    private async Task Promote(FaultyHost host, bool mayFail = false)
     {
-        await Retry(() => host.Ctl.RunChecked("cluster promote"));
+        if (mayFail)
+            Log(Describe(await host.Ctl.Run("cluster promote")));
+        else
+            await Retry(() => host.Ctl.RunChecked("cluster promote"));
         _wasPromoted = true;
         _isLinear &= _conditions.VoterSets.TrueForAll(voters => voters.Count > 1);
         RecordVoters(await host.Ctl.Cluster());
@@ -250,6 +265,12 @@ internal sealed partial class ScheduleRun
         _watch.Dispose();
         await _cluster.Renumber(host.Lab, 100 + (20 * (number % 5)) + _machines.IndexOf(host));
         await Configure(host);
+        if (!IsCalm)
+        {
+            await _cluster.SetBrokenPaths(_conditions.BrokenPaths);
+            return;
+        }
+
         foreach (var machine in _machines.Where(_ => !IsEnrolled).OrderBy(m => m != host))
         {
             await machine.Stop();

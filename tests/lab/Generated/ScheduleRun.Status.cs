@@ -57,7 +57,7 @@ internal sealed partial class ScheduleRun
         var unfounded = (await host.Ctl.Status()).Conditions.FirstOrDefault(c =>
             c.Code switch
             {
-                "disk" or "journal-unwritable" => !HasRunInRound(Act.Fill, Act.Stall, Act.Slow),
+                "disk" or "disk-full" or "journal-unwritable" => !HasRunInRound(Act.Fill, Act.Stall, Act.Slow),
                 "disk-hung" => !HasRunInRound(Act.Stall, Act.Slow),
                 "clock" => !HasRun(Act.StepClock),
                 "database" or "database-setup" or "database-lost-commits" => _cluster.Database is null,

@@ -10,13 +10,13 @@ public class ScheduleTests
     [
         .. Enumerable
             .Range(0, 400)
-            .Select(seed => ScheduleGenerator.Generate(seed, new(HasTraffic: seed % 2 == 0) { HasProfiles = true })),
+            .Select(seed => ScheduleGenerator.Generate(seed, new(HasTraffic: seed % 2 == 0) { IsLong = true })),
     ];
 
     [Fact]
     public void Generated_schedules_are_repeatable_and_round_trip_through_text()
     {
-        Assert.Equal($"{Generated[7]}", $"{ScheduleGenerator.Generate(7, new(HasTraffic: false))}");
+        Assert.Equal($"{Generated[7]}", $"{ScheduleGenerator.Generate(7, new(HasTraffic: false) { IsLong = true })}");
         Assert.All(Generated, schedule => Assert.Equal($"{schedule}", $"{Schedule.Parse($"{schedule}")}"));
     }
 

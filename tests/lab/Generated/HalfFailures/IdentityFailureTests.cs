@@ -15,6 +15,16 @@ public sealed class IdentityFailureTests : HalfFailureTestBase
     public Task Copy_of_a_member_stays_fenced_across_restarts_and_a_failover() =>
         Run("copied member", "3: Clone F1 1; Restart F1 1; Restart h4 1; Reboot L; Check");
 
+    /// <summary>The backup is from before any other host had joined.</summary>
+    [KernelFact]
+    public Task Founder_returns_from_its_first_backup_to_a_compacted_cluster() =>
+        Run("first backup", "3: Create L 2; Join F1 1; Compact *; Restore h1 3; Check");
+
+    [KernelFact]
+    [Trait("run", "full")]
+    public Task Hosts_are_administered_during_faults() =>
+        Run("administration", "4: Flicker L 1; Cut F3; Promote F1; Renumber F2 1; Check / Kill F3; Leave F1; Check");
+
     /// <summary>The two machines take turns on the switch, as they would in their peers' ARP caches.</summary>
     [KernelFact]
     public async Task Copy_at_the_address_of_its_original_is_fenced_when_the_original_returns()

@@ -39,7 +39,7 @@ internal sealed class Conditions(LabCluster cluster, IReadOnlyList<FaultyHost> m
         [
             (host.HasHungDisk, "disk-hung"),
             (host.SyncDelay > TimeSpan.Zero, "disk-slow disk-hung"),
-            (host.Faults.Contains(Act.Fill), "disk journal-unwritable"),
+            (host.Faults.Contains(Act.Fill), "disk disk-full journal-unwritable"),
             (host.Faults.Contains(Act.StepClock), "clock tls certificate-renewal"),
             (host.Faults.Overlaps([Act.Unplug, Act.LoseParent]), "parent cluster-address-missing"),
             (isOutsider, "registration-refused"),

@@ -83,7 +83,8 @@ internal sealed class FaultyHost : IAsyncDisposable
     /// <summary>The number of power losses.</summary>
     public int Boots { get; private set; }
 
-    public string BackupFile => Daemon.Data + ".backup";
+    /// <summary>The backups of the present identity, oldest first.</summary>
+    public List<string> Backups { get; } = [];
 
     /// <summary>The daemon's discovery socket, or null to leave out a setting that older programs reject.</summary>
     public string? DiscoverySocket { get; init; }
@@ -181,7 +182,7 @@ internal sealed class FaultyHost : IAsyncDisposable
     public async Task DeleteData()
     {
         Journal.SaveJournal();
-        File.Delete(BackupFile);
+        Backups.Clear();
         Faults.Remove(Act.Fill);
         if (Disk is not null)
             await Disk.Erase();

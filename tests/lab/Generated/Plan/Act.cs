@@ -67,14 +67,18 @@ public enum Act
     Backup,
 
     /// <summary>
-    /// Restores the backup: with the command if N is odd, or else by copying it, with the daemon left off.
+    /// Restores a backup: with the command if N is odd, or else by copying it, with the daemon left off. N / 2 counts
+    /// back from the latest one. The earliest are from before the first network, and before the founder had peers.
     /// </summary>
     Restore,
+
+    /// <summary>Deletes all history that the host can do without.</summary>
+    Compact,
 
     /// <summary>Removes a network with its containers, and creates it again.</summary>
     Recreate,
 
-    /// <summary>Gives the host new addresses, and waits until the others use them.</summary>
+    /// <summary>Gives the host new addresses. Without faults, waits until the others use them.</summary>
     Renumber,
 
     /// <summary>Restarts the daemon as a second registry host, which the cluster must refuse.</summary>
@@ -160,6 +164,9 @@ public enum Act
 
     /// <summary>Takes eth0 down and up again.</summary>
     Flap,
+
+    /// <summary>Pulls and reconnects the cable five times, at intervals of up to 4 s.</summary>
+    Flicker,
 
     /// <summary>Deletes eth0, and with it the links of the containers.</summary>
     LoseParent,

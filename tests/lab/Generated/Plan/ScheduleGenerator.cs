@@ -38,6 +38,17 @@ public sealed partial class ScheduleGenerator
         .. Only(Unenrolled, Of(Kind.Damage, "Lose X Y", "Lose *", "Restore X Y 1", "Backup * | Restore * 1")),
     ];
 
+    /// <summary>Fixed schedules cover these in the ci tier, because they take long or disable other checks.</summary>
+    private static readonly Move[] LongRunMoves =
+    [
+        .. Of(Kind.Fault, "Flicker X N", "Promote W"),
+        .. Unless(Traits.Old, Of(Kind.Fault, "Compact W", "Compact *")),
+        new(Kind.Fault, "Renumber W N", Without: Unenrolled),
+        new(Kind.Damage, "Leave D", Without: Traits.Docker),
+        .. Unless(Traits.Traffic, Of(Kind.Fault, "Backup *")),
+        .. Unless(Traits.Traffic, Of(Kind.Damage, "Restore D N; Start D", "Restore D N; Start D")),
+    ];
+
     private readonly Random _random;
     private readonly int _hosts;
     private readonly Traits _traits;
@@ -50,10 +61,11 @@ public sealed partial class ScheduleGenerator
         _random = new(seed);
         (_hosts, _traits) = limits.HasTraffic ? DrawTrafficCluster() : DrawControlCluster();
         (_hosts, _traits) = (limits.Hosts ?? _hosts, _traits & ~limits.WithoutTraits);
-        if (limits is { HasTraffic: true, HasProfiles: true } && !_traits.HasFlag(Traits.Old))
+        if (limits is { HasTraffic: true, IsLong: true } && !_traits.HasFlag(Traits.Old))
             _traits |= DrawProfile(new(seed), _traits.HasFlag(Traits.Docker));
         _waits = [.. new[] { 0, 0, 1, 3, 15, 15, 20, 40 }.Where(w => w <= limits.LongestWait)];
         var possible = Moves
+            .Concat(limits.IsLong ? LongRunMoves : [])
             .Where(m =>
                 (m.With == Traits.None || (m.With & _traits) != Traits.None) && (m.Without & _traits) == Traits.None
             )
@@ -219,8 +231,8 @@ public sealed record Limits(bool HasTraffic, int Rounds = 5)
 
     public Traits WithoutTraits { get; init; }
 
-    /// <summary>Whether traffic runs draw host profiles, which need further kernel modules.</summary>
-    public bool HasProfiles { get; init; }
+    /// <summary>Whether to draw further steps, and host profiles, which need further kernel modules.</summary>
+    public bool IsLong { get; init; }
 
     public ImmutableArray<Act> WithoutActs { get; init; } = [];
 }
