@@ -1,6 +1,5 @@
 using IpvlanActors.Domain.Dhcp;
 using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Testing.Internal;
 

@@ -1,5 +1,4 @@
 using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Testing.Internal;
 

@@ -37,17 +37,23 @@ internal static class NetworkExportCommand
     {
         var time = TimeFlags.Describe(past.At);
         if (past.Gaps is [var gap, ..])
+        {
             return session.ReportError(
                 $"cannot export the networks of {time}: {gap.Text}",
                 RefusalCodes.RequestInvalid,
                 ExitCode.Refused
             );
+        }
+
         if (names.Except(past.Networks.Select(n => n.Name)).FirstOrDefault() is { } unknown)
+        {
             return session.ReportError(
                 $"no network was named {unknown} at {time}. Omit the name to print all.",
                 RefusalCodes.NetworkUnknown,
                 ExitCode.Refused
             );
+        }
+
         session.WriteNote($"this is the state at {time}");
         List<CreateNetworkRequest> networks =
         [

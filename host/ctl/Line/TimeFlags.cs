@@ -49,11 +49,13 @@ internal static class TimeFlags
     {
         var (since, until) = (range.Since is { } s ? Describe(s) : null, range.Until is { } u ? Describe(u) : null);
         if (range.IsBounded)
+        {
             session.WriteNote(
                 since == until
                     ? $"searching at {since}"
                     : $"searching from {since ?? "the start"} until {until ?? "the end"}"
             );
+        }
     }
 
     /// <summary>Formats a query parameter with its leading separator, or returns an empty string for null.</summary>

@@ -160,7 +160,10 @@ internal sealed class HostArchive(string? configuration, Action<string> note, IP
             && AreEqual(saved.KeyPath, present.KeyPath)
             && AreEqual(saved.AuthorityPath, present.AuthorityPath)
         )
+        {
             return;
+        }
+
         if (Directory.Exists(present.Folder))
         {
             Directory.Move(present.Folder, present.Folder + suffix);

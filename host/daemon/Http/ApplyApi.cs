@@ -102,7 +102,7 @@ internal static class ApplyApi
             PendingHosts = plan.PendingHosts,
         };
 
-    private static NetworkSpec WithDockerName(NetworkId id, NetworkSpec spec, IClusterModels models) =>
+    private static NetworkSpec WithDockerName(NetworkId id, NetworkSpec spec, ReadModels models) =>
         spec with
         {
             Name = models.GetSpec(id) is null

@@ -1,7 +1,4 @@
 using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Networks;
-using IpvlanActors.Domain.Registry;
-using IpvlanActors.Journal;
 using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Sqlite;
 
@@ -59,7 +56,10 @@ internal sealed class EventDetails(SqliteJournalView journal)
             rows.Where(row => row.SequenceNr <= change.SequenceNr).TakeLast(2).Select(GetSpec).ToList()
             is not [{ } before, { } after]
         )
+        {
             return "";
+        }
+
         var changes = SpecChange
             .Between(before, after)
             .Where(c => !NetworkUsers.IsUsageLabel(c.Subject.Split(' ')[^1]));

@@ -113,6 +113,13 @@ internal sealed class PacketSocket : SafeHandleZeroOrMinusOneIsInvalid
         return errno is Errno.EAGAIN or Errno.EINTR ? 0 : throw NetlinkException.FromErrno("recv(AF_PACKET)");
     }
 
+    /// <summary>Blocks until a frame can be received, or for at most the given time.</summary>
+    public unsafe void Wait(TimeSpan timeout)
+    {
+        var entry = new pollfd { fd = (int)handle, events = POLLIN };
+        _ = poll(&entry, 1, (int)timeout.TotalMilliseconds);
+    }
+
     /// <summary>Hands the descriptor over to a socket that can receive asynchronously.</summary>
     public Socket Detach()
     {

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using IpvlanActors.Domain.Policy;
 using IpvlanActors.Netlink.Nftables;
 using static IpvlanActors.Netlink.Uapi.NfFilters;
 using static IpvlanActors.Netlink.Uapi.NfTables;

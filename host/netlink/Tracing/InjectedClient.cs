@@ -20,7 +20,7 @@ internal static class InjectedClient
     private const int EthernetLength = 14;
     private const int TcpLength = 20;
 
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     public static PortState Connect(ObservedLink parent, int natLink, SocketEnd client, SocketEnd server)
     {
@@ -51,7 +51,7 @@ internal static class InjectedClient
                 return PortState.Open;
             }
 
-            Thread.Sleep(PollInterval);
+            replies.Wait(PollInterval);
         }
 
         return PortState.NoResponse;

@@ -24,7 +24,10 @@ public static class NatProbe
             container is null
             || servers.FirstOrDefault(s => ConnectFromHost(s, 0) != PortState.NoResponse) is not { Port: > 0 } server
         )
+        {
             return null;
+        }
+
         using var socket = connection.RunIn(container.Namespace, () => TcpProbe.Open(endpoint.Address));
         return Trace(connection, port => TcpProbe.Connect(socket, endpoint.Address, server.ToEndPoint(), port));
     }

@@ -38,16 +38,7 @@ public sealed class HostSetup(Netns host, HostProfile profile) : IAsyncDisposabl
 {
     public const int VlanId = 7;
 
-    private static readonly Lazy<Task<string[]>> Keys = new(async () =>
-        (
-            await Shell.Run(
-                "sh",
-                ["-ec", "for end in host server; do key=$(wg genkey); echo $key; echo $key | wg pubkey; done"]
-            )
-        )
-            .EnsureSuccess()
-            .Out.Split('\n')
-    );
+    private static Task<string[]>? _keys;
 
     private static readonly string[] Ports =
     [
@@ -100,7 +91,7 @@ public sealed class HostSetup(Netns host, HostProfile profile) : IAsyncDisposabl
                 "ip link add eth1 up type veth peer name far0; ip link set far0 up; "
                     + "ip address add 203.0.113.1/24 dev eth1"
             ),
-            Has(HostProfile.Vpn) ? ConnectVpn(subnet, number, await Keys.Value) : ":",
+            Has(HostProfile.Vpn) ? ConnectVpn(subnet, number, await GetKeys()) : ":",
             If(HostProfile.Ufw, $"cp -a /etc/ufw/. {_folder}"),
             If(HostProfile.DenyInput, Deny("input", "iif lo accept; th dport { 4053, 4055, 4056 } accept")),
             If(HostProfile.DenyOutput, Deny("output", "oif lo accept; th dport { 4053, 4055, 4056 } accept")),
@@ -115,10 +106,19 @@ public sealed class HostSetup(Netns host, HostProfile profile) : IAsyncDisposabl
             await StartFirewalld();
     }
 
+    /// <summary>Returns the private and public key of the hosts, and then those of the VPN server.</summary>
+    private static Task<string[]> GetKeys()
+    {
+        const string Script = "for end in host server; do key=$(wg genkey); echo $key; echo $key | wg pubkey; done";
+        return LazyInitializer.EnsureInitialized(ref _keys, async () =>
+            (await Shell.Run("sh", ["-ec", Script])).EnsureSuccess().Out.Split('\n')
+        );
+    }
+
     /// <summary>Makes a machine the VPN server of a host. Each host has a link of its own there.</summary>
     public static async Task ServeVpn(Netns server, int number)
     {
-        var keys = await Keys.Value;
+        var keys = await GetKeys();
         var script = $"""
             ip link add wg{number} up type wireguard
             wg set wg{number} private-key <(echo {keys[2]}) listen-port {51820 + number} \

@@ -1,7 +1,6 @@
 using IpvlanActors.Daemon.Http;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Tests.Unit.Clients;
-using IpvlanActors.Tests.Unit.Clustering;
 using IpvlanActors.Tests.Unit.Runtime;
 using Xunit;
 

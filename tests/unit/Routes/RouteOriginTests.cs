@@ -92,7 +92,7 @@ public class RouteOriginTests
         var hops = new LocalHopTracker(new(BetweenRacks.Off, new(I("10.0.0.1"), 4055)));
         Assert.Contains(RouteScene.Hop("10.0.0.100"), hops.Update(scene.View, scene.Kernel.Observe([])).Told);
         scene.Kernel.AddAddress("eth0", "10.0.0.1/24");
-        Assert.Equal([LocalHops[0]], hops.Update(scene.View, scene.Kernel.Observe([])).Told.ToArray());
+        Assert.Equal(LocalHops[0], Assert.Single(hops.Update(scene.View, scene.Kernel.Observe([])).Told));
     }
 
     [Theory]

@@ -115,8 +115,10 @@ internal sealed partial class RegistryActor
         {
             var named = DockerOrigin.RecordName(spec, NetworkNames.GetDisplayName(network, spec.Name, node.ReadModels));
             if (!named.Equals(spec))
+            {
                 Decide(new RedefineNetwork(GetCompletionStamp(network) with { RequestId = 0 }, network, named), _ =>
                 { });
+            }
         }
 
         Decide(

@@ -27,7 +27,7 @@ internal sealed class DhcpFeature : Feature
             "DHCP leases of this host's endpoints that are current, past their time of renewal, or lost."
         );
 
-    private static IEnumerable<Measurement<int>> ObserveLeases(IClusterModels models, DateTimeOffset now) =>
+    private static IEnumerable<Measurement<int>> ObserveLeases(ReadModels models, DateTimeOffset now) =>
         from network in models.View.Current.Networks.Values
         where network.Spec is { UsesDhcp: true }
         let states = network.Holders.Values.Select(h => h.Lease).OfType<Lease>().Select(l => GetState(l, now)).ToList()

@@ -1,7 +1,6 @@
 using System.Net.Sockets;
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Netlink.Sockets;
 using IpvlanActors.Netlink.Tracing;
@@ -47,7 +46,9 @@ internal sealed class NatTrafficChecks(HostView view, ObservedKernel kernel, Mac
                     .Take(MaxSubnets)
                     .TakeWhile(_ => findings.TrueForAll(f => f.Severity == HealthSeverity.Ok))
             )
+            {
                 findings.AddRange([.. CheckOutbound(targets.First()), .. targets.SelectMany(CheckPublished).Take(1)]);
+            }
         }
 
         return findings;
