@@ -157,6 +157,8 @@ internal static class ClusterConditions
                         ? $"Its access is revoked. Run 'ipvlanctl cluster forget {name}' to remove it, or 'ipvlanctl "
                             + $"access allow {revoked}' to readmit it."
                     : member.Rejection is { } rejection ? $"This host rejected it: {rejection}"
+                    : cluster.Members.FirstOrDefault(m => m.Reachable && m.OlderDuplicate == member.Address) is { } twin
+                        ? $"It now answers at {twin.Address}. If this persists, run 'ipvlanctl status' there."
                     : $"{caution}Check that host. If it is permanently gone, run 'ipvlanctl cluster forget {name}'."
             );
         }

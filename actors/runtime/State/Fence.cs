@@ -10,10 +10,14 @@ public static class Fence
     {
         if (cluster.Members.FirstOrDefault(m => m.IsSelf)?.OlderDuplicate is { } olderMember)
         {
+            var advice =
+                host.MustConfirm && cluster.Members.Any(m => m.Address == olderMember && !m.Reachable)
+                    ? "It does not answer, but may still be running. If this host replaces it, confirm that with "
+                        + "'ipvlanctl cluster forget' and this host's name, which removes only the former address."
+                    : "After an address change, this clears within seconds. Otherwise, this data directory is a copy "
+                        + "of that host's, and the copy takes a new identity once the two hosts reach each other.";
             return CreateRefusal(
-                $"an older cluster member at {olderMember} has the same host ID as this host. After an "
-                    + "address change, this clears within seconds. Otherwise, this data directory is a copy of that "
-                    + "host's, and the copy takes a new identity once the two hosts reach each other."
+                $"an older cluster member at {olderMember} has the same host ID as this host. {advice}"
             );
         }
 

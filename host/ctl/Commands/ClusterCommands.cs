@@ -199,7 +199,9 @@ internal static class ClusterCommands
 
     /// <summary>Version 1.0 reports no role.</summary>
     private static string FormatRegistry(JsonElement row) =>
-        GetText(row, "role") is ("voter" or "standby") and var role ? role : GetText(row, "registry");
+        GetText(row, "role") is ("voter" or "standby") and var role ? role
+        : JsonFields.GetValue(row, "registry").ValueKind == JsonValueKind.True ? "yes"
+        : "no";
 
     private static string GetText(JsonElement row, string field) => JsonFields.Format(JsonFields.GetValue(row, field));
 }

@@ -45,7 +45,7 @@ internal static class NetworkExportCommand
             );
         }
 
-        if (names.Except(past.Networks.Select(n => n.Name)).FirstOrDefault() is { } unknown)
+        if (names.Except(past.Networks.Select(n => n.Name).Concat(past.Removed)).FirstOrDefault() is { } unknown)
         {
             return session.ReportError(
                 $"no network was named {unknown} at {time}. Omit the name to print all.",
@@ -55,6 +55,18 @@ internal static class NetworkExportCommand
         }
 
         session.WriteNote($"this is the state at {time}");
+        foreach (var name in past.Removed.Where(n => names.Length == 0 || names.Contains(n)))
+        {
+            var recover = $"'ipvlanctl network recover {name}'";
+            session.WriteNote(
+                past.Networks.Any(n => n.Name == name)
+                    ? $"network {name} has been removed since. If containers or Docker networks still refer to it, "
+                        + $"run {recover} before you apply this file."
+                    : $"omitting the removed network {name}, which belonged to Docker. If Docker still lists it, run "
+                        + $"{recover}. Otherwise create it with Docker or Compose."
+            );
+        }
+
         List<CreateNetworkRequest> networks =
         [
             .. past.Networks.Where(n => names.Length == 0 || names.Contains(n.Name)),

@@ -1,5 +1,6 @@
 using System.Formats.Tar;
 using System.Globalization;
+using System.Security.Cryptography;
 using IpvlanActors.Daemon.Enrolment;
 using IpvlanActors.Journal;
 using IpvlanActors.Journal.Inspection;
@@ -19,6 +20,9 @@ internal sealed class HostArchive(string? configuration, Action<string> note, IP
     /// <summary>The attribute of the journal's entry that names the data directory.</summary>
     private const string DataAttribute = "IPVLAND.data";
 
+    /// <summary>The attribute with the SHA-256 of an entry's content, which tar itself does not protect.</summary>
+    private const string HashAttribute = "IPVLAND.sha256";
+
     private const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
     public static bool IsArchive(string file)
@@ -34,6 +38,8 @@ internal sealed class HostArchive(string? configuration, Action<string> note, IP
 
     public JournalBackup Create(string data, string file)
     {
+        if (file == "-")
+            throw new IOException("a backup cannot be written to standard output. Specify a file.");
         if (Path.Exists(file))
             throw new IOException($"{file} already exists. Specify another file.");
         var staging = Directory.CreateDirectory(
@@ -127,6 +133,8 @@ internal sealed class HostArchive(string? configuration, Action<string> note, IP
     private static void Add(TarWriter tar, string path, string name, Dictionary<string, string> attributes)
     {
         using var content = File.OpenRead(path);
+        attributes[HashAttribute] = GetHash(content);
+        content.Position = 0;
         tar.WriteEntry(
             new PaxTarEntry(TarEntryType.RegularFile, name, attributes)
             {
@@ -136,6 +144,8 @@ internal sealed class HostArchive(string? configuration, Action<string> note, IP
         );
     }
 
+    private static string GetHash(Stream content) => Convert.ToHexStringLower(SHA256.HashData(content));
+
     /// <returns>The data directory that was backed up.</returns>
     private static string Extract(string file, string staging)
     {
@@ -143,8 +153,16 @@ internal sealed class HostArchive(string? configuration, Action<string> note, IP
         {
             TarFile.ExtractToDirectory(file, staging, overwriteFiles: false);
             using var tar = new TarReader(File.OpenRead(file));
-            return (tar.GetNextEntry() as PaxTarEntry)?.ExtendedAttributes.GetValueOrDefault(DataAttribute)
-                ?? throw new InvalidDataException("it has no journal");
+            string? data = null;
+            while (tar.GetNextEntry() is { } entry)
+            {
+                var attributes = (entry as PaxTarEntry)?.ExtendedAttributes;
+                if (attributes?.GetValueOrDefault(HashAttribute) != GetHash(entry.DataStream ?? Stream.Null))
+                    throw new InvalidDataException($"{entry.Name} does not match its checksum");
+                data ??= attributes?.GetValueOrDefault(DataAttribute);
+            }
+
+            return data ?? throw new InvalidDataException("it has no journal");
         }
         catch (Exception e) when (e is InvalidDataException or EndOfStreamException or FormatException)
         {

@@ -144,8 +144,18 @@ internal sealed class JournalCommand(TextWriter output, TextWriter error, Progre
     {
         var (path, file) = (GetJournalPath(parsed), parsed.GetRequiredValue(_syntax.Output));
         var isWhole = parsed.GetValue(_syntax.All);
-        var copy = isWhole ? OpenArchive(parsed).Create(_directory!, file) : JournalBackup.Create(path, file, progress);
-        CreatePrinter(parsed).Print(copy);
+        try
+        {
+            CreatePrinter(parsed)
+                .Print(
+                    isWhole ? OpenArchive(parsed).Create(_directory!, file) : JournalBackup.Create(path, file, progress)
+                );
+        }
+        catch (SqliteException e) when (e.SqliteErrorCode == SQLitePCL.raw.SQLITE_FULL)
+        {
+            throw new IOException($"the disk of {file} is full. Free some space, or specify another file.", e);
+        }
+
         if (isWhole)
             Note("the file contains this host's private keys. It omits files outside /etc/ipvland that settings name.");
         else if (File.Exists(new EnrolmentStore(_directory!).RecordPath))

@@ -56,8 +56,8 @@ internal sealed class EnrolmentMonitor(EnrolmentService enrolment)
                 $"this host's cluster keys are missing: its journal is that of cluster member {self.Name}, but "
                     + $"{Path.Combine(settings.Data, EnrolmentStore.FolderName)} has none. Restore a backup from "
                     + "'journal backup --all', or that directory, or the host's configuration if it used files. "
-                    + "Without any, run 'ipvlanctl cluster token create' on the registry's host and the printed "
-                    + "command here."
+                    + $"Without any, run 'ipvlanctl cluster token create --replace {self.Name}' on the registry's host "
+                    + "and the printed command here."
             )
             : null;
 

@@ -1,4 +1,6 @@
 using System.Text.Json;
+using IpvlanActors.Domain.Runtimes;
+using IpvlanActors.Runtime.History;
 using IpvlanActors.Runtime.Watching;
 
 namespace IpvlanActors.Daemon.Http;
@@ -57,17 +59,29 @@ internal static class ApplyApi
             ? await node.Send(new ReplayDefinitionsCommand(value)).ToJson(ToDefinitions)
             : Problems.From(RefusalCodes.RequestInvalid, error!);
 
-        PastDefinitions ToDefinitions(Runtime.History.PastCluster past) =>
-            new(
+        PastDefinitions ToDefinitions(PastCluster past)
+        {
+            var models = node.Context.ReadModels;
+            var present = models
+                .Catalogue.Current.Networks.Select(n => WithDockerName(n.Key, n.Value.Spec, models).Name)
+                .ToHashSet();
+            var all = past
+                .Specs.Select(n => (Original: n.Value, Named: WithDockerName(n.Key, n.Value, models)))
+                .OrderBy(n => n.Named.Name, StringComparer.Ordinal)
+                .ToList();
+
+            // Docker would not use a network that apply creates in place of one of its own.
+            return new(
                 past.Listing.At,
                 [
-                    .. past
-                        .Specs.Select(n => ToDefinition(WithDockerName(n.Key, n.Value, node.Context.ReadModels)))
-                        .OrderBy(n => n.Name, StringComparer.Ordinal),
+                    .. all.Where(n => present.Contains(n.Named.Name) || !DockerOrigin.IsGenerated(n.Original.Name))
+                        .Select(n => ToDefinition(n.Named)),
                 ],
                 past.Listing.Rules,
-                past.Listing.Gaps
+                past.Listing.Gaps,
+                [.. all.Select(n => n.Named.Name).Except(present)]
             );
+        }
     }
 
     private static ApplyNetworksCommand ToCommand(ApplyRequest request)

@@ -5,7 +5,7 @@ namespace IpvlanActors.Netlink.Tracing;
 
 /// <summary>The outcome of a TCP handshake through NAT. A reset from the server counts as an answer.</summary>
 /// <param name="DroppedBy">The rule or policy on the host that dropped a packet, or null if none is known.</param>
-public sealed record NatProbeResult(bool IsAnswered, string? DroppedBy);
+public sealed record NatProbeResult(bool IsAnswered, bool IsRefused, string? DroppedBy);
 
 /// <summary>Tests NAT with TCP. Every method blocks for a few seconds at most.</summary>
 public static class NatProbe
@@ -60,6 +60,6 @@ public static class NatProbe
         using var tracer = new DropTracer(connection, port);
         var state = connect(port);
         var drop = state == PortState.Open ? null : tracer.FindDrop();
-        return new(state != PortState.NoResponse && drop is null, drop);
+        return new(state != PortState.NoResponse && drop is null, state == PortState.Refused, drop);
     }
 }

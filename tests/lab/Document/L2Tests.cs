@@ -34,7 +34,7 @@ public class L2Tests(SingleHostFixture fixture) : SingleHostTestBase(fixture)
         {
             await Check("--subnet=198.51.100.0/24", "'--subnet 192.168.1.0/24 --gateway 192.168.1.254'");
             await Check("--subnet=192.168.1.0/24 --gateway=192.168.1.77", "'--gateway 192.168.1.254'");
-            await Check($"--subnet=192.168.1.0/24 --gateway={Host.Address}", "'--gateway 192.168.1.254'");
+            await Check("--subnet=192.168.1.0/24 --gateway=192.168.1.250", "'--gateway 192.168.1.254'");
             await Check("--subnet=192.168.1.0/24 --gateway=192.168.1.254", null);
             await Check("--subnet=192.168.1.0/24 --gateway=192.168.1.1", null); // a second router, which answers
             await Check("--subnet=198.51.100.0/24", null, parent: "eth0.99");

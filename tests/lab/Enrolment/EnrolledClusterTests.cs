@@ -46,7 +46,21 @@ public sealed class EnrolledClusterTests : EnrolmentTestBase
         await H2.WaitForOutput("status", "cluster keys are missing", 10);
         Assert.DoesNotMatch("cluster (forget|form|promote)", (await H2.Ctl.Run("status")).Out);
 
+        var damaged = await File.ReadAllBytesAsync($"{data}.tar");
+        damaged[damaged.AsSpan().IndexOf("PRIVATE KEY"u8)]++;
+        await File.WriteAllBytesAsync($"{data}.damaged", damaged);
+        var refusal = await Assert.ThrowsAsync<LabException>(() => Restore($"{data}.damaged"));
+        Assert.Contains("does not match its checksum", refusal.Message, StringComparison.Ordinal);
+
         await Restore($"{data}.tar");
+        await WaitUntilSettled(H1, H2);
+
+        // The former machine may only be cut off, so the operator must confirm its replacement.
+        await H2.Daemon.Kill();
+        await Renumber(H2, 72);
+        await Restore($"{data}.tar");
+        await H2.WaitForOutput("status", "removes only the former address", 40);
+        await H1.Ctl.RunChecked("cluster forget h2");
         await WaitUntilSettled(H1, H2);
         Assert.Equal(id, (await H2.Ctl.Status()).HostId);
         Assert.Single(await H2.Ctl.Endpoints());
@@ -54,7 +68,7 @@ public sealed class EnrolledClusterTests : EnrolmentTestBase
         async Task Restore(string file)
         {
             await H2.Daemon.Stop();
-            Directory.Delete(data, recursive: true);
+            await Shell.Run("rm", ["-rf", data]);
             await H2.Daemon.RunProgram("journal", "restore", file, "--data", data);
             await H2.Daemon.Start();
         }

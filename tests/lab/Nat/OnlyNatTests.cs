@@ -156,7 +156,7 @@ public sealed class OnlyNatTests : OwnClusterTestBase
         await CreateNetwork("--subnet 10.9.0.0/24 -o parent=eth0 -o nat=only shop");
         var web = await H1.RunContainer("shop --publish 8080:80");
         await Administer(H1, "iptables -A INPUT -p tcp --dport 8080 -j DROP");
-        Assert.Equal(["works", "works"], await GetProbes()); // The container refuses, which is no fault of a firewall.
+        Assert.Equal(["works", "it"], await GetProbes()); // The container refuses it, and no firewall does.
         using var server = new AddressEcho(web.Namespace.Path);
         await Administer(
             H1,

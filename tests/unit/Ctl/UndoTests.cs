@@ -7,6 +7,7 @@ using Xunit;
 namespace IpvlanActors.Tests.Unit.Ctl;
 
 /// <summary>Follows the manual's procedure to undo a change, against a node with a fake kernel.</summary>
+[Trait("run", "ci")]
 public sealed class UndoTests : IAsyncLifetime
 {
     private readonly string _file = Path.GetTempFileName();
@@ -51,7 +52,9 @@ public sealed class UndoTests : IAsyncLifetime
             await Run("policy rm web db 5432");
         await Run("network rm db");
 
-        await File.WriteAllTextAsync(_file, await Run($"network export --at {then}"));
+        var export = await Tool.Run($"network export --at {then}", Socket);
+        Assert.Contains("'ipvlanctl network recover db' before", export.Error, StringComparison.Ordinal);
+        await File.WriteAllTextAsync(_file, export.Out);
         Assert.Matches(
             @"(?s)~ network web.*mtu: 1300 -> 1400.*\+ network db",
             await Run($"apply -f {_file} --dry-run")
@@ -85,7 +88,7 @@ public sealed class UndoTests : IAsyncLifetime
         await Run("network rm db");
 
         var events = await Run("events --all-hosts --since 1h");
-        Assert.Matches("web.*changed .*mtu from 1400 to 1300", events);
+        Assert.Matches("registry .*web.*changed .*mtu from 1400 to 1300", events);
         Assert.Matches(@"NetworkRemoved.*\bdb\b|\bdb\b.*removed", events);
         await Run("network recover db");
         Assert.Matches("mtu: .?1400", await Run($"network export --at {then}"));

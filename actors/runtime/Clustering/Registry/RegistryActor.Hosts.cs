@@ -193,8 +193,9 @@ internal sealed partial class RegistryActor
             RefusalCodes.Fenced,
             $"address allocation is disabled on {request.Name}: its data directory was copied from the host at "
                 + $"{other.HostPort()}, so both have host ID {request.Stamp.Host}. A copy takes a new identity once it "
-                + "reaches that host; before version 1.1, give it a new directory with '--data'. If this host has only "
-                + "changed its address, this clears within seconds."
+                + "reaches that host; before version 1.1, give it a new directory with '--data'. If this host replaces "
+                + $"that machine, confirm with 'ipvlanctl cluster forget {request.Name}', which removes only the "
+                + "former address."
         );
 
     private void Forget(ForgetHostRequest request, IActorRef replyTo)

@@ -108,8 +108,8 @@ internal static class NatChecks
                     "nat",
                     $"the published ports of network {network} refuse IPv6 clients, because its containers have no "
                         + "IPv6 address",
-                    "Use nat=only, which relays them for Docker without network policy, or create the network again "
-                        + "with IPv6, as with Compose's 'enable_ipv6: true'. For IPv4 only, publish on 0.0.0.0."
+                    "Create the network again with IPv6, as with Compose's 'enable_ipv6: true'. For IPv4 only, publish "
+                        + "on 0.0.0.0. They are relayed only for Docker, with nat=only and policy=open."
                 )
             );
 

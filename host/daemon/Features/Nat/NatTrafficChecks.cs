@@ -69,15 +69,18 @@ internal sealed class NatTrafficChecks(HostView view, ObservedKernel kernel, Mac
     {
         var (network, endpoint, address) = target;
         var parent = network.Parent!.Name;
-
-        // An injected packet would miss the bridge's netfilter hooks, and so meet other rules than a real one.
         Ip? client =
             network.Spec!.HasHairpin
-            && NatChecks.FindBypass(machine, parent, address.Family) is null
             && _routers.TryGetValue((parent.Value, address.Family), out var router)
             && !router.IsLinkLocal
                 ? router
                 : null;
+
+        // An injected packet misses the bridge's netfilter hooks, so rules that name a link treat it differently.
+        var link =
+            client is not null && NatChecks.FindBypass(machine, parent, address.Family) is { } bypass
+                ? $" (arriving on {parent}, whereas real packets arrive on {bypass})"
+                : "";
         return from port in endpoint.Spec.Published?.All ?? []
             where port.Protocol == PortProtocol.Tcp
             from own in kernel.Addresses
@@ -88,12 +91,13 @@ internal sealed class NatTrafficChecks(HostView view, ObservedKernel kernel, Mac
             let server = new SocketEnd(own.Address.Address, port.HostPort)
             select Evaluate(
                 $"from {client?.ToString() ?? "this host"} to published port {server.ToEndPoint()} of network "
-                    + network.Spec!.Name,
-                () => NatProbe.ConnectIn(parent, server, client)
+                    + $"{network.Spec!.Name}{link}",
+                () => NatProbe.ConnectIn(parent, server, client),
+                refused: "passes the host, but the container refuses it"
             );
     }
 
-    private HealthCondition Evaluate(string path, Func<NatProbeResult?> probe)
+    private HealthCondition Evaluate(string path, Func<NatProbeResult?> probe, string refused = "works")
     {
         var before = CountReversePathDrops();
         try
@@ -104,6 +108,7 @@ internal sealed class NatTrafficChecks(HostView view, ObservedKernel kernel, Mac
                     Check,
                     $"TCP {path} not checked: no reply to the host, or a link is missing"
                 ),
+                { IsAnswered: true, IsRefused: true } => CheckResult.Passed(Check, $"TCP {path} {refused}"),
                 { IsAnswered: true } => CheckResult.Passed(Check, $"TCP {path} works"),
                 { DroppedBy: { } rule } => CheckResult.Warning(
                     Check,
