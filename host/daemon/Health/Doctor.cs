@@ -47,8 +47,10 @@ internal static class Doctor
         var (seeds, database) = (ClusterChecks.CheckSeeds(daemon.Settings.Seeds), HealthChecks.RefreshDatabase(daemon));
         var view = models.View.Current;
         var observed = LinkChecks.RefreshIfParentIsMissing(view, models.Kernel.Current.Observed, ObserveKernel);
+        await Task.WhenAll(HealthChecks.RefreshFirewall(models), firewall);
+
+        // nft 1.0.6 can print invalid JSON for the probes' table, so they follow the listings of the ruleset.
         var translation = new NatTrafficChecks(view, observed, new("/")).Run();
-        await HealthChecks.RefreshFirewall(models);
         List<HealthCondition> findings =
         [
             .. await HealthChecks.RefreshKernel(daemon, ProbeKernel) ? [KernelWorks] : Array.Empty<HealthCondition>(),
