@@ -146,11 +146,11 @@ public sealed record CompactionReply(
 
 /// <summary>The networks and rules at a past time, in the form that the apply route accepts.</summary>
 /// <param name="Gaps">The reasons why some may be missing.</param>
-/// <param name="Removed">The networks that no longer exist. Those that Docker created have no definition.</param>
+/// <param name="Removed">The IDs of the networks that no longer exist, by name. Docker's have no definition.</param>
 public sealed record PastDefinitions(
     DateTimeOffset At,
     IReadOnlyList<CreateNetworkRequest> Networks,
     IReadOnlyList<RuleDetail> Rules,
     IReadOnlyList<WhoisReportGap> Gaps,
-    IReadOnlyList<string> Removed
+    IReadOnlyDictionary<string, string> Removed
 );

@@ -53,7 +53,8 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
             ReserveNetwork c when state.Networks.ContainsKey(c.Network) => Accept(),
             ReserveNetwork c when state.RemovedNetworks.Contains(c.Network) => Refuse(
                 RefusalCodes.NetworkUnknown,
-                $"network {c.Network} has been removed. Create it with a new ID."
+                $"network {c.Network} has been removed. Restore it with 'ipvlanctl network recover', or create "
+                    + "it with a new ID."
             ),
             ReserveNetwork c => Reserve(c, state),
 

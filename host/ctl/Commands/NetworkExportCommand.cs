@@ -45,7 +45,7 @@ internal static class NetworkExportCommand
             );
         }
 
-        if (names.Except(past.Networks.Select(n => n.Name).Concat(past.Removed)).FirstOrDefault() is { } unknown)
+        if (names.Except(past.Networks.Select(n => n.Name).Concat(past.Removed.Keys)).FirstOrDefault() is { } unknown)
         {
             return session.ReportError(
                 $"no network was named {unknown} at {time}. Omit the name to print all.",
@@ -55,9 +55,9 @@ internal static class NetworkExportCommand
         }
 
         session.WriteNote($"this is the state at {time}");
-        foreach (var name in past.Removed.Where(n => names.Length == 0 || names.Contains(n)))
+        foreach (var (name, id) in past.Removed.Where(n => names.Length == 0 || names.Contains(n.Key)))
         {
-            var recover = $"'ipvlanctl network recover {name}'";
+            var recover = $"'ipvlanctl network recover {id[..12]}'";
             session.WriteNote(
                 past.Networks.Any(n => n.Name == name)
                     ? $"network {name} has been removed since. If containers or Docker networks still refer to it, "

@@ -1,6 +1,7 @@
 using System.Formats.Tar;
 using System.Globalization;
 using System.Security.Cryptography;
+using System.Text;
 using IpvlanActors.Daemon.Enrolment;
 using IpvlanActors.Journal;
 using IpvlanActors.Journal.Inspection;
@@ -20,7 +21,7 @@ internal sealed class HostArchive(string? configuration, Action<string> note, IP
     /// <summary>The attribute of the journal's entry that names the data directory.</summary>
     private const string DataAttribute = "IPVLAND.data";
 
-    /// <summary>The attribute with the SHA-256 of an entry's content, which tar itself does not protect.</summary>
+    /// <summary>The attribute with the SHA-256 of an entry's content and name, which tar does not protect.</summary>
     private const string HashAttribute = "IPVLAND.sha256";
 
     private const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite;
@@ -89,7 +90,7 @@ internal sealed class HostArchive(string? configuration, Action<string> note, IP
     public JournalRestore Restore(string file, string? data)
     {
         var (staging, now) = (Directory.CreateTempSubdirectory("ipvland-restore-").FullName, DateTimeOffset.UtcNow);
-        var suffix = $".before-restore-{now.ToString("yyyyMMdd-HHmmss", CultureInfo.InvariantCulture)}";
+        var suffix = $".before-restore-{now.ToString("yyyyMMdd-HHmmssfff", CultureInfo.InvariantCulture)}";
         try
         {
             var original = Extract(file, staging);
@@ -133,7 +134,7 @@ internal sealed class HostArchive(string? configuration, Action<string> note, IP
     private static void Add(TarWriter tar, string path, string name, Dictionary<string, string> attributes)
     {
         using var content = File.OpenRead(path);
-        attributes[HashAttribute] = GetHash(content);
+        attributes[HashAttribute] = GetHash(name, content);
         content.Position = 0;
         tar.WriteEntry(
             new PaxTarEntry(TarEntryType.RegularFile, name, attributes)
@@ -144,7 +145,8 @@ internal sealed class HostArchive(string? configuration, Action<string> note, IP
         );
     }
 
-    private static string GetHash(Stream content) => Convert.ToHexStringLower(SHA256.HashData(content));
+    private static string GetHash(string name, Stream content) =>
+        Convert.ToHexStringLower(SHA256.HashData([.. SHA256.HashData(content), .. Encoding.UTF8.GetBytes(name)]));
 
     /// <returns>The data directory that was backed up.</returns>
     private static string Extract(string file, string staging)
@@ -157,7 +159,9 @@ internal sealed class HostArchive(string? configuration, Action<string> note, IP
             while (tar.GetNextEntry() is { } entry)
             {
                 var attributes = (entry as PaxTarEntry)?.ExtendedAttributes;
-                if (attributes?.GetValueOrDefault(HashAttribute) != GetHash(entry.DataStream ?? Stream.Null))
+                if (
+                    attributes?.GetValueOrDefault(HashAttribute) != GetHash(entry.Name, entry.DataStream ?? Stream.Null)
+                )
                     throw new InvalidDataException($"{entry.Name} does not match its checksum");
                 data ??= attributes?.GetValueOrDefault(DataAttribute);
             }

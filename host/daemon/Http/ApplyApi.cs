@@ -66,7 +66,7 @@ internal static class ApplyApi
                 .Catalogue.Current.Networks.Select(n => WithDockerName(n.Key, n.Value.Spec, models).Name)
                 .ToHashSet();
             var all = past
-                .Specs.Select(n => (Original: n.Value, Named: WithDockerName(n.Key, n.Value, models)))
+                .Specs.Select(n => (Id: n.Key, Original: n.Value, Named: WithDockerName(n.Key, n.Value, models)))
                 .OrderBy(n => n.Named.Name, StringComparer.Ordinal)
                 .ToList();
 
@@ -79,7 +79,7 @@ internal static class ApplyApi
                 ],
                 past.Listing.Rules,
                 past.Listing.Gaps,
-                [.. all.Select(n => n.Named.Name).Except(present)]
+                all.ExceptBy(present, n => n.Named.Name).ToDictionary(n => n.Named.Name, n => n.Id.Value)
             );
         }
     }

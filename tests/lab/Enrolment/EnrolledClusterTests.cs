@@ -46,11 +46,14 @@ public sealed class EnrolledClusterTests : EnrolmentTestBase
         await H2.WaitForOutput("status", "cluster keys are missing", 10);
         Assert.DoesNotMatch("cluster (forget|form|promote)", (await H2.Ctl.Run("status")).Out);
 
-        var damaged = await File.ReadAllBytesAsync($"{data}.tar");
-        damaged[damaged.AsSpan().IndexOf("PRIVATE KEY"u8)]++;
-        await File.WriteAllBytesAsync($"{data}.damaged", damaged);
-        var refusal = await Assert.ThrowsAsync<LabException>(() => Restore($"{data}.damaged"));
-        Assert.Contains("does not match its checksum", refusal.Message, StringComparison.Ordinal);
+        foreach (var text in (string[])["PRIVATE KEY", "host.key\n"]) // content, and a name in an extended header
+        {
+            var damaged = await File.ReadAllBytesAsync($"{data}.tar");
+            damaged[damaged.AsSpan().IndexOf(System.Text.Encoding.UTF8.GetBytes(text))]++;
+            await File.WriteAllBytesAsync($"{data}.damaged", damaged);
+            var refusal = await Assert.ThrowsAsync<LabException>(() => Restore($"{data}.damaged"));
+            Assert.Contains("does not match its checksum", refusal.Message, StringComparison.Ordinal);
+        }
 
         await Restore($"{data}.tar");
         await WaitUntilSettled(H1, H2);

@@ -53,7 +53,7 @@ public sealed class UndoTests : IAsyncLifetime
         await Run("network rm db");
 
         var export = await Tool.Run($"network export --at {then}", Socket);
-        Assert.Contains("'ipvlanctl network recover db' before", export.Error, StringComparison.Ordinal);
+        Assert.Matches("db has been removed.*'ipvlanctl network recover [0-9a-f]{12}' before", export.Error);
         await File.WriteAllTextAsync(_file, export.Out);
         Assert.Matches(
             @"(?s)~ network web.*mtu: 1300 -> 1400.*\+ network db",
