@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Clustering;
+using IpvlanActors.Domain.Nat;
 
 namespace IpvlanActors.Runtime;
 
@@ -48,6 +49,9 @@ public sealed record NodeContext(
     /// <summary>Lists the networks stored in the registry's journal, skipping those that match the predicate.</summary>
     public Func<Func<NetworkId, bool>, Task<ImmutableArray<NetworkId>>> FindNetworks { get; init; } =
         static _ => Task.FromResult(ImmutableArray<NetworkId>.Empty);
+
+    /// <summary>Lists the host ports that the daemon needs, and that no container may publish.</summary>
+    public Func<IEnumerable<PublishedPort>> ListOwnPorts { get; init; } = static () => [];
 
     /// <summary>Whether this host must not become a voter or receive the CA key.</summary>
     public bool IsExcludedFromVoting { get; init; }

@@ -109,6 +109,7 @@ public static class Composition
             Fabric = settings.Fabric,
             IsExcludedFromVoting = settings.IsExcludedFromVoting,
             Rack = settings.Rack,
+            ListOwnPorts = () => OwnPorts.List(settings, models.Fabric.Current),
             FindRemovedNetworks = (id, networks) => HostJournal.FindRemovedNetworks(settings.JournalPath, id, networks),
             FindJournaledEndpoints = endpoints => HostJournal.FindJournaledEndpoints(settings.JournalPath, endpoints),
             CheckBlocks = parts.CheckBlocks,

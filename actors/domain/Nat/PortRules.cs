@@ -100,6 +100,18 @@ public static class PortRules
         ).FirstOrDefault();
     }
 
+    /// <summary>Returns an error if a port would divert the daemon's own traffic, or null.</summary>
+    public static Refusal? FindOwnPort(PortList ports, IEnumerable<PublishedPort> own) =>
+        (
+            from taken in own
+            from port in ports.All
+            where port.Overlaps(taken)
+            select new Refusal(
+                RefusalCodes.PortInUse,
+                $"cannot publish port {port}: ipvland itself uses port {taken.HostPort}. Use another host port."
+            )
+        ).FirstOrDefault();
+
     /// <summary>Names an endpoint, together with its pod or container if that is known.</summary>
     public static string DescribeOwner(EndpointState endpoint) =>
         endpoint.Names switch

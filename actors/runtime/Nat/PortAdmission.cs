@@ -22,11 +22,15 @@ internal sealed class PortAdmission(NodeContext node, NetlinkWorkerPool kernel)
 
     /// <summary>
     /// Runs a join if its ports are free. Sockets on the host are ignored if a runtime sent it, because Podman and
-    /// CRI-O bind the host ports themselves to reserve them.
+    /// CRI-O bind the host ports themselves to reserve them. Any caller can name a runtime, so only an administrator
+    /// counts as one.
     /// </summary>
     public Task<Result<T>> Run<T>(Join join, Func<Task<Result<T>>> work)
-        where T : notnull =>
-        Run(join.Spec.Published, (join.Network, join.Name), join.Sandbox, join.Names.Runtime.Length == 0, work);
+        where T : notnull
+    {
+        var isRuntime = join.Names.Runtime.Length > 0 && Principal.Current.Require(CallerRole.Admin) is null;
+        return Run(join.Spec.Published, (join.Network, join.Name), join.Sandbox, checksSockets: !isRuntime, work);
+    }
 
     /// <summary>
     /// Replaces each <see cref="HostPortChoice"/> with a free host port, and runs work that records them.
@@ -62,6 +66,8 @@ internal sealed class PortAdmission(NodeContext node, NetlinkWorkerPool kernel)
                 var others = node.View.Current.Endpoints.Values.Where(e => (e.Network, e.Name) != endpoint);
                 if (PortRules.FindConflict(ports, sandbox.Path, others) is { } conflict)
                     return conflict;
+                if (PortRules.FindOwnPort(ports, node.ListOwnPorts()) is { } own)
+                    return own;
                 return checksSockets && await FindBoundPort(ports) is { } bound ? InUse(bound) : await work();
             });
 
@@ -71,6 +77,7 @@ internal sealed class PortAdmission(NodeContext node, NetlinkWorkerPool kernel)
         var taken = node
             .View.Current.Endpoints.Values.SelectMany(e => e.Spec.Published?.All ?? [])
             .Concat(mappings.SelectMany(m => PublishedPort.Parse(m) ?? []))
+            .Concat(node.ListOwnPorts())
             .SelectMany(p => p.Split(), (_, p) => (p.Protocol, p.HostPort))
             .ToHashSet();
         var chosen = ImmutableArray.CreateBuilder<string>();

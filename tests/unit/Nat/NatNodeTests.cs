@@ -161,6 +161,21 @@ public sealed class NatNodeTests : IAsyncLifetime
         Assert.Equal(2, Forwards.Count());
     }
 
+    [Theory]
+    [InlineData(CallerRole.Attach, false)]
+    [InlineData(CallerRole.Client, false)]
+    [InlineData(CallerRole.Admin, true)]
+    public async Task Only_an_administrator_can_claim_that_a_runtime_has_bound_the_port(CallerRole role, bool joins)
+    {
+        await _node.Create("web", "10.9.0.0/24", NatOptions);
+        _host.Kernel.BoundPorts.Add(22);
+        var join = Join("a", "22:22") with { Names = new() { Runtime = "podman" } };
+
+        var reply = await _node.Ask(new CommandEnvelope(join, default) { Principal = new("agent") { Role = role } });
+
+        Assert.Equal(joins ? null : RefusalCodes.PortInUse, (reply as Refused)?.Reasons[0].Code);
+    }
+
     [Fact]
     public async Task Join_is_rolled_back_if_its_port_cannot_be_published()
     {
