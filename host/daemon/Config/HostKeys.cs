@@ -108,7 +108,8 @@ internal static class HostKeys
             """
             URL of an OpenTelemetry collector (OTLP over HTTP) for metrics and traces, such as
             "http://127.0.0.1:4318". If empty, export and tracing are disabled.
-            """
+            """,
+            redact: Telemetry.CollectorHandler.Redact
         );
 
     /// <summary>Returns the address of the metrics listener, or null if it is disabled.</summary>

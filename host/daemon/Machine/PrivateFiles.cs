@@ -80,6 +80,7 @@ internal static class PrivateFiles
                 && (
                     l.Contains("password=", StringComparison.OrdinalIgnoreCase)
                     || l.Contains("pwd=", StringComparison.OrdinalIgnoreCase)
+                    || (l.Contains("collector", StringComparison.Ordinal) && l.Contains('@'))
                 )
             );
 }

@@ -1,3 +1,5 @@
+using System.Net.Sockets;
+
 namespace IpvlanActors.Daemon.Machine;
 
 /// <summary>Prepares the path of a listening Unix socket.</summary>
@@ -15,7 +17,7 @@ internal static class SocketPath
 
     /// <summary>Creates the directory and removes a stale socket left by a killed node.</summary>
     /// <exception cref="ConfigException">
-    /// The path exists and is not a socket. It is kept, so that a mistyped path cannot delete a file.
+    /// The path is not a socket, or is in use. It is kept, so that a mistyped path cannot harm another program.
     /// </exception>
     public static void Prepare(string path)
     {
@@ -27,7 +29,27 @@ internal static class SocketPath
             );
         }
 
+        if (IsInUse(path))
+            throw new ConfigException($"another program is using the socket {path}. Configure another socket path.");
         File.Delete(path);
+    }
+
+    /// <summary>The kernel refuses a connection only if no process has the socket open.</summary>
+    private static bool IsInUse(string path)
+    {
+        if (!Path.Exists(path))
+            return false;
+        using var probe = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        probe.Blocking = false;
+        try
+        {
+            probe.Connect(new UnixDomainSocketEndPoint(path));
+            return true;
+        }
+        catch (SocketException e)
+        {
+            return e.SocketErrorCode != SocketError.ConnectionRefused;
+        }
     }
 
     /// <summary>Creates the directory of a socket, or of a file next to one.</summary>

@@ -45,11 +45,11 @@ internal sealed class NodeTelemetry : IDisposable
         {
             metrics
                 .SetExemplarFilter(ExemplarFilterType.TraceBased)
-                .AddOtlpExporter(o => ConfigureExporter(o, collector, "v1/metrics"));
+                .AddOtlpExporter(o => ConfigureExporter(o, daemon, collector, "v1/metrics"));
             _traces = Sdk.CreateTracerProviderBuilder()
                 .SetResourceBuilder(node)
                 .AddSource(Spans.SourceName, RequestSource)
-                .AddOtlpExporter(o => ConfigureExporter(o, collector, "v1/traces"))
+                .AddOtlpExporter(o => ConfigureExporter(o, daemon, collector, "v1/traces"))
                 .Build();
         }
 
@@ -88,13 +88,28 @@ internal sealed class NodeTelemetry : IDisposable
     /// Sets the full URL, because no signal path is appended to an explicit endpoint (OTLP/HTTP specification,
     /// "Endpoint URLs").
     /// </summary>
-    private static void ConfigureExporter(OtlpExporterOptions exporter, Uri collector, string signal)
+    private static void ConfigureExporter(
+        OtlpExporterOptions exporter,
+        DaemonContext daemon,
+        Uri collector,
+        string signal
+    )
     {
         exporter.Protocol = OtlpExportProtocol.HttpProtobuf;
         exporter.Endpoint = Endpoint(collector, signal);
+        var reported = daemon.Node.Context.ReadModels.Reported;
+        exporter.HttpClientFactory = () =>
+            new(
+                new CollectorHandler(collector, problem =>
+                    reported.Set($"export to {signal}", problem is null ? [] : [problem])
+                )
+            )
+            {
+                Timeout = TimeSpan.FromMilliseconds(exporter.TimeoutMilliseconds),
+            };
     }
 
-    /// <summary>Appends the signal's path, keeping any base path such as hosted collectors use.</summary>
+    /// <summary>Appends the signal's path to any base path, and removes the credentials.</summary>
     internal static Uri Endpoint(Uri collector, string signal) =>
-        new($"{collector.GetLeftPart(UriPartial.Path).TrimEnd('/')}/{signal}");
+        new($"{collector.Scheme}://{collector.Authority}{collector.AbsolutePath.TrimEnd('/')}/{signal}");
 }

@@ -7,28 +7,29 @@ namespace IpvlanActors.Tests.Unit.Daemon;
 
 public sealed class SocketPathTests : IDisposable
 {
-    private readonly string _folder = Directory.CreateTempSubdirectory("ipvland-path-").FullName;
+    private readonly string _folder = Directory.CreateTempSubdirectory("ipvland-socket-").FullName;
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    [Fact]
-    public void Prepare_deletes_a_stale_socket_but_refuses_a_regular_file()
+    [Theory]
+    [InlineData(SocketType.Stream)]
+    [InlineData(SocketType.Dgram)]
+    public void Socket_of_another_program_is_kept_until_that_has_ended(SocketType type)
     {
-        var path = Path.Combine(_folder, "new", "api.sock");
-        SocketPath.Prepare(path);
-        using (var killed = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified))
+        var (bound, path) = (Path.Combine(_folder, "bound"), Path.Combine(_folder, "other.sock"));
+        using (var other = new Socket(AddressFamily.Unix, type, ProtocolType.Unspecified))
         {
-            killed.Bind(new UnixDomainSocketEndPoint(path));
-            SocketPath.Prepare(path);
-            Assert.False(File.Exists(path));
+            other.Bind(new UnixDomainSocketEndPoint(bound));
+            if (type == SocketType.Stream)
+                other.Listen();
+            File.Move(bound, path); // .NET would delete it on closing, unlike a killed program.
+
+            var error = Assert.Throws<ConfigException>(() => SocketPath.Prepare(path));
+            Assert.StartsWith("another program is using", error.Message, StringComparison.Ordinal);
         }
 
-        File.WriteAllText(path, "somebody's");
-        Assert.Contains(
-            $"{path} already exists and is not a socket",
-            Assert.Throws<ConfigException>(() => SocketPath.Prepare(path)).Message,
-            StringComparison.Ordinal
-        );
-        Assert.Equal("somebody's", File.ReadAllText(path));
+        Assert.True(File.Exists(path));
+        SocketPath.Prepare(path);
+        Assert.False(File.Exists(path));
     }
 }
