@@ -18,6 +18,16 @@ public sealed record RuleRequest(string From, string To, ImmutableArray<string> 
     public IEnumerable<string> SplitPorts() =>
         Ports.SelectMany(item => item.Split(Separators, StringSplitOptions.RemoveEmptyEntries).DefaultIfEmpty(item));
 
+    /// <summary>Explains each list such as <c>500,4500/udp</c>, whose last protocol covers all ports in ufw.</summary>
+    public IEnumerable<string> GetNotes() =>
+        from item in Ports
+        let ports = item.Split(',', StringSplitOptions.TrimEntries)
+        let protocol = ports[^1].Split('/') is [_, ("udp" or "sctp") and var name] ? name : null
+        where protocol is not null && ports.Any(IsBare) && ports.All(p => PortRange.Parse(p) is not null)
+        let tcp = string.Join(',', ports.Select(p => IsBare(p) ? $"{p}/tcp" : p))
+        let other = string.Join(',', ports.Select(p => IsBare(p) ? $"{p}/{protocol}" : p))
+        select $"'{item}' means '{tcp}', because a port without a protocol is TCP. Write that, or '{other}'.";
+
     /// <summary>Returns the rules, or adds at least one refusal.</summary>
     /// <param name="isRemoval">Whether to accept ambiguous ports, which cannot open anything then.</param>
     public ImmutableArray<AllowRule> Read(List<Refusal> refusals, bool isRemoval = false)
@@ -62,6 +72,8 @@ public sealed record RuleRequest(string From, string To, ImmutableArray<string> 
             refusals.Add(new(RefusalCodes.RuleInvalid, $"invalid rule: {field} '{quoted}'. {fix}"));
         }
     }
+
+    private static bool IsBare(string port) => port is [>= '0' and <= '9', ..] && !port.Contains('/');
 
     /// <summary>Explains a protocol that was probably meant to qualify a port, or returns null.</summary>
     private static string? FindAmbiguity(List<(string Text, PortRange? Range)> ports)

@@ -104,7 +104,10 @@ internal static class PolicyCommands
         return RolloutReport.Attach(verb.With(from, to, ports, source), globals, (s, rollout) =>
         {
             var target = s.Parsed.GetValue(to);
-            string[] list = [.. new RuleRequest("", "", [.. s.Parsed.GetValue(ports) ?? []]).SplitPorts()];
+            var typed = new RuleRequest("", "", [.. s.Parsed.GetValue(ports) ?? []]);
+            string[] list = [.. typed.SplitPorts()];
+            foreach (var note in typed.GetNotes())
+                s.WriteNote(note);
             var error =
                 target is null && s.Get(source) is null ? "TO or --as is required"
                 : target is not null && LooksLikePort(target)
@@ -139,7 +142,7 @@ internal static class PolicyCommands
             var (bytes, unreadable) = await ApplyCommand.ReadFile(path);
             if (bytes is null)
                 return s.ReportError($"cannot read {path}: {unreadable}", FileError.Invalid, ExitCode.Refused);
-            var document = ComposeDocument.Read(bytes, errors);
+            var document = ComposeDocument.Read(bytes, errors, readsOnlyRules: true);
             var rules = document?.Rules;
             if (rules is null && errors.Count == 0)
                 errors.Add(new(0, "the file has no 'allow:' section. Write 'allow: []' for no rules."));
@@ -147,8 +150,10 @@ internal static class PolicyCommands
                 s.WriteNote("the files under 'include' are not read. Apply their rules separately.");
             if (errors.Count > 0)
                 return ApplyCommand.Report(s, path, errors);
+            foreach (var note in document!.Notes)
+                s.WriteNote(note);
             var code = await Send(s, rollout, new(rules, Prune: s.Get(prune), DryRun: s.Get(dryRun)));
-            if (code == ExitCode.Success && !s.Json && document!.Fields.ContainsKey("networks"))
+            if (code == ExitCode.Success && !s.Json && document.Fields.ContainsKey("networks"))
                 await FileProtectionCheck.Run(s, bytes);
             return code;
         });

@@ -20,8 +20,11 @@ internal sealed record ComposeDocument(int Line, Dictionary<string, YamlEntry> F
         RuleReader.Key,
     ];
 
+    public IReadOnlyList<string> Notes { get; init; } = [];
+
+    /// <param name="readsOnlyRules">Whether other keys are harmless, such as those that only hold an anchor.</param>
     /// <returns>The document, which is incomplete if errors were added, or null if the file is not YAML.</returns>
-    public static ComposeDocument? Read(byte[] bytes, List<FileError> errors)
+    public static ComposeDocument? Read(byte[] bytes, List<FileError> errors, bool readsOnlyRules = false)
     {
         if (YamlText.Decode(bytes, errors) is not { } text || YamlLoader.Load(text, errors) is not { } root)
             return null;
@@ -36,13 +39,27 @@ internal sealed record ComposeDocument(int Line, Dictionary<string, YamlEntry> F
             );
         }
 
-        var others = new YamlMapping(root.Line, [.. entries.Where(e => !IsDenySection(e))]);
-        return new(
-            root.Line,
-            values.ReadFields(new(root.Line, "the file", others), Keys),
-            new RuleReader(errors).Read(entries)
-        );
+        var ignored = entries.Where(e => readsOnlyRules && IsForeign(e)).ToList();
+        var others = new YamlMapping(root.Line, [.. entries.Where(e => !IsDenySection(e) && !ignored.Contains(e))]);
+        var reader = new RuleReader(errors);
+        return new(root.Line, values.ReadFields(new(root.Line, "the file", others), Keys), reader.Read(entries))
+        {
+            Notes =
+            [
+                .. from entry in ignored
+                where entry.Key != "description"
+                select $"line {entry.Line}: no rules are read from the key '{entry.Key}'.",
+                .. reader.Notes,
+            ],
+        };
     }
+
+    private static bool IsForeign(YamlEntry entry) =>
+        !Keys.Contains(entry.Key)
+        && !entry.Key.StartsWith("x-", StringComparison.Ordinal)
+        && !entry.Key.Contains('\u00A0', StringComparison.Ordinal) // It looks indented.
+        && !IsDenySection(entry)
+        && !RuleReader.MayBelongToRule(entry);
 
     private static bool IsDenySection(YamlEntry entry) => entry.Key is "deny" or "x-deny";
 }

@@ -10,10 +10,16 @@ internal sealed class RuleReader(List<FileError> errors)
     /// <summary>The key in a file that Compose reads too, because Compose rejects other top-level keys.</summary>
     private const string ExtensionKey = "x-allow";
 
+    /// <summary>The keys of a rule that affect it. One that is wrongly indented would leave the rule wider.</summary>
+    private static readonly string[] RuleKeys = ["from", "to", "ports", "port", "as"];
+
     private readonly ComposeValues _values = new(errors);
 
     /// <summary>The number of rules so far, with lists expanded.</summary>
     private long _count;
+
+    /// <summary>The remarks on rules that may not mean what their author intended.</summary>
+    public List<string> Notes { get; } = [];
 
     /// <param name="topLevel">The file's top-level entries.</param>
     /// <returns>One rule per pair of selectors, or null if the file has no section for rules.</returns>
@@ -24,6 +30,9 @@ internal sealed class RuleReader(List<FileError> errors)
             ? null
             : [.. sections.SelectMany(_values.ReadList).TakeWhile(_ => _count <= RuleSet.MaxRules).SelectMany(Read)];
     }
+
+    /// <summary>Returns whether a top-level entry may be a misplaced part of a rule.</summary>
+    public static bool MayBelongToRule(YamlEntry entry) => RuleKeys.Contains(entry.Key);
 
     private List<RequestedRule> Read(YamlEntry entry)
     {
@@ -44,6 +53,7 @@ internal sealed class RuleReader(List<FileError> errors)
         if (errors.Count > known)
             return [];
         var template = new RuleRequest("", "", [.. ports.OfType<string>()]);
+        Notes.AddRange(template.GetNotes().Select(note => $"line {entry.Line}: {note}"));
         _count += (long)origins.Count * targets.Count * sources.Count * template.Count;
         if (_count > RuleSet.MaxRules)
         {

@@ -46,6 +46,26 @@ public sealed partial class PolicyNodeTests
         Assert.Empty((await Node.Catalogue()).Policy.Rules);
     }
 
+    [Fact]
+    public async Task Keys_for_anchors_are_accepted_and_a_port_list_in_the_style_of_ufw_is_explained()
+    {
+        const string File = """
+            description: The shop
+            web_ports: &web [80, 53/udp]
+            allow:
+              - {from: any, to: shop, ports: *web}
+              - {from: any, to: shop, ports: "500,4500/udp"}
+            """;
+        const string Note = "'500,4500/udp' means '500/tcp,4500/udp', .* or '500/udp,4500/udp'";
+        await Create("shop", "closed");
+
+        var result = await Apply("policy apply", File);
+
+        Assert.Equal((0, 4), (result.Code, (await Node.Catalogue()).Policy.Rules.Count));
+        Assert.Matches($"line 2: no rules are read from the key 'web_ports'.\n.*line 5: {Note}", result.Error);
+        Assert.Matches(Note, (await Run("policy allow any shop 500,4500/udp")).Error);
+    }
+
     [Theory]
     [InlineData("shop")]
     [InlineData("store_shop")]
