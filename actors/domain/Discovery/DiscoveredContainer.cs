@@ -37,10 +37,13 @@ public sealed record DiscoveredContainer(
     private IEnumerable<string> Fields =>
         [Id, Name, Health, string.Join(' ', Ports), .. Labels.SelectMany(l => new[] { l.Key, l.Value })];
 
-    /// <summary>Selects the labels to replicate, or returns null if the container has none for these tools.</summary>
+    /// <summary>
+    /// Selects the labels to replicate, or returns null if the container has none for these tools. A proxy's
+    /// constraints can exclude a container by any label, so the plain ones are included, which every host lists anyway.
+    /// </summary>
     public static ImmutableSortedDictionary<string, string>? SelectLabels(IReadOnlyDictionary<string, string> all) =>
         all.Keys.Any(IsShared)
-            ? all.Where(l => IsShared(l.Key) || l.Key is ProjectLabel or ServiceLabel)
+            ? all.Where(l => IsShared(l.Key) || l.Key is ProjectLabel or ServiceLabel || IsPlain(l))
                 .ToImmutableSortedDictionary(StringComparer.Ordinal)
             : null;
 
@@ -87,6 +90,9 @@ public sealed record DiscoveredContainer(
 
     /// <summary>Omits the labels, so that they cannot reach a log.</summary>
     public override string ToString() => Name;
+
+    private static bool IsPlain(KeyValuePair<string, string> label) =>
+        NameSyntax.SelectLabels([label]).Count > 0 && !NameSyntax.MayBeSecret(label.Key);
 
     /// <summary>Returns whether a label is for these tools. Traefik ignores the case of its prefix.</summary>
     public static bool IsShared(string key) =>

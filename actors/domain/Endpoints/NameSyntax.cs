@@ -21,6 +21,24 @@ public static class NameSyntax
 
     private static readonly string[] IgnoredLabels = ["com.docker.", "org.opencontainers.", "org.label-schema."];
 
+    private static readonly string[] ProxyLabels = ["traefik.", "prometheus.", "caddy"];
+
+    private static readonly string[] SecretWords =
+    [
+        ".middlewares.",
+        "header",
+        "auth",
+        "credential",
+        "key",
+        "pass",
+        "secret",
+        "token",
+    ];
+
+    /// <summary>Returns whether a label's key suggests that its value is a secret.</summary>
+    public static bool MayBeSecret(string key) =>
+        Array.Exists(SecretWords, word => key.Contains(word, StringComparison.OrdinalIgnoreCase));
+
     public static bool IsValid(string name) =>
         name.Length is > 0 and <= MaxLength
         && char.IsAsciiLetterOrDigit(name[0])
@@ -40,11 +58,15 @@ public static class NameSyntax
         [
             .. reported
                 .Where(l => !Array.Exists(IgnoredLabels, p => l.Key.StartsWith(p, StringComparison.Ordinal)))
+                .Where(l => !(IsForProxy(l.Key) && MayBeSecret(l.Key)))
                 .Select(l => $"{l.Key}={l.Value}")
                 .Where(IsLabel)
                 .Order(StringComparer.Ordinal)
                 .Take(MaxLabels),
         ];
+
+    private static bool IsForProxy(string key) =>
+        Array.Exists(ProxyLabels, prefix => key.StartsWith(prefix, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>Returns the name if it is valid, and otherwise an empty string.</summary>
     public static string KeepIfValid(string? name) => name is not null && IsValid(name) ? name : "";

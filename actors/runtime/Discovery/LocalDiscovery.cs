@@ -35,5 +35,7 @@ public sealed class LocalDiscovery
     }
 }
 
-/// <param name="Owner">The ID of the container whose network namespace it shares.</param>
+/// <param name="Owner">
+/// The ID of the container whose network namespace it shares, or empty if it is simply in none of ipvland's networks.
+/// </param>
 public sealed record Sidecar(string Id, string Name, string Owner);

@@ -60,10 +60,11 @@ public sealed class DiscoveryServiceTests : IAsyncLifetime
             ("caddy_1.respond", ""),
             (DiscoveredContainer.ProjectLabel, "shop"),
             ("prometheus.port", "9100"),
+            ("scope", "internal"), // for a proxy's constraints
             .. Enumerable.Range(0, 100).Select(n => ($"traefik.http.middlewares.m{n}.basicauth.users", "u:$apr1$x")),
         ];
         await Run("plain", "web", (DiscoveredContainer.ProjectLabel, "shop"), ("caddyshack", "1980"));
-        await Run("app", "web", [.. shared, ("backup.password", "secret")]);
+        await Run("app", "web", [.. shared, ("backup.password", "secret"), ("note", "a secret text")]);
 
         await WaitForNames("app");
         var container = await _client.Get("/containers/app/json");
@@ -71,6 +72,20 @@ public sealed class DiscoveryServiceTests : IAsyncLifetime
         Assert.Equal(Texts(shared), Texts([.. labels.Select(label => (label.Key, $"{label.Value}"))]));
         Assert.Equal("80/tcp", Assert.Single(container["NetworkSettings"]!["Ports"]!.AsObject()).Key);
         Assert.DoesNotContain("secret", container.ToJsonString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Router_name_of_two_services_is_reported_and_a_token_is_no_policy_label()
+    {
+        await Run("wiki", "web", ("traefik.http.routers.web.rule", "Host(`wiki`)"));
+        await Run("blog", "web", ("traefik.http.routers.web.rule", "Host(`blog`)"));
+
+        await Eventually.True(
+            () => _node.Context.ReadModels.Reported.All.Any(c => c.Code == HealthCodes.DiscoveryConflict),
+            "the conflict is reported"
+        );
+        var labels = Texts(Enable, ("traefik.http.middlewares.a.headers.customrequestheaders.X-Id", "k3VQz8"));
+        Assert.Equal(["traefik.enable=true"], NameSyntax.SelectLabels(labels));
     }
 
     [Fact]

@@ -141,7 +141,9 @@ internal sealed class DiscoveryService(NodeContext node, DaemonSettings settings
             [
                 .. DiscoveryConditions.FindOmitted(_models),
                 .. DiscoveryConditions.FindSidecars(_models),
+                .. DiscoveryConditions.FindOutsiders(_models),
                 .. DiscoveryConditions.FindConflicts(listing),
+                .. DiscoveryConditions.FindRouterConflicts(listing),
                 .. failure is null ? [] : new[] { failure },
             ]
         );

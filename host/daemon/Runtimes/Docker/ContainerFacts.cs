@@ -53,6 +53,14 @@ internal static class ContainerFacts
             c.Labels?.Keys.Any(DiscoveredContainer.IsShared) == true
         );
 
+    /// <summary>Returns null if the container is in one of the networks, or has opted out of Traefik.</summary>
+    public static Sidecar? ToOutsider(DockerContainerSummary container, HashSet<string> networks) =>
+        container.NetworkSettings?.Networks is { } joined
+        && !networks.Overlaps(joined.Keys)
+        && container.Labels?.GetValueOrDefault("traefik.enable") != "false"
+            ? new(container.Id, container.Name ?? container.Id, "")
+            : null;
+
     /// <summary>Returns null unless the container's network mode is that of using another's network.</summary>
     public static Sidecar? ToSidecar(DockerContainerSummary container, string? mode) =>
         mode?.Split(':', 2) is ["container", var owner]

@@ -132,6 +132,8 @@ internal sealed class DockerObserver(
         {
             case ("network", "connect") when BindRules.Find(id, models.View.Current) is { } network:
                 Inspect(container, subscription);
+                if (models.Discovery.Sidecars.Current.Any(outsider => outsider.Id == container))
+                    _ = Retry(FindSidecars, subscription);
                 var published = networkNames.Current.GetValueOrDefault(network) ?? models.GetSpec(network)?.Name;
                 if (published != _networks.GetValueOrDefault(id)) // The binding was restored after a loss of data.
                     PublishNetworkNames();
@@ -177,7 +179,13 @@ internal sealed class DockerObserver(
     {
         var own = _lastSidecarSearch = new();
         var labelled = await ContainerFacts.ListLabelled(api);
-        var found = labelled.Select(c => ContainerFacts.ToSidecar(c, c.HostConfig?.NetworkMode)).OfType<Sidecar>();
+        var ours = _networks
+            .Where(n => BindRules.Find(n.Key, models.View.Current) is not null)
+            .Select(n => n.Value)
+            .ToHashSet();
+        var found = labelled
+            .Select(c => ContainerFacts.ToSidecar(c, c.HostConfig?.NetworkMode) ?? ContainerFacts.ToOutsider(c, ours))
+            .OfType<Sidecar>();
         models.Discovery.Sidecars.Update(known => own == Volatile.Read(ref _lastSidecarSearch) ? [.. found] : known);
     }
 
