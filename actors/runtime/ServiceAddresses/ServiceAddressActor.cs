@@ -8,7 +8,8 @@ using IpvlanActors.Runtime.Telemetry;
 namespace IpvlanActors.Runtime.ServiceAddresses;
 
 /// <summary>
-/// Moves service addresses to and from this host's containers. It journals each move and has the reconciler apply it.
+/// Moves service addresses to and from this host's containers. It journals each move and has the reconciler apply it,
+/// but gives up an address without waiting for a failing disk.
 /// The node starts it when a network first has such an address. It has a thread of its own, so that other work cannot
 /// delay a failover.
 /// </summary>
@@ -22,6 +23,7 @@ public sealed class ServiceAddressActor(
     private const string ConditionSource = "service addresses";
 
     private static readonly TimeSpan MoveTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ReleaseTimeout = TimeSpan.FromMilliseconds(300);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
@@ -94,12 +96,30 @@ public sealed class ServiceAddressActor(
                 break;
             case MoveFailed:
                 break;
+            case ReleaseDue { Request: var late } when IsHeld((late.Endpoint, late.Address)):
+                SetAbandoned(_models.AbandonedAddresses.Current.Add((late.Endpoint, late.Address)));
+                break;
+            case ReleaseDue:
+                break;
             default:
                 Unhandled(message);
                 return;
         }
 
+        SetAbandoned([.. _models.AbandonedAddresses.Current.Where(IsHeld)]);
         Publish();
+    }
+
+    private bool IsHeld((EndpointId Endpoint, Ip Address) claim) =>
+        _models.View.Current.Endpoints.GetValueOrDefault(claim.Endpoint)?.Held?.Exists(h => h.Address == claim.Address)
+        == true;
+
+    private void SetAbandoned(ImmutableHashSet<(EndpointId Endpoint, Ip Address)> addresses)
+    {
+        if (addresses.SetEquals(_models.AbandonedAddresses.Current))
+            return;
+        node.Writers.AbandonedAddresses.Current = addresses;
+        reconciler.Tell(new RunRequested(WithSandboxes: false));
     }
 
     /// <summary>Finds the definitions and members. A join that concerns no service costs one lookup.</summary>
@@ -197,6 +217,8 @@ public sealed class ServiceAddressActor(
                 Move(service, session, request, move);
             else if (endsRound && session.NeedsRepair)
                 reconciler.Tell(new RunRequested(WithSandboxes: false));
+            if (session is { IsMoving: false, IsUncontested: true })
+                SetAbandoned([.. _models.AbandonedAddresses.Current.Where(a => a.Address != service.Address)]);
             if (session.NeedsRound)
                 Timers.StartSingleTimer(service, new RoundEnded(service), session.StartRound());
             _failures.Remove(service);
@@ -224,6 +246,10 @@ public sealed class ServiceAddressActor(
         session.IsMoving = true;
         var rival = move is HolderMove.YieldToRival or HolderMove.YieldToClaim ? session.FindRival() : null;
         Apply().PipeTo(Self);
+        if (request.Claim == 0)
+            Timers.StartSingleTimer((service, nameof(ReleaseDue)), new ReleaseDue(request), ReleaseTimeout);
+        else
+            Timers.Cancel((service, nameof(ReleaseDue)));
 
         async Task<object> Apply()
         {
@@ -287,6 +313,8 @@ public sealed class ServiceAddressActor(
     private sealed record Changed;
 
     private sealed record RoundEnded(LocalService Service);
+
+    private sealed record ReleaseDue(RecordClaim Request);
 
     private sealed record MoveFailed(LocalService Service);
 

@@ -12,18 +12,19 @@ public sealed class ServiceAddressStep(NodeContext node, NetlinkWorkerPool netli
 
     public override async Task Plan(ReconcilePlan plan)
     {
-        var isUsed = plan.View.Networks.Values.Any(n => n.Spec is { HasServiceAddresses: true });
-        var routes = isUsed ? await FindRoutes(plan.View, plan.PeerRoutes, plan.Observed) : [];
+        var view = DesiredServices.Release(plan.View, node.ReadModels.AbandonedAddresses.Current);
+        var isUsed = view.Networks.Values.Any(n => n.Spec is { HasServiceAddresses: true });
+        var routes = isUsed ? await FindRoutes(view, plan.PeerRoutes, plan.Observed) : [];
         var (wanted, present) =
             isUsed || plan.WithSandboxes || !_sandboxes.IsEmpty
-                ? await Read(plan.View, plan.Observed)
+                ? await Read(view, plan.Observed)
                 : (ServiceObjects.None, ServiceObjects.None);
         _sandboxes = [.. wanted.With(present).Sandboxes];
         plan.Observed = plan.Observed with { Services = present };
         plan.MovedAddresses = routes.DistinctBy(s => s.Address).ToImmutableDictionary(s => s.Address, s => s.Holder);
         plan.Add(
             new DesiredServices(wanted),
-            DesiredServices.GetRoutes(plan.View).Concat(routes.Select(s => s.Route).OfType<Route>())
+            DesiredServices.GetRoutes(view).Concat(routes.Select(s => s.Route).OfType<Route>())
         );
     }
 

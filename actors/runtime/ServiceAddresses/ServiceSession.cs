@@ -46,6 +46,9 @@ internal sealed class ServiceSession(NodeContext node, LocalService local, IServ
 
     public IEnumerable<EndpointId> Ready => _members.Where(m => m.Problem is null).Select(m => m.Endpoint.Endpoint);
 
+    /// <summary>Whether a ready container here holds the address, and no other host claims it.</summary>
+    public bool IsUncontested => Holder is { Problem: null } && !_peers.Exists(p => p.Role.IsHolder);
+
     /// <summary>Whether the holder has lost the address or its redirect, for example by flushing its link.</summary>
     public bool NeedsRepair =>
         !IsMoving

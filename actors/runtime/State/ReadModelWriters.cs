@@ -35,6 +35,8 @@ public sealed class ReadModelWriters
 
     public Latest<ImmutableHashSet<(EndpointId Endpoint, Ip Address)>> ReadyMembers { get; } = new([]);
 
+    public Latest<ImmutableHashSet<(EndpointId Endpoint, Ip Address)>> AbandonedAddresses { get; } = new([]);
+
     public Latest<ImmutableArray<Func<ReadModels, IEnumerable<HealthCondition>>>> FeatureConditions { get; } = new([]);
 
     public Latest<AppliedConfiguration> Applied { get; } = new(AppliedConfiguration.None);

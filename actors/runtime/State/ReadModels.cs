@@ -108,6 +108,10 @@ public sealed record ReadModels(HostViewStore View) : IContainerModels
     /// <summary>The local endpoints that could serve a service address.</summary>
     public ILatest<ImmutableHashSet<(EndpointId Endpoint, Ip Address)>> ReadyMembers => Writers.ReadyMembers;
 
+    /// <summary>The service addresses that their holders have given up, although the journal cannot say so.</summary>
+    public ILatest<ImmutableHashSet<(EndpointId Endpoint, Ip Address)>> AbandonedAddresses =>
+        Writers.AbandonedAddresses;
+
     /// <summary>This host's networks that have <c>discovery=on</c>.</summary>
     public ILatest<ImmutableHashSet<NetworkId>> DiscoveryNetworks => Writers.DiscoveryNetworks;
 

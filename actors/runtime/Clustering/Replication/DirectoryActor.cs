@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Feeds;
+using IpvlanActors.Domain.ServiceAddresses;
 using IpvlanActors.Runtime.Directory;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Runtimes;
@@ -70,6 +71,7 @@ internal sealed class DirectoryActor(NodeContext node, Latest<Feed> ownFeed) : U
                         _models.DockerContainers.NextChange,
                         _models.PodmanHealth.NextChange,
                         _models.ReadyMembers.NextChange,
+                        _models.AbandonedAddresses.NextChange,
                         _models.Discovery.Containers.NextChange,
                         IsVoter ? _models.Cluster.NextChange : _models.View.NextChange
                     )
@@ -100,7 +102,7 @@ internal sealed class DirectoryActor(NodeContext node, Latest<Feed> ownFeed) : U
 
     private EndpointDirectory ApplyOwnChanges(EndpointDirectory directory)
     {
-        var view = _models.View.Current;
+        var view = DesiredServices.Release(_models.View.Current, _models.AbandonedAddresses.Current);
         var degraded = new LinkProblemIndex(_models.Kernel.Current, view).FindEndpoints(view);
         var feed = _own.Update(
             ownFeed.Current,
