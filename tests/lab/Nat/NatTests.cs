@@ -20,10 +20,12 @@ public sealed class NatTests(NatHostFixture fixture) : IClassFixture<NatHostFixt
     private LabHost Host => fixture.Host;
 
     [NatFact]
-    public async Task Manual_example_reaches_the_outside_and_serves_ports_until_it_is_uninstalled()
+    public async Task Dual_stack_container_reaches_the_outside_and_serves_ports_until_it_is_uninstalled()
     {
         await OnHost(DockerRules);
-        await fixture.TypeManual("endpoint join");
+        await fixture.TypeManual("endpoint join", script =>
+            script.Replace("-o nat=only", "--subnet fd09::/64 -o nat=on", StringComparison.Ordinal)
+        );
         var sibling = await Host.RunContainer("web_net --ip 10.9.0.20 --ip6 fd09::20");
         using (new AddressEcho(Web))
         {
