@@ -162,7 +162,10 @@ internal sealed class HostArchive(string? configuration, Action<string> note, IP
                 if (
                     attributes?.GetValueOrDefault(HashAttribute) != GetHash(entry.Name, entry.DataStream ?? Stream.Null)
                 )
+                {
                     throw new InvalidDataException($"{entry.Name} does not match its checksum");
+                }
+
                 data ??= attributes?.GetValueOrDefault(DataAttribute);
             }
 
