@@ -57,7 +57,7 @@ public sealed partial class HostProfileTests : OwnClusterTestBase
             await Administer(host, Command().Match(condition.Advice).Groups[1].Value);
         }
 
-        await AssertTraffic(web, db);
+        await AssertTraffic(web, db, isHostConfined: chain.EndsWith("output", StringComparison.OrdinalIgnoreCase));
     }
 
     public override Task DisposeAsync()
@@ -116,7 +116,8 @@ public sealed partial class HostProfileTests : OwnClusterTestBase
         }
     }
 
-    private async Task AssertTraffic(string web, string db)
+    /// <param name="isHostConfined">Whether the host cannot reach the router, so that doctor skips that probe.</param>
+    private async Task AssertTraffic(string web, string db, bool isHostConfined = false)
     {
         var address = await GetAddress(H2, "web");
         await Eventually.Holds(() => H2.Docker!.RunChecked("exec web ping -c 1 -W 5 db"), 20, Hosts);
@@ -129,7 +130,7 @@ public sealed partial class HostProfileTests : OwnClusterTestBase
 
         var findings = (await H2.Ctl.Doctor()).Findings.Where(f => f.Check is "nat" or "nat-traffic" or "firewall");
         Assert.All(findings, f => Assert.Equal((f.Text, "ok"), (f.Text, f.Level)));
-        Assert.Equal(2, findings.Count(f => f.Text.EndsWith(" works", StringComparison.Ordinal)));
+        Assert.Equal(isHostConfined ? 1 : 2, findings.Count(f => f.Text.EndsWith(" works", StringComparison.Ordinal)));
         Assert.Equal(TimedOut, await direct);
     }
 

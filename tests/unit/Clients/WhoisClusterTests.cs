@@ -187,6 +187,10 @@ public sealed class WhoisClusterTests : IAsyncLifetime
 
         Assert.Matches("last +10.1.7.10 +h2 +web +last-known", (await Tool.Run("whois last", socket)).Out);
         Assert.Matches("h2 +last .* stale", (await Tool.Run("endpoint ls --at 0s", socket)).Out);
+        await Eventually.True(
+            () => _hosts[2].ReadModels.Peers.Current.Peers.Values.Any(peer => peer.LostAt is not null),
+            "the peer watch has followed the cluster"
+        );
         Assert.Matches("HostUnreachable .*host h2", (await Tool.Run("events --all-hosts --since 1m", socket)).Out);
         Assert.Matches("h2 .* down ", (await Tool.Run("cluster ls", socket)).Out);
 
