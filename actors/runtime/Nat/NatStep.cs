@@ -11,7 +11,7 @@ public sealed class NatStep(NodeContext node, NetlinkWorkerPool netlink) : Recon
 
     private ObservedKernel? _observed;
 
-    /// <summary>The hosts that a previous process admitted, and that this one has not heard from yet.</summary>
+    /// <summary>The hosts that a previous process admitted, and that have not connected to this one yet.</summary>
     private HashSet<Ip>? _retainedHosts;
 
     /// <summary>Reads the table only if one is desired or may remain, so that other hosts load no modules.</summary>

@@ -108,7 +108,7 @@ public sealed record ReadModels(HostViewStore View) : IContainerModels
     /// <summary>The local endpoints that could serve a service address.</summary>
     public ILatest<ImmutableHashSet<(EndpointId Endpoint, Ip Address)>> ReadyMembers => Writers.ReadyMembers;
 
-    /// <summary>The service addresses that their holders have given up, although the journal cannot say so.</summary>
+    /// <summary>The released service addresses whose release has not been journaled yet.</summary>
     public ILatest<ImmutableHashSet<(EndpointId Endpoint, Ip Address)>> AbandonedAddresses =>
         Writers.AbandonedAddresses;
 

@@ -141,7 +141,7 @@ internal sealed class PortRelay(Socket listener, IPEndPoint target) : IDisposabl
         var key = ((IPEndPoint)received.RemoteEndPoint, received.PacketInformation);
         if (!_flows.TryGetValue(key, out var flow))
         {
-            // UDP clients never say that they are done, so the one that has been silent longest makes room.
+            // UDP has no end of connection, so evict the least recently used flow.
             if (LastUses.Count >= MaxClients && LastUses.MinBy(use => use.Value).Key is var oldest)
             {
                 LastUses.TryRemove(oldest, out _);
