@@ -112,7 +112,7 @@ public sealed record EndpointReaddressed(Stamp Stamp, InterfaceAddress? Address,
     : EndpointEvent(Stamp);
 
 /// <summary>
-/// The endpoint holds a service address until it releases it or leaves. Persisted before the kernel is changed.
+/// The endpoint holds a service address until it releases it or leaves. A move does not wait for a slow disk.
 /// </summary>
 /// <param name="Claim">See <see cref="HeldAddress.Claim"/>.</param>
 public sealed record ServiceAddressTaken(Stamp Stamp, Ip Address, long Claim, string Reason) : EndpointEvent(Stamp);

@@ -28,6 +28,9 @@ public sealed record ProbeReply(Ip Address, string Mac)
     /// <summary>The local ipvlan link that has the address and its namespace, or null for a remote device.</summary>
     public string? LocalLink { get; init; }
 
+    /// <summary>Whether this is a reply that a proxy would not send to a probe for one MAC address.</summary>
+    public bool IsConfirmed { get; init; }
+
     /// <summary>The device as it is named in messages.</summary>
     public string Device => LocalLink is null ? $"the device {Mac}" : $"the ipvlan link {LocalLink} ({Mac})";
 }

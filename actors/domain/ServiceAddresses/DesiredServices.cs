@@ -27,22 +27,23 @@ public sealed record DesiredServices(ServiceObjects Objects) : IDesiredFeature
         where HasAddresses(network) && ServiceAddressOption.GetAll(network.Spec).Any(s => s.Address == held.Address)
         select new LocalHolder(held.Address, endpoint, network);
 
-    /// <summary>Returns the view as it will be once the release of the addresses has been journaled.</summary>
-    public static HostView Release(HostView view, IEnumerable<(EndpointId Endpoint, Ip Address)> addresses) =>
-        addresses.Aggregate(view, (next, released) =>
-            next.Endpoints.GetValueOrDefault(released.Endpoint) is { Held: { } held } endpoint
-                ? next with
-                {
-                    Endpoints = next.Endpoints.SetItem(
-                        released.Endpoint,
-                        endpoint with
-                        {
-                            Held = held.RemoveAll(h => h.Address == released.Address),
-                        }
-                    ),
-                }
-                : next
-        );
+    /// <summary>Returns the view as it will be once the claims are journaled. A claim of 0 is a release.</summary>
+    public static HostView WithClaims(
+        HostView view,
+        IReadOnlyDictionary<(EndpointId Endpoint, Ip Address), long> claims
+    )
+    {
+        foreach (var ((id, address), claim) in claims)
+        {
+            if (view.Endpoints.GetValueOrDefault(id) is not { IsJoined: true } endpoint)
+                continue;
+            var others = (endpoint.Held ?? []).RemoveAll(h => h.Address == address);
+            endpoint = endpoint with { Held = claim > 0 ? others.Add(new(address, claim)) : others };
+            view = view with { Endpoints = view.Endpoints.SetItem(id, endpoint) };
+        }
+
+        return view;
+    }
 
     /// <summary>Returns the endpoints whose container may have or need objects.</summary>
     public static IEnumerable<EndpointState> GetCandidates(HostView view)

@@ -160,7 +160,11 @@ public static class HolderRule
     /// daemon reports it as ready, only the path between them is broken, and they would take it from each other.
     /// </summary>
     public static bool TrustsHolder(HolderState state, ServiceSituation situation) =>
-        state.Responder is null && FindWatched(state, situation) is { IsCurrent: true, IsReady: true };
+        state.Responder is null && HasReadyHolder(state, situation);
+
+    /// <summary>Returns whether the daemon of the watched holder is reachable and reports it as ready.</summary>
+    public static bool HasReadyHolder(HolderState state, ServiceSituation situation) =>
+        FindWatched(state, situation) is { IsCurrent: true, IsReady: true };
 
     private static HolderState Follow(HolderState state, ServiceSituation situation)
     {

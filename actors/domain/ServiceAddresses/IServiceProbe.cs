@@ -12,6 +12,10 @@ public interface IServiceProbe : IDisposable
     /// <summary>Sends one probe. The target's kernel replies, so the result does not depend on a daemon.</summary>
     void Send(ProbeTarget target);
 
+    /// <summary>Asks one machine for a reply that is <see cref="ProbeReply.IsConfirmed"/>.</summary>
+    /// <param name="isMember">Whether it is known to be a holder. Other IPv6 devices need a noisier probe.</param>
+    void Confirm(Ip address, string mac, bool isMember);
+
     /// <summary>Returns the replies that other machines have sent since the last call. A ping's has no MAC.</summary>
     ImmutableArray<ProbeReply> Collect();
 

@@ -14,6 +14,12 @@ internal sealed record ProbeRound(ProbeTarget? Target, ImmutableArray<Ip> Witnes
     /// <summary>A member's link on the witnesses' LAN, or null.</summary>
     public ServiceBinding? Sender { get; init; }
 
+    /// <summary>The machines that must confirm the target, which is then not broadcast.</summary>
+    public ImmutableArray<string> Candidates { get; init; } = [];
+
+    /// <summary>Whether the directory lists a holder on another host.</summary>
+    public bool ExpectsMember { get; init; }
+
     /// <summary>Machines to ping outside the parent, which are witnesses too.</summary>
     public ImmutableArray<Ip> DistantWitnesses { get; private init; } = [];
 
@@ -94,8 +100,10 @@ internal sealed record ProbeRound(ProbeTarget? Target, ImmutableArray<Ip> Witnes
     public void Send(IServiceProbe probe)
     {
         probe.Collect(); // Late replies belong to the previous round.
-        if (Target is { } target)
+        if (Target is { } target && Candidates.IsEmpty)
             probe.Send(target);
+        foreach (var mac in Candidates)
+            probe.Confirm(Target!.Value.Address, mac, ExpectsMember);
         foreach (var witness in Witnesses)
             probe.Send(new(witness) { Sender = Sender });
         foreach (var witness in DistantWitnesses)
@@ -104,9 +112,8 @@ internal sealed record ProbeRound(ProbeTarget? Target, ImmutableArray<Ip> Witnes
             probe.Send(new(host, IsOnLink: false));
     }
 
-    public ProbeOutcome End(IServiceProbe probe, string ownMac)
+    public ProbeOutcome End(ImmutableArray<ProbeReply> replies, string ownMac)
     {
-        var replies = probe.Collect();
         var hasDistantWitness =
             replies.Any(r => DistantWitnesses.Contains(r.Address)) && !replies.Any(r => r.Address == HolderHost);
         return new(

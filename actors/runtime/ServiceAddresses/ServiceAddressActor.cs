@@ -9,9 +9,8 @@ namespace IpvlanActors.Runtime.ServiceAddresses;
 
 /// <summary>
 /// Moves service addresses to and from this host's containers. It journals each move and has the reconciler apply it,
-/// but gives up an address without waiting for a failing disk.
-/// The node starts it when a network first has such an address. It has a thread of its own, so that other work cannot
-/// delay a failover.
+/// but does not wait for a slow or failing disk. The node starts it when a network first has such an address. It has a
+/// thread of its own, so that other work cannot delay a failover.
 /// </summary>
 public sealed class ServiceAddressActor(
     NodeContext node,
@@ -23,8 +22,10 @@ public sealed class ServiceAddressActor(
     private const string ConditionSource = "service addresses";
 
     private static readonly TimeSpan MoveTimeout = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan ReleaseTimeout = TimeSpan.FromMilliseconds(300);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long a move waits for the journal. The next standby would take the address 400 ms later.</summary>
+    private static readonly TimeSpan JournalTimeout = TimeSpan.FromMilliseconds(100);
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly ReadModels _models = node.ReadModels;
@@ -33,6 +34,9 @@ public sealed class ServiceAddressActor(
 
     /// <summary>The endpoints that are members or holders.</summary>
     private readonly SortedDictionary<EndpointId, EndpointState> _candidates = [];
+
+    /// <summary>The latest move of each endpoint and address, until the journal has it.</summary>
+    private readonly Dictionary<(EndpointId Endpoint, Ip Address), RecordClaim> _unjournaled = [];
 
     private Dictionary<LocalService, (NetworkSpec Spec, ServiceAddress Service)> _services = [];
     private HostView _view = HostView.Empty;
@@ -62,6 +66,7 @@ public sealed class ServiceAddressActor(
 
     protected override void PostStop()
     {
+        node.Writers.UnjournaledClaims.Current = [];
         foreach (var session in _sessions.Values)
             session.Dispose();
     }
@@ -96,37 +101,35 @@ public sealed class ServiceAddressActor(
                 break;
             case MoveFailed:
                 break;
-            case ReleaseDue { Request: var late } when IsHeld((late.Endpoint, late.Address)):
-                SetAbandoned(_models.AbandonedAddresses.Current.Add((late.Endpoint, late.Address)));
+            case MoveDue due:
+                Apply(due);
                 break;
-            case ReleaseDue:
+            case Journaled result when IsLatest(result.Request):
+                OnJournaled(result);
+                break;
+            case RecordClaim retry when IsLatest(retry):
+                Journal(retry);
+                break;
+            case Settled { Request: var stored } when IsLatest(stored):
+                var key = (stored.Endpoint, stored.Address);
+                _unjournaled.Remove(key);
+                node.Writers.UnjournaledClaims.Current = _models.UnjournaledClaims.Current.Remove(key);
+                break;
+            case Journaled or RecordClaim or Settled:
                 break;
             default:
                 Unhandled(message);
                 return;
         }
 
-        SetAbandoned([.. _models.AbandonedAddresses.Current.Where(IsHeld)]);
         Publish();
-    }
-
-    private bool IsHeld((EndpointId Endpoint, Ip Address) claim) =>
-        _models.View.Current.Endpoints.GetValueOrDefault(claim.Endpoint)?.Held?.Exists(h => h.Address == claim.Address)
-        == true;
-
-    private void SetAbandoned(ImmutableHashSet<(EndpointId Endpoint, Ip Address)> addresses)
-    {
-        if (addresses.SetEquals(_models.AbandonedAddresses.Current))
-            return;
-        node.Writers.AbandonedAddresses.Current = addresses;
-        reconciler.Tell(new RunRequested(WithSandboxes: false));
     }
 
     /// <summary>Finds the definitions and members. A join that concerns no service costs one lookup.</summary>
     private void FollowJournal()
     {
-        var (previous, view) = (_view, _models.View.Current);
-        _view = view;
+        var previous = _view;
+        var view = _view = DesiredServices.WithClaims(_models.View.Current, _models.UnjournaledClaims.Current);
         IEnumerable<EndpointId> changed = view.Endpoints.ChangedSince(previous.Endpoints);
         if (view.Networks.ChangedSince(previous.Networks).Any(id => Describe(view, id) != Describe(previous, id)))
         {
@@ -217,8 +220,6 @@ public sealed class ServiceAddressActor(
                 Move(service, session, request, move);
             else if (endsRound && session.NeedsRepair)
                 reconciler.Tell(new RunRequested(WithSandboxes: false));
-            if (session is { IsMoving: false, IsUncontested: true })
-                SetAbandoned([.. _models.AbandonedAddresses.Current.Where(a => a.Address != service.Address)]);
             if (session.NeedsRound)
                 Timers.StartSingleTimer(service, new RoundEnded(service), session.StartRound());
             _failures.Remove(service);
@@ -245,39 +246,62 @@ public sealed class ServiceAddressActor(
     {
         session.IsMoving = true;
         var rival = move is HolderMove.YieldToRival or HolderMove.YieldToClaim ? session.FindRival() : null;
-        Apply().PipeTo(Self);
-        if (request.Claim == 0)
-            Timers.StartSingleTimer((service, nameof(ReleaseDue)), new ReleaseDue(request), ReleaseTimeout);
-        else
-            Timers.Cancel((service, nameof(ReleaseDue)));
+        _unjournaled[(request.Endpoint, request.Address)] = request;
+        Task.WhenAny(Journal(request), Task.Delay(JournalTimeout))
+            .PipeTo(Self, success: _ => new MoveDue(service, request, move, rival));
+    }
 
-        async Task<object> Apply()
+    private bool IsLatest(RecordClaim request) =>
+        ReferenceEquals(request, _unjournaled.GetValueOrDefault((request.Endpoint, request.Address)));
+
+    /// <summary>Completes once the result is in this actor's mailbox.</summary>
+    private Task Journal(RecordClaim request) =>
+        networks
+            .Request(request, MoveTimeout)
+            .PipeTo(
+                Self,
+                success: reply => new Journaled(request, reply.Refusal is null),
+                failure: _ => new Journaled(request, IsStored: false)
+            );
+
+    /// <summary>Retries a failed write, which the journal's own condition reports.</summary>
+    private void OnJournaled(Journaled result)
+    {
+        var key = (result.Request.Endpoint, result.Request.Address);
+        if (!result.IsStored && _models.View.Current.Endpoints.GetValueOrDefault(key.Endpoint) is { IsJoined: true })
         {
-            try
-            {
-                if ((await networks.Request(request, MoveTimeout)).Refusal is null)
-                {
-                    var report = await reconciler.Ask<KernelReport>(new Reconcile(WithSandboxes: false), MoveTimeout);
-                    return new Moved(service, request, move, rival, report);
-                }
-
-                await Task.Delay(RetryDelay); // The journal's own condition reports a failed write.
-            }
-            catch (Exception e) when (e is AskTimeoutException or TaskCanceledException)
-            {
-                // The next round reads the outcome from the journal.
-            }
-
-            return new MoveFailed(service);
+            Timers.StartSingleTimer(key, result.Request, RetryDelay);
+            return;
         }
+
+        if (!_models.UnjournaledClaims.Current.ContainsKey(key))
+        {
+            _unjournaled.Remove(key);
+            return;
+        }
+
+        // A run in progress may have read the journal before the write, and would undo the move without the claim.
+        var settled = new Settled(result.Request);
+        Reconcile().PipeTo(Self, success: _ => settled, failure: _ => settled);
+    }
+
+    private Task<KernelReport> Reconcile() =>
+        reconciler.Ask<KernelReport>(new Reconcile(WithSandboxes: false), MoveTimeout);
+
+    private void Apply(MoveDue due)
+    {
+        var (request, claims) = (due.Request, _models.UnjournaledClaims.Current);
+        if (IsLatest(request))
+            node.Writers.UnjournaledClaims.Current = claims.SetItem((request.Endpoint, request.Address), request.Claim);
+        Reconcile().PipeTo(Self, success: report => new Moved(due, report), failure: _ => new MoveFailed(due.Service));
     }
 
     private void OnMoved(Moved moved)
     {
-        var (service, request) = (moved.Service, moved.Request);
+        var (service, request, move, rival) = moved.Due;
         var endpoint = _view.Endpoints.GetValueOrDefault(request.Endpoint);
         _log.Log(
-            moved.Move is HolderMove.TakeVacant or HolderMove.HandOver ? LogLevel.InfoLevel : LogLevel.WarningLevel,
+            move is HolderMove.TakeVacant or HolderMove.HandOver ? LogLevel.InfoLevel : LogLevel.WarningLevel,
             null,
             "{Container} {Action} the service address {Address}, because {Reason}",
             endpoint?.Names.GetDisplayName(endpoint.Name) ?? request.Endpoint.Short,
@@ -292,7 +316,7 @@ public sealed class ServiceAddressActor(
         try
         {
             session.IsMoving = false;
-            session.OnMoved(request, moved.Rival, moved.Report);
+            session.OnMoved(request, rival, moved.Report);
             Advance(service, endsRound: false);
         }
         catch (IOException e)
@@ -314,15 +338,13 @@ public sealed class ServiceAddressActor(
 
     private sealed record RoundEnded(LocalService Service);
 
-    private sealed record ReleaseDue(RecordClaim Request);
+    private sealed record Journaled(RecordClaim Request, bool IsStored);
+
+    private sealed record Settled(RecordClaim Request);
+
+    private sealed record MoveDue(LocalService Service, RecordClaim Request, HolderMove Move, string? Rival);
 
     private sealed record MoveFailed(LocalService Service);
 
-    private sealed record Moved(
-        LocalService Service,
-        RecordClaim Request,
-        HolderMove Move,
-        string? Rival,
-        KernelReport Report
-    );
+    private sealed record Moved(MoveDue Due, KernelReport Report);
 }

@@ -12,7 +12,7 @@ public sealed class ServiceAddressStep(NodeContext node, NetlinkWorkerPool netli
 
     public override async Task Plan(ReconcilePlan plan)
     {
-        var view = DesiredServices.Release(plan.View, node.ReadModels.AbandonedAddresses.Current);
+        var view = DesiredServices.WithClaims(plan.View, node.ReadModels.UnjournaledClaims.Current);
         var isUsed = view.Networks.Values.Any(n => n.Spec is { HasServiceAddresses: true });
         var routes = isUsed ? await FindRoutes(view, plan.PeerRoutes, plan.Observed) : [];
         var (wanted, present) =

@@ -31,6 +31,7 @@ internal sealed class ServiceSession(NodeContext node, LocalService local, IServ
     private HolderState _state = HolderState.Initial;
     private ServiceSituation _situation = new(node.Host, IsRouted: false, []);
     private ProbeRound _round = ProbeRound.None;
+    private ResponderCheck _check = ResponderCheck.Initial;
     private NetworkSpec _spec = null!;
     private int _unservedRounds;
     private (string? Text, int Rounds) _latestObstacle;
@@ -46,15 +47,10 @@ internal sealed class ServiceSession(NodeContext node, LocalService local, IServ
 
     public IEnumerable<EndpointId> Ready => _members.Where(m => m.Problem is null).Select(m => m.Endpoint.Endpoint);
 
-    /// <summary>Whether a ready container here holds the address, and no other host claims it.</summary>
-    public bool IsUncontested => Holder is { Problem: null } && !_peers.Exists(p => p.Role.IsHolder);
-
-    /// <summary>Whether the holder has lost the address or its redirect, for example by flushing its link.</summary>
-    public bool NeedsRepair =>
-        !IsMoving
-        && !_spec.HasNat
-        && Holder is { Link: { IsUsable: true } link }
-        && (!link.Addresses.Contains(local.Address) || (!link.Redirected.Contains(local.Address) && CanRedirect));
+    /// <summary>
+    /// Whether a standby has the address, or the holder has lost it or its redirect, for example by flushing its link.
+    /// </summary>
+    public bool NeedsRepair => !IsMoving && !_spec.HasNat && _members.Exists(DiffersFromClaim);
 
     /// <summary>A redirect needs the holder's own address, and a kernel without the modules refuses it.</summary>
     private bool CanRedirect =>
@@ -92,9 +88,10 @@ internal sealed class ServiceSession(NodeContext node, LocalService local, IServ
     /// <returns>The change to journal, or null if there is none.</returns>
     public (RecordClaim Request, HolderMove Move)? Step(bool endsRound)
     {
-        var ownMac = _models.Kernel.Current.Observed.Link(local.Parent)?.Mac ?? "";
         var before = _state;
-        (_state, var move) = HolderRule.Step(before, _situation, endsRound ? _round.End(probe, ownMac) : null);
+        (_state, var move) = HolderRule.Step(before, _situation, endsRound ? EndRound() : null);
+        if (HolderRule.StartsRound(before, _state))
+            _check = ResponderCheck.Initial;
         NeedsRound |= endsRound || HolderRule.StartsRound(before, _state);
         if (endsRound)
             UpdateObstacle();
@@ -116,8 +113,8 @@ internal sealed class ServiceSession(NodeContext node, LocalService local, IServ
     {
         NeedsRound = false;
         var holder = _peers.Find(p => (p.Endpoint.Host, p.Role.Claim) == _state.Watched);
-        // A standby spares the LAN its broadcasts while the holder replies. A holder looks for any rival.
-        var known = _situation.Claim == 0 && _state.Replies > 0 ? _state.Responder : null;
+        // A standby spares the LAN its broadcasts while the holder's host replies.
+        var known = _situation is { Claim: 0, IsRouted: true } && _state.Replies > 0 ? _state.Responder : null;
         var target =
             _situation is { Claim: 0, HasStandby: false } ? null
             : !_situation.IsRouted ? new ProbeTarget(local.Address)
@@ -130,6 +127,8 @@ internal sealed class ServiceSession(NodeContext node, LocalService local, IServ
         )
         {
             Sender = _state.NeedsWitness ? FindLanLink() : null,
+            Candidates = target is null ? [] : _check.Candidates,
+            ExpectsMember = holder is not null,
         };
         if (_state.NeedsWitness && _situation.IsRouted && node.Fabric.GetVtep(_spec) is { Address: var own })
             _round = _round.WithDistantWitnesses(local.Parent, FindRouters(own), _state.Watched?.Host, _models);
@@ -157,6 +156,32 @@ internal sealed class ServiceSession(NodeContext node, LocalService local, IServ
     public void Dispose() => probe.Dispose();
 
     private static string GetName(EndpointState endpoint) => endpoint.Names.GetDisplayName(endpoint.Name);
+
+    private bool DiffersFromClaim(Member member) =>
+        member.Link is { IsUsable: true } link
+        && (
+            link.Addresses.Contains(local.Address) != (member.Claim > 0)
+            || (member.Claim > 0 && !link.Redirected.Contains(local.Address) && CanRedirect)
+        );
+
+    /// <summary>Returns the outcome, or null if the replies need a confirmation first.</summary>
+    private ProbeOutcome? EndRound()
+    {
+        var replies = probe.Collect();
+        var outcome = _round.End(replies, _models.Kernel.Current.Observed.Link(local.Parent)?.Mac ?? "");
+        if (_situation.IsRouted || _round.Target is null)
+        {
+            _check = ResponderCheck.Initial;
+            return outcome;
+        }
+
+        var isVouchedFor = _situation.Claim == 0 && HolderRule.HasReadyHolder(_state, _situation);
+        (_check, var isDecided, var responder) = _check.End(
+            [.. replies.Where(r => r.Address == local.Address)],
+            isVouchedFor
+        );
+        return isDecided ? outcome with { Responder = responder } : null;
+    }
 
     /// <summary>A starting container passes several obstacles, so only a lasting one replaces another.</summary>
     private void UpdateObstacle()

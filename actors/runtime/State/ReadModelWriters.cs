@@ -35,7 +35,7 @@ public sealed class ReadModelWriters
 
     public Latest<ImmutableHashSet<(EndpointId Endpoint, Ip Address)>> ReadyMembers { get; } = new([]);
 
-    public Latest<ImmutableHashSet<(EndpointId Endpoint, Ip Address)>> AbandonedAddresses { get; } = new([]);
+    public Latest<ImmutableDictionary<(EndpointId Endpoint, Ip Address), long>> UnjournaledClaims { get; } = new([]);
 
     public Latest<ImmutableArray<Func<ReadModels, IEnumerable<HealthCondition>>>> FeatureConditions { get; } = new([]);
 

@@ -108,9 +108,9 @@ public sealed record ReadModels(HostViewStore View) : IContainerModels
     /// <summary>The local endpoints that could serve a service address.</summary>
     public ILatest<ImmutableHashSet<(EndpointId Endpoint, Ip Address)>> ReadyMembers => Writers.ReadyMembers;
 
-    /// <summary>The released service addresses whose release has not been journaled yet.</summary>
-    public ILatest<ImmutableHashSet<(EndpointId Endpoint, Ip Address)>> AbandonedAddresses =>
-        Writers.AbandonedAddresses;
+    /// <summary>The claims to service addresses that are in force, but still wait for the disk.</summary>
+    public ILatest<ImmutableDictionary<(EndpointId Endpoint, Ip Address), long>> UnjournaledClaims =>
+        Writers.UnjournaledClaims;
 
     /// <summary>This host's networks that have <c>discovery=on</c>.</summary>
     public ILatest<ImmutableHashSet<NetworkId>> DiscoveryNetworks => Writers.DiscoveryNetworks;

@@ -50,6 +50,8 @@ public sealed partial class FakeKernel
 
         public void Send(ProbeTarget target) { }
 
+        public void Confirm(Ip address, string mac, bool isMember) { }
+
         public ImmutableArray<ProbeReply> Collect() => [new(Gateway, "02:00:00:00:00:fe")];
 
         public void Announce(ServiceBinding binding, string? mac) { }

@@ -94,16 +94,23 @@ internal static class ProbeFrames
     /// Builds an ordinary solicitation, which does not contest the address either. Its source is the link-local address
     /// that is derived from the MAC address, so the reply arrives even if the link has no IPv6.
     /// </summary>
-    public static byte[] Resolve6(ReadOnlySpan<byte> mac, Ip target)
+    public static byte[] Resolve6(ReadOnlySpan<byte> mac, Ip target, bool isUnicast = false)
     {
         const byte SourceMacOption = 1;
         byte[] source = [0xfe, 0x80, 0, 0, 0, 0, 0, 0, (byte)(mac[0] ^ 2), .. mac[1..3], 0xff, 0xfe, .. mac[3..]];
-        return Solicit(mac, target, source, [SourceMacOption, 1, .. mac]);
+        return Solicit(mac, target, source, [SourceMacOption, 1, .. mac], isUnicast);
     }
 
-    public static byte[] Solicit(ReadOnlySpan<byte> mac, Ip target) => Solicit(mac, target, new byte[16], []);
+    public static byte[] Solicit(ReadOnlySpan<byte> mac, Ip target) =>
+        Solicit(mac, target, new byte[16], [], isUnicast: false);
 
-    private static byte[] Solicit(ReadOnlySpan<byte> mac, Ip target, byte[] source, ReadOnlySpan<byte> options)
+    private static byte[] Solicit(
+        ReadOnlySpan<byte> mac,
+        Ip target,
+        byte[] source,
+        ReadOnlySpan<byte> options,
+        bool isUnicast
+    )
     {
         const int OptionsOffset = 24;
         var length = OptionsOffset + options.Length;
@@ -116,7 +123,7 @@ internal static class ProbeFrames
             [0x33, 0x33, .. group[12..]],
             Packets.ETH_P_IPV6
         );
-        WriteIpv6(frame, length, source, group);
+        WriteIpv6(frame, length, source, isUnicast ? address : group);
         var icmp = frame.AsSpan(EthernetHeader + Ipv6Header);
         icmp[0] = Solicitation;
         address.CopyTo(icmp[8..]);
@@ -188,6 +195,21 @@ internal static class ProbeFrames
             ),
             _ => null,
         };
+    }
+
+    /// <summary>
+    /// Returns whether a reply that <see cref="ParseReply"/> accepts answers a probe without a source, or is Linux's
+    /// reply to a unicast solicitation. A switch that replies from its cache adds the MAC address as an option.
+    /// </summary>
+    public static bool IsConfirmation(ReadOnlySpan<byte> frame)
+    {
+        const byte SolicitedFlag = 0x40;
+        const int LengthWithoutOptions = 24;
+        var body = frame[EthernetHeader..];
+        return BinaryPrimitives.ReadUInt16BigEndian(frame[(2 * MacBytes)..]) == Packets.ETH_P_ARP
+            ? body.Slice(24, 4) is [0, 0, 0, 0]
+            : (body[Ipv6Header + 4] & SolicitedFlag) == 0
+                || BinaryPrimitives.ReadUInt16BigEndian(body[4..]) == LengthWithoutOptions;
     }
 
     /// <summary>Parses a MAC address in <c>ip link</c> format.</summary>

@@ -56,22 +56,26 @@ public sealed class ServiceProbe(LinkName parent, IpFamily family) : IServicePro
         }
     }
 
-    public void Send(ProbeTarget target)
-    {
-        if (FindParent() is not { } link)
-            return;
-        try
+    public void Send(ProbeTarget target) =>
+        UseParent(link =>
         {
             if (target.IsOnLink)
                 SendFrame(link, target);
             else
                 Ping(target.Address);
-        }
-        catch (Exception e) when (e is SocketException || IsLinkDown(e))
+        });
+
+    public void Confirm(Ip address, string mac, bool isMember) =>
+        UseParent(link =>
         {
-            CloseSockets();
-        }
-    }
+            var own = ProbeFrames.MacOf(link.Mac);
+            var frame =
+                address.IsV4 ? ProbeFrames.Arp(own, address)
+                : isMember ? ProbeFrames.Resolve6(own, address, isUnicast: true)
+                : ProbeFrames.Solicit(own, address);
+            ProbeFrames.MacOf(mac).CopyTo(frame, 0);
+            GetSocket(link, address.Family).Send(frame);
+        });
 
     public ImmutableArray<ProbeReply> Collect()
     {
@@ -84,7 +88,7 @@ public sealed class ServiceProbe(LinkName parent, IpFamily family) : IServicePro
                 for (var n = 0; n < MaxFrames && socket.Receive(frame) is > 0 and var length; n++)
                 {
                     if (ProbeFrames.ParseReply(frame[..length]) is var (address, mac) && mac != _link?.Mac)
-                        replies.Add(new(address, mac));
+                        replies.Add(new(address, mac) { IsConfirmed = ProbeFrames.IsConfirmation(frame[..length]) });
                 }
             }
         }
@@ -212,11 +216,27 @@ public sealed class ServiceProbe(LinkName parent, IpFamily family) : IServicePro
         return (_link = link) is { Up: true, Running: true, Mac.Length: > 0 } ? link : null;
     }
 
+    private void UseParent(Action<ObservedLink> send)
+    {
+        if (FindParent() is not { } link)
+            return;
+        try
+        {
+            send(link);
+        }
+        catch (Exception e) when (e is SocketException || IsLinkDown(e))
+        {
+            CloseSockets();
+        }
+    }
+
+    private PacketSocket GetSocket(ObservedLink link, IpFamily of) =>
+        _sockets.GetValueOrDefault(of) ?? (_sockets[of] = _connection.RunInHost(() => OpenSocket(link.Index, of)));
+
     private void SendFrame(ObservedLink link, ProbeTarget target)
     {
         var (address, mac) = (target.Address, ProbeFrames.MacOf(link.Mac));
-        if (!_sockets.TryGetValue(address.Family, out var socket))
-            socket = _sockets[address.Family] = _connection.RunInHost(() => OpenSocket(link.Index, address.Family));
+        var socket = GetSocket(link, address.Family);
 
         // A machine that is configuring the address would take a probe without a source for a duplicate.
         var own = address.IsV4

@@ -38,7 +38,7 @@ public sealed class ProbeRoundTests
 
         round.Send(probe);
 
-        Assert.Equal(hasWitness, round.End(probe, "").HasWitness);
+        Assert.Equal(hasWitness, round.End(probe.Collect(), "").HasWitness);
     }
 
     private static ClusterMember Member(HostId host, string address) =>
@@ -58,6 +58,8 @@ public sealed class ProbeRoundTests
         public ImmutableArray<ProbeReply> Collect() => ImmutableInterlocked.InterlockedExchange(ref _replies, []);
 
         public ImmutableArray<Ip> FindGateways(ServiceBinding binding) => throw new NotSupportedException();
+
+        public void Confirm(Ip address, string mac, bool isMember) => throw new NotSupportedException();
 
         public void Announce(ServiceBinding binding, string? mac) => throw new NotSupportedException();
 

@@ -71,7 +71,7 @@ internal sealed class DirectoryActor(NodeContext node, Latest<Feed> ownFeed) : U
                         _models.DockerContainers.NextChange,
                         _models.PodmanHealth.NextChange,
                         _models.ReadyMembers.NextChange,
-                        _models.AbandonedAddresses.NextChange,
+                        _models.UnjournaledClaims.NextChange,
                         _models.Discovery.Containers.NextChange,
                         IsVoter ? _models.Cluster.NextChange : _models.View.NextChange
                     )
@@ -102,7 +102,7 @@ internal sealed class DirectoryActor(NodeContext node, Latest<Feed> ownFeed) : U
 
     private EndpointDirectory ApplyOwnChanges(EndpointDirectory directory)
     {
-        var view = DesiredServices.Release(_models.View.Current, _models.AbandonedAddresses.Current);
+        var view = DesiredServices.WithClaims(_models.View.Current, _models.UnjournaledClaims.Current);
         var degraded = new LinkProblemIndex(_models.Kernel.Current, view).FindEndpoints(view);
         var feed = _own.Update(
             ownFeed.Current,
