@@ -33,6 +33,9 @@ internal sealed class LateFilterTables(IFilterTables tables) : IFilterTables
 
     public FilterResult Apply(HostFilter host, FilterMode mode) => Locked(() => tables.Apply(host, mode));
 
+    public KernelFault? Apply(IReadOnlyCollection<Quarantine> quarantines, bool keepsOthers) =>
+        Locked(() => tables.Apply(quarantines, keepsOthers));
+
     public KernelFault? Probe() => Locked(tables.Probe);
 
     public bool HasLostConnections() => Locked(tables.HasLostConnections);

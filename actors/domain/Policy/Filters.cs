@@ -138,6 +138,32 @@ public sealed record HostFilter(ImmutableArray<EndpointFilter> Endpoints, bool K
     public override int GetHashCode() => Endpoints.Length;
 }
 
+/// <summary>A closed container whose packets the host drops, because it may start before it has filters.</summary>
+public sealed record Quarantine(EndpointId Endpoint, LinkName Parent, ImmutableArray<Prefix> Addresses)
+{
+    /// <summary>The name of an inet and a netdev table on the host.</summary>
+    public const string Table = "ipvland_quarantine";
+
+    public bool Equals(Quarantine? other) =>
+        other is not null
+        && (Endpoint, Parent) == (other.Endpoint, other.Parent)
+        && Addresses.SequenceEqual(other.Addresses);
+
+    public override int GetHashCode() => Endpoint.GetHashCode();
+
+    /// <summary>Returns the quarantine for a container's filter, or null if that denies nothing by default.</summary>
+    public static Quarantine? For(EndpointFilter? filter, LinkName? parent)
+    {
+        var closed = filter?.Addresses.Where(a =>
+            a is { IsStandby: false, IsDelegated: false }
+            && (a.Inbound.Default == FilterVerdict.Deny || a.Outbound.Default == FilterVerdict.Deny)
+        );
+        return parent is { } link && closed?.Any() == true
+            ? new(filter!.Endpoint, link, [.. closed.Select(a => a.Local)])
+            : null;
+    }
+}
+
 public enum FilterMode : byte
 {
     /// <summary>Writes the difference from the last write. A container without its link is left alone.</summary>
@@ -176,6 +202,10 @@ public interface IFilterTables : IDisposable
 
     /// <summary>Updates the host's table atomically, and deletes it if it is empty.</summary>
     FilterResult Apply(HostFilter host, FilterMode mode);
+
+    /// <summary>Replaces the quarantines, and returns the error or null.</summary>
+    /// <param name="keepsOthers">Whether those that a previous process installed remain.</param>
+    KernelFault? Apply(IReadOnlyCollection<Quarantine> quarantines, bool keepsOthers);
 
     /// <summary>Writes a sample of a closed container's tables in a temporary namespace.</summary>
     /// <returns>The error, or null if the kernel accepts them.</returns>

@@ -81,6 +81,10 @@ internal sealed class FilterActor(NodeContext node, Func<IFilterTables> openTabl
             case HostTableFound:
                 _isRoundDue |= _filters.AdoptHostTable();
                 break;
+            case QuarantineFound:
+                _filters.AdoptQuarantines();
+                _isRoundDue = true;
+                break;
             case Signal.Step when _isInRound && _filters.ContinueRound():
                 Self.Tell(Signal.Step, ActorRefs.NoSender);
                 break;

@@ -16,7 +16,8 @@ internal sealed partial class FilterReconciler
             {
                 yield return HealthCondition.Error(
                     HealthCodes.PolicyUnenforced,
-                    $"{GetName(endpoint)} has no filters, because ipvland cannot see "
+                    $"{GetName(endpoint)} has no filters{(_quarantines.Contains(endpoint) ? " and is blocked" : "")}, "
+                        + "because ipvland cannot see "
                         + installed.Container.Sandbox.Path,
                     "Unless its container is still starting, run ipvland in dockerd's mount namespace, or remove the "
                         + "endpoint if the container is gone."
@@ -28,6 +29,8 @@ internal sealed partial class FilterReconciler
             yield return Unenforced("no container can join a network that needs policy filters", unsupported);
         if (_host.Fault is { } hostFault)
             yield return Unenforced("the host's policy table is outdated or missing", hostFault);
+        if (_quarantines.Fault is { } quarantineFault)
+            yield return Unenforced("the table that blocks starting containers is outdated", quarantineFault);
         foreach (var place in _gaps.Where(g => HasPassed(g.Value, GapLifetime)).Select(g => g.Key).ToList())
             _gaps.Remove(place);
         foreach (var place in _gaps.Keys)
@@ -36,7 +39,7 @@ internal sealed partial class FilterReconciler
                 HealthCodes.PolicyRestored,
                 $"the filters of {place} were missing or changed for a time, and have been restored",
                 "Check for containers with NET_ADMIN and for firewall reloads. Docker before 28 can also start a "
-                    + "container before its filters exist."
+                    + "container before its filters exist. A closed one is blocked for that time."
             );
         }
 

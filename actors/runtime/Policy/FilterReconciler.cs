@@ -24,6 +24,7 @@ internal sealed partial class FilterReconciler : IDisposable
     private readonly NodeContext _node;
     private readonly ReadModels _models;
     private readonly Lazy<IFilterTables> _tables;
+    private readonly QuarantineKeeper _quarantines;
     private readonly Action _onHostTableDeleted;
     private readonly Dictionary<EndpointId, Installed> _installed = [];
     private readonly HashSet<EndpointId> _awaited = [];
@@ -59,7 +60,7 @@ internal sealed partial class FilterReconciler : IDisposable
     public FilterReconciler(NodeContext node, Func<IFilterTables> openTables, Action onHostTableDeleted)
     {
         (_node, _models, _tables) = (node, node.ReadModels, new(openTables));
-        _onHostTableDeleted = onHostTableDeleted;
+        (_onHostTableDeleted, _quarantines) = (onHostTableDeleted, new(_tables));
         (_startRevision, _lastVerified) = (_models.Catalogue.Current.Policy.Revision, Now);
 
         // Looking for tables loads nftables, which a host that has never had a policy is spared.
@@ -73,6 +74,7 @@ internal sealed partial class FilterReconciler : IDisposable
         }
 
         (_host.Filter, _waitingSince, _models.Policy.HasFilters) = (null, Now, true);
+        _quarantines.Invalidate();
     }
 
     /// <summary>Whether a container runtime has yet to create a namespace or move a link.</summary>
@@ -85,7 +87,7 @@ internal sealed partial class FilterReconciler : IDisposable
     public bool NeedsRound => _changed.Count > 0;
 
     public IEnumerable<KernelFault> Faults =>
-        _installed.Values.Select(i => i.Result?.Fault).Append(_host.Fault).OfType<KernelFault>();
+        _installed.Values.Select(i => i.Result?.Fault).Concat([_host.Fault, _quarantines.Fault]).OfType<KernelFault>();
 
     private long Now => _node.Clock.GetTimestamp();
 
@@ -132,6 +134,7 @@ internal sealed partial class FilterReconciler : IDisposable
         }
 
         UpdateRemote();
+        WriteQuarantines();
         UpdateHost(_roundMode);
         if (!NeedsRound)
             _plan!.DropUnusedGroups(GetHostFilters());
@@ -145,10 +148,13 @@ internal sealed partial class FilterReconciler : IDisposable
         if (mode == FilterMode.Prepare)
             _inherited.Remove(endpoint);
         UpdateContainer(endpoint, mode);
+        WriteQuarantines();
         UpdateHost(null);
         _changed.Remove(endpoint);
         return _installed.GetValueOrDefault(endpoint) is { } installed
-            ? installed.Result?.Fault ?? (installed.OnHost is null ? null : _host.Fault)
+            ? installed.Result?.Fault
+                ?? (_quarantines.Contains(endpoint) ? _quarantines.Fault : null)
+                ?? (installed.OnHost is null ? null : _host.Fault)
             : null;
     }
 
@@ -160,6 +166,7 @@ internal sealed partial class FilterReconciler : IDisposable
         fault = GetRemovalFault(fault);
         if (fault is null)
             Forget(endpoint);
+        WriteQuarantines();
         return fault;
     }
 
@@ -167,6 +174,14 @@ internal sealed partial class FilterReconciler : IDisposable
     {
         foreach (var endpoint in _awaited.Union(_overdue).ToList())
             UpdateContainer(endpoint, FilterMode.Update);
+        WriteQuarantines();
+    }
+
+    /// <summary>Has the next round delete the quarantines that no endpoint needs.</summary>
+    public void AdoptQuarantines()
+    {
+        _quarantines.Invalidate();
+        _models.Policy.HasFilters = true;
     }
 
     public void VerifyHost() => UpdateHost(FilterMode.Verify);
@@ -299,6 +314,12 @@ internal sealed partial class FilterReconciler : IDisposable
             next = next with { Since = Now };
         _installed[id] = next with { Result = result, Written = Now };
         _awaited.Remove(id);
+        var isUnprotected = result.Fault is null ? !result.HasSandbox : _quarantines.Contains(id);
+        var parent = _plan.View.Networks.GetValueOrDefault(container.Network)?.Parent?.Name;
+        _quarantines.Set(
+            id,
+            isUnprotected && container.Sandbox.Inode == 0 ? Quarantine.For(container.Filter, parent) : null
+        );
         if (result.TrackingFault is { } untracked)
             _untracked = (untracked, GetName(id), Now);
         if (isMoving && result is { Fault: null, HasLink: false } && !HasPassed(next.Since, GracePeriod))
@@ -311,6 +332,8 @@ internal sealed partial class FilterReconciler : IDisposable
         else if ((result.WasMissing && last is not null) || (result.HasChanged && wasComplete))
             _gaps[GetName(id)] = Now;
     }
+
+    private void WriteQuarantines() => _quarantines.Write(() => _inherited.Any(id => _installed[id].Result is null));
 
     private void UpdateRemote()
     {
@@ -355,7 +378,8 @@ internal sealed partial class FilterReconciler : IDisposable
                 _hostWatch ??= _tables.Value.Watch(_onHostTableDeleted);
         }
 
-        _models.Policy.HasFilters = _installed.Count > 0 || _host != (HostFilter.Empty, null);
+        _models.Policy.HasFilters =
+            _installed.Count > 0 || _host != (HostFilter.Empty, null) || _quarantines.Fault is not null;
     }
 
     private IEnumerable<Denial> ReadDenials(ContainerFilter? place)
@@ -375,6 +399,7 @@ internal sealed partial class FilterReconciler : IDisposable
     private void Forget(EndpointId endpoint)
     {
         _models.Dns.Policy.Remove(endpoint);
+        _quarantines.Set(endpoint, null);
         _installed.Remove(endpoint);
         _inherited.Remove(endpoint);
         _awaited.Remove(endpoint);

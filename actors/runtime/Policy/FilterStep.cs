@@ -23,6 +23,8 @@ public sealed class FilterStep(PolicyState policy, IActorRef filters) : Reconcil
     {
         if (plan.Observed.Tables.Contains(HostFilter.Table))
             filters.Tell(new HostTableFound(), ActorRefs.NoSender);
+        if (plan.Observed.Tables.Contains(Quarantine.Table))
+            filters.Tell(new QuarantineFound(), ActorRefs.NoSender);
         return Task.CompletedTask;
     }
 
@@ -63,5 +65,7 @@ internal sealed record SyncFilters;
 
 /// <summary>The host has a policy table. A saved firewall may have created it.</summary>
 internal sealed record HostTableFound;
+
+internal sealed record QuarantineFound;
 
 internal sealed record FiltersApplied(KernelFault? Fault);

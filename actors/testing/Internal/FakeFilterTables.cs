@@ -12,6 +12,8 @@ public sealed class FakeFilterTables(FakeKernel kernel) : IFilterTables
 
     public HostFilter Host { get; private set; } = HostFilter.Empty;
 
+    public ImmutableArray<Quarantine> Quarantines { get; private set; } = [];
+
     /// <summary>The error of every write, or null.</summary>
     public KernelFault? Fault { get; set; }
 
@@ -54,6 +56,13 @@ public sealed class FakeFilterTables(FakeKernel kernel) : IFilterTables
         var wasMissing = Host.Endpoints.IsEmpty && !host.Endpoints.IsEmpty;
         Host = host;
         return new(null) { WasMissing = wasMissing };
+    }
+
+    public KernelFault? Apply(IReadOnlyCollection<Quarantine> quarantines, bool keepsOthers)
+    {
+        if (Fault is null)
+            Quarantines = [.. quarantines];
+        return quarantines.Count > 0 ? Fault : null;
     }
 
     public KernelFault? Probe() => Fault;

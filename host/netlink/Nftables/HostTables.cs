@@ -8,7 +8,7 @@ namespace IpvlanActors.Netlink.Nftables;
 /// <summary>Finds ipvland's nftables tables, which a saved firewall can bring back at any time.</summary>
 internal static class HostTables
 {
-    private static readonly string[] Names = [NatRules.Table, HostFilter.Table, HostEncryption.Table];
+    private static readonly string[] Names = [NatRules.Table, HostFilter.Table, Quarantine.Table, HostEncryption.Table];
 
     /// <summary>Lists those in the calling thread's namespace.</summary>
     public static ImmutableArray<string> List() => [.. ListAll().Intersect(Names)];

@@ -99,6 +99,22 @@ public sealed class FilterTables : IFilterTables
                 return new FilterResult(null) { WasMissing = !existed && hasChanged, HasChanged = hasChanged };
             }));
 
+    public KernelFault? Apply(IReadOnlyCollection<Quarantine> quarantines, bool keepsOthers) =>
+        Catch(() =>
+        {
+            _connection.ClearIndexCache();
+            var (inet, netdev) = _layout.ForQuarantines(
+                quarantines.Where(q => _connection.IndexOf(q.Parent) != 0),
+                keepsOthers
+            );
+            return _connection.UseNetfilter(null, socket =>
+            {
+                _writer.Write(socket, NFPROTO_INET, Quarantine.Table, inet);
+                _writer.Write(socket, NFPROTO_NETDEV, Quarantine.Table, netdev);
+                return new FilterResult(null);
+            });
+        }).Fault;
+
     public bool HasLostConnections()
     {
         var wasFlushed = Catch(() =>

@@ -5,18 +5,26 @@ using Xunit;
 namespace IpvlanActors.Tests.Lab.Policy;
 
 /// <summary>Docker before 28 creates the namespace after the join, and does not wait for its filters.</summary>
-[Trait("run", "full")]
 public sealed class LateFilterTests(DockerHostFixture fixture) : DockerHostTestBase(fixture)
 {
     private const string Gateway = "192.168.1.1";
 
     [DockerFact]
-    public async Task Container_that_starts_before_its_filters_is_closed_later_and_reported()
+    public Task Container_that_starts_before_its_filters_is_blocked_and_reported() =>
+        StartLate($"--subnet=192.168.1.0/24 --gateway={Gateway}");
+
+    [DockerFact]
+    [Trait("run", "full")]
+    public async Task Routed_container_that_starts_before_its_filters_is_blocked_too()
     {
-        await Docker.RunChecked(
-            $"network create -d ipvland --subnet=192.168.1.0/24 --gateway={Gateway} "
-                + "-o parent=eth0 -o policy=closed shop"
-        );
+        await Router.Ip("route replace 10.77.0.0/24 via 192.168.1.250");
+        await StartLate("--subnet=10.77.0.0/24 -o ipvlan_mode=l3");
+    }
+
+    private async Task StartLate(string options)
+    {
+        await Host.Daemon.Restart(); // The warning of an earlier test lasts for minutes.
+        await Docker.RunChecked($"network create -d ipvland {options} -o parent=eth0 -o policy=closed shop");
         var id = await Docker.RunChecked("create --net=shop --name=web --stop-signal=KILL -i alpine /bin/sh");
         var hostnameFile = $"{(await Docker.Get("/info"))!["DockerRootDir"]}/containers/{id}/hostname";
 
@@ -31,7 +39,12 @@ public sealed class LateFilterTests(DockerHostFixture fixture) : DockerHostTestB
             {
                 await Docker.SetContainerdSuspended(false);
                 await start;
-                Assert.True(await Docker.CanPing("web", Gateway));
+                var received = await CountPings(Router.Run("cat", "/proc/net/snmp"));
+                Assert.False(await Docker.CanPing("web", Gateway, seconds: 0));
+                Assert.Equal(received, await CountPings(Router.Run("cat", "/proc/net/snmp")));
+                var address = await Docker.RunChecked("inspect -f {{.NetworkSettings.Networks.shop.IPAddress}} web");
+                Assert.False(await Router.PingOnce(address));
+                Assert.Equal(0, await CountPings(Docker.Run("exec web cat /proc/net/snmp")));
             });
         }
         finally
@@ -46,6 +59,19 @@ public sealed class LateFilterTests(DockerHostFixture fixture) : DockerHostTestB
             Host
         );
         Assert.False(await Docker.CanPing("web", Gateway, seconds: 0));
+        Assert.DoesNotContain("quarantine", (await Host.Namespace.Run("nft", "list tables")).Out);
+
+        await Host.Ctl.RunChecked($"policy allow shop/web {Gateway}");
+        Assert.True(await Docker.CanPing("web", Gateway));
+        await Host.Ctl.RunChecked($"policy rm shop/web {Gateway}");
+    }
+
+    /// <summary>Returns the number of echo requests that a namespace has received.</summary>
+    private static async Task<int> CountPings(Task<ShellResult> snmp)
+    {
+        var rows = (await snmp).Out.Split('\n').Where(l => l.StartsWith("Icmp:", StringComparison.Ordinal)).ToList();
+        var column = Array.IndexOf(rows[0].Split(' '), "InEchos");
+        return int.Parse(rows[1].Split(' ')[column], System.Globalization.CultureInfo.InvariantCulture);
     }
 
     private async Task<IEnumerable<string>> GetWarnings() =>
