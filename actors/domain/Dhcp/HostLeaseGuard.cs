@@ -103,6 +103,8 @@ public sealed class HostLeaseGuard(LeaseAcquisition acquisition, string mac, Imm
 
     public void Receive(DhcpReply reply, DateTimeOffset now)
     {
+        if (_discover is not null && Enum.GetValues<Step>().All(step => reply.Transaction != GetTransaction(step)))
+            acquisition.OnReplyToOther(now);
         if (_step == Step.Discover)
         {
             if (reply.Transaction == _discover?.Transaction)

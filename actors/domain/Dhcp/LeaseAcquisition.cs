@@ -43,6 +43,9 @@ public sealed class LeaseAcquisition(
     private DateTimeOffset _deadline = deadline;
     private DateTimeOffset _sendAt = start;
     private DateTimeOffset _requestedAt;
+
+    /// <summary>When the offer arrived, or when a server last replied to another client after that.</summary>
+    private DateTimeOffset _waitingSince;
     private DhcpReply? _offer;
     private int _sent;
     private int _restarts;
@@ -82,7 +85,7 @@ public sealed class LeaseAcquisition(
 
     public DateTimeOffset NextPoll => Min(_sendAt, Deadline);
 
-    private DateTimeOffset Deadline => _offer is null ? _deadline : Min(_requestedAt + Timeout, ConfirmationLimit);
+    private DateTimeOffset Deadline => _offer is null ? _deadline : Min(_waitingSince + Timeout, ConfirmationLimit);
 
     private uint Transaction => unchecked(transaction + (uint)_restarts);
 
@@ -154,6 +157,16 @@ public sealed class LeaseAcquisition(
     /// <summary>Gives a server that has responded another <see cref="Timeout"/>, as after an offer.</summary>
     internal void ExtendDeadline(DateTimeOffset now) => _deadline = Min(now + Timeout, ConfirmationLimit);
 
+    /// <summary>Keeps waiting while a server is serving other clients, because dnsmasq serves one at a time.</summary>
+    internal void OnReplyToOther(DateTimeOffset now)
+    {
+        if (IsFinished(now))
+            return;
+        _waitingSince = now;
+        if (Failure is null)
+            ExtendDeadline(now);
+    }
+
     internal void ReportFailure(string? failure) => Failure = failure;
 
     internal void Abort(string failure, DateTimeOffset now) => (Failure, _deadline) = (failure, now);
@@ -174,7 +187,7 @@ public sealed class LeaseAcquisition(
 
         if (problem is null)
         {
-            (_offer, _requestedAt, _sendAt, _sent) = (offer, now, now, 0);
+            (_offer, _requestedAt, _waitingSince, _sendAt, _sent) = (offer, now, now, now, 0);
             Failure =
                 $"server {offer.Server} offered {offer.Address} but did not confirm it in time. {SlowServerAdvice}, "
                 + "or check the server's log";

@@ -25,11 +25,14 @@ internal sealed class DhcpLan(Netns router) : IAsyncDisposable
     /// <summary>Whether dnsmasq renews a lease that it has no record of. Otherwise it refuses.</summary>
     public bool IsAuthoritative { get; set; } = true;
 
+    /// <summary>Whether dnsmasq pings each new address for 3 s, during which it serves no other client.</summary>
+    public bool Pings { get; set; }
+
     public static string? GetSkipReason(string program) =>
         Machine.SkipReason
         ?? (File.Exists(program) ? null : $"{program} not found. Run 'tests/run lab --full', which installs it.");
 
-    /// <summary>Starts dnsmasq with leases of one hour. Its ping of each new address would add 3 s to a join.</summary>
+    /// <summary>Starts dnsmasq with leases of one hour.</summary>
     public Task StartDnsmasq(params string[] options) =>
         Start(
             "sockets bound exclusively",
@@ -41,7 +44,7 @@ internal sealed class DhcpLan(Netns router) : IAsyncDisposable
                 "--user=root",
                 "--interface=eth0",
                 "--bind-interfaces",
-                "--no-ping",
+                .. Pings ? [] : (string[])["--no-ping"],
                 .. IsAuthoritative ? (string[])["--dhcp-authoritative"] : [],
                 "--dhcp-range=192.168.1.100,192.168.1.199,255.255.255.0,1h",
                 $"--dhcp-leasefile={_folder}/leases",

@@ -44,6 +44,16 @@ public class HostLeaseGuardTests
     }
 
     [Fact]
+    public void Client_keeps_waiting_while_the_server_replies_to_others()
+    {
+        var first = Poll(0, OtherHardwareType);
+        var other = first with { Transaction = 7 };
+        Respond(other, 8);
+        Respond(other, 16);
+        Assert.Equal((false, true), (_guard.IsFinished(After(24)), _guard.IsFinished(After(25))));
+    }
+
+    [Fact]
     public void Silent_LAN_never_gets_the_discover()
     {
         Assert.Equal([OtherHardwareType, Anonymous], PollUntilFinished(0).Distinct());
