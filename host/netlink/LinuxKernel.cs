@@ -178,6 +178,8 @@ public sealed class LinuxKernel : IKernel
         return [.. hops.Select(_neighbours.Check)];
     }
 
+    public ImmutableArray<Ip> FindUnresolvedNeighbours() => _neighbours.FindUnresolved();
+
     public Task<ImmutableArray<ProbeReply>> ProbeAddresses(
         LinkName link,
         IpvlanMode mode,

@@ -105,6 +105,8 @@ internal sealed partial record NodeParts
 
         public (Sandbox? Sandbox, KernelFault? Fault) ResolveSandbox(string path) => kernel.ResolveSandbox(path);
 
+        public ImmutableArray<Ip> FindUnresolvedNeighbours() => kernel.FindUnresolvedNeighbours();
+
         public ImmutableArray<NeighbourState> CheckNeighbours(IReadOnlyList<Hop> hops) => kernel.CheckNeighbours(hops);
 
         public Task<ImmutableArray<ProbeReply>> ProbeAddresses(

@@ -56,6 +56,9 @@ public interface IKernel : IDisposable
     /// </summary>
     ImmutableArray<NeighbourState> CheckNeighbours(IReadOnlyList<Hop> hops);
 
+    /// <summary>Returns the addresses that packets are waiting for, or that have recently failed to resolve.</summary>
+    ImmutableArray<Ip> FindUnresolvedNeighbours();
+
     /// <summary>
     /// Probes a host link for addresses of one family without claiming them. The task completes after a fraction of a
     /// second, and other methods may be called in the meantime.

@@ -12,6 +12,12 @@ public sealed class ProbeSchedule(HostId self)
 
     public const int SweepIntervalTicks = 300;
 
+    /// <summary>The number of sweeps in which every tunnelled next hop is checked.</summary>
+    public const int TunnelSweeps = 3;
+
+    /// <summary>Shorter than the interval at which the kernel deletes failed neighbour entries.</summary>
+    private const int NeighbourScanIntervalTicks = 50;
+
     private const int RingIntervalTicks = 2;
     private const int SlowIntervalTicks = PeerLivenessTracker.MaxProbeIntervalTicks;
 
@@ -45,6 +51,9 @@ public sealed class ProbeSchedule(HostId self)
 
     /// <summary>The number of ticks after which to call <see cref="Advance"/> again.</summary>
     public int Delay { get; private set; } = 1;
+
+    /// <summary>Whether to read the neighbour table now, for <see cref="OnUnresolved"/>.</summary>
+    public bool IsNeighbourScanDue => IsBounded && Now % NeighbourScanIntervalTicks == 0;
 
     /// <summary>Recomputes the schedule if the targets have changed.</summary>
     public void Update(ProbeTargets targets)
@@ -84,6 +93,14 @@ public sealed class ProbeSchedule(HostId self)
             return false;
         _reported.UnionWith(_targets.Hops.Where(hop => _targets.GetOwner(hop) == host));
         return _reported.Count > 0 && _checks.Count == 0 && Delay > 1;
+    }
+
+    /// <summary>Queues a check of the next hops that the kernel has failed to resolve for other traffic.</summary>
+    public void OnUnresolved(IEnumerable<Ip> addresses)
+    {
+        var unresolved = addresses.ToHashSet();
+        if (unresolved.Count > 0)
+            _queued.UnionWith(_sweep.Where(hop => unresolved.Contains(hop.Address)));
     }
 
     /// <summary>Removes and returns the hosts that all other hosts should check.</summary>
@@ -134,13 +151,15 @@ public sealed class ProbeSchedule(HostId self)
     }
 
     /// <summary>
-    /// Checks one more next hop, to find failures that affect only this host. Also repeats the reports of failures that
-    /// cluster membership does not reveal, for hosts that missed them.
+    /// Checks one next hop, which may be unused, and a share of the tunnelled ones, which have no neighbour entry. Also
+    /// repeats the reports of failures that cluster membership does not reveal, for hosts that missed them.
     /// </summary>
     private void Sweep()
     {
         if (_sweep.Length > 0)
             _queued.Add(_sweep[((uint)self.GetHashCode() + (Now / SweepIntervalTicks)) % _sweep.Length]);
+        var share = (ulong)(Now / SweepIntervalTicks % TunnelSweeps);
+        _queued.UnionWith(_sweep.Where(hop => hop.IsTunnelled && hop.Address.Low % TunnelSweeps == share));
         Report(_ring.Where(hop => _targets.Dead.Contains(hop) && _targets.IsOwnerLive(hop)));
     }
 

@@ -68,6 +68,9 @@ internal sealed class PeerWatchActor(NodeContext node, NetlinkWorkerPool workers
                 _isQueryingNeighbours = false;
                 _tracker = seen.Neighbours.Aggregate(_tracker, (next, n) => next.OnNeighbourState(n.Hop, n.State));
                 break;
+            case UnresolvedNeighbours unresolved:
+                _schedule.OnUnresolved(unresolved.Addresses);
+                break;
             case Status.Failure failure:
                 _isQueryingNeighbours = false;
                 _log.Warning(failure.Cause, "failed to read the kernel's neighbour table");
@@ -135,6 +138,8 @@ internal sealed class PeerWatchActor(NodeContext node, NetlinkWorkerPool workers
                 toQuery = toQuery.Remove(hop);
         }
 
+        if (_schedule.IsNeighbourScanDue)
+            workers.Read(kernel => new UnresolvedNeighbours(kernel.FindUnresolvedNeighbours())).PipeTo(Self);
         if (!toQuery.IsEmpty && !_isQueryingNeighbours)
         {
             _isQueryingNeighbours = true;
@@ -205,6 +210,8 @@ internal sealed class PeerWatchActor(NodeContext node, NetlinkWorkerPool workers
     private sealed record ReplyQueued;
 
     private sealed record Tick;
+
+    private sealed record UnresolvedNeighbours(ImmutableArray<Ip> Addresses);
 }
 
 /// <summary>

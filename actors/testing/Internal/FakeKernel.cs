@@ -168,6 +168,12 @@ public sealed partial class FakeKernel : IKernel, INatKernel, IEncryptionKernel,
             return [.. hops.Select(h => _neighbours.GetValueOrDefault(h, NeighbourState.Reachable))];
     }
 
+    public ImmutableArray<Ip> FindUnresolvedNeighbours()
+    {
+        lock (_lock)
+            return [.. _neighbours.Where(n => n.Value == NeighbourState.Failed).Select(n => n.Key.Address)];
+    }
+
     /// <summary>If set, <see cref="ScanNamespaces"/> fails with this message.</summary>
     public string? ScanFailure { get; set; }
 

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Diagnostics;
 
 namespace IpvlanActors.Netlink.Neighbours;
@@ -41,6 +42,14 @@ internal sealed class NeighbourProber(NetlinkConnection connection) : IDisposabl
         var isUnresolved = entry.State is NeighbourState.Probing or NeighbourState.Failed;
         return isUnresolved && hop.Address.IsV6 && !HasSolicited(index) ? NeighbourState.Unconfirmed : entry.State;
     }
+
+    public ImmutableArray<Ip> FindUnresolved() =>
+        [
+            .. connection
+                .Host.Dump<NeighbourReply>("ip neigh show", NeighbourMessages.Dump, NeighbourMessages.TryParse)
+                .Where(entry => entry.Nud is Neigh.NUD_INCOMPLETE or Neigh.NUD_FAILED)
+                .Select(entry => entry.Address),
+        ];
 
     public void Dispose() => _pingProber.Dispose();
 

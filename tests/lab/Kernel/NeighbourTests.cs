@@ -61,6 +61,15 @@ public sealed class NeighbourTests : IDisposable
         Assert.Empty(_host.Ip("neigh show 10.0.0.3"));
     }
 
+    [KernelFact]
+    public void Only_failed_and_incomplete_neighbours_are_unresolved()
+    {
+        _host.Ip($"neigh add 10.0.0.2 lladdr {Mac} dev eth0 nud stale");
+        _host.Ip("neigh add 10.0.0.3 dev eth0 nud failed");
+        _host.Ip("neigh add fe80::4 dev eth0 nud incomplete");
+        Assert.Equal([Ip.Parse("10.0.0.3"), Ip.Parse("fe80::4")], _host.Kernel.FindUnresolvedNeighbours().Order());
+    }
+
     private NeighbourState QueryState(string address) =>
         Assert.Single(_host.Kernel.CheckNeighbours([new(Ip.Parse(address), KernelHost.Eth0)]));
 }

@@ -63,6 +63,10 @@ internal sealed class ProbeFleet
     {
         Update(host);
         var (tracker, toProbe, toQuery) = host.Schedule.Advance(host.Tracker);
+        if (host.Schedule.IsNeighbourScanDue)
+            host.Schedule.OnUnresolved(
+                host.Used.Where(hop => !hop.IsTunnelled && !Reaches(hop)).Select(h => h.Address)
+            );
         foreach (var hop in toQuery)
             tracker = tracker.OnNeighbourState(hop, Reaches(hop) ? NeighbourState.Reachable : NeighbourState.Probing);
         foreach (var hop in toProbe.Where(h => Reaches(h) && _byHop[h].HasDaemon))
@@ -95,6 +99,9 @@ internal sealed class ProbeFleet
 
         /// <summary>The next hops that only this host cannot reach.</summary>
         public HashSet<Hop> Blocked { get; } = [];
+
+        /// <summary>The next hops to which its containers send packets.</summary>
+        public HashSet<Hop> Used { get; } = [];
 
         /// <summary>The probes sent at each wakeup.</summary>
         public List<ImmutableArray<Hop>> Rounds { get; } = [];

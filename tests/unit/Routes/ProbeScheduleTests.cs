@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Routes;
 using Xunit;
 
@@ -103,12 +104,32 @@ public class ProbeScheduleTests
     }
 
     [Fact]
-    public void Sweep_finds_a_failure_that_affects_only_one_host()
+    public void Sweep_finds_a_broken_path_that_is_not_in_use()
     {
         var fleet = new ProbeFleet(8);
         fleet.Hosts[0].Blocked.Add(fleet.Hosts[4].Hop);
         fleet.Run(6 * ProbeSchedule.SweepIntervalTicks);
         Assert.Equal([fleet.Hosts[4].Hop], Assert.Single(fleet.Hosts, h => h.HasWithdrawn).Tracker.DeadHops);
+    }
+
+    [Theory]
+    [InlineData(8, false, 70)]
+    [InlineData(120, false, 70)]
+    [InlineData(8, true, (ProbeSchedule.TunnelSweeps * ProbeSchedule.SweepIntervalTicks) + 30)]
+    [InlineData(40, true, (ProbeSchedule.TunnelSweeps * ProbeSchedule.SweepIntervalTicks) + 30)]
+    public void Broken_path_in_use_is_found_in_a_time_that_does_not_depend_on_the_size(
+        int hosts,
+        bool isTunnelled,
+        int ticks
+    )
+    {
+        var fleet = new ProbeFleet(hosts, isTunnelled: isTunnelled);
+        fleet.Run(10);
+        Hop[] broken = [.. fleet.Hosts[3..6].Select(h => h.Hop)];
+        fleet.Hosts[0].Blocked.UnionWith(broken);
+        fleet.Hosts[0].Used.UnionWith(broken);
+        fleet.Run(ticks);
+        Assert.True(Assert.Single(fleet.Hosts, h => h.HasWithdrawn).Tracker.DeadHops.SetEquals(broken));
     }
 
     [Theory]

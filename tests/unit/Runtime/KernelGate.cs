@@ -89,6 +89,8 @@ internal sealed class KernelGate(FakeKernel kernel)
 
         public (Sandbox? Sandbox, KernelFault? Fault) ResolveSandbox(string path) => kernel.ResolveSandbox(path);
 
+        public ImmutableArray<Ip> FindUnresolvedNeighbours() => kernel.FindUnresolvedNeighbours();
+
         public ImmutableArray<NeighbourState> CheckNeighbours(IReadOnlyList<Hop> hops)
         {
             gate.BeforeObserve();
