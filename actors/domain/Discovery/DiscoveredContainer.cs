@@ -30,6 +30,9 @@ public sealed record DiscoveredContainer(
     private const byte KeySuffix = (byte)'d';
     private const int FixedFields = 4;
 
+    /// <summary>Images can have labels of many kilobytes, which no constraint compares.</summary>
+    private const int MaxOtherValueLength = 256;
+
     private static readonly string[] Prefixes = ["traefik.", "prometheus.", "caddy.", "caddy_"];
 
     public bool IsTooLarge => Fields.Sum(text => sizeof(ushort) + Encoding.UTF8.GetByteCount(text)) > MaxBytes;
@@ -39,12 +42,15 @@ public sealed record DiscoveredContainer(
 
     /// <summary>
     /// Selects the labels to replicate, or returns null if the container has none for these tools. A proxy's
-    /// constraints can exclude a container by any label, so the plain ones are included, which every host lists anyway.
+    /// constraints can exclude a container by any label, so all others are included, but long values are cut off.
     /// </summary>
     public static ImmutableSortedDictionary<string, string>? SelectLabels(IReadOnlyDictionary<string, string> all) =>
         all.Keys.Any(IsShared)
-            ? all.Where(l => IsShared(l.Key) || l.Key is ProjectLabel or ServiceLabel || IsPlain(l))
-                .ToImmutableSortedDictionary(StringComparer.Ordinal)
+            ? all.ToImmutableSortedDictionary(
+                l => l.Key,
+                l => IsShared(l.Key) ? l.Value : string.Concat(l.Value.EnumerateRunes().Take(MaxOtherValueLength)),
+                StringComparer.Ordinal
+            )
             : null;
 
     /// <summary>Returns the key of an endpoint's item in its host's endpoint feed.</summary>
@@ -90,9 +96,6 @@ public sealed record DiscoveredContainer(
 
     /// <summary>Omits the labels, so that they cannot reach a log.</summary>
     public override string ToString() => Name;
-
-    private static bool IsPlain(KeyValuePair<string, string> label) =>
-        NameSyntax.SelectLabels([label]).Count > 0 && !NameSyntax.MayBeSecret(label.Key);
 
     /// <summary>Returns whether a label is for these tools. Traefik ignores the case of its prefix.</summary>
     public static bool IsShared(string key) =>

@@ -36,7 +36,7 @@ public static class NameSyntax
     ];
 
     /// <summary>Returns whether a label's key suggests that its value is a secret.</summary>
-    public static bool MayBeSecret(string key) =>
+    private static bool MayBeSecret(string key) =>
         Array.Exists(SecretWords, word => key.Contains(word, StringComparison.OrdinalIgnoreCase));
 
     public static bool IsValid(string name) =>

@@ -38,14 +38,18 @@ public sealed class DiscoveryTests(DiscoveryLan lan) : IClassFixture<DiscoveryLa
     }
 
     [TraefikFact]
-    public async Task Labelled_container_in_the_network_of_another_is_reported_while_it_runs()
+    public Task Labelled_container_in_the_network_of_another_is_reported_while_it_runs() =>
+        AssertOmitted("container:open", "shares the network of open");
+
+    [TraefikFact]
+    public Task Labelled_container_in_the_network_of_the_host_is_reported_while_it_runs() =>
+        AssertOmitted("host", "is in no ipvland network");
+
+    private async Task AssertOmitted(string network, string reason)
     {
-        await Type(
-            lan.H2,
-            "docker run -d --name side --network container:open -l traefik.enable=true nginx httpd -fp 81"
-        );
+        await Type(lan.H2, $"docker run -d --name side --network {network} -l traefik.enable=true nginx httpd -fp 81");
         await lan.H2.WaitForCondition("discovery-omitted");
-        Assert.Contains("shares the network of open", await Type(lan.H2, "ipvlanctl status"), StringComparison.Ordinal);
+        Assert.Contains(reason, await Type(lan.H2, "ipvlanctl status"), StringComparison.Ordinal);
 
         await Type(lan.H2, "docker rm -f side");
         await Eventually.Holds(

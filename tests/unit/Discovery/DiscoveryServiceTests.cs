@@ -51,7 +51,7 @@ public sealed class DiscoveryServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Container_is_listed_with_all_its_proxy_labels_and_nothing_else()
+    public async Task Container_is_listed_with_all_its_labels_and_only_foreign_values_are_cut_off()
     {
         (string Key, string Value)[] shared =
         [
@@ -61,17 +61,20 @@ public sealed class DiscoveryServiceTests : IAsyncLifetime
             (DiscoveredContainer.ProjectLabel, "shop"),
             ("prometheus.port", "9100"),
             ("scope", "internal"), // for a proxy's constraints
+            ("auth.tier", "back end"),
             .. Enumerable.Range(0, 100).Select(n => ($"traefik.http.middlewares.m{n}.basicauth.users", "u:$apr1$x")),
         ];
         await Run("plain", "web", (DiscoveredContainer.ProjectLabel, "shop"), ("caddyshack", "1980"));
-        await Run("app", "web", [.. shared, ("backup.password", "secret"), ("note", "a secret text")]);
+        await Run("app", "web", [.. shared, ("build.metadata", new('x', 20_000))]);
 
         await WaitForNames("app");
         var container = await _client.Get("/containers/app/json");
         var labels = container["Config"]!["Labels"]!.AsObject().Where(label => label.Key != "ipvland.host");
-        Assert.Equal(Texts(shared), Texts([.. labels.Select(label => (label.Key, $"{label.Value}"))]));
+        Assert.Equal(
+            Texts([.. shared, ("build.metadata", new('x', 256))]),
+            Texts([.. labels.Select(label => (label.Key, $"{label.Value}"))])
+        );
         Assert.Equal("80/tcp", Assert.Single(container["NetworkSettings"]!["Ports"]!.AsObject()).Key);
-        Assert.DoesNotContain("secret", container.ToJsonString(), StringComparison.Ordinal);
     }
 
     [Fact]
