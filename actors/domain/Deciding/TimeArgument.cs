@@ -34,6 +34,11 @@ public static partial class TimeArgument
         }
     }
 
+    /// <summary>Parses the start of a range. It may also be a small Unix time, which asks for everything.</summary>
+    public static DateTimeOffset? ParseStart(string text, DateTimeOffset now, TimeZoneInfo zone) =>
+        Parse(text, now, zone)
+        ?? (SmallUnixSeconds().IsMatch(text) ? DateTimeOffset.UnixEpoch.AddTicks(ToTicks(text, "s")) : null);
+
     /// <summary>
     /// Parses a time, or two of them as <c>START/END</c>. A date, an hour or a minute stands for all of it.
     /// </summary>
@@ -133,6 +138,9 @@ public static partial class TimeArgument
     /// <summary>A smaller number is a year, a date or a duration without its unit. Zero is Docker's "ever".</summary>
     [GeneratedRegex(@"^(?:0|[1-9][0-9]{8,11})(?:\.[0-9]{1,9})?\z")]
     private static partial Regex UnixSeconds();
+
+    [GeneratedRegex(@"^[0-9]{1,9}(?:\.[0-9]{1,9})?\z")]
+    private static partial Regex SmallUnixSeconds();
 
     [GeneratedRegex($@"^-?(?:(?<value>{Number})(?<unit>ns|us|ms|s|m|h|d|w))+(?: ago)?\z")]
     private static partial Regex Duration();

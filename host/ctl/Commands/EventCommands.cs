@@ -33,7 +33,7 @@ internal static class EventCommands
                 result.AddError($"--from: '{token.Value}' is not a valid event number or cursor");
             }
         });
-        var since = TimeFlags.Create("--since", "Only show events at or after this time");
+        var since = TimeFlags.Create("--since", "Only show events at or after this time", isStart: true);
         var until = TimeFlags.Create("--until", "Only show events up to this time, at which --follow exits");
         var network = Flags.One("--network", "NETWORK", "Only show events for this network");
         var endpoint = Flags.One("--endpoint", "ENDPOINT", "Only show events for this endpoint, even if removed");
@@ -68,7 +68,7 @@ internal static class EventCommands
         return verb.With(follow, allHosts, from, since, until, network, endpoint, filter)
             .WithAction(globals, async s =>
             {
-                var range = new TimeRange(TimeFlags.Parse(s.Get(since)), TimeFlags.Parse(s.Get(until)));
+                var range = new TimeRange(TimeFlags.Parse(s.Get(since), isStart: true), TimeFlags.Parse(s.Get(until)));
                 if (range.Error is { } error)
                     return s.ReportError(error, "usage", ExitCode.Usage);
                 TimeFlags.WriteNote(s, range);

@@ -5,12 +5,12 @@ namespace IpvlanActors.Ctl.Line;
 /// <summary>Builds options that take a time. As in Docker, they use the caller's clock and time zone.</summary>
 internal static class TimeFlags
 {
-    public static Option<string?> Create(string name, string description)
+    public static Option<string?> Create(string name, string description, bool isStart = false)
     {
         var option = Flags.One(name, "TIME", $"{description}: a timestamp, a date, or a duration ago such as 1h30m");
         option.Validators.Add(result =>
         {
-            foreach (var token in result.Tokens.Where(t => t.Value.Length > 0 && Parse(t.Value) is null))
+            foreach (var token in result.Tokens.Where(t => t.Value.Length > 0 && Parse(t.Value, isStart) is null))
                 result.AddError($"{name}: {TimeArgument.FormatError(token.Value)}");
         });
         return option;
@@ -37,8 +37,10 @@ internal static class TimeFlags
         text is null ? null : TimeArgument.ParsePeriod(text, DateTimeOffset.UtcNow, TimeZoneInfo.Local);
 
     /// <returns>The time, or null if the option was omitted or is invalid.</returns>
-    public static DateTimeOffset? Parse(string? text) =>
-        text is null ? null : TimeArgument.Parse(text, DateTimeOffset.UtcNow, TimeZoneInfo.Local);
+    public static DateTimeOffset? Parse(string? text, bool isStart = false) =>
+        text is null ? null
+        : isStart ? TimeArgument.ParseStart(text, DateTimeOffset.UtcNow, TimeZoneInfo.Local)
+        : TimeArgument.Parse(text, DateTimeOffset.UtcNow, TimeZoneInfo.Local);
 
     /// <summary>Formats a time in the caller's zone, so that a mistyped one is noticed.</summary>
     public static string Describe(DateTimeOffset time) =>

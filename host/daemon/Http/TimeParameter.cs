@@ -12,8 +12,12 @@ internal static class TimeParameter
         );
 
     /// <returns>The time or an error message. Both are null if the parameter was omitted.</returns>
-    public static (DateTimeOffset? Time, string? Error) Parse(string name, string? text, Node node) =>
-        text is null ? default
-        : TimeArgument.Parse(text, node.Context.Clock.GetUtcNow(), TimeZoneInfo.Utc) is { } time ? (time, null)
-        : (null, $"{name}: {TimeArgument.FormatError(text)}.");
+    public static (DateTimeOffset? Time, string? Error) Parse(string name, string? text, Node node)
+    {
+        if (text is null)
+            return default;
+        var (now, utc) = (node.Context.Clock.GetUtcNow(), TimeZoneInfo.Utc);
+        var time = name == "since" ? TimeArgument.ParseStart(text, now, utc) : TimeArgument.Parse(text, now, utc);
+        return (time, time is null ? $"{name}: {TimeArgument.FormatError(text)}." : null);
+    }
 }

@@ -43,6 +43,13 @@ public class TimeArgumentTests
     }
 
     [Theory]
+    [InlineData("1", "1970-01-01T00:00:01Z")]
+    [InlineData("86400.5", "1970-01-02T00:00:00.5Z")]
+    [InlineData("20260301Z", "2026-03-01T00:00:00Z")]
+    public void Start_of_a_range_may_be_any_Unix_time(string text, string expected) =>
+        Assert.Equal(expected, TimeArgument.Format(TimeArgument.ParseStart(text, Now, Zone)!.Value));
+
+    [Theory]
     [InlineData("")]
     [InlineData("yesterday")]
     [InlineData("10 m")]
