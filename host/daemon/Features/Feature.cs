@@ -46,7 +46,7 @@ internal abstract class Feature
     public virtual IEnumerable<HealthCondition> CheckMachine(MachineFiles files, HostView view) => [];
 
     /// <summary>Runs the checks that only <c>doctor</c> needs.</summary>
-    public virtual IEnumerable<HealthCondition> Diagnose(IRouteModels models, ObservedKernel kernel) => [];
+    public virtual IEnumerable<HealthCondition> Diagnose(IContainerModels models, ObservedKernel kernel) => [];
 
     public virtual void AddMetrics(Meter meter, NodeContext node) { }
 }

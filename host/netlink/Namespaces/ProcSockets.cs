@@ -3,7 +3,7 @@ using System.Globalization;
 namespace IpvlanActors.Netlink.Namespaces;
 
 /// <summary>Reads the TCP and UDP sockets of the calling thread's namespace.</summary>
-internal static class ProcSockets
+public static class ProcSockets
 {
     private const string Listening = "0A";
 

@@ -97,6 +97,12 @@ public sealed class NatDockerTests(NatHostFixture fixture) : IClassFixture<NatHo
         var conflict = await docker.Run("run -d --network shop -p 8082:80 alpine sleep 60");
         Assert.Contains("a process on this host is using port 8082", conflict.Err, StringComparison.Ordinal);
         await docker.RunChecked("rm -f bridged");
+
+        const string Finding = "publishes 8081:80/tcp, but a process or a container on Docker's bridge";
+        Assert.DoesNotContain(Finding, (await fixture.Host.Ctl.Run("doctor")).Out, StringComparison.Ordinal);
+        await docker.RunChecked("run -d --name late -p 8081:80 alpine sleep 1000");
+        Assert.Contains(Finding, (await fixture.Host.Ctl.Run("doctor")).Out, StringComparison.Ordinal);
+        await docker.RunChecked("rm -f late");
     }
 
     private async Task<string> QueryPort(int port = 8081)

@@ -22,6 +22,10 @@ public sealed class NatRackTests() : LabCluster(new(3) { HasTwoRacks = true })
         await AssertSeenAs("fd09:9::10", near.Namespace.Path, "[fd09:9::200]:80");
         await AssertSeenAs("10.1.0.1", near.Namespace.Path, "10.2.0.3:8080");
         await AssertSeenAs("fd01::1", near.Namespace.Path, "[fd02::3]:8080");
+
+        // No process has bound the tunnel's port.
+        var join = LabHost.JoinCommand(await H1.NewContainer(), "web_net --publish 4055:80/udp");
+        Assert.Contains("ipvland itself uses port 4055", (await H1.Ctl.Run(join)).Err, StringComparison.Ordinal);
     }
 
     [NatFact]

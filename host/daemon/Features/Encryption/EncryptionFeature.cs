@@ -25,7 +25,7 @@ internal sealed class EncryptionFeature : Feature
             );
     }
 
-    public override IEnumerable<HealthCondition> Diagnose(IRouteModels models, ObservedKernel kernel) =>
+    public override IEnumerable<HealthCondition> Diagnose(IContainerModels models, ObservedKernel kernel) =>
         EncryptionChecks.Run(models);
 
     public override void AddMetrics(Meter meter, NodeContext node) =>

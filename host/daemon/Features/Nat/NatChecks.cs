@@ -1,6 +1,8 @@
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Policy;
+using IpvlanActors.Domain.Runtimes;
+using IpvlanActors.Netlink.Sockets;
 
 namespace IpvlanActors.Daemon.Features.Nat;
 
@@ -74,6 +76,38 @@ internal static class NatChecks
                 $"{PortRules.DescribeOwner(endpoint)} {conflict.Text.TrimEnd('.')}",
                 "Until then, only the older endpoint receives connections on that port."
             );
+    }
+
+    /// <summary>
+    /// Warns of a process that has bound a host port after it was published. Podman and CRI-O reserve ports that way,
+    /// and so does Docker for a container that is also on a bridge.
+    /// </summary>
+    public static IEnumerable<HealthCondition> CheckListeners(
+        HostView view,
+        DockerContainers? docker,
+        Func<List<(PortProtocol Protocol, SocketEnd Local)>> readListeners
+    )
+    {
+        var publishers = GetPublishers(view)
+            .FindAll(e =>
+                e.Names.Runtime is "" or EndpointNames.Docker
+                && docker?.ByEndpoint.GetValueOrDefault(e.Endpoint)?.Connections.Any(c => c.Endpoint is null) != true
+            );
+
+        // The daemon's own relays listen on IPv6.
+        var listeners = publishers.Count == 0 ? [] : readListeners().FindAll(l => l.Local.Address.IsV4);
+        return (
+            from endpoint in publishers
+            from port in endpoint.Spec.Published!.All
+            from listener in listeners
+            where port.Overlaps(new(listener.Protocol, listener.Local.Address, listener.Local.Port, 0))
+            select CheckResult.Warning(
+                "nat",
+                $"{PortRules.DescribeOwner(endpoint)} publishes {port.At(listener.Local.Port)}, but a process or a "
+                    + "container on Docker's bridge uses that port too, and only one of them receives connections",
+                $"Find it with 'ss -tulpn sport = {listener.Local.Port}' or 'docker ps', and move one to another port."
+            )
+        ).DistinctBy(finding => finding.Text);
     }
 
     /// <summary>Warns of ports on a loopback address that the LAN can reach at the container's own address.</summary>

@@ -1,5 +1,6 @@
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Machine;
+using IpvlanActors.Netlink.Namespaces;
 using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.Nat;
 
@@ -14,10 +15,15 @@ internal sealed class NatFeature : Feature
     public override IEnumerable<HealthCondition> CheckMachine(MachineFiles files, HostView view) =>
         NatChecks.CheckForwarding(files, view);
 
-    public override IEnumerable<HealthCondition> Diagnose(IRouteModels models, ObservedKernel kernel) =>
+    public override IEnumerable<HealthCondition> Diagnose(IContainerModels models, ObservedKernel kernel) =>
         [
             .. NatChecks.CheckHostAddresses(models.View.Current, kernel),
             .. NatChecks.CheckConflicts(models.View.Current),
+            .. NatChecks.CheckListeners(
+                models.View.Current,
+                models.DockerContainers.Current,
+                ProcSockets.ReadListeners
+            ),
             .. NatChecks.CheckLoopbackPorts(models.View.Current),
             .. NatChecks.CheckIpv6Clients(models.View.Current, kernel),
         ];
