@@ -41,6 +41,7 @@ public sealed record Principal(string Name)
             return null;
         var rights =
             role == CallerRole.Reader ? "has read-only access"
+            : role == CallerRole.Connect ? "may only read and manage endpoints without published ports or routes"
             : role == CallerRole.Attach ? "may only read and manage endpoints"
             : Networks.IsEmpty ? "may only manage networks, endpoints and policy rules"
             : $"may only manage networks named {string.Join(" or ", Networks)}";
@@ -67,6 +68,9 @@ public enum CallerRole : byte
 {
     /// <summary>Reads everything and changes nothing.</summary>
     Reader,
+
+    /// <summary>Manages the endpoints of existing networks, but publishes no port and adds no default route.</summary>
+    Connect,
 
     /// <summary>Manages the endpoints of existing networks.</summary>
     Attach,

@@ -54,6 +54,7 @@ internal sealed class ClientGuard(PeerCertificate peer)
             Name = $"certificate {peer.Name}",
             MayChange = peer.MayBeHost || peer.Role is CertificateRole.Client or CertificateRole.Admin,
             MayAttach = peer.Role is CertificateRole.Attach,
+            MayConnect = peer.Role is CertificateRole.Connect,
             Networks = { peer.Networks },
         };
 

@@ -26,6 +26,9 @@ public enum CertificateRole : byte
 
     /// <summary>Read, and manage the endpoints of existing networks. Version 1.0 and older reject this role.</summary>
     Attach,
+
+    /// <summary>Like <see cref="Attach"/>, without published ports or routes. Requires version 1.2.</summary>
+    Connect,
 }
 
 /// <summary>
@@ -79,7 +82,7 @@ public sealed record PeerCertificate(string Name, CertificateRole Role, Immutabl
         {
             throw new CredentialsException(
                 $"certificate {name} has the unknown role '{parts[0]}'. This version supports host, admin, client, "
-                    + "attach and reader."
+                    + "attach, connect and reader."
             );
         }
 

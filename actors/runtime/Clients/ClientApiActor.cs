@@ -193,6 +193,7 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands, Regis
                 Role =
                     request.Asker.MayChange ? CallerRole.Client
                     : request.Asker.MayAttach ? CallerRole.Attach
+                    : request.Asker.MayConnect ? CallerRole.Connect
                     : CallerRole.Reader,
                 Networks = [.. request.Asker.Networks],
             },

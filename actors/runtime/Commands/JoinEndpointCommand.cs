@@ -58,7 +58,10 @@ public sealed record JoinEndpointCommand(
     public override string? GetRequiredNetwork() => Expected is null ? Network : null;
 
     /// <summary>A join with a definition can create or update the network.</summary>
-    protected override CallerRole GetRequiredRole() => Expected is null ? Role : CallerRole.Client;
+    protected override CallerRole GetRequiredRole() =>
+        Expected is not null ? CallerRole.Client
+        : !Publish.IsEmpty || Routes is { IsEmpty: false } || Spec.BringsDefault == true ? CallerRole.Attach
+        : Role;
 
     /// <summary>A missing network is created under the literal name, even if that also refers to another one.</summary>
     protected override Result<string>? GetTargetNetwork(IClusterModels models) =>
@@ -158,6 +161,8 @@ internal sealed class JoinEndpointHandler(CommandContext context)
     {
         if (context.Models.Hold is { } hold) // Before a network can be created in the wrong cluster.
             return hold;
+        if (Principal.Current.Role == CallerRole.Connect)
+            command = command with { Spec = command.Spec with { BringsDefault = false } };
         ImmutableArray<Prefix> linkPrefixes = [];
         using var turn = CniDefinition.IsDescribedBy(command.Expected) ? context.Cni.BeginTurn() : null;
         if (turn is not null)

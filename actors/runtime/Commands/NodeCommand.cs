@@ -109,11 +109,11 @@ public abstract record ClientCommand<TReply>(CommandQueue Queue, bool IsMutating
         ReferenceResolver.ResolveEndpoint(endpoint, models).Map(e => StateItems.GetNetworkName(e.Network, models));
 }
 
-/// <summary>A command that changes only an endpoint, and so also accepts the attach role.</summary>
+/// <summary>A command that changes only an endpoint, and so also accepts the connect role.</summary>
 public abstract record AttachCommand<TReply>(CommandQueue Queue) : ClientCommand<TReply>(Queue), IRequiresRole
     where TReply : notnull
 {
-    public static new CallerRole Role => CallerRole.Attach;
+    public static new CallerRole Role => CallerRole.Connect;
 
     protected override CallerRole GetRequiredRole() => Role;
 }

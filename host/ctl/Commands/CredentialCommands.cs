@@ -16,9 +16,11 @@ internal static class CredentialCommands
     {
         var role = Flags.Choice(
             "--role",
-            "reader: read only; attach: also join and remove endpoints; client: also manage networks and policy rules, "
-                + "and so open any network; admin: use the whole API (default: client)",
+            "reader: read only; connect: also join and remove endpoints; attach: also publish ports and set routes; "
+                + "client: also manage networks and policy rules, and so open any network; "
+                + "admin: use the whole API (default: client)",
             "reader",
+            "connect",
             "attach",
             "client",
             "admin"
@@ -26,8 +28,8 @@ internal static class CredentialCommands
         var networks = Flags.One(
             "--networks",
             "PATTERNS",
-            "Restrict the attach or client role to these networks, and forbid changes to rules. Comma-separated names "
-                + "with wildcards, such as 'team-a-*,lab'"
+            "Restrict the connect, attach or client role to these networks, and forbid changes to rules. "
+                + "Comma-separated names with wildcards, such as 'team-a-*,lab'"
         );
         var verb = new Verb(
             "issue",
@@ -61,7 +63,7 @@ internal static class CredentialCommands
             c => c.CredentialSummary,
             "names",
             new("NAME", "name"),
-            new("ROLE", "role", "reader", "attach", "client", "admin"),
+            new("ROLE", "role", "reader", "connect", "attach", "client", "admin"),
             new("NETWORKS", "networks"),
             new("STATE", "state", "valid", "expired", "revoked"),
             new("EXPIRES", "expires"),

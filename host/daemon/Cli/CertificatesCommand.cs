@@ -46,11 +46,12 @@ public static class CertificatesCommand
         {
             Description =
                 "host: join the cluster under that name; admin: use the whole API; client: manage networks, "
-                + "endpoints and policy rules; attach: read, and join and remove endpoints; reader: read only",
+                + "endpoints and policy rules; attach: read, and join and remove endpoints; "
+                + "connect: the same, without published ports or routes; reader: read only",
             HelpName = "ROLE",
             DefaultValueFactory = _ => "host",
         };
-        role.AcceptOnlyFromAmong("host", "admin", "client", "attach", "reader");
+        role.AcceptOnlyFromAmong("host", "admin", "client", "attach", "connect", "reader");
         var networks = NetworkPatterns.CreateOption();
         var hosts = new Argument<string[]>("NAME")
         {

@@ -27,12 +27,12 @@ public static class TokenCommand
         var role = new Option<string>("--role")
         {
             Description =
-                "read: read only; attach: also join and remove endpoints; client: also manage networks and policy "
-                + "rules; admin: use the whole API",
+                "read: read only; connect: also join and remove endpoints; attach: also publish ports and set routes; "
+                + "client: also manage networks and policy rules; admin: use the whole API",
             HelpName = "ROLE",
             DefaultValueFactory = _ => "read",
         };
-        role.AcceptOnlyFromAmong("read", "attach", "client", "admin");
+        role.AcceptOnlyFromAmong("read", "connect", "attach", "client", "admin");
         var file = new Option<string?>("--file")
         {
             Description = "Append the entry to this token file (ipvland.api.tcp.tokens) instead of printing it",

@@ -72,8 +72,8 @@ internal static class ApiKeys
             SettingTypes.FilePath,
             defaultText: "",
             """
-            File of accepted tokens, one `NAME ROLE HASH` per line. ROLE is read, attach, client or admin. HASH is the
-            token's SHA-256. Append `until=2027-01-31` to set an expiry date, or `networks=team-a-*,lab` to allow
+            File of accepted tokens, one `NAME ROLE HASH` per line. ROLE is read, connect, attach, client or admin. HASH
+            is the token's SHA-256. Append `until=2027-01-31` to set an expiry date, or `networks=team-a-*,lab` to allow
             changes only to those networks. The file is reloaded when it changes. Generate entries with `ipvland
             token`.
             """,

@@ -236,12 +236,12 @@ internal sealed class CredentialIssuer(EnrolmentService enrolment)
             );
         }
 
-        if (request.Role is not ("reader" or "attach" or "client" or "admin"))
-            return Invalid($"invalid role '{Shorten(request.Role)}'. Use reader, attach, client or admin.");
+        if (request.Role is not ("reader" or "connect" or "attach" or "client" or "admin"))
+            return Invalid($"invalid role '{Shorten(request.Role)}'. Use reader, connect, attach, client or admin.");
         if (request.Days is < 1 or > MaxDays)
             return Invalid($"invalid lifetime of {request.Days} days. Use 1 to {MaxDays}.");
-        if (request is { Networks: not null, Role: not ("attach" or "client") })
-            return Invalid($"the {request.Role} role cannot be restricted to networks. Use attach or client.");
+        if (request is { Networks: not null, Role: not ("connect" or "attach" or "client") })
+            return Invalid($"the {request.Role} role cannot be restricted to networks. Use connect, attach or client.");
         var patterns = request.Networks is null
             ? ImmutableArray<string>.Empty
             : NetworkPatterns.Parse(request.Networks);

@@ -30,7 +30,7 @@ internal sealed record Operation(string Summary, Type? ResponseType, params Oper
             (_, "GET" or "HEAD") => CallerRole.Reader,
 
             // No route matched, so the response is 404, 405 or 415.
-            _ when context.GetEndpoint() is not RouteEndpoint => CallerRole.Attach,
+            _ when context.GetEndpoint() is not RouteEndpoint => CallerRole.Connect,
             _ => CallerRole.Admin,
         };
 

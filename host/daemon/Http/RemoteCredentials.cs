@@ -91,6 +91,7 @@ internal sealed class RemoteCredentials(DaemonContext daemon)
             CertificateRole.None or CertificateRole.Host or CertificateRole.Admin => CallerRole.Admin,
             CertificateRole.Client => CallerRole.Client,
             CertificateRole.Attach => CallerRole.Attach,
+            CertificateRole.Connect => CallerRole.Connect,
             _ => CallerRole.Reader,
         };
 
@@ -100,6 +101,7 @@ internal sealed class RemoteCredentials(DaemonContext daemon)
             TokenRole.Admin => CallerRole.Admin,
             TokenRole.Client => CallerRole.Client,
             TokenRole.Attach => CallerRole.Attach,
+            TokenRole.Connect => CallerRole.Connect,
             _ => CallerRole.Reader,
         };
 

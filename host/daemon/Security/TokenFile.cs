@@ -18,6 +18,9 @@ public enum TokenRole : byte
 
     /// <summary>Read, and manage the endpoints of existing networks.</summary>
     Attach,
+
+    /// <summary>Like <see cref="Attach"/>, without published ports or routes.</summary>
+    Connect,
 }
 
 /// <param name="Name">The name of the token's holder.</param>
@@ -113,9 +116,9 @@ public sealed class TokenFile
                 return new(
                     version,
                     [],
-                    $"{path}, line {number} is invalid. Expected a name, a role (read, attach, client or admin) and a "
-                        + "SHA-256 in hex, optionally followed by until=2027-01-31 or networks=team-a-*,lab. Generate "
-                        + "the line with 'ipvland token'."
+                    $"{path}, line {number} is invalid. Expected a name, a role (read, connect, attach, client or "
+                        + "admin) and a SHA-256 in hex, optionally followed by until=2027-01-31 or "
+                        + "networks=team-a-*,lab. Generate the line with 'ipvland token'."
                 );
             }
 

@@ -176,6 +176,20 @@ public sealed class NatNodeTests : IAsyncLifetime
         Assert.Equal(joins ? null : RefusalCodes.PortInUse, (reply as Refused)?.Reasons[0].Code);
     }
 
+    [Theory]
+    [InlineData(CallerRole.Connect, false)]
+    [InlineData(CallerRole.Attach, true)]
+    public async Task Join_with_the_connect_role_adds_no_default_route(CallerRole role, bool hasDefault)
+    {
+        await _node.Create("web", "10.9.0.0/24", NatOptions);
+        var request = new CommandEnvelope(Join("a"), default) { Principal = new("agent") { Role = role } };
+
+        var sandbox = Assert.IsType<EndpointReply>(await _node.Ask(request)).Endpoint.Sandbox!;
+
+        var routes = ((IKernel)_host.Kernel).ObserveSandbox(sandbox).Slaves.SelectMany(slave => slave.Routes);
+        Assert.Equal(hasDefault, routes.Any(route => route.IsDefault));
+    }
+
     [Fact]
     public async Task Join_is_rolled_back_if_its_port_cannot_be_published()
     {

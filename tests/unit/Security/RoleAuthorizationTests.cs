@@ -28,6 +28,7 @@ namespace IpvlanActors.Tests.Unit.Security;
 public sealed class RoleAuthorizationTests : IAsyncLifetime
 {
     private const CallerRole Reader = CallerRole.Reader;
+    private const CallerRole Connect = CallerRole.Connect;
     private const CallerRole Attach = CallerRole.Attach;
     private const CallerRole Client = CallerRole.Client;
     private const CallerRole Admin = CallerRole.Admin;
@@ -73,10 +74,13 @@ public sealed class RoleAuthorizationTests : IAsyncLifetime
         new(Client, "PUT /v1/networks/{name}/users/{user}", new AddNetworkUserCommand(Name, Name)),
         new(Client, "POST /v1/apply", new ApplyNetworksCommand(new([])), Ask.ApplyNetworks),
         new(Client, "DELETE /v1/networks/{name}", new RemoveNetworkCommand(Name), Ask.RemoveNetwork),
-        new(Attach, "POST /v1/endpoints", TestNode.BuildJoin(Name, Name), Ask.JoinEndpoint),
-        new(Attach, "POST /v1/endpoints/{name}/leave", new LeaveEndpointCommand(Name), Ask.LeaveEndpoint),
-        new(Attach, "POST /v1/endpoints/{name}/repair", new RepairEndpointCommand(Name), Ask.RepairEndpoint),
-        new(Attach, "DELETE /v1/endpoints/{name}", new RemoveEndpointCommand(Name), Ask.RemoveEndpoint),
+        new(Connect, "POST /v1/endpoints", TestNode.BuildJoin(Name, Name), Ask.JoinEndpoint),
+        new(Connect, "POST /v1/endpoints/{name}/leave", new LeaveEndpointCommand(Name), Ask.LeaveEndpoint),
+        new(Connect, "POST /v1/endpoints/{name}/repair", new RepairEndpointCommand(Name), Ask.RepairEndpoint),
+        new(Connect, "DELETE /v1/endpoints/{name}", new RemoveEndpointCommand(Name), Ask.RemoveEndpoint),
+        new(Attach, null, TestNode.BuildJoin(Name, Name) with { Publish = ["80:80"] }),
+        new(Attach, null, TestNode.BuildJoin(Name, Name) with { Routes = ["0.0.0.0/1"] }),
+        new(Attach, null, TestNode.BuildJoin(Name, Name) with { Spec = new() { BringsDefault = true } }),
         new(Client, null, TestNode.BuildJoin(Name, Name) with { Expected = new(new() { Name = Name }, false) }),
         new(Client, "POST /v1/policy/rules", new ChangePolicyCommand([], []), Ask.ChangePolicy),
         new(Client, "POST /v1/trace", new TraceCommand(Name, Name), Ask.Trace),
@@ -104,6 +108,7 @@ public sealed class RoleAuthorizationTests : IAsyncLifetime
     private static readonly (CertificateRole Role, string[] Networks, CallerRole Granted)[] Certificates =
     [
         (CertificateRole.Reader, [], Reader),
+        (CertificateRole.Connect, [], Connect),
         (CertificateRole.Attach, [], Attach),
         (CertificateRole.Client, [], Client),
         (CertificateRole.Client, ["*"], Client),
@@ -116,6 +121,7 @@ public sealed class RoleAuthorizationTests : IAsyncLifetime
     private static readonly (Token Token, CallerRole Granted)[] Tokens =
     [
         (new("read", TokenRole.Read), Reader),
+        (new("connect", TokenRole.Connect), Connect),
         (new("attach", TokenRole.Attach), Attach),
         (new("client", TokenRole.Client), Client),
         (new("restricted", TokenRole.Admin) { Networks = ["*"] }, Client),
