@@ -21,12 +21,29 @@ public static class HostJournal
         if (!SqliteJournalFile.Exists(path))
             return HostView.Empty;
         using var journal = SqliteJournalView.Open(path);
-        var view = Replay(journal.ReadEvents(PersistenceIds.Host), HostView.Empty);
+        var view = LoadHost(journal);
         foreach (var id in journal.ListIds(PersistenceIds.HostNetworks).Where(id => id != PersistenceIds.Compactions))
             view = LoadNetwork(id, journal, view, progress);
         foreach (var endpoint in view.Networks.Values.SelectMany(n => n.Holders.Keys))
             view = LoadEndpoint(endpoint, journal, view);
         return view;
+    }
+
+    /// <summary>Replays the host's own stream, and adds the stored list of hosts unless an event is newer.</summary>
+    private static HostView LoadHost(SqliteJournalView journal)
+    {
+        var view = Replay(journal.ReadEvents(PersistenceIds.Host), HostView.Empty);
+        if (journal.LoadSnapshot(PersistenceIds.Members) is not { SerializerId: JournalSerializer.Id } stored)
+            return view;
+        var row = new JournalRow(0, PersistenceIds.Members, 0, 0, stored.Manifest, stored.SerializerId, stored.Payload);
+        return
+            JournalReader.Read(row).Event is ClusterRemembered list
+            && journal.ReadEvents(PersistenceIds.Host, stored.SequenceNr + 1).All(r => r.Manifest != stored.Manifest)
+            ? view with
+            {
+                Host = view.Host.WithMembers(list.Cluster.Members),
+            }
+            : view;
     }
 
     /// <summary>

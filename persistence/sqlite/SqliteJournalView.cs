@@ -130,6 +130,9 @@ public sealed record CompactionStep(long Cut)
     /// <summary>Streams to delete entirely. They must never be written again.</summary>
     public IReadOnlyList<string> EndedStreams { get; init; } = [];
 
+    /// <summary>The positions of single rows to delete. None may be the last of its stream.</summary>
+    public IReadOnlyList<long> Superseded { get; init; } = [];
+
     /// <summary>Keys to record for <see cref="SqliteJournalView.HasTombstone"/>.</summary>
     public IReadOnlyList<byte[]> Tombstones { get; init; } = [];
 

@@ -9,6 +9,9 @@ public static class PersistenceIds
     /// <summary>This host's cached copy of the registry's published state: one snapshot and no events.</summary>
     public const string Catalogue = "catalogue";
 
+    /// <summary>A large cluster's latest list of hosts: one snapshot, numbered by the last event of the host.</summary>
+    public const string Members = "members";
+
     /// <summary>The ID prefix of per-host network journals.</summary>
     public const string HostNetworks = "host-";
 

@@ -41,6 +41,9 @@ public sealed record HostState(
     /// <summary>The hosts that replicate the registry. Empty if there are none, or a promotion replaces them.</summary>
     [JsonIgnore]
     public ImmutableArray<HostId> Voters => Promotion is null && Cluster is { } known ? known.Voters : [];
+
+    public HostState WithMembers(ImmutableArray<KnownMember> members) =>
+        Cluster is null ? this : this with { Cluster = Cluster with { Members = members } };
 }
 
 /// <summary>A command for the local host.</summary>
@@ -79,6 +82,9 @@ public sealed record RecordPromotion(Stamp Stamp, Promotion Promotion) : HostCom
 
 public sealed class HostDecider : IDecider<HostCommand, HostEvent, HostState>
 {
+    /// <summary>A longer list of hosts is stored in place when it changes, so that the journal does not grow.</summary>
+    public const int MaxJournaledMembers = 7;
+
     private HostDecider() { }
 
     public static HostState Initial { get; } = new(null, 0, "");
@@ -147,6 +153,13 @@ public sealed class HostDecider : IDecider<HostCommand, HostEvent, HostState>
             },
             _ => state,
         };
+
+    /// <summary>Returns whether a command changes at most the list of hosts of a large cluster.</summary>
+    public static bool NeedsNoEvent(RememberCluster command, HostState state) =>
+        state.Cluster is { Members: { Length: > MaxJournaledMembers } journaled }
+        && command.Members.Length > MaxJournaledMembers
+        && Remember(command with { Members = journaled }, state)
+            is Decision<HostEvent>.Accepted { Events.IsEmpty: true };
 
     private static Decision<HostEvent> Remember(RememberCluster command, HostState state)
     {

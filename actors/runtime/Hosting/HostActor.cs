@@ -1,4 +1,5 @@
 using Akka.Persistence;
+using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Merge;
 using IpvlanActors.Runtime.Clustering.Protocol;
@@ -20,6 +21,7 @@ internal sealed class HostActor(NodeContext node)
     /// <summary>How long an address request waits for the registry to confirm this host's address blocks.</summary>
     private static readonly TimeSpan ConfirmationTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan SaveTimeout = TimeSpan.FromSeconds(10);
     private readonly TaskCompletionSource<Done> _confirmation = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private HostKnown? _known;
     private RegistryWait? _wait;
@@ -29,7 +31,14 @@ internal sealed class HostActor(NodeContext node)
     /// <summary>The catalogue of the last <see cref="StoreMembers"/>, which an older one must not undo.</summary>
     private (Guid Cluster, long Version) _stored;
 
+    /// <summary>The list of hosts if it is newer than the journal's, or null.</summary>
+    private ImmutableArray<KnownMember>? _listed;
+
     public ITimerScheduler Timers { get; set; } = null!;
+
+    private ImmutableArray<KnownMember> Members => _listed ?? PendingState.Cluster?.Members ?? [];
+
+    private HostState ListedState => _listed is { } members ? State.WithMembers(members) : State;
 
     /// <summary>
     /// Re-creates the actor after a journal failure. The new actor needs no <see cref="Start"/>: the host registers
@@ -43,14 +52,26 @@ internal sealed class HostActor(NodeContext node)
         base.PreStart();
     }
 
-    protected override void OnEventPersisted(HostEvent @event) => node.View.Update(view => view.With(State));
+    protected override void OnEventPersisted(HostEvent @event) => node.View.Update(view => view.With(ListedState));
 
     /// <summary>Republishes the host's state after replay, because a failed write may have reached the disk.</summary>
     protected override void OnRecover(object message)
     {
         base.OnRecover(message);
-        if (message is RecoveryCompleted)
-            node.View.Update(view => view with { Host = State });
+        if (message is not RecoveryCompleted)
+            return;
+
+        // The view has the stored list, from the start of the daemon or from this actor's predecessor.
+        if (
+            node.View.Current.Host.Cluster is { } known
+            && HostDecider.NeedsNoEvent(new(node.Now(), known.Id, known.Term, known.Members), State)
+            && known.Term == State.Cluster!.Term
+        )
+        {
+            _listed = known.Members;
+        }
+
+        node.View.Update(view => view with { Host = ListedState });
     }
 
     protected override void OnCommand(object message)
@@ -83,7 +104,7 @@ internal sealed class HostActor(NodeContext node)
                 break;
             case MemberGone gone:
                 var remaining = KnownMembers.GetAll(node.ReadModels).Where(m => m.Host != gone.Host);
-                Decide(new RememberCluster(node.Now(), default, 0, [.. remaining]), static _ => { });
+                Remember(new(node.Now(), default, 0, [.. remaining]), static _ => { });
                 break;
             case SetRegistryAllowed here:
                 Decide(new AllowRegistry(node.Now(), here.IsAllowed), _ => UpdateFence());
@@ -108,6 +129,9 @@ internal sealed class HostActor(NodeContext node)
             case MembersUpdated:
                 UpdateFence();
                 PersistMembers(default, 0, []);
+                break;
+            case ListSaved saved:
+                OnListSaved(saved);
                 break;
             case PollConfirmation:
                 OnPollConfirmation();
@@ -182,17 +206,61 @@ internal sealed class HostActor(NodeContext node)
             (catalogue.Cluster == default || catalogue.Cluster == (cluster == default ? State.Cluster?.Id : cluster))
             && !IsOutdated(catalogue);
         var hasCurrentMembers = _accepted && isCurrent && node.ReadModels.Cluster.Current.Registry is not null;
-        var members = hasCurrentMembers
-            ? KnownMembers.FromCatalogue(node.ReadModels)
-            : PendingState.Cluster?.Members ?? [];
+        var members = hasCurrentMembers ? KnownMembers.FromCatalogue(node.ReadModels) : Members;
 
         // The cluster's first host may have no member list yet. Record it, so that it can re-form the cluster later.
         if (members.IsEmpty && _accepted && node.ReadModels.Cluster.Current.Members is [{ IsSelf: true } self])
             members = [new(node.Host, node.HostName, KnownMembers.HostPort(self.Address))];
         if (hasCurrentMembers || cluster != default)
+            Remember(new(node.Now(), cluster, term, members) { Voters = voters }, static _ => { });
+    }
+
+    /// <summary>Journals the cluster, or only replaces the stored list of hosts if nothing else has changed.</summary>
+    private void Remember(RememberCluster command, Action<Refusal?> callback)
+    {
+        if (!HostDecider.NeedsNoEvent(command, PendingState))
         {
-            Decide(new RememberCluster(node.Now(), cluster, term, members) { Voters = voters }, static _ => { });
+            _listed = null;
+            Decide(command, callback);
+            return;
         }
+
+        var hasChanged = !command.Members.SequenceEqual(Members);
+        _listed = hasChanged ? command.Members : _listed;
+        WhenPersisted(refusal =>
+        {
+            if (refusal is null && hasChanged && _listed is not null)
+                SaveList(callback);
+            else
+                callback(refusal);
+        });
+    }
+
+    private void SaveList(Action<Refusal?> callback)
+    {
+        node.View.Update(view => view with { Host = ListedState });
+        var metadata = new SnapshotMetadata(PersistenceIds.Members, LastSequenceNr, node.Clock.GetUtcNow().UtcDateTime);
+        SnapshotStore
+            .Ask(new SaveSnapshot(metadata, new ClusterRemembered(node.Now(), ListedState.Cluster!)), SaveTimeout)
+            .PipeTo(
+                Self,
+                success: reply => new ListSaved(metadata.SequenceNr, (reply as SaveSnapshotFailure)?.Cause, callback),
+                failure: cause => new ListSaved(metadata.SequenceNr, cause, callback)
+            );
+    }
+
+    /// <summary>After a failure, the next update of the list differs from the journal's and is saved again.</summary>
+    private void OnListSaved(ListSaved saved)
+    {
+        if (saved.Failure is { } cause)
+        {
+            _listed = null;
+            saved.Callback(new(RefusalCodes.JournalFailed, $"cannot store the list of hosts: {cause.Message}"));
+            return;
+        }
+
+        SnapshotStore.Tell(new DeleteSnapshots(PersistenceIds.Members, new(saved.SequenceNr - 1)));
+        saved.Callback(null);
     }
 
     private bool IsOutdated(Catalogue catalogue) =>
@@ -200,7 +268,7 @@ internal sealed class HostActor(NodeContext node)
 
     private void Store(StoreMembers request, IActorRef replyTo)
     {
-        var (catalogue, members) = (request.Catalogue, PendingState.Cluster?.Members ?? []);
+        var (catalogue, members) = (request.Catalogue, Members);
         var cluster = PendingState.Cluster?.Id ?? default;
         if (!IsOutdated(catalogue) && (cluster == default || cluster == catalogue.Cluster))
         {
@@ -208,7 +276,7 @@ internal sealed class HostActor(NodeContext node)
             members = KnownMembers.FromCatalogue(node.ReadModels, catalogue, request.Addresses);
         }
 
-        Decide(new RememberCluster(node.Now(), default, 0, members), refusal => replyTo.Reply(refusal));
+        Remember(new(node.Now(), default, 0, members), refusal => replyTo.Reply(refusal));
     }
 
     /// <summary>
@@ -219,7 +287,7 @@ internal sealed class HostActor(NodeContext node)
         {
             if (merge.Registry is { } registry)
                 Decide(new RecordPromotion(merge.Cluster.Stamp, registry), static _ => { });
-            Decide(merge.Cluster, refusal => replyTo.Reply(refusal));
+            Remember(merge.Cluster, refusal => replyTo.Reply(refusal));
         });
 
     private void ConfirmIfCompared()
@@ -268,4 +336,6 @@ internal sealed class HostActor(NodeContext node)
     internal sealed record Start : IRequest<HostState>;
 
     private sealed record PollConfirmation;
+
+    private sealed record ListSaved(long SequenceNr, Exception? Failure, Action<Refusal?> Callback);
 }

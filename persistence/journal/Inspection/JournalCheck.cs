@@ -24,10 +24,12 @@ public sealed class JournalCheck
     private readonly List<string> _gaps = [];
     private readonly List<string> _violations = [];
     private readonly List<string> _notes = [];
+    private readonly long _cut;
     private long _eventCount;
 
-    private JournalCheck(IReadOnlyDictionary<string, long> deletedTo)
+    private JournalCheck(IReadOnlyDictionary<string, long> deletedTo, long cut)
     {
+        _cut = cut;
         foreach (var (id, to) in deletedTo)
         {
             _lastSequenceNrs[id] = to;
@@ -45,7 +47,7 @@ public sealed class JournalCheck
         var integrity = CheckIntegrity(path);
         try
         {
-            var check = new JournalCheck(SqliteIntegrity.GetDeletedSequenceNrs(path));
+            var check = new JournalCheck(SqliteIntegrity.GetDeletedSequenceNrs(path), ReadCut(path));
             foreach (var entry in JournalReader.Read(path, progress))
                 check.CheckEntry(entry);
             return check.BuildReport(integrity);
@@ -54,6 +56,12 @@ public sealed class JournalCheck
         {
             return new([integrity, new("rows", "could not be read", [e.Message])], []);
         }
+    }
+
+    private static long ReadCut(string path)
+    {
+        using var journal = SqliteJournalView.Open(path);
+        return journal.ReadCut()?.Ordering ?? 0;
     }
 
     private static JournalChecked CheckIntegrity(string path)
@@ -76,7 +84,7 @@ public sealed class JournalCheck
         var row = entry.Row;
         _eventCount++;
         var isCompacted = IsCompacted(row);
-        if (isCompacted)
+        if (isCompacted || (row.Ordering <= _cut && CompactionPlanner.IsLateList(row)))
             _lastSequenceNrs[row.PersistenceId] = row.SequenceNr - 1;
         CheckSequence(row);
         if (entry.DecodeError is { } reason)

@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Sqlite;
 
@@ -7,14 +8,29 @@ namespace IpvlanActors.Journal.Retention;
 /// <param name="bootPosition">The journal position of the daemon's first start since the last reboot.</param>
 internal sealed class CompactionPlanner(SqliteDatabase database, long bootPosition)
 {
+    /// <summary>Earlier versions report a gap in the host's stream as damage, so a short one stays whole.</summary>
+    private const int KeptHostEvents = 200;
+
     private static readonly string RemovedManifest = JournalEvents.Manifest(new EndpointRemoved(default));
 
     private readonly Dictionary<string, (long SequenceNr, HostNetworkState State)> _networks = [];
 
+    /// <summary>The host's last event so far, if it is a list of hosts.</summary>
+    private (long Ordering, ClusterMemory Cluster)? _lastList;
+
     public static byte[] GetTombstone(EndpointId endpoint) => Convert.FromHexString(endpoint.Value);
 
     /// <summary>Returns whether moving the cut past the row deletes or replaces anything.</summary>
-    public static bool IsCompactable(JournalRow row) => IsNetworkEvent(row) || IsRemoval(row);
+    public static bool IsCompactable(JournalRow row) => IsNetworkEvent(row) || IsRemoval(row) || IsLateList(row);
+
+    /// <summary>Returns whether earlier events of the row's stream may have been compacted.</summary>
+    public static bool IsLateList(JournalRow row) =>
+        row
+            is {
+                PersistenceId: PersistenceIds.Host,
+                SequenceNr: > KeptHostEvents,
+                Manifest: nameof(ClusterRemembered)
+            };
 
     /// <param name="rows">The rows that directly follow the current cut.</param>
     public async Task<CompactionStep> Plan(List<JournalRow> rows)
@@ -35,6 +51,7 @@ internal sealed class CompactionPlanner(SqliteDatabase database, long bootPositi
         {
             Baselines = baselines,
             EndedStreams = ended,
+            Superseded = [.. FindSupersededLists(rows)],
             Tombstones = tombstones,
             ClearsTombstones = rows[0].Ordering <= bootPosition,
         };
@@ -44,6 +61,25 @@ internal sealed class CompactionPlanner(SqliteDatabase database, long bootPositi
 
     private static bool IsRemoval(JournalRow row) =>
         row.Manifest == RemovedManifest && PersistenceIds.IsEndpoint(row.PersistenceId, out _);
+
+    /// <summary>Finds the lists of hosts that the host's next event replaces without any other effect.</summary>
+    private IEnumerable<long> FindSupersededLists(List<JournalRow> rows)
+    {
+        foreach (var row in rows.Where(r => r.PersistenceId == PersistenceIds.Host))
+        {
+            var next = IsLateList(row) ? (JournalReader.Read(row).Event as ClusterRemembered)?.Cluster : null;
+            if (
+                _lastList is var (ordering, last)
+                && next is { Members.Length: > 1 }
+                && next.Equals(last with { Members = next.Members })
+            )
+            {
+                yield return ordering;
+            }
+
+            _lastList = next is null ? null : (row.Ordering, next);
+        }
+    }
 
     /// <summary>Returns the baseline that replaces the last row. Rejects damage, which a baseline would hide.</summary>
     private async Task<JournalRow> Fold(string id, List<JournalRow> rows)

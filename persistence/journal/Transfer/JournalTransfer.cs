@@ -116,13 +116,14 @@ public static class JournalTransfer
     /// <summary>Numbers each compacted stream from 1 at its baseline, as plugins require for new streams.</summary>
     private static List<ExportedEvent> Renumber(IReadOnlyList<ExportedEvent> events)
     {
-        var offsets = GetOffsets(events);
-        return
-        [
-            .. events
-                .Select(e => e with { SequenceNr = e.SequenceNr - offsets.GetValueOrDefault(e.PersistenceId) })
-                .Where(e => e.SequenceNr > 0),
-        ];
+        var (offsets, hostEvents) = (GetOffsets(events), 0L);
+        return [.. events.Select(e => e with { SequenceNr = GetNumber(e) }).Where(e => e.SequenceNr > 0)];
+
+        // The host's stream has gaps instead of a baseline.
+        long GetNumber(ExportedEvent e) =>
+            e.PersistenceId == PersistenceIds.Host
+                ? ++hostEvents
+                : e.SequenceNr - offsets.GetValueOrDefault(e.PersistenceId);
     }
 
     /// <summary>Returns the number of events that precede the baseline of each compacted stream.</summary>

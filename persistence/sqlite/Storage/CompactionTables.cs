@@ -27,7 +27,12 @@ internal static class CompactionTables
         );
         WriteTombstones(connection, step);
         using var delete = PrepareDelete(connection);
+        using var deleteRow = connection.Prepare(
+            "DELETE FROM event_journal WHERE ordering = $ordering",
+            ("$ordering", SqliteType.Integer)
+        );
         return step.EndedStreams.Sum(id => delete.Bind(id, long.MaxValue).ExecuteNonQuery())
+            + step.Superseded.Sum(ordering => deleteRow.Bind(ordering).ExecuteNonQuery())
             + Replace(connection, step.Baselines);
     }
 

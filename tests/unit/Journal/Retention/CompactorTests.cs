@@ -1,4 +1,5 @@
 using CsCheck;
+using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Hosts;
@@ -61,6 +62,29 @@ public class CompactorTests
                 },
                 iter: 30
             );
+
+    [Fact]
+    public async Task Superseded_lists_of_hosts_are_deleted_but_a_change_of_term_is_kept()
+    {
+        var cluster = Guid.NewGuid();
+        var lists = Enumerable
+            .Range(0, 1000)
+            .Select(n => new ClusterMemory(
+                cluster,
+                1 + (n / 600),
+                [new(Domains.HostA, "a", ""), new(Domains.HostB, $"b{n}", "")]
+            ))
+            .Select(list => (PersistenceIds.Host, (object)new ClusterRemembered(Domains.At(), list)));
+        using var file = new JournalFile([.. CreateEvents(1), .. lists]);
+        var state = Compaction.DescribeState(file.Path);
+
+        await Compaction.Run(file.Path, rowsPerStep: 70);
+
+        var kept = SqliteJournalFile.ReadStream(file.Path, PersistenceIds.Host, 201).Select(JournalReader.Decode);
+        Assert.Equal(["b599", "b999"], kept.Cast<ClusterRemembered>().Select(e => e.Cluster.Members[1].Name));
+        Assert.Equal(state, Compaction.DescribeState(file.Path));
+        Compaction.AssertSound(file.Path);
+    }
 
     [Fact]
     public async Task Positions_are_not_reused_and_a_repeated_compaction_adds_no_event()
