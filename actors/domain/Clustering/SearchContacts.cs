@@ -1,21 +1,16 @@
 namespace IpvlanActors.Domain.Clustering;
 
 /// <summary>
-/// Selects the peers that a searching host queries. In a small cluster that is every host. In a large one, all hosts
-/// query the same few, which refer them to a member or to the candidate that they vote for. Only that candidate queries
-/// many hosts, so re-forming takes a number of connections proportional to the number of hosts.
+/// Selects the peers that a searching host queries. In a small cluster that is every host. In a large one, a host
+/// asks one seed or voter at a time. If none is a member, all hosts query the same few peers, which refer them to a
+/// member or to the candidate that they vote for. Only that candidate queries many hosts, so re-forming takes a number
+/// of connections proportional to the number of hosts.
 /// </summary>
 public static class SearchContacts
 {
     public const int MaxSeeds = 3;
 
     private const int MeetingPoints = 2;
-
-    /// <summary>How long only the seeds are queried. Usually one of them is a member.</summary>
-    private static readonly TimeSpan SeedsOnlyTime = TimeSpan.FromSeconds(2);
-
-    /// <summary>Extends that time for a seed that may be an overloaded member, because more queries add load.</summary>
-    private static readonly TimeSpan SlowSeedTimePerHost = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Returns the addresses that peers of the same cluster have recently referred this host to.</summary>
     public static IEnumerable<string> GetReferrals(ClusterSearch search, MembershipReport own, TimeSpan now) =>
@@ -46,15 +41,16 @@ public static class SearchContacts
         TimeSpan now
     )
     {
-        var contacts = seeds.Take(MaxSeeds).Where(input.Peers.Contains).ToList();
-        var elapsed = now - search.StartedAt;
-        var awaitsSlowSeed = elapsed < SlowSeedTimePerHost * input.Peers.Length && elapsed < ClusterSearch.HungTimeout;
-        if (contacts.Exists(seed => elapsed < SeedsOnlyTime || (awaitsSlowSeed && MayAdmit(seed))))
-            return contacts;
-
-        // After a blackout, the voters may be the only hosts that return.
-        if (!contacts.Exists(seed => search.HasReplied(seed, now)) || input.Own.Voters.Contains(input.Own.Host))
-            contacts.AddRange(input.VoterAddresses);
+        var contacts = seeds.Take(MaxSeeds).Union(input.VoterAddresses).Where(input.Peers.Contains).ToList();
+        if (contacts.Exists(MayAdmit))
+        {
+            // A slow reply must not add to the load. Each host starts at another contact, and voters need them all.
+            var first = (int)((uint)input.Own.Host.GetHashCode() % contacts.Count);
+            contacts = [.. contacts[first..], .. contacts[..first]];
+            return input.Own.Voters.Contains(input.Own.Host)
+                ? contacts
+                : contacts[..(contacts.FindIndex(MayAdmit) + 1)];
+        }
 
         var live = 0;
         foreach (var peer in input.Peers.TakeWhile(_ => live < MeetingPoints))

@@ -127,6 +127,7 @@ public sealed class BoundedMeshTests
         var search = new ClusterSearch(default);
         Assert.Equal(["h50"], SearchContacts.Select(search, input, ["h50"], default));
 
+        input = input with { AcceptingSince = input.AcceptingSince.Add("h50", null).Add("h7", null) };
         search = search
             .RecordReport("h90", new(Host(90), default, 1, 1) { Vote = Host(0) }, null, Delay)
             .RecordReport("h91", new(Host(91), default, 1, 1), null, Delay);
@@ -139,14 +140,16 @@ public sealed class BoundedMeshTests
     [InlineData(150, "member", 14, true)]
     [InlineData(150, "searching", 3, false)]
     [InlineData(150, "down", 3, false)]
-    [InlineData(1000, "silent", 15, false)]
-    [InlineData(20, "silent", 3, false)]
+    [InlineData(150, "hung", 15, false)]
+    [InlineData(20, "silent", 14, true)]
     public void Search_in_a_large_cluster_waits_for_a_slow_seed(int hosts, string seed, int seconds, bool waits)
     {
         var (search, now) = (new ClusterSearch(TimeSpan.Zero), TimeSpan.FromSeconds(seconds));
         var input = new SearchInput(new(Host(0), default, 1, 1), [.. Enumerable.Range(1, hosts).Select(Name)], true);
         if (seed == "down")
             input = input with { AcceptingSince = input.AcceptingSince.Add(Name(9), null) };
+        if (seed == "hung")
+            input = input with { AcceptingSince = input.AcceptingSince.Add(Name(9), TimeSpan.Zero) };
         if (seed is "member" or "searching")
         {
             var report = new MembershipReport(Host(9), default, 1, 1) { ReachableCount = seed == "member" ? 3 : 0 };
@@ -156,6 +159,37 @@ public sealed class BoundedMeshTests
         Assert.Equal(waits, SearchContacts.Select(search, input, [Name(9)], now).SequenceEqual([Name(9)]));
 
         static string Name(int host) => $"h{host}";
+    }
+
+    [Fact]
+    public void Agent_asks_one_voter_at_a_time_and_other_hosts_only_once_all_voters_are_down()
+    {
+        var search = new ClusterSearch(TimeSpan.Zero);
+        var input = new SearchInput(
+            new(Host(0), default, 1, 1),
+            [.. Enumerable.Range(1, 40).Select(n => $"h{n}")],
+            true
+        )
+        {
+            VoterAddresses = ["h7", "h8", "h9"],
+        };
+        for (var asked = 1; asked <= 3; asked++)
+        {
+            var contacts = SearchContacts.Select(search, input, [], Delay).ToList();
+            Assert.Equal((asked, asked), (contacts.Count, contacts.Intersect(input.VoterAddresses).Count()));
+            input = input with { AcceptingSince = input.AcceptingSince.Add(contacts[^1], null) };
+        }
+
+        Assert.Equal(["h1", "h2", "h7", "h8", "h9"], SearchContacts.Select(search, input, [], Delay).Order());
+    }
+
+    [Fact]
+    public void Absent_voter_is_queried_immediately_and_other_hosts_in_turn_after_a_minute()
+    {
+        var (absent, later) = (new AbsentHosts(), AbsentHosts.GracePeriod);
+        Assert.Equal(["v"], absent.Select(["a", "b", "v"], ["v", "present"], TimeSpan.Zero));
+        var queried = Enumerable.Range(0, 2).SelectMany(_ => absent.Select(["a", "b", "new"], [], later));
+        Assert.Equal(["a", "b"], queried.Order());
     }
 
     [Fact]

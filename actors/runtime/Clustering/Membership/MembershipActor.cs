@@ -46,6 +46,7 @@ internal sealed class MembershipActor(
     private readonly Dictionary<string, int> _instances = [];
     private readonly PortProbe _ports = new(Context.Self, PeerTable.Of(Context.System));
     private readonly MemberSeats _seats = new(settings.MaxMembers, settings.VacancyDelay);
+    private readonly AbsentHosts _absent = new();
     private readonly LegacyMemberProbe _probe = new(Context, PartitionResolver.SettleTime);
     private readonly DetourPlanner _detours = new(Context, Context.GetLogger());
     private MembershipReportBuilder _reports = null!;
@@ -318,16 +319,7 @@ internal sealed class MembershipActor(
         var reachable = GetReachable();
         _partitions.RemoveRejoined(reachable, Now);
 
-        // Query all missing hosts if there are few, and otherwise the seeds and one random host.
-        var missing = _reports.GetPeerAddresses().RemoveAll(reachable.Contains);
-        QueryHosts(
-            missing.Length < settings.MaxMembers
-                ? missing
-                : settings
-                    .Seeds.Intersect(missing)
-                    .Take(SearchContacts.MaxSeeds)
-                    .Append(missing[Random.Shared.Next(missing.Length)])
-        );
+        QueryHosts(SelectMissing(reachable));
 
         // If the member that admitted this host failed before its next gossip, the others ignore this host forever.
         // So they do if another process has taken its address, and this host can then remove no downed member. Their
@@ -340,6 +332,17 @@ internal sealed class MembershipActor(
         }
 
         DownBlockingMembers();
+    }
+
+    /// <summary>In a large cluster, only the oldest reachable member looks for missing hosts.</summary>
+    private IEnumerable<string> SelectMissing(HashSet<string> reachable)
+    {
+        var (known, roster) = (_reports.GetPeerAddresses(), _roster.Current);
+        if (known.Length < settings.MaxMembers)
+            return known.RemoveAll(reachable.Contains);
+        var isInCharge = roster.Members.FirstOrDefault(m => m.IsReachable)?.Id == roster.Self?.Id;
+        var urgent = settings.Seeds.Take(SearchContacts.MaxSeeds).Concat(_reports.GetVoterAddresses());
+        return _absent.Select(isInCharge ? known.RemoveAll(reachable.Contains) : [], urgent, Now);
     }
 
     /// <summary>

@@ -37,6 +37,14 @@ internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster,
     /// <summary>Addresses where hosts of this cluster may be.</summary>
     public ImmutableArray<string> GetPeerAddresses() => GetKnown().Addresses;
 
+    public IEnumerable<string> GetVoterAddresses() => GetAddresses(node.View.Current.Host.Voters);
+
+    private IEnumerable<string> GetAddresses(ImmutableArray<HostId> hosts) =>
+        KnownMembers
+            .GetAll(node.ReadModels)
+            .Where(m => m.Host != node.Host && m.Address.Length > 0 && hosts.Contains(m.Host))
+            .Select(m => MembershipSettings.ToAkkaAddress(m.Address, cluster.SelfAddress));
+
     /// <summary>Cached, because a seed builds reports for all hosts of a large cluster at once.</summary>
     private KnownPeers GetKnown()
     {
@@ -70,13 +78,7 @@ internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster,
                     && Ip.TryParse(cluster.SelfAddress.Host.Trim('[', ']'), out var ip)
                     && !ip.IsLoopback
                 ),
-            VoterAddresses =
-            [
-                .. KnownMembers
-                    .GetAll(node.ReadModels)
-                    .Where(m => m.Host != node.Host && m.Address.Length > 0 && own.Voters.Contains(m.Host))
-                    .Select(m => MembershipSettings.ToAkkaAddress(m.Address, cluster.SelfAddress)),
-            ],
+            VoterAddresses = [.. GetAddresses(own.Voters)],
             IsBooting =
                 !isRegistryShared
                 && node.RebootedAt is { } boot
