@@ -11,7 +11,7 @@ public static partial class TimeArgument
     /// <summary>Returns the error message for text that <see cref="Parse"/> rejects.</summary>
     public static string FormatError(string text) =>
         $"invalid time '{text}'. Use a timestamp (2026-03-01T14:30:00Z), a date (2026-03-01), a time of "
-        + "today (14:30), Unix seconds, or a duration before now (90s, 1h30m, 7d)";
+        + "today (14:30), Unix seconds (1772375400), or a duration before now (90s, 1h30m, 7d)";
 
     /// <summary>Parses an RFC 3339 timestamp or its leading part, Unix seconds, or a duration before now.</summary>
     /// <param name="zone">The time zone of a timestamp that has no offset.</param>

@@ -28,6 +28,7 @@ public static class NameSyntax
         ".middlewares.",
         "header",
         "auth",
+        "bearer",
         "credential",
         "key",
         "pass",

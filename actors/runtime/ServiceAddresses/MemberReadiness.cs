@@ -1,6 +1,5 @@
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.ServiceAddresses;
-using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Runtime.ServiceAddresses;
 
@@ -60,8 +59,6 @@ internal sealed class MemberReadiness(
 
     private string? FindHostProblem()
     {
-        if (DiskConditions.GetOwnState(models.Reported) is DiskState.Hung or DiskState.Unwritable)
-            return "this host cannot write its journal";
         if (ServiceAddressOption.IsRouted(spec) && models.IsFenced)
             return "this host advertises no routes";
         var kernel = models.Kernel.Current.Observed;

@@ -17,6 +17,9 @@ internal sealed record ProbeRound(ProbeTarget? Target, ImmutableArray<Ip> Witnes
     /// <summary>The machines that must confirm the target, which is then not broadcast.</summary>
     public ImmutableArray<string> Candidates { get; init; } = [];
 
+    /// <inheritdoc cref="ResponderCheck.Controls"/>
+    public ImmutableArray<ProbeReply> Controls { get; init; } = [];
+
     /// <summary>Whether the directory lists a holder on another host.</summary>
     public bool ExpectsMember { get; init; }
 
@@ -104,7 +107,9 @@ internal sealed record ProbeRound(ProbeTarget? Target, ImmutableArray<Ip> Witnes
             probe.Send(target);
         foreach (var mac in Candidates)
             probe.Confirm(Target!.Value.Address, mac, ExpectsMember);
-        foreach (var witness in Witnesses)
+        foreach (var control in Controls)
+            probe.Confirm(control.Address, control.Mac, isMember: false);
+        foreach (var witness in Witnesses.Except(Controls.Select(c => c.Address)))
             probe.Send(new(witness) { Sender = Sender });
         foreach (var witness in DistantWitnesses)
             probe.Send(new(witness, IsOnLink: false));

@@ -121,13 +121,15 @@ internal sealed class ServiceSession(NodeContext node, LocalService local, IServ
             : holder is null || holder.Role.Claim < _situation.Claim ? null
             : ProbeRound.FindHost(holder.Endpoint, local.Address.Family, _models);
         var peers = _peers.Select(p => p.Endpoint);
+        var needsWitness = _state.NeedsWitness || _check.NeedsControls;
         _round = new(
             target is { } found ? found with { Mac = known } : null,
-            _state.NeedsWitness ? ProbeRound.FindWitnesses(_spec, local.Parent, FindGateways(), peers, _models) : []
+            needsWitness ? ProbeRound.FindWitnesses(_spec, local.Parent, FindGateways(), peers, _models) : []
         )
         {
-            Sender = _state.NeedsWitness ? FindLanLink() : null,
+            Sender = needsWitness ? FindLanLink() : null,
             Candidates = target is null ? [] : _check.Candidates,
+            Controls = _check.Controls,
             ExpectsMember = holder is not null,
         };
         if (_state.NeedsWitness && _situation.IsRouted && node.Fabric.GetVtep(_spec) is { Address: var own })
@@ -178,9 +180,16 @@ internal sealed class ServiceSession(NodeContext node, LocalService local, IServ
         var isVouchedFor = _situation.Claim == 0 && HolderRule.HasReadyHolder(_state, _situation);
         (_check, var isDecided, var responder) = _check.End(
             [.. replies.Where(r => r.Address == local.Address)],
+            [.. replies.Where(IsControl)],
             isVouchedFor
         );
         return isDecided ? outcome with { Responder = responder } : null;
+
+        // Switches inspect ARP, but have no reason to drop a unicast solicitation.
+        bool IsControl(ProbeReply reply) =>
+            local.Address.IsV4
+            && reply.Address.IsV4
+            && (_round.Witnesses.Contains(reply.Address) || _round.Controls.Any(c => c.Address == reply.Address));
     }
 
     /// <summary>A starting container passes several obstacles, so only a lasting one replaces another.</summary>
@@ -287,7 +296,7 @@ internal sealed class ServiceSession(NodeContext node, LocalService local, IServ
         var other =
             _peers.Find(p => (p.Endpoint.Host, p.Role.Claim) == _state.Watched) is { } peer
                 ? DirectoryListing.Describe(peer.Endpoint, _models)
-            : _state.Responder is { Length: > 0 } mac ? $"its last holder, with MAC address {mac},"
+            : _state.Responder is { Length: > 0 } mac ? $"the machine with MAC address {mac}"
             : "its holder";
         return move switch
         {

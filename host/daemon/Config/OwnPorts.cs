@@ -14,6 +14,7 @@ internal static class OwnPorts
             [
                 Create(PortProtocol.Tcp, tunnel.Address, settings.Port),
                 Create(PortProtocol.Udp, tunnel.Address, settings.Probe.Port),
+                Create(PortProtocol.Tcp, tunnel.Address, tunnel.Port),
                 Create(PortProtocol.Udp, tunnel.Address, tunnel.Port),
                 Create(PortProtocol.Udp, tunnel.Address, fabric.EncryptionPort),
             ]

@@ -32,8 +32,9 @@ public sealed class DifficultLanTests : ServiceTestBase
         disks.ForEach(disk => disk.SetSyncDelay(TimeSpan.FromHours(1)));
         first.Dispose();
         await second.WaitUntilServes(client, Addresses, seconds: 2);
+        await H1.WaitForCondition("disk-hung");
         first.Listen();
-        await WaitForReadyMembers(H1, 2);
+        await WaitForReadyMembers(H1, 2); // A member whose disk hangs is still ready.
         disks.ForEach(disk => disk.SetSyncDelay(TimeSpan.Zero));
         await WaitForHistory("h2 h1");
 

@@ -8,7 +8,7 @@ namespace IpvlanActors.Tests.Unit.ServiceAddresses;
 public sealed class ResponderCheckTests
 {
     /// <param name="rounds">
-    /// The responders of each round. A capital letter confirms, and '+' means that the holder's daemon is reachable.
+    /// The responders of each round. A capital letter confirms, 'w' is a witness, and '+' a holder's reachable daemon.
     /// </param>
     /// <param name="results">The result of each round: its responder, '-' for none, or '?' if it is undecided.</param>
     [Theory]
@@ -17,8 +17,10 @@ public sealed class ResponderCheckTests
     [InlineData("r r r .", "? - ? -")] // a router that replies for a vacant address
     [InlineData("+hr +Hr", "? h")] // both a router and a holder
     [InlineData("+h +. h . . r .", "? h ? h - ? -")] // a LAN that drops confirmations
+    [InlineData("h H . hw . hw .", "? h - ? h ? h")] // a switch that starts to drop them
+    [InlineData("h H . hw W", "? h - ? -")] // a switch that passes them to the witness
     [InlineData("h R", "? -")] // an announcement from another machine
-    public void Reply_counts_only_if_it_is_confirmed_or_a_listed_holder_never_confirms(string rounds, string results)
+    public void Reply_counts_only_if_it_is_confirmed_or_confirmations_do_not_arrive(string rounds, string results)
     {
         var (check, seen) = (ResponderCheck.Initial, new List<string>());
         foreach (var round in rounds.Split(' '))
@@ -29,7 +31,8 @@ public sealed class ResponderCheckTests
                 {
                     IsConfirmed = char.IsUpper(c),
                 });
-            (check, var isDecided, var responder) = check.End([.. replies], round[0] == '+');
+            var byKind = replies.ToLookup(reply => reply.Mac == "w");
+            (check, var isDecided, var responder) = check.End([.. byKind[false]], [.. byKind[true]], round[0] == '+');
             seen.Add(isDecided ? responder ?? "-" : "?");
         }
 
