@@ -35,12 +35,14 @@ public sealed class LinuxKernel : IKernel
     private readonly NeighbourProber _neighbours;
     private readonly TunnelOps _tunnels;
     private readonly NatTable _nat;
+    private readonly LinkAddressFinder _addresses;
 
     /// <param name="asMacvlan">Creates macvlan links instead, for benchmarks on kernels without ipvlan.</param>
     /// <exception cref="IOException">A netlink socket cannot be opened.</exception>
     public LinuxKernel(bool asMacvlan = false)
     {
         _connection = new();
+        _addresses = new(_connection);
         _guard = new(_connection);
         _links = new(_connection, _guard) { AsMacvlan = asMacvlan };
         _creator = new(_connection, _guard) { AsMacvlan = asMacvlan };
@@ -156,8 +158,7 @@ public sealed class LinuxKernel : IKernel
         return _creator.AsMacvlan ? [] : [.. new ParentInspector(_connection).FindCompetingLinks(unproven)];
     }
 
-    public ImmutableArray<LinkAddress> FindAddresses(AddressSearch search) =>
-        [.. new LinkAddressFinder(_connection).Find(search)];
+    public ImmutableArray<LinkAddress> FindAddresses(AddressSearch search) => [.. _addresses.Find(search)];
 
     public (Sandbox? Sandbox, KernelFault? Fault) ResolveSandbox(string path)
     {
@@ -217,6 +218,7 @@ public sealed class LinuxKernel : IKernel
     {
         _neighbours.Dispose();
         _nat.Dispose();
+        _addresses.Dispose();
         _connection.Dispose();
     }
 

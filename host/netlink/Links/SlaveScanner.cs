@@ -86,7 +86,9 @@ internal static class NsidMessages
     public static bool TryParse(NetlinkMessage message, out int nsid)
     {
         nsid = -1;
-        if (message.Type != NetNs.RTM_NEWNSID || !message.TryReadHeader(out rtgenmsg _, out var attributes))
+        if (message.Type is not (NetNs.RTM_NEWNSID or NetNs.RTM_DELNSID))
+            return false;
+        if (!message.TryReadHeader(out rtgenmsg _, out var attributes))
             return false;
         while (attributes.Next(out var attribute))
         {

@@ -4,18 +4,23 @@ using IpvlanActors.Netlink.Namespaces;
 
 namespace IpvlanActors.Netlink.Occupancy;
 
-/// <summary>Runs an <see cref="AddressSearch"/> with one request per namespace, and without entering any.</summary>
+/// <summary>Runs an <see cref="AddressSearch"/> without entering a namespace, and reads only changed ones.</summary>
 /// <remarks>
 /// The host can read every namespace that has an ID (nsid) there. The kernel assigns one when a link is moved out of
 /// the host, so Docker's containers are found even if ipvland cannot see their paths.
 /// </remarks>
-internal sealed class LinkAddressFinder(NetlinkConnection connection)
+internal sealed class LinkAddressFinder(NetlinkConnection connection) : IDisposable
 {
+    private NamespaceAddressCache? _cache;
+
+    private NamespaceAddressCache Cache => _cache ??= connection.RunInHost(() => new NamespaceAddressCache());
+
     public List<LinkAddress> Find(AddressSearch search)
     {
         var parent = search.Parent is { } name ? KernelTables.FindLink(connection.Host, name)?.Link.Index : null;
         if (search.Parent is not null && parent is null)
             return [];
+        Cache.Refresh();
         AssignIds(search);
         var found = connection
             .Host.Dump<int>("ip netns list-id", NsidMessages.Dump, NsidMessages.TryParse)
@@ -40,30 +45,47 @@ internal sealed class LinkAddressFinder(NetlinkConnection connection)
             );
     }
 
+    public void Dispose() => _cache?.Dispose();
+
     private void AssignIds(AddressSearch search)
     {
-        var paths = search.Sandboxes.Select(s => s.Path);
-        foreach (var path in search.IsExhaustive ? paths.Union(NamespaceEnumerator.GetPaths().Values) : paths)
+        foreach (var sandbox in search.Sandboxes.Where(s => !Cache.Ids.ContainsKey(s)))
         {
-            using var netns = UpperLinks.TryOpen(path);
-            if (netns is not null && netns.Inode != connection.HostIdentity.Inode)
-                connection.AssignNsid(netns.Fd);
+            if (AssignId(sandbox.Path) is { } id)
+                Cache.Ids[sandbox] = id;
         }
+
+        foreach (var path in search.IsExhaustive ? NamespaceEnumerator.GetPaths().Values.ToList() : [])
+            AssignId(path);
+    }
+
+    private int? AssignId(string path)
+    {
+        using var netns = UpperLinks.TryOpen(path);
+        return netns is not null && netns.Inode != connection.HostIdentity.Inode
+            ? connection.AssignNsid(netns.Fd)
+            : null;
     }
 
     private List<(ObservedAddress Address, LinkReply Link)> Read(int nsid, AddressSearch search)
     {
         try
         {
-            var addresses = connection.Host.Dump<ObservedAddress>(
-                "ip addr show",
-                (ref writer, sequence) => WriteDump(ref writer, sequence, nsid),
-                AddressMessages.TryParse
-            );
+            if (!Cache.Addresses.TryGetValue(nsid, out var addresses))
+            {
+                addresses = Cache.Addresses[nsid] = connection.Host.Dump<ObservedAddress>(
+                    "ip addr show",
+                    (ref writer, sequence) => WriteDump(ref writer, sequence, nsid),
+                    AddressMessages.TryParse
+                );
+            }
+
+            if (!addresses.Exists(IsWanted))
+                return [];
             return
             [
                 .. from address in addresses
-                where !address.IsService && search.IsWanted(address.Address.Address)
+                where IsWanted(address)
                 group address by address.LinkIndex into onLink
                 let link = GetLink(nsid, onLink.Key)
                 where link is not null
@@ -75,6 +97,8 @@ internal sealed class LinkAddressFinder(NetlinkConnection connection)
         {
             return []; // The container has just exited.
         }
+
+        bool IsWanted(ObservedAddress address) => !address.IsService && search.IsWanted(address.Address.Address);
     }
 
     private LinkReply? GetLink(int nsid, int index) =>

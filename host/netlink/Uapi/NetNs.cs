@@ -6,6 +6,7 @@ namespace IpvlanActors.Netlink.Uapi;
 internal static class NetNs
 {
     public const ushort RTM_NEWNSID = 88;
+    public const ushort RTM_DELNSID = 89;
     public const ushort RTM_GETNSID = 90;
 
     public const ushort NETNSA_NSID = 1;

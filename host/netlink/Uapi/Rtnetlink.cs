@@ -27,6 +27,7 @@ internal static class Rtnetlink
     public const int RTNLGRP_IPV6_IFADDR = 9;
     public const int RTNLGRP_IPV6_ROUTE = 11;
     public const int RTNLGRP_IPV4_NETCONF = 24;
+    public const int RTNLGRP_NSID = 28;
 
     public const ushort RTM_NEWNETCONF = 80;
     public const ushort NETCONFA_IFINDEX = 1;

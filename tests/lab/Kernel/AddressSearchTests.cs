@@ -35,6 +35,22 @@ public sealed class AddressSearchTests : IDisposable
         );
     }
 
+    [KernelFact(Needs.Ipvlan)]
+    public void Repeated_search_sees_each_added_and_deleted_address()
+    {
+        var sandbox = _host.AddSandbox("c");
+        _host.ApplyChecked(new PlugSlave(KernelHost.Slave('b', sandbox, "10.1.0.2/16", "fd00::2/64")));
+        var search = new AddressSearch(KernelHost.Eth0, a => a.Low % 16 == 7 && !a.IsLinkLocal, [sandbox]);
+        Assert.Empty(Find(search));
+        foreach (var address in new[] { "10.1.0.7", "fd00::7" })
+        {
+            _host.Ip($"addr add {address} dev eth0", sandbox);
+            Assert.Equal([$"{address} eth0"], Find(search));
+            _host.Ip($"addr del {address} dev eth0", sandbox);
+            Assert.Empty(Find(search));
+        }
+    }
+
     private List<string> Find(AddressSearch search) =>
         [.. _host.Kernel.FindAddresses(search).Select(f => $"{f.Address} {f.Link.Name}").Order(StringComparer.Ordinal)];
 }

@@ -1,0 +1,50 @@
+using IpvlanActors.Netlink.Changes;
+using IpvlanActors.Netlink.Links;
+
+namespace IpvlanActors.Netlink.Occupancy;
+
+/// <summary>
+/// Remembers the addresses of each namespace until the kernel reports a change there. The kernel queues that report
+/// before the change returns, so the contents are current after <see cref="Refresh"/>.
+/// </summary>
+internal sealed class NamespaceAddressCache : IDisposable
+{
+    private readonly AllNamespacesSocket _socket = new(
+        Rtnetlink.RTNLGRP_IPV4_IFADDR,
+        Rtnetlink.RTNLGRP_IPV6_IFADDR,
+        Rtnetlink.RTNLGRP_NSID
+    );
+
+    /// <summary>The addresses, by the namespace's ID.</summary>
+    public Dictionary<int, List<ObservedAddress>> Addresses { get; } = [];
+
+    /// <summary>The IDs that have been assigned.</summary>
+    public Dictionary<Sandbox, int> Ids { get; } = [];
+
+    /// <summary>Drops what has changed, or everything if notifications were lost or are unavailable.</summary>
+    public void Refresh()
+    {
+        var ended = new HashSet<int>();
+        var (hasLost, hasMore) = _socket.Read(
+            (message, nsid) =>
+            {
+                if (message.Type == NetNs.RTM_DELNSID && NsidMessages.TryParse(message, out var id))
+                    ended.Add(id);
+                else if (nsid is { } changed)
+                    Addresses.Remove(changed);
+            }
+        );
+        if (hasLost || hasMore || !_socket.IsListening)
+        {
+            Addresses.Clear();
+            Ids.Clear();
+        }
+
+        foreach (var id in ended)
+            Addresses.Remove(id);
+        foreach (var (sandbox, _) in ended.Count == 0 ? [] : Ids.Where(known => ended.Contains(known.Value)).ToList())
+            Ids.Remove(sandbox);
+    }
+
+    public void Dispose() => _socket.Dispose();
+}
