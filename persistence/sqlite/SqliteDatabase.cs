@@ -161,7 +161,11 @@ public sealed class SqliteDatabase : IDisposable
 public sealed record StreamSet(string Id, string Prefix);
 
 /// <summary>Write counters since the file was opened. Rows per commit measures the effect of group commit.</summary>
-public readonly record struct SqliteCounters(long Commits, long Rows, long Failures);
+public readonly record struct SqliteCounters(long Commits, long Rows, long Failures)
+{
+    /// <summary>The number of those commits that had no fsync of their own.</summary>
+    public long ProvisionalCommits { get; init; }
+}
 
 /// <summary>
 /// Thrown when another process is writing to the database file. Two writers would use conflicting sequence numbers.

@@ -20,6 +20,9 @@ namespace IpvlanActors.Sqlite;
 )]
 public class SqliteJournal : AsyncWriteJournal
 {
+    /// <summary>Marks an event that needs no fsync of its own. The next ordinary write makes it durable.</summary>
+    private const string ProvisionalTag = "provisional";
+
     private readonly PayloadSerialization _serialization = new((ExtendedActorSystem)Context.System);
     private readonly CancellationTokenSource _stopped = new();
     private readonly SqliteDatabase _database;
@@ -72,16 +75,18 @@ public class SqliteJournal : AsyncWriteJournal
         return batch.Rejections;
     }
 
-    internal virtual Task Write(List<EventRow> rows, CancellationToken cancellationToken) =>
-        _database.File.Write(
-            new(
-                rows[0].PersistenceId,
-                rows.Count,
-                rows.Sum(r => (long)r.Payload.Bytes.Length),
-                c => c.Insert(rows),
-                cancellationToken
-            )
+    internal virtual Task Write(List<EventRow> rows, CancellationToken cancellationToken)
+    {
+        var isProvisional = rows.TrueForAll(r => r.Tags?.Contains(ProvisionalTag) == true);
+        var stored = isProvisional ? rows.ConvertAll(r => r with { Tags = r.Tags!.Remove(ProvisionalTag) }) : rows;
+        var bytes = rows.Sum(r => (long)r.Payload.Bytes.Length);
+        return _database.File.Write(
+            new(rows[0].PersistenceId, rows.Count, bytes, c => c.Insert(stored), cancellationToken)
+            {
+                IsProvisional = isProvisional,
+            }
         );
+    }
 
     protected override Task DeleteMessagesToAsync(
         string persistenceId,

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Akka.Persistence;
+using Akka.Persistence.Journal;
 using IpvlanActors.Runtime.Telemetry;
 
 namespace IpvlanActors.Runtime.EventSourcing;
@@ -15,6 +16,9 @@ public abstract class DeciderActor<TDecider, TCommand, TEvent, TState>(string pe
     where TCommand : notnull
     where TEvent : notnull
 {
+    /// <summary>Lets the SQLite plugin commit an event without an fsync.</summary>
+    private static readonly ImmutableHashSet<string> ProvisionalTag = ["provisional"];
+
     private readonly string _kind = Instruments.GetEntityKind(persistenceId);
     private readonly long _started = Stopwatch.GetTimestamp();
     private readonly PendingReplyQueue<TEvent> _pending = new();
@@ -52,8 +56,11 @@ public abstract class DeciderActor<TDecider, TCommand, TEvent, TState>(string pe
     /// Turns a command into events. <paramref name="callback"/> receives the error, or null, once all events that the
     /// result depends on are persisted. It runs synchronously only if there is nothing to write.
     /// </summary>
+    /// <param name="isProvisional">
+    /// Whether a later write to this journal precedes any acknowledgement, so that its fsync can cover these events.
+    /// </param>
     /// <returns>Whether the command was accepted.</returns>
-    protected bool Decide(TCommand command, Action<Refusal?> callback)
+    protected bool Decide(TCommand command, Action<Refusal?> callback, bool isProvisional = false)
     {
         if (_stopRefusal is not null)
         {
@@ -69,7 +76,7 @@ public abstract class DeciderActor<TDecider, TCommand, TEvent, TState>(string pe
             case Decision<TEvent>.Accepted accepted:
                 foreach (var @event in accepted.Events)
                     _unpersistedStates.Enqueue(_pendingState = TDecider.Evolve(_pendingState, @event));
-                EnqueueReply(new(accepted.Events, null, callback, ReplyTo));
+                EnqueueReply(new(accepted.Events, null, callback, ReplyTo) { IsProvisional = isProvisional });
                 return true;
             case var other:
                 throw new UnreachableException($"Unknown decision type {other.GetType().Name}.");
@@ -132,7 +139,7 @@ public abstract class DeciderActor<TDecider, TCommand, TEvent, TState>(string pe
             cause,
             "journal failed: {PersistenceId} could not persist {Event} as {SequenceNr}",
             PersistenceId,
-            @event.GetType().Name,
+            ((@event as Tagged?)?.Payload ?? @event).GetType().Name,
             sequenceNr
         );
         FailPending(JournalFault.FromException(cause));
@@ -215,10 +222,11 @@ public abstract class DeciderActor<TDecider, TCommand, TEvent, TState>(string pe
 
         var remaining = events.Count;
         var startedAt = Stopwatch.GetTimestamp();
-        PersistAllAsync(events, @event =>
+        var isProvisional = _pending.IsProvisional;
+        PersistAllAsync(events.Select(object (e) => isProvisional ? new Tagged(e, ProvisionalTag) : e), _ =>
         {
             State = _unpersistedStates.Dequeue();
-            OnEventPersisted(@event);
+            OnEventPersisted(events[^remaining]);
             if (--remaining > 0)
                 return;
             Instruments.RecordJournalWrite(_kind, Stopwatch.GetElapsedTime(startedAt));

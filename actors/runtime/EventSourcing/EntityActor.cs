@@ -25,6 +25,14 @@ internal abstract class EntityActor<TDecider, TCommand, TEvent, TState>(string p
         return persisted;
     }
 
+    /// <summary>Executes a command whose events become durable with the next ordinary write of any actor.</summary>
+    public ActorTask<Refusal?> ExecuteProvisionally(TCommand command)
+    {
+        var persisted = new ActorTask<Refusal?>();
+        Decide(command, persisted.SetResult, isProvisional: true);
+        return persisted;
+    }
+
     /// <summary>Resumes inside the actor when the task completes. If the task fails, so does the actor.</summary>
     public ActorTask<T> WaitFor<T>(Task<T> task)
     {

@@ -6,7 +6,10 @@ internal sealed record PendingReply<TEvent>(
     Refusal? Refusal,
     Action<Refusal?> Callback,
     IActorRef ReplyTo
-);
+)
+{
+    public bool IsProvisional { get; init; }
+}
 
 /// <summary>
 /// Holds the replies to commands until their events are persisted. Events that queue up during one journal write form
@@ -26,6 +29,9 @@ internal sealed class PendingReplyQueue<TEvent>
     public bool CanWrite => _waiting.Count > 0 && _writing.Count == 0;
 
     public bool IsEmpty => _waiting.Count == 0 && _writing.Count == 0;
+
+    /// <summary>Whether no command of the current write needs an fsync.</summary>
+    public bool IsProvisional => _writing.TrueForAll(p => p.IsProvisional);
 
     public void Add(PendingReply<TEvent> pending) => _waiting.Add(pending);
 

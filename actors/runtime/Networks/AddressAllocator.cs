@@ -86,7 +86,7 @@ internal sealed class AddressAllocator(
             if (AddressSelector.FindBlockToClaim(command, network.PendingState) is not { } need)
             {
                 if (isAdoption || lan.Check(command, attempt) is not { } probe)
-                    return await Persist(command, createsEndpoint: isNew && !command.IsReservation);
+                    return await Persist(command, createsEndpoint: isNew && !command.IsReservation, isAdoption);
                 if (await probe is { } occupied)
                     return occupied;
                 continue;
@@ -226,11 +226,19 @@ internal sealed class AddressAllocator(
             )
             : null;
 
-    private async ActorTask<Result<EndpointId>> Persist(AllocateAddresses command, bool createsEndpoint)
+    private async ActorTask<Result<EndpointId>> Persist(
+        AllocateAddresses command,
+        bool createsEndpoint,
+        bool isAdoption
+    )
     {
         if (createsEndpoint)
             network.StartEndpoint(command.Endpoint); // The actor recovers while the addresses are persisted.
-        var refusal = await network.Execute(command);
+
+        // The endpoint's first event follows before any link or reply, so one fsync is enough for both.
+        var refusal = await (
+            createsEndpoint && !isAdoption ? network.ExecuteProvisionally(command) : network.Execute(command)
+        );
         node.CrashPoint("endpoint-join.allocated");
         if (createsEndpoint && refusal is not null)
             network.StopEndpoint(command.Endpoint);

@@ -14,7 +14,12 @@ internal sealed class WriteConnection : IDisposable
     private readonly SqliteConnection _connection;
     private readonly Dictionary<string, SqliteCommand> _statements = new(StringComparer.Ordinal);
 
-    private WriteConnection(SqliteConnection connection) => _connection = connection;
+    /// <summary>The value of <c>PRAGMA synchronous</c> for ordinary writes.</summary>
+    private readonly long _synchronous;
+    private bool _isProvisional;
+
+    private WriteConnection(SqliteConnection connection) =>
+        (_connection, _synchronous) = (connection, (long)connection.Scalar("PRAGMA synchronous")!);
 
     /// <summary>The connection itself, for the tables of a plugin that extends this one.</summary>
     public SqliteConnection Sqlite => _connection;
@@ -60,6 +65,16 @@ internal sealed class WriteConnection : IDisposable
     /// <summary>Returns a statement that is compiled only on its first use. The caller must not dispose it.</summary>
     public SqliteCommand GetStatement(string sql, params ReadOnlySpan<(string, SqliteType)> parameters) =>
         _statements.GetValueOrDefault(sql) ?? (_statements[sql] = _connection.Prepare(sql, parameters));
+
+    /// <summary>Selects whether the next commits skip the fsync. The log keeps them in order either way.</summary>
+    public void SetProvisional(bool isProvisional)
+    {
+        if (isProvisional == _isProvisional)
+            return;
+        var level = isProvisional ? Math.Min(_synchronous, (long)Synchronous.Normal) : _synchronous;
+        _connection.Execute($"PRAGMA synchronous = {Connection.FormatNumber(level)}");
+        _isProvisional = isProvisional;
+    }
 
     public void Begin() => GetStatement("BEGIN IMMEDIATE").ExecuteNonQuery();
 

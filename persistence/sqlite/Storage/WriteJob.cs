@@ -28,6 +28,9 @@ internal sealed class WriteJob(
     /// <summary>Whether the job runs alone and outside a transaction, as VACUUM and checkpoints require.</summary>
     public bool IsStandalone { get; init; }
 
+    /// <summary>Whether the job may complete before it is on disk.</summary>
+    public bool IsProvisional { get; init; }
+
     public Task Completion => _completion.Task;
 
     /// <summary>This job's error, held until all jobs in the same group commit have finished.</summary>

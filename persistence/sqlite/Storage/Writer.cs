@@ -22,6 +22,7 @@ internal sealed class Writer(string path, SqliteSettings settings)
     private volatile bool _hasOpened;
     private volatile string? _writeFailure;
     private long _commits;
+    private long _provisionalCommits;
     private long _rows;
     private long _failures;
 
@@ -39,7 +40,10 @@ internal sealed class Writer(string path, SqliteSettings settings)
         ?? LazyInitializer.EnsureInitialized(ref field, () => new(TimeProvider.System, TouchHeader));
 
     public SqliteCounters Counters =>
-        new(Interlocked.Read(ref _commits), Interlocked.Read(ref _rows), Interlocked.Read(ref _failures));
+        new(Interlocked.Read(ref _commits), Interlocked.Read(ref _rows), Interlocked.Read(ref _failures))
+        {
+            ProvisionalCommits = Interlocked.Read(ref _provisionalCommits),
+        };
 
     public Task Enqueue(WriteJob job)
     {
@@ -141,7 +145,7 @@ internal sealed class Writer(string path, SqliteSettings settings)
 
     private void CommitGroup()
     {
-        var commits = _commits;
+        var commits = _commits - _provisionalCommits;
         Disk.Begin();
         try
         {
@@ -156,7 +160,7 @@ internal sealed class Writer(string path, SqliteSettings settings)
                 CommitIndividually();
         }
 
-        Disk.End(hasCommitted: _commits > commits);
+        Disk.End(hasCommitted: _commits - _provisionalCommits > commits);
         CompleteGroup();
     }
 
@@ -192,7 +196,8 @@ internal sealed class Writer(string path, SqliteSettings settings)
 
     private void RunTransaction(List<WriteJob> jobs)
     {
-        var connection = EnsureOpen();
+        var (connection, isProvisional) = (EnsureOpen(), jobs.TrueForAll(j => j.IsProvisional));
+        connection.SetProvisional(isProvisional);
         if (jobs is [{ IsStandalone: true } standalone])
         {
             standalone.Run(connection);
@@ -207,6 +212,8 @@ internal sealed class Writer(string path, SqliteSettings settings)
             RunJob(connection, job);
         connection.Commit();
         Interlocked.Increment(ref _commits);
+        if (isProvisional)
+            Interlocked.Increment(ref _provisionalCommits);
     }
 
     private static void RunJob(WriteConnection connection, WriteJob job)

@@ -22,6 +22,24 @@ public class SqliteWriterTests : SqliteTestBase
         Assert.Equal(200, SqliteJournalFile.Read(Database).Count());
     }
 
+    [Fact]
+    public async Task Write_after_a_provisional_one_is_synchronous_again()
+    {
+        using var database = SqliteDatabase.Open(Database);
+        var levels = new List<object?>();
+        foreach (var isProvisional in new[] { false, true, false })
+        {
+            await database.File.Write(
+                new(null, 1, 0, c => levels.Add(c.Scalar("PRAGMA synchronous")), default)
+                {
+                    IsProvisional = isProvisional,
+                }
+            );
+        }
+
+        Assert.Equal([2L, 1L, 2L], levels);
+    }
+
     /// <summary>
     /// Simulates a power failure: the write-ahead log has not been checkpointed, and its index is missing.
     /// </summary>

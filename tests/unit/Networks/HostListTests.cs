@@ -3,7 +3,6 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Sqlite;
 using IpvlanActors.Tests.Unit.Runtime;

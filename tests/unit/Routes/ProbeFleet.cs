@@ -63,10 +63,9 @@ internal sealed class ProbeFleet
     {
         Update(host);
         var (tracker, toProbe, toQuery) = host.Schedule.Advance(host.Tracker);
+        var unresolved = host.Used.Where(hop => !hop.IsTunnelled && !Reaches(hop)).Select(hop => hop.Address);
         if (host.Schedule.IsNeighbourScanDue)
-            host.Schedule.OnUnresolved(
-                host.Used.Where(hop => !hop.IsTunnelled && !Reaches(hop)).Select(h => h.Address)
-            );
+            host.Schedule.OnUnresolved(unresolved);
         foreach (var hop in toQuery)
             tracker = tracker.OnNeighbourState(hop, Reaches(hop) ? NeighbourState.Reachable : NeighbourState.Probing);
         foreach (var hop in toProbe.Where(h => Reaches(h) && _byHop[h].HasDaemon))
