@@ -241,7 +241,8 @@ internal sealed partial class ScheduleRun
     }
 
     /// <summary>
-    /// A profile stops working once it is revoked, however it is spelt, unless the command fails or warns.
+    /// A profile stops working once it is revoked, however it is spelt, unless the command fails or warns. Every other
+    /// profile has the connect role, and must not publish a port.
     /// </summary>
     private async Task<string> Revoke(FaultyHost host, Random random)
     {
@@ -249,10 +250,19 @@ internal sealed partial class ScheduleRun
         var file = $"{host.Daemon.Data}.{name}";
         if (!IsCalm)
             return Skipped;
-        var issued = await RunCommand(host, $"access issue {name} --out {file}", code => code == "ca-key-missing");
+        var onlyConnects = _lastName % 2 == 0 && _model.OldHosts.Count == 0;
+        var issue = $"access issue {name} --out {file}{(onlyConnects ? " --role connect" : "")}";
+        var issued = await RunCommand(host, issue, code => code == "ca-key-missing");
         if (issued.ExitCode != Support.Ctl.Success)
             return Skipped;
         await Require("profile", Bound.Change, async () => await Works() ? null : $"the profile {name} does not work");
+        if (onlyConnects)
+        {
+            var published = await RunWithProfile("endpoint join nowhere --netns /run/netns/nowhere --publish 8080:80");
+            if (!published.Err.Contains("[forbidden]", StringComparison.Ordinal))
+                Report(new("passed", $"{name} was not forbidden to publish a port: {Describe(published)}"));
+        }
+
         var spelling = Pick(random, name, $"B{name[1..]}", $"{name}.ipvland");
         // Version 1.0 accepts only the exact name.
         var result = await RunCommand(host, $"access revoke {(_model.OldHosts.Contains(host.Name) ? name : spelling)}");
@@ -260,8 +270,10 @@ internal sealed partial class ScheduleRun
             Report(new("passed", $"{name} still works after {Describe(result)}"));
         return Describe(result);
 
-        async Task<bool> Works() =>
-            (await host.Lab.Namespace.Run(host.Ctl.Program, "--profile", file, "network", "ls")).ExitCode == 0;
+        async Task<bool> Works() => (await RunWithProfile("network ls")).ExitCode == 0;
+
+        Task<ShellResult> RunWithProfile(string command) =>
+            host.Lab.Namespace.Run([host.Ctl.Program, "--profile", file, .. command.Split(' ')]);
     }
 
     private List<Party> FindOwnContainers(FaultyHost host) =>
