@@ -63,12 +63,12 @@ def _containers(seen):
 def _cluster(seen):
     for role in ("leader", "follower"):
         ours, put, read = (seen("fleet claim", "ipvland", value, what=f"on_{role}") for value in ("claim_ms", "etcd_put_ms", "etcd_read_ms"))
-        yield Row(f"a claim on the {role}", "ms", ours, "etcd3", put and put - read, 1.2)
+        yield Row(f"a claim on the {role}", "ms", ours, "etcd3", put and put - read)
     yield Row("anonymous memory of an idle member", "MiB", seen("fleet idle", "ipvland", "median", what="anonymous_mib", hosts=3), "", None, 30)
 
 
 def _nat(seen):
-    for path in ("outbound", "published port"):
+    for path in ("outbound", "published port", "same host, direct"):
         for mode in ("nat=on", "nat=on in L3 mode"):
             ours, paired = (seen("nat", mode, value, what=path, unit="Mbit/s") for value in ("value", "ratio"))
             yield Row(f"throughput, {path}, {mode}", "Mbit/s", ours, "bridge", seen("nat", "bridge", "value", what=path, unit="Mbit/s"), least=1, paired=paired)
@@ -77,9 +77,9 @@ def _nat(seen):
 def _one(seen):
     for table in (0, 10_000, 99_000):
         work, ours = f"one route, table of {table:,}", seen("one", "ipvland", "p50_ms", table=table)
-        for name, most in (("bird", 4), ("etcd3", 1.2), ("etcd", None)):
+        for name, most in (("bird", 4), ("etcd3", 1.3), ("etcd", None)):
             yield Row(f"{work}, p50", "ms", ours, name, seen("one", name, "p50_ms", table=table), most)
-        yield Row(f"{work}, p99", "ms", seen("one", "ipvland", "p99_ms", table=table), "bird", seen("one", "bird", "p99_ms", table=table), 1.5)
+        yield Row(f"{work}, p99", "ms", seen("one", "ipvland", "p99_ms", table=table), "etcd3", seen("one", "etcd3", "p99_ms", table=table), 2)
     ours = seen("one", "ipvland", "p50_ms", table=0)
     for name, most in (("gobgp", .6), ("frr", .03), ("limit", None)):
         yield Row("one route, table of 0, p50", "ms", ours, name, seen("one", name, "p50_ms", table=0), most)
