@@ -100,7 +100,7 @@ public sealed class NatDockerTests(NatHostFixture fixture) : IClassFixture<NatHo
 
         const string Finding = "publishes 8081:80/tcp, but a process or a container on Docker's bridge";
         Assert.DoesNotContain(Finding, (await fixture.Host.Ctl.Run("doctor")).Out, StringComparison.Ordinal);
-        await docker.RunChecked("run -d --name late -p 8081:80 alpine sleep 1000");
+        await docker.RunChecked("run -d --name late -p 0.0.0.0:8081:80 alpine sleep 1000");
         Assert.Contains(Finding, (await fixture.Host.Ctl.Run("doctor")).Out, StringComparison.Ordinal);
         await docker.RunChecked("rm -f late");
     }
