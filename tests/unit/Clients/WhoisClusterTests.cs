@@ -173,6 +173,12 @@ public sealed class WhoisClusterTests : IAsyncLifetime
             () => _hosts[2].ReadModels.Directory.Current.GetEndpoints(_hosts[1].View.Host.Id!.Value).Any(),
             "h3 knows the endpoint"
         );
+
+        // A new voter that dies before it has joined Akka.Cluster is listed as gone, not as down.
+        await Eventually.True(
+            () => _hosts.All(h => h.ReadModels.Cluster.Current.Members.Count(m => !m.IsAgent && m.Status == "Up") == 3),
+            "the voters have become members"
+        );
         await _hosts[1].Kill();
         await Eventually.True(
             () => _hosts[2].ReadModels.IsHostStale(_hosts[1].View.Host.Id!.Value),
