@@ -32,6 +32,35 @@ public sealed class ClientFailoverTests
     }
 
     [Fact]
+    public async Task Client_is_served_by_a_member_that_joined_while_another_was_down()
+    {
+        var ports = FreePort.Take(3);
+        var hosts = ports
+            .Select(
+                (port, n) => new ClusterHost($"h{n + 1}", $"10.0.0.{n + 1}", port, ports[0]) { KeepsOneVoter = true }
+            )
+            .ToArray();
+        await using ClusterHost first = hosts[0],
+            dead = hosts[1],
+            late = hosts[2];
+        await Task.WhenAll(first.Start(), dead.Start());
+        await Eventually.True(
+            () => first.ReadModels.Cluster.Current.Members.Count(m => m.Status == "Up") == 2,
+            "both hosts are members",
+            seconds: 60
+        );
+        await dead.Kill();
+        await late.Start();
+        await Eventually.True(() => late.ReadModels.Catalogue.Current.Hosts.Count == 3, "h3 registers", seconds: 60);
+        await first.Kill();
+
+        await using var client = IpvlanClient.Connect(new() { Contacts = [$"127.0.0.1:{late.Port}"] });
+
+        Assert.Equal("h3", (await client.Cluster()).Self.Name);
+        Assert.NotEqual("Up", late.ReadModels.Cluster.Current.Members.Single(m => m.IsSelf).Status);
+    }
+
+    [Fact]
     [Trait("run", "full")]
     public async Task Client_returns_to_its_configured_contacts_when_all_learned_ones_are_down()
     {

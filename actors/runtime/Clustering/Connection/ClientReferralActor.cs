@@ -8,8 +8,8 @@ using IpvlanActors.Runtime.Clustering.Replication;
 namespace IpvlanActors.Runtime.Clustering.Connection;
 
 /// <summary>
-/// Gives the receptionist its contacts while this host is not an Akka member: as an agent, or while it waits to rejoin
-/// its cluster. The receptionist knows only the members that Akka reports, and without any it accepts no client.
+/// Gives the receptionist its contacts. It knows only the members that Akka reports as Up, and without any it accepts no
+/// client. An agent is no member, and a member does not become Up while another is unreachable.
 /// </summary>
 internal sealed class ClientReferralActor(NodeContext node) : UntypedActor, IWithTimers
 {
@@ -24,13 +24,12 @@ internal sealed class ClientReferralActor(NodeContext node) : UntypedActor, IWit
     private readonly Cluster _cluster = Cluster.Get(Context.System);
     private readonly IActorRef _receptionist = ClusterClientReceptionist.Get(Context.System).Underlying;
     private ImmutableArray<UniqueAddress> _others = [];
-    private bool _hasReferred;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
     protected override void PreStart()
     {
-        _cluster.Subscribe(Self, ClusterEvent.InitialStateAsEvents, typeof(ClusterEvent.MemberUp));
+        _cluster.Subscribe(Self, ClusterEvent.InitialStateAsEvents, typeof(ClusterEvent.IMemberEvent));
         if (node.View.Current.Host.Cluster is { } known)
             Timers.StartSingleTimer(nameof(ReferClients), new ReferClients(SelectOthers(known)), RejoinGracePeriod);
     }
@@ -46,19 +45,17 @@ internal sealed class ClientReferralActor(NodeContext node) : UntypedActor, IWit
                 _others = refer.Others;
                 _cluster.SendCurrentClusterState(Self);
                 break;
-            case ClusterEvent.CurrentClusterState state when state.Members.All(m => m.Status == MemberStatus.Joining):
-                var contacts = _others
-                    .Add(_cluster.SelfUniqueAddress)
-                    .Select(m => CreateMember(null, m, 0, MemberStatus.Up, [], _cluster.Settings.AppVersion));
+            case ClusterEvent.IMemberEvent:
+                _cluster.SendCurrentClusterState(Self);
+                break;
+            case ClusterEvent.CurrentClusterState state:
+                // A client that asks while this host is the only member must not forget its other contacts.
+                var contacts = (
+                    state.Members.Count > 1
+                        ? state.Members.Select(m => m.UniqueAddress)
+                        : _others.Add(_cluster.SelfUniqueAddress)
+                ).Select(m => CreateMember(null, m, 0, MemberStatus.Up, [], _cluster.Settings.AppVersion));
                 _receptionist.Tell(state.Copy(members: [.. contacts]));
-                _hasReferred = true;
-                break;
-            // A client that asked while this host was the only member would forget its other contacts.
-            case ClusterEvent.MemberUp up when _hasReferred && up.Member.Address != _cluster.SelfAddress:
-                _cluster.SendCurrentClusterState(_receptionist);
-                _hasReferred = false;
-                break;
-            case ClusterEvent.CurrentClusterState or ClusterEvent.MemberUp:
                 break;
             default:
                 Unhandled(message);
