@@ -81,7 +81,13 @@ public sealed class AdmissionTests : ActorTestBase
     {
         var listeners = new ClusterListeners(ActorRefs.Nobody, ActorRefs.Nobody, ActorRefs.Nobody);
         return Sys.ActorOf(
-            Props.Create<ClusterNodeActor>(_node, TestActor, listeners, new CatalogueGate(_node, listeners))
+            Props.Create<ClusterNodeActor>(
+                _node,
+                TestActor,
+                listeners,
+                new CatalogueGate(_node, listeners),
+                new RegistrationLease(_node.Clock)
+            )
         );
     }
 }

@@ -112,5 +112,6 @@ internal static partial class ClusterSamples
         XA1
         WQ1 10011a10a0a1a2a3a4a5a6a7a8a9aaabacadaeaf
         RV1 0a1908f6c1e285e3681210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf
+        YR1 08ae0210ad022a09080910fba0f1c2b134
         """.Split('\n', StringSplitOptions.RemoveEmptyEntries);
 }

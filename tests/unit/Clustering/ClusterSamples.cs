@@ -384,6 +384,7 @@ internal static partial class ClusterSamples
         new CertificateReply(Expires: null),
         new HostReportRequest(0) { IsDetailed = true, MergingHost = Host },
         new RegistryVersionRequest(At),
+        new RelayReply(new(302, 301, []), new(-5, Time)),
     ];
 
     private static DirectoryEntry Holder =>

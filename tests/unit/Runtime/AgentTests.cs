@@ -20,6 +20,7 @@ public sealed class AgentTests : IAsyncLifetime
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     private readonly ClusterHost[] _hosts;
+    private readonly OffsetClock _lastHostClock = new();
 
     public AgentTests()
     {
@@ -32,6 +33,7 @@ public sealed class AgentTests : IAsyncLifetime
                     {
                         MaxMembers = 2,
                         KeepsOneVoter = true, // a third voter would become a member
+                        Clock = n == 4 ? _lastHostClock : TimeProvider.System,
                     }
             ),
         ];
@@ -68,6 +70,38 @@ public sealed class AgentTests : IAsyncLifetime
         await WaitForCluster(rest);
         await JoinAndWaitForRoutes(_hosts[0], "web", rest);
         Assert.Equal(systems, _hosts.Select(h => KillSwitch.Systems[h.Port]));
+    }
+
+    [Fact]
+    public async Task Agent_stops_registering_but_notices_a_clock_step_and_takes_part_in_a_recovery()
+    {
+        var (leader, agent) = (_hosts[0], _hosts[4]);
+
+        // A renewal repeats the last reply, whereas a registration would get the registry's later version.
+        await Eventually.True(() => agent.ReadModels.Accepted.Current.Version > 0, "the agent registers");
+        var round = 0;
+        do
+        {
+            Assert.True(++round < 6, "the agent keeps registering");
+            await CreateNetwork(leader, $"n{round}", $"10.{10 + round}.0.0/16", _hosts);
+            await agent.ReadModels.Accepted.NextChange.WaitAsync(Timeout);
+        } while (agent.ReadModels.Accepted.Current.Version >= agent.ReadModels.Catalogue.Current.Version);
+
+        _lastHostClock.WallOffset = TimeSpan.FromSeconds(-20);
+        await Eventually.True(
+            () => agent.ReadModels.Clock.Current.Offset?.Exceeds(ClockOffset.MaxSkew) == true,
+            "the agent reports its clock"
+        );
+
+        await leader.Stop();
+        leader.LoseJournal();
+        await leader.Start();
+        await WaitForCluster(_hosts);
+        await Eventually.True(
+            () => leader.ReadModels.Catalogue.Current.Networks.Count == round + 1,
+            "the registry recovers from the agents' reports",
+            seconds: 60
+        );
     }
 
     [Fact]

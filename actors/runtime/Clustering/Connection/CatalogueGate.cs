@@ -52,7 +52,7 @@ internal sealed class CatalogueGate(NodeContext node, ClusterListeners host)
 
     /// <summary>
     /// Returns whether the cluster registry must fetch this host's state because the two disagree. Called once each
-    /// time this host registers.
+    /// time this host is due to register.
     /// </summary>
     public bool NeedsMerge()
     {

@@ -18,7 +18,8 @@ internal sealed class ClusterNodeActor(
     NodeContext node,
     IActorRef supervisor,
     ClusterListeners host,
-    CatalogueGate gate
+    CatalogueGate gate,
+    RegistrationLease lease
 ) : UntypedActor, IWithTimers
 {
     public const string Name = "node";
@@ -28,10 +29,14 @@ internal sealed class ClusterNodeActor(
 
     private static readonly TimeSpan RegisterRetryInterval = TimeSpan.FromSeconds(2);
 
-    /// <summary>Registration repeats, because a registry restored from a backup must rediscover every host.</summary>
+    /// <summary>
+    /// Registration repeats, because a registry restored from a backup must rediscover every host. An agent skips it
+    /// while its <see cref="RegistrationLease"/> holds.
+    /// </summary>
     private static readonly TimeSpan RegisterRefreshInterval = TimeSpan.FromSeconds(5);
 
     private readonly Cluster _cluster = Cluster.Get(Context.System);
+    private readonly ClusterRoster _roster = ClusterRoster.Get(Context.System);
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly HostRequestHandler _host = new(node, host.Networks);
     private readonly HostReportProvider _report = new(node);
@@ -42,6 +47,7 @@ internal sealed class ClusterNodeActor(
     private bool _registerAgain;
     private bool _wasRefused;
     private long _registrationSentAt;
+    private int? _registrationSentTo;
     private bool _admitted;
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -77,22 +83,11 @@ internal sealed class ClusterNodeActor(
                 if (_wasRefused)
                     ScheduleRegistration(TimeSpan.Zero);
                 break;
-            case Register:
-                _wasRefused = false;
-                _registrationSentAt = node.Clock.GetTimestamp();
-                _registration = _report.BuildRegistration(gate.NeedsMerge());
-                supervisor.Tell(_registration);
+            case Register register:
+                SendRegistration(register.IsRefresh);
                 break;
             case HostKnown known:
-                UpdateClockOffset(known.At);
-                host.Host.Tell(known);
-                if (_registration is not null)
-                    gate.OnRegistered(_registration, known);
-                ScheduleRegistration(
-                    known.LaterIncarnation > 0 || node.View.Current.Host.MustConfirm
-                        ? RegisterRetryInterval
-                        : RegisterRefreshInterval
-                );
+                OnAccepted(known);
                 supervisor.Tell(new RegistrationEnded());
                 break;
             case RegistryRefused { IsCopy: true } copy:
@@ -101,6 +96,7 @@ internal sealed class ClusterNodeActor(
                 break;
             case RegistryRefused refused:
                 _wasRefused = true;
+                lease.OnRefused();
                 host.Host.Tell(refused);
                 ScheduleRegistration(RegisterRetryInterval);
                 supervisor.Tell(new RegistrationEnded());
@@ -147,14 +143,42 @@ internal sealed class ClusterNodeActor(
 
     private static string Format(Address address) => $"{address.Host}:{address.Port}";
 
-    private void UpdateClockOffset(DateTimeOffset? registryTime)
+    private void SendRegistration(bool isRefresh)
     {
-        if (registryTime is { } at)
+        var (needsMerge, roster) = (gate.NeedsMerge(), _roster.Current);
+        if (
+            isRefresh
+            && !needsMerge
+            && lease.Renew(node.View.Current.Host, roster, node.ReadModels.Catalogue.Current) is var (known, offset)
+        )
         {
-            node.Writers.Clock.Current = new(
-                ClockOffset.Estimate(at, node.Clock.GetUtcNow(), node.Clock.GetElapsedTime(_registrationSentAt))
-            );
+            node.Writers.Clock.Current = new(offset);
+            host.Host.Tell(known); // That actor may have restarted, or failed to store the list of hosts.
+            ScheduleRegistration(RegisterRefreshInterval);
+            return;
         }
+
+        (_wasRefused, _registrationSentAt) = (false, node.Clock.GetTimestamp());
+        (_registration, _registrationSentTo) = (_report.BuildRegistration(needsMerge), roster.Registry?.Id.Uid);
+        supervisor.Tell(_registration);
+    }
+
+    private void OnAccepted(HostKnown known)
+    {
+        var offset = known.At is { } at
+            ? ClockOffset.Estimate(at, node.Clock.GetUtcNow(), node.Clock.GetElapsedTime(_registrationSentAt))
+            : null;
+        if (offset is not null)
+            node.Writers.Clock.Current = new(offset);
+        lease.OnAccepted(known, _registrationSentTo, offset);
+        host.Host.Tell(known);
+        if (_registration is not null)
+            gate.OnRegistered(_registration, known);
+        ScheduleRegistration(
+            known.LaterIncarnation > 0 || node.View.Current.Host.MustConfirm
+                ? RegisterRetryInterval
+                : RegisterRefreshInterval
+        );
     }
 
     /// <summary>Sends this host's state to the registry, once the first kernel scan has found all containers.</summary>
@@ -170,11 +194,13 @@ internal sealed class ClusterNodeActor(
     /// <summary>Schedules the next registration. Only one is in flight at a time.</summary>
     private void ScheduleRegistration(TimeSpan delay)
     {
-        Timers.StartSingleTimer("register", new Register(), _registerAgain ? TimeSpan.Zero : delay);
+        delay = _registerAgain ? TimeSpan.Zero : delay;
+        Timers.StartSingleTimer("register", new Register(IsRefresh: delay == RegisterRefreshInterval), delay);
         (_registration, _registerAgain) = (null, false);
     }
 
-    internal sealed record Register;
+    /// <param name="IsRefresh">Whether only time has passed since an accepted registration.</param>
+    internal sealed record Register(bool IsRefresh = false);
 
     /// <summary>The registry has started or has published its state, so a refused registration may succeed.</summary>
     internal sealed record RegistryChanged;

@@ -65,9 +65,9 @@ internal sealed record ClusterSystem(
         system.Start();
 
         var locator = system.ActorOf(Props.Create<RegistryLocatorActor>(node.Clock, supervisor), "registry-locator");
-        var gate = new CatalogueGate(node, host);
+        var (gate, lease) = (new CatalogueGate(node, host), new RegistrationLease(node.Clock));
         var clusterNode = system.ActorOf(
-            Props.Create<ClusterNodeActor>(node, supervisor, host, gate),
+            Props.Create<ClusterNodeActor>(node, supervisor, host, gate, lease),
             ClusterNodeActor.Name
         );
         Action<Catalogue> onCatalogue = catalogue =>
@@ -82,8 +82,11 @@ internal sealed record ClusterSystem(
         var referrals = host.ClientApi is null
             ? ActorRefs.Nobody
             : system.ActorOf(Props.Create<ClientReferralActor>(node), ClientReferralActor.Name);
-        var uplink = system.ActorOf(Props.Create<UplinkActor>(node, host, store, feeds, referrals), UplinkActor.Name);
-        var relay = system.ActorOf(Props.Create<RelayActor>(node, store, feeds, uplink), RelayActor.Name);
+        var uplink = system.ActorOf(
+            Props.Create<UplinkActor>(node, host, store, feeds, referrals, lease),
+            UplinkActor.Name
+        );
+        var relay = system.ActorOf(Props.Create<RelayActor>(node, store, feeds, uplink, lease), RelayActor.Name);
         system.ActorOf(Props.Create<HostQueryActor>(node), HostQueryActor.Name);
         system.ActorOf(Props.Create<CopyDetectorActor>(node), CopyDetectorActor.Name);
         system.EventStream.Subscribe(supervisor, typeof(RosterChanged));

@@ -15,7 +15,13 @@ public sealed record RelayRequest(Peer Caller, int RelayInstanceId, long Acknowl
     public FeedDigest Endpoints { get; init; } = FeedDigest.None;
 }
 
-public sealed record RelayReply(RelayBatch Batch) : IClusterMessage;
+/// <param name="Standing">Null if the member's last registration failed, and from a member before version 1.2.</param>
+public sealed record RelayReply(RelayBatch Batch, RegistryStanding? Standing = null) : IClusterMessage;
+
+/// <summary>A member's report that the registry has accepted its last registration.</summary>
+/// <param name="Registry">The UID of the member that runs the registry.</param>
+/// <param name="Time">The registry's clock time, as the member estimates it.</param>
+public sealed record RegistryStanding(int Registry, DateTimeOffset Time);
 
 /// <summary>The requested instance of a member has stopped or was removed from its cluster.</summary>
 public sealed record RelayGone(int InstanceId) : IClusterMessage;

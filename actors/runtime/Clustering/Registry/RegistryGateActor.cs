@@ -3,8 +3,8 @@ using IpvlanActors.Runtime.Clustering.Protocol;
 namespace IpvlanActors.Runtime.Clustering.Registry;
 
 /// <summary>
-/// Fails registry requests fast during a database outage, naming the database and when the outage began. Hosts register
-/// periodically, so all of them learn of the outage.
+/// Fails registry requests fast during a database outage, naming the database and when the outage began. Members
+/// register periodically and agents follow them, so all hosts learn of the outage.
 /// </summary>
 internal sealed class RegistryGateActor(NodeContext node, Supervised registry) : UntypedActor, IWithTimers
 {

@@ -1,5 +1,6 @@
 using Akka.Cluster;
 using IpvlanActors.Domain.Feeds;
+using IpvlanActors.Runtime.Clustering.Connection;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering.Replication;
@@ -13,7 +14,8 @@ internal sealed class RelayActor(
     NodeContext node,
     Latest<SortedMap<FeedId, Feed>> store,
     IActorRef feeds,
-    IActorRef uplink
+    IActorRef uplink,
+    RegistrationLease lease
 ) : UntypedActor, IWithTimers
 {
     public const string Name = "relay";
@@ -268,7 +270,7 @@ internal sealed class RelayActor(
 
     private void Send(Session session, RelayBatch batch)
     {
-        session.ReplyTo.Tell(new RelayReply(batch), Self);
+        session.ReplyTo.Tell(new RelayReply(batch, session.Caller.IsAgent ? lease.GetStanding() : null), Self);
         session.SentAt = node.Clock.GetTimestamp();
     }
 

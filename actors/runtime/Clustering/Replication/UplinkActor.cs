@@ -1,5 +1,6 @@
 using Akka.Cluster;
 using IpvlanActors.Domain.Feeds;
+using IpvlanActors.Runtime.Clustering.Connection;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Routes;
 
@@ -16,7 +17,8 @@ internal sealed class UplinkActor(
     ClusterListeners host,
     Latest<SortedMap<FeedId, Feed>> store,
     IActorRef feeds,
-    IActorRef referrals
+    IActorRef referrals,
+    RegistrationLease lease
 ) : UntypedActor, IWithTimers
 {
     public const string Name = "uplink";
@@ -92,6 +94,7 @@ internal sealed class UplinkActor(
                 SendDueRequests();
                 break;
             case RelayReply reply when _links.Find(Sender.Path.Address) is { } link:
+                lease.OnRelayed(reply.Standing);
                 OnBatch(link, reply.Batch);
                 break;
             case RelayGone gone when _links.Find(Sender.Path.Address) is { } link && link.Member.Uid == gone.InstanceId:

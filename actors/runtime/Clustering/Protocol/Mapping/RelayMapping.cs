@@ -35,6 +35,9 @@ internal static class RelayMapping
             Previous = m.Batch.Previous,
             IsFirst = m.Batch.IsFirst,
             Parts = { m.Batch.Parts.Select(part => FeedMapping.ToProto(new FeedUpdate(part))) },
+            Standing = m.Standing is { } standing
+                ? new() { Registry = standing.Registry, TimeMs = standing.Time.ToUnixTimeMilliseconds() }
+                : null,
         };
 
     public static RelayReply ToDomain(Wire.RelayReply p) =>
@@ -42,7 +45,10 @@ internal static class RelayMapping
             new(p.Sequence, p.Previous, [.. p.Parts.Select(part => FeedMapping.ToDomain(part).Part)])
             {
                 IsFirst = p.IsFirst,
-            }
+            },
+            p.Standing is { } standing
+                ? new(standing.Registry, DateTimeOffset.FromUnixTimeMilliseconds(standing.TimeMs))
+                : null
         );
 
     public static Wire.RelayGone ToProto(RelayGone m) => new() { InstanceId = m.InstanceId };
