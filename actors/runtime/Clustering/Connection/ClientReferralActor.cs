@@ -8,8 +8,8 @@ using IpvlanActors.Runtime.Clustering.Replication;
 namespace IpvlanActors.Runtime.Clustering.Connection;
 
 /// <summary>
-/// Gives the receptionist its contacts. It knows only the members that Akka reports as Up, and without any it accepts no
-/// client. An agent is no member, and a member does not become Up while another is unreachable.
+/// Gives the receptionist its contacts. It knows only the members that Akka reports as Up, and without any it accepts
+/// no client. An agent is no member, and a member does not become Up while another is unreachable.
 /// </summary>
 internal sealed class ClientReferralActor(NodeContext node) : UntypedActor, IWithTimers
 {

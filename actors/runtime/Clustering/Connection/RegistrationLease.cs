@@ -4,8 +4,8 @@ namespace IpvlanActors.Runtime.Clustering.Connection;
 
 /// <summary>
 /// Decides whether an agent's last registration still holds. Members register every few seconds, and report the outcome
-/// in their relay batches. An agent registers again only if that report, the roster or the catalogue disagrees with what
-/// the registry last told it.
+/// in their relay batches. An agent registers again only if that report, the roster or the catalogue disagrees with
+/// what the registry last told it.
 /// </summary>
 /// <remarks>Thread-safe. <see cref="ClusterNodeActor"/> shares it with the actors that relay feeds.</remarks>
 internal sealed class RegistrationLease(TimeProvider clock)
@@ -37,8 +37,10 @@ internal sealed class RegistrationLease(TimeProvider clock)
             ? null
             : new(standing.Registry, standing.Time - clock.GetUtcNow(), clock.GetTimestamp());
 
-    /// <summary>Returns the registry's last reply and the current clock offset, or null if the host must register.</summary>
-    /// <remarks>The first registration is repeated, because it can arrive before the registry knows the host's roles.</remarks>
+    /// <summary>
+    /// Returns the registry's last reply and the current clock offset, or null if the host must register. The first
+    /// registration is repeated, because it can arrive before the registry knows the host's roles.
+    /// </summary>
     public (HostKnown Reply, ClockOffset Offset)? Renew(HostState host, Roster roster, Catalogue catalogue)
     {
         if (

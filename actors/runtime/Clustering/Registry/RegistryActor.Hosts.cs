@@ -9,7 +9,7 @@ internal sealed partial class RegistryActor
 {
     private static readonly TimeSpan NetworkTimeout = TimeSpan.FromSeconds(20);
 
-    /// <summary>Handles the registration that a host sends on connecting, and repeats if it is a member or in doubt.</summary>
+    /// <summary>Handles the registration that a host sends on connecting. Members repeat it.</summary>
     private void Register(RegisterHostRequest request, IActorRef replyTo)
     {
         var host = request.Stamp.Host;
