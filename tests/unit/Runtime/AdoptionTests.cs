@@ -47,7 +47,7 @@ public sealed class AdoptionTests : IAsyncLifetime
         _node = await _host.Start();
 
         await Eventually.True(
-            () => later.All(e => _node.View.Endpoints.ContainsKey(e.Endpoint)),
+            () => later.All(e => _node.View.Endpoints.GetValueOrDefault(e.Endpoint) is { IsJoined: true }),
             "both containers are adopted"
         );
         foreach (var (original, now) in later.Select(e => (e, _node.View.Endpoints[e.Endpoint])))
@@ -86,7 +86,13 @@ public sealed class AdoptionTests : IAsyncLifetime
 
         _node = await _host.Start();
 
-        await Eventually.True(() => _node.View.Endpoints.Keys.SequenceEqual([later.Endpoint]), "only c2 remains");
+        await Eventually.True(
+            () =>
+                _node
+                    .View.Endpoints.Values.Select(e => (e.Endpoint, e.IsJoined))
+                    .SequenceEqual([(later.Endpoint, true)]),
+            "only c2 remains"
+        );
         var now = _node.View.Endpoints[later.Endpoint];
         Assert.Equal(("c2", later.Sandbox), (now.Name, now.Sandbox));
         await _node.WaitUntilConsistent();
@@ -104,7 +110,7 @@ public sealed class AdoptionTests : IAsyncLifetime
 
         _node = await _host.Start();
 
-        await Eventually.True(() => _node.View.Endpoints.Count == 3, "both links are adopted");
+        await Eventually.True(() => _node.View.Endpoints.Values.Count(e => e.IsJoined) == 3, "both links are adopted");
         await _node.WaitUntilConsistent();
         Assert.Equal(before, _host.Kernel.ToString());
     }
