@@ -6,6 +6,7 @@ using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering.Connection;
 using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Clustering.Replication;
 using IpvlanActors.Runtime.State;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;

@@ -3,6 +3,7 @@ using Akka.Remote;
 using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Merge;
 using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Clustering.Replication;
 
 namespace IpvlanActors.Runtime.Clustering.Connection;
 

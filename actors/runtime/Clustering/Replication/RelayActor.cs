@@ -1,6 +1,5 @@
 using Akka.Cluster;
 using IpvlanActors.Domain.Feeds;
-using IpvlanActors.Runtime.Clustering.Connection;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering.Replication;

@@ -1,13 +1,13 @@
 using IpvlanActors.Runtime.Clustering.Protocol;
 
-namespace IpvlanActors.Runtime.Clustering.Connection;
+namespace IpvlanActors.Runtime.Clustering.Replication;
 
 /// <summary>
 /// Decides whether an agent's last registration still holds. Members register every few seconds, and report the outcome
 /// in their relay batches. An agent registers again only if that report, the roster or the catalogue disagrees with
 /// what the registry last told it.
 /// </summary>
-/// <remarks>Thread-safe. <see cref="ClusterNodeActor"/> shares it with the actors that relay feeds.</remarks>
+/// <remarks>Thread-safe. <c>ClusterNodeActor</c> shares it with the actors that relay feeds.</remarks>
 internal sealed class RegistrationLease(TimeProvider clock)
 {
     /// <summary>Covers two relay heartbeats.</summary>
