@@ -136,6 +136,24 @@ class Ipvlan(DockerNetwork):
         self.site.add_gateway(subnet)
 
 
+class Macvlan(DockerNetwork):
+    label = "macvlan driver"
+
+    def create(self, name: str, subnet: IPv4Network, containers: list[str]) -> None:
+        self.options = self.options or "-d macvlan -o parent=eth1"
+        super().create(name, subnet, containers)
+        self.site.add_gateway(subnet)
+
+
+class IpvlandMacvlan(Macvlan):
+    label = "ipvland"
+
+    def create(self, name: str, subnet: IPv4Network, containers: list[str]) -> None:
+        self.options = f"-d {self.docker.driver} --ipam-driver {self.docker.driver} -o parent=eth1 -o link=macvlan"
+        super().create(name, subnet, containers)
+        self.site.wait_for_network(subnet)
+
+
 class Overlay(DockerNetwork):
     """Hosts have no address in an overlay network, so the client is a container."""
     label = "Swarm overlay"
@@ -169,7 +187,8 @@ def create_image(directory: Path) -> Path:
 
 
 @contextmanager
-def run_docker_networks(site: Site, dockerds: dict[Host, Dockerd]) -> Iterator[list[ContainerNetwork]]:
+def run_docker_networks(site: Site, dockerds: dict[Host, Dockerd]) -> Iterator[dict[str, list[ContainerNetwork]]]:
+    """Yields the systems to compare, by the name of their table."""
     image = create_image(site.directory)
     with ExitStack() as cleanup:
         for dockerd in dockerds.values():
@@ -180,4 +199,5 @@ def run_docker_networks(site: Site, dockerds: dict[Host, Dockerd]) -> Iterator[l
         token = first.run("swarm join-token --quiet manager")
         for dockerd in others:
             dockerd.run(f"swarm join --advertise-addr {dockerd.host.address} --token {token} {first.host.address}")
-        yield [system(site, dockerds) for system in (Ipvland, Bridge, Ipvlan, Overlay)]
+        yield {"docker run": [system(site, dockerds) for system in (Ipvland, Bridge, Ipvlan, Overlay)],
+               "link=macvlan": [system(site, dockerds) for system in (IpvlandMacvlan, Macvlan)]}

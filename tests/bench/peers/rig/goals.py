@@ -69,9 +69,10 @@ def _cluster(seen):
 
 def _nat(seen):
     for path in ("outbound", "published port", "same host, direct"):
-        for mode in ("nat=on", "nat=on in L3 mode"):
+        for mode in ("nat=on", "nat=only", "minimal L3"):
             ours, paired = (seen("nat", mode, value, what=path, unit="Mbit/s") for value in ("value", "ratio"))
-            yield Row(f"throughput, {path}, {mode}", "Mbit/s", ours, "bridge", seen("nat", "bridge", "value", what=path, unit="Mbit/s"), least=1, paired=paired)
+            yield Row(f"throughput, {path}, {mode}", "Mbit/s", ours, "bridge", seen("nat", "bridge", "value", what=path, unit="Mbit/s"),
+                      least=None if mode == "minimal L3" else 1, paired=paired)
 
 
 def _one(seen):
