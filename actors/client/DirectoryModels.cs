@@ -84,6 +84,9 @@ public sealed record ClusterEndpoint : IIpvlanMessage
     /// </summary>
     public string Health { get; init; } = "";
 
+    /// <summary>The MAC address on a network with <c>link=macvlan</c>, otherwise empty.</summary>
+    public string Mac { get; init; } = "";
+
     /// <summary>The service addresses that the endpoint holds.</summary>
     public IReadOnlyList<string> ServiceAddresses { get; init; } = [];
 }

@@ -177,6 +177,9 @@ public sealed record EndpointInfo() : ItemInfo(ItemKind.Endpoint)
     /// </summary>
     public string Differences { get; init; } = "";
 
+    /// <summary>The MAC address on a network with <c>link=macvlan</c>, otherwise empty.</summary>
+    public string Mac { get; init; } = "";
+
     /// <summary>The DHCP lease, or null unless the network has <c>addresses=dhcp</c>.</summary>
     public LeaseInfo? Lease { get; init; }
 

@@ -106,6 +106,9 @@ public sealed record JoinEndpoint(string Network, string Netns) : IpvlanRequest,
     /// </summary>
     public IReadOnlyList<string> Publish { get; init; } = [];
 
+    /// <summary>A fixed MAC address, or empty to choose one. Requires a network with <c>link=macvlan</c>.</summary>
+    public string MacAddress { get; init; } = "";
+
     /// <summary>The interface name inside the container.</summary>
     public string Interface { get; init; } = "eth0";
 

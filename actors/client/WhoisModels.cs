@@ -39,6 +39,9 @@ public sealed record WhoisEntry : IIpvlanMessage
     /// <summary>The network's name in the container runtime, or empty if unknown.</summary>
     public string RuntimeNetwork { get; init; } = "";
 
+    /// <summary>The MAC address on a network with <c>link=macvlan</c>, otherwise empty.</summary>
+    public string Mac { get; init; } = "";
+
     /// <summary>The first 12 digits of the container's ID, or empty if unknown.</summary>
     public string ContainerId { get; init; } = "";
 

@@ -66,6 +66,10 @@ public sealed record JoinEndpointRequest(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? Publish { get; init; }
 
+    /// <summary>A fixed MAC address, such as <c>02:00:00:00:00:01</c>. Requires <c>link=macvlan</c>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? MacAddress { get; init; }
+
     /// <summary>The container's aliases and other names.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public RequestedNames? Names { get; init; }

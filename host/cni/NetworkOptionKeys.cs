@@ -18,6 +18,8 @@ internal static class NetworkOptionKeys
         "parent_in",
         "ipvlan_mode",
         "ipvlan_flag",
+        "link",
+        "macvlan_mode",
         "addresses6",
         "default_route",
         "host_access",
@@ -67,7 +69,7 @@ internal static class NetworkOptionKeys
         }
 
         Set("master", "parent", root.ReadString("master"));
-        Set("mode", "ipvlan_mode", root.ReadString("mode"));
+        Set("mode", GetModeOption(root.ReadString("mode")), root.ReadString("mode"));
         Set("flag", "ipvlan_flag", root.ReadString("flag"));
         Set("linkInContainer", "parent_in", root.ReadBoolean("linkInContainer") ? "container" : "");
         Set("mtu", "mtu", root.ReadInt32("mtu") == 0 ? "" : ReadText(root, "mtu"));
@@ -85,6 +87,14 @@ internal static class NetworkOptionKeys
             }
         }
     }
+
+    /// <summary>Returns the option for a <c>mode</c>, whose values differ between the two reference plugins.</summary>
+    public static string GetModeOption(string mode) =>
+        mode is "bridge" or "private" or "vepa" or "passthru" ? "macvlan_mode" : "ipvlan_mode";
+
+    /// <param name="find">Returns an option's value, or an empty string or null if it is not set.</param>
+    public static bool IsMacvlan(Func<string, string?> find) =>
+        find("link") == "macvlan" || find("macvlan_mode") is { Length: > 0 };
 
     private static string ReadText(JsonElement root, string name, bool isYesNo = false) =>
         root.Get(name) switch

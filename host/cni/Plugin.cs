@@ -112,6 +112,7 @@ internal sealed class Plugin
         var expected = ExpectedNetwork.Read(_configuration);
         var bandwidth = RequestedBandwidth.Read(_configuration);
         var ips = Ipam is null ? RequestedIps.Read(_configuration, _call.Args) : new RequestedIps([]);
+        var mac = RequestedMac.Read(_configuration, _call.Args, () => IsMacvlan(expected));
         var ipam = Ipam;
         var ipamResult =
             ipam is not null ? AllocateAddresses(ipam)
@@ -119,7 +120,7 @@ internal sealed class Plugin
             : null;
         try
         {
-            WriteResult(Join(expected, ips, ipamResult, bandwidth), ipamResult);
+            WriteResult(Join(expected, ips, ipamResult, bandwidth, mac), ipamResult);
         }
         catch
         {
@@ -127,6 +128,10 @@ internal sealed class Plugin
             throw;
         }
     }
+
+    private bool IsMacvlan(ExpectedNetwork expected) =>
+        NetworkOptionKeys.IsMacvlan(expected.Options.GetValueOrDefault)
+        || (!_configuration.IsCreatedOnFirstUse && _node.GetNetwork(Network, Netavark.ClusterNetwork.Read).IsMacvlan);
 
     /// <summary>
     /// Runs the IPAM plugin's ADD, and DEL after a failure or an unusable result, since it may have allocated an
@@ -149,7 +154,8 @@ internal sealed class Plugin
         ExpectedNetwork expected,
         RequestedIps ips,
         CniIpamResult? ipamResult,
-        EndpointBandwidth? bandwidth
+        EndpointBandwidth? bandwidth,
+        string? mac
     )
     {
         var request = new JoinEndpointRequest(Network, _call.Netns, Endpoint, IfName: _call.IfName)
@@ -162,6 +168,7 @@ internal sealed class Plugin
             Names = CniNames.Read(_call),
             DefaultRoute = _configuration.ProvidesDefaultRoute,
             Bandwidth = bandwidth,
+            MacAddress = mac,
             Publish = RequestedPorts.Read(_configuration),
             Routes = ipamResult is not null
                 ? IpamRouteFilter.Apply(ipamResult, Warn).FormatRoutes()

@@ -14,7 +14,6 @@ internal sealed record RequestedIps(IReadOnlyList<string> Ips)
     public static RequestedIps Read(Configuration configuration, string args)
     {
         var runtime = configuration.Root.ReadObject("runtimeConfig") ?? default;
-        ThrowIfMacRequested(runtime.ReadString("mac"));
         return From(
             runtime
                 .ReadStrings("ips")
@@ -59,10 +58,7 @@ internal sealed record RequestedIps(IReadOnlyList<string> Ips)
                     foreach (var ip in pair[1].Split(',', StringSplitOptions.RemoveEmptyEntries))
                         yield return ip;
                     break;
-                case "MAC":
-                    ThrowIfMacRequested(pair[1]);
-                    break;
-                case "IgnoreUnknown":
+                case "MAC" or "IgnoreUnknown":
                     break;
                 default:
                     if (!ignore)
@@ -75,18 +71,6 @@ internal sealed record RequestedIps(IReadOnlyList<string> Ips)
 
                     break;
             }
-        }
-    }
-
-    private static void ThrowIfMacRequested(string mac)
-    {
-        if (mac.Length > 0)
-        {
-            throw new CniException(
-                CniCode.Unsupported,
-                $"mac {mac}: not supported, because ipvlan interfaces share their parent's MAC address. Omit it, or "
-                    + "use the macvlan plugin with a master that no ipvlan network uses"
-            );
         }
     }
 }

@@ -25,6 +25,7 @@ namespace IpvlanActors.Netlink;
 /// </summary>
 public sealed class LinuxKernel : IKernel
 {
+    private readonly bool _asMacvlan;
     private readonly NetlinkConnection _connection;
     private readonly ParentModeGuard _guard;
     private readonly HostLinks _links;
@@ -41,11 +42,12 @@ public sealed class LinuxKernel : IKernel
     /// <exception cref="IOException">A netlink socket cannot be opened.</exception>
     public LinuxKernel(bool asMacvlan = false)
     {
+        _asMacvlan = asMacvlan;
         _connection = new();
         _addresses = new(_connection);
         _guard = new(_connection);
-        _links = new(_connection, _guard) { AsMacvlan = asMacvlan };
-        _creator = new(_connection, _guard) { AsMacvlan = asMacvlan };
+        _links = new(_connection, _guard);
+        _creator = new(_connection, _guard);
         _slaves = new(_connection);
         _scanner = new(_connection, _slaves);
         _routes = new(_connection);
@@ -73,7 +75,7 @@ public sealed class LinuxKernel : IKernel
 
     public ImmutableArray<KernelFault?> Apply(IReadOnlyList<KernelOp> ops)
     {
-        KernelOp[] all = [.. ops];
+        KernelOp[] all = [.. _asMacvlan ? ops.Select(ToMacvlan) : ops];
         var results = new KernelFault?[all.Length];
         _connection.ClearIndexCache();
         for (var start = 0; start < all.Length; )
@@ -97,7 +99,7 @@ public sealed class LinuxKernel : IKernel
         var foreign = routes.Exists(r => r.Route.Destination.Family == IpFamily.V6)
             ? ForeignRouteReader.Read(_connection.Host)
             : [];
-        var links = KernelTables.Links(_connection.Host).ConvertAll(l => l.Link);
+        var links = ReadLinks();
         var names = links.ToDictionary(l => l.Index, l => l.Name);
         var tunnels = links.Exists(l => Ownership.IsTunnelAlias(l.Alias))
             ? _tunnels.Read().ToTunnels(index => names.TryGetValue(index, out var name) ? name : null)
@@ -136,7 +138,7 @@ public sealed class LinuxKernel : IKernel
     public ObservedKernel ObserveLinks()
     {
         var addresses = KernelTables.Addresses(_connection.Host); // before links, so that deleted links are noticed
-        var links = KernelTables.Links(_connection.Host).ConvertAll(l => l.Link);
+        var links = ReadLinks();
         var indexes = links.Select(l => l.Index).ToHashSet();
         return new([.. links], [.. addresses.Where(a => indexes.Contains(a.LinkIndex))], [], []);
     }
@@ -149,13 +151,13 @@ public sealed class LinuxKernel : IKernel
         _scanner.Run(excludedInodes);
 
     public ForeignLink? FindModeConflict(LinkName parent, IpvlanMode mode, IpvlanFlag flag) =>
-        !_creator.AsMacvlan && Find(parent) is { } link ? _guard.FindConflict(link.Index, mode, flag) : null;
+        !_asMacvlan && Find(parent) is { } link ? _guard.FindConflict(link.Index, mode, flag) : null;
 
-    public ImmutableArray<ParentObstacle> FindObstacles(IReadOnlyCollection<LinkName> parents)
+    public ImmutableArray<ParentObstacle> FindObstacles(IReadOnlyCollection<LinkName> parents, bool isMacvlan = false)
     {
         // A parent that has an ipvlan link is usable, which saves the search.
-        var unproven = parents.Select(Find).OfType<ObservedLink>().Where(p => !_guard.HasWitness(p.Index));
-        return _creator.AsMacvlan ? [] : [.. new ParentInspector(_connection).FindCompetingLinks(unproven)];
+        var unproven = parents.Select(Find).OfType<ObservedLink>().Where(p => isMacvlan || !_guard.HasWitness(p.Index));
+        return _asMacvlan ? [] : [.. new ParentInspector(_connection).FindCompetingLinks(unproven, isMacvlan)];
     }
 
     public ImmutableArray<LinkAddress> FindAddresses(AddressSearch search) => [.. _addresses.Find(search)];
@@ -210,7 +212,7 @@ public sealed class LinuxKernel : IKernel
             .OfType<T>()
             .Single();
 
-    public KernelFeatures Probe() => _creator.AsMacvlan ? KernelProbe.Run() with { Ipvlan = true } : KernelProbe.Run();
+    public KernelFeatures Probe() => _asMacvlan ? KernelProbe.Run() with { Ipvlan = true } : KernelProbe.Run();
 
     public IDisposable Watch(Action<KernelChanges> onChanged) => Watch(onChanged, MonitorBuffer);
 
@@ -227,6 +229,37 @@ public sealed class LinuxKernel : IKernel
 
     internal IDisposable Watch(Action<KernelChanges> onChanged, int receiveBuffer) =>
         new NetlinkMonitor(() => _connection.OpenInHost(receiveBuffer), onChanged);
+
+    /// <summary>Netlink describes a Wi-Fi interface like any other network card, so this asks sysfs.</summary>
+    private List<ObservedLink> ReadLinks() =>
+        KernelTables
+            .Links(_connection.Host)
+            .ConvertAll(l =>
+                l.Link.Kind == "virt_wifi"
+                || (
+                    l.Link is { Kind: "", IsEthernet: true }
+                    && Directory.Exists($"/sys/class/net/{l.Link.Name}/phy80211")
+                )
+                    ? l.Link with
+                    {
+                        IsWireless = true,
+                    }
+                    : l.Link
+            );
+
+    private static KernelOp ToMacvlan(KernelOp op) =>
+        op switch
+        {
+            PlugSlave { Slave.IsMacvlan: false } o => o with
+            {
+                Slave = o.Slave with { IsMacvlan = true, Flag = IpvlanFlag.Bridge },
+            },
+            CreateRuntimeLink { Slave.IsMacvlan: false } o => o with
+            {
+                Slave = o.Slave with { IsMacvlan = true, Flag = IpvlanFlag.Bridge },
+            },
+            _ => op,
+        };
 
     private static LinkName? GetLinkName(Dictionary<int, LinkName> names, int index) =>
         index == 0 ? null : names[index];

@@ -119,8 +119,10 @@ internal sealed partial record NodeParts
         public ForeignLink? FindModeConflict(LinkName parent, IpvlanMode mode, IpvlanFlag flag) =>
             kernel.FindModeConflict(parent, mode, flag);
 
-        public ImmutableArray<ParentObstacle> FindObstacles(IReadOnlyCollection<LinkName> parents) =>
-            kernel.FindObstacles(parents);
+        public ImmutableArray<ParentObstacle> FindObstacles(
+            IReadOnlyCollection<LinkName> parents,
+            bool isMacvlan = false
+        ) => kernel.FindObstacles(parents, isMacvlan);
 
         public ImmutableArray<LinkAddress> FindAddresses(AddressSearch search) => kernel.FindAddresses(search);
 

@@ -24,7 +24,7 @@ internal static class ClientProtocol
     /// The protocol level of this version. Increment it when adding a request field that older nodes must not ignore.
     /// They reject requests that need a higher level instead of applying them partially.
     /// </summary>
-    public const int NodeLevel = 10;
+    public const int NodeLevel = 11;
 
     /// <summary>The protocol level that added multiple IPv4 or IPv6 addresses per endpoint.</summary>
     public const uint AddressesLevel = 2;
@@ -52,6 +52,9 @@ internal static class ClientProtocol
 
     /// <summary>The protocol level that added the item kinds below, and periods for whois.</summary>
     public const uint ClusterStateLevel = 10;
+
+    /// <summary>The protocol level that added fixed MAC addresses.</summary>
+    public const uint MacAddressLevel = 11;
 
     /// <summary>The item kind of an endpoint on any host. Like the next two, it is sent only on request.</summary>
     public const uint ClusterEndpointKind = 7;

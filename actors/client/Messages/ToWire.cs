@@ -87,6 +87,8 @@ internal static partial class ToWire
             request.Needs = ClientProtocol.PublishLevel;
         if (endpoint.Labels.Count > 0)
             request.Needs = ClientProtocol.LabelsLevel;
+        if (endpoint.MacAddress.Length > 0)
+            request.Needs = ClientProtocol.MacAddressLevel;
 
         return request;
     }

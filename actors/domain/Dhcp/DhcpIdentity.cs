@@ -1,14 +1,24 @@
 using System.Security.Cryptography;
 using System.Text;
+using System.Text.Json.Serialization;
 
 namespace IpvlanActors.Domain.Dhcp;
 
-/// <summary>Identifies an endpoint to DHCP servers. Its MAC address cannot, because that is the parent's.</summary>
+/// <summary>Identifies an endpoint to DHCP servers. The MAC address of an ipvlan link cannot.</summary>
 /// <param name="ClientId">The value of option 61, as hexadecimal bytes separated by colons.</param>
 /// <param name="HostName">The value of option 12, or empty to omit it.</param>
 public sealed record DhcpIdentity(string ClientId, string HostName)
 {
     private const int MaxLabelLength = 63;
+    private const string EthernetType = "01:";
+
+    /// <summary>The endpoint's own MAC address, or null if it uses the parent's.</summary>
+    [JsonIgnore]
+    public string? Mac =>
+        ClientId.StartsWith(EthernetType, StringComparison.Ordinal) ? ClientId[EthernetType.Length..] : null;
+
+    /// <summary>Returns the identity of a macvlan link, which is that of any device with its MAC address.</summary>
+    public static DhcpIdentity FromMac(string mac, string name) => new(EthernetType + mac, ToLabel(name));
 
     /// <summary>
     /// Derives an RFC 4361 identifier with a DUID-UUID (RFC 6355). Users reserve addresses by this identifier, so the
@@ -23,7 +33,7 @@ public sealed record DhcpIdentity(string ClientId, string HostName)
         uuid[6] = (byte)((uuid[6] & 0x0F) | 0x80); // version 8
         uuid[8] = (byte)((uuid[8] & 0x3F) | 0x80); // variant
         byte[] id = [0xFF, 0, 0, 0, 1, 0, 4, .. uuid]; // type 255, IAID 1, DUID type 4
-        return new(string.Join(':', id.Select(b => Convert.ToHexStringLower([b]))), ToLabel(name));
+        return new(MacAddresses.Format(id), ToLabel(name));
     }
 
     /// <summary>Converts a name to a host name, in which unsuitable characters become hyphens.</summary>

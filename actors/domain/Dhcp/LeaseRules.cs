@@ -32,6 +32,8 @@ public static class LeaseRules
                 [_, not AddressHolder.HostName and var container] => container,
                 _ => "",
             };
+        if (c.Mac is { } mac)
+            return DhcpIdentity.FromMac(mac, name);
         var stable = c.Identity is null ? null : DhcpIdentity.Create(parent, c.Identity, name);
         return
             stable is null

@@ -32,6 +32,9 @@ public sealed record DirectoryEntry(
     /// <summary>The service addresses that the endpoint holds, or that it could take.</summary>
     public ImmutableArray<ServiceRole> Services { get; init; } = [];
 
+    /// <summary>The MAC address of a macvlan link, or empty.</summary>
+    public string Mac { get; init; } = "";
+
     public IEnumerable<InterfaceAddress> AllAddresses => Addresses.Concat(SecondaryAddresses);
 
     /// <summary>The name to show in listings.</summary>
@@ -55,6 +58,7 @@ public sealed record DirectoryEntry(
             endpoint.IsJoined && endpoint.Sandbox?.BootId == bootId
         )
         {
+            Mac = endpoint.Spec.Mac ?? "",
             SecondaryAddresses = endpoint.Slaac?.Secondary ?? [],
             Services = [.. endpoint.GetHeldAddresses(bootId).Select(h => new ServiceRole(h.Address, h.Claim, false))],
         };
@@ -79,7 +83,7 @@ public sealed record DirectoryEntry(
         other is not null
         && (Host, Endpoint, Network, Name, Names, IsJoined)
             == (other.Host, other.Endpoint, other.Network, other.Name, other.Names, other.IsJoined)
-        && (IsDegraded, Health) == (other.IsDegraded, other.Health)
+        && (IsDegraded, Health, Mac) == (other.IsDegraded, other.Health, other.Mac)
         && SecondaryAddresses.SequenceEqual(other.SecondaryAddresses)
         && Services.SequenceEqual(other.Services)
         && Addresses.SequenceEqual(other.Addresses);

@@ -55,6 +55,9 @@ public static class DirectoryItems
 
         /// <summary>A 64-bit claim, a byte for readiness, and a service address. Repeated.</summary>
         ServiceRole = 20,
+
+        /// <summary>As text.</summary>
+        Mac = 21,
     }
 
     public static FeedChange Put(DirectoryEntry entry)
@@ -81,6 +84,7 @@ public static class DirectoryItems
         foreach (var label in names.Labels)
             WriteText(value, Tag.Label, label);
         WriteText(value, Tag.PodUid, names.PodUid ?? "");
+        WriteText(value, Tag.Mac, entry.Mac);
         WriteText(value, Tag.Health, entry.Health);
         if (!DirectoryEntry.IsHealthy(entry.Health))
             Write(value, Tag.Unhealthy, []);
@@ -115,7 +119,7 @@ public static class DirectoryItems
         var aliases = ImmutableArray<string>.Empty;
         var labels = ImmutableArray<string>.Empty;
         var services = ImmutableArray<ServiceRole>.Empty;
-        var texts = new string?[(int)Tag.Health + 1];
+        var texts = new string?[(int)Tag.Mac + 1];
         for (var rest = item.Value.Span; !rest.IsEmpty; rest = rest[(FieldHeaderBytes + rest[1])..])
         {
             if (rest.Length < FieldHeaderBytes || rest.Length < FieldHeaderBytes + rest[1])
@@ -149,7 +153,7 @@ public static class DirectoryItems
                 case Tag.Label:
                     labels = labels.Add(Encoding.UTF8.GetString(data));
                     break;
-                case <= Tag.Namespace or Tag.PodUid or Tag.Health:
+                case <= Tag.Namespace or Tag.PodUid or Tag.Health or Tag.Mac:
                     texts[rest[0]] = Encoding.UTF8.GetString(data);
                     break;
             }
@@ -175,6 +179,7 @@ public static class DirectoryItems
         return new(host, id, network.Value, texts[(int)Tag.Name] ?? id.Short, names, addresses, isJoined)
         {
             IsDegraded = isDegraded,
+            Mac = GetText(Tag.Mac),
             Health = GetText(Tag.Health),
             SecondaryAddresses = secondary,
             Services = services,

@@ -60,6 +60,9 @@ public sealed record CreateEndpoint(
     /// <inheritdoc cref="EndpointSpec.Published"/>
     public PortList? Published { get; init; }
 
+    /// <inheritdoc cref="EndpointSpec.Mac"/>
+    public string? Mac { get; init; }
+
     /// <inheritdoc cref="EndpointCreated.Lease"/>
     public LeaseOptions? Lease { get; init; }
 }

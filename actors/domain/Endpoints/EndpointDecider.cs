@@ -156,6 +156,7 @@ public sealed class EndpointDecider : IDecider<EndpointCommand, EndpointEvent, E
                     Ports = c.Ports,
                     Published = c.Published,
                     Lease = c.Lease,
+                    Mac = c.Mac,
                 }
             ),
             (CreateEndpoint, EndpointStage.Removed)
@@ -231,7 +232,12 @@ public sealed class EndpointDecider : IDecider<EndpointCommand, EndpointEvent, E
                 Addresses = e.Addresses,
                 Stage = EndpointStage.Created,
                 Created = e.Stamp.At,
-                Spec = new() { BringsDefault = e.BringsDefault, Published = e.Published },
+                Spec = new()
+                {
+                    BringsDefault = e.BringsDefault,
+                    Published = e.Published,
+                    Mac = e.Mac,
+                },
                 Ports = e.Ports,
                 Lease = e.Lease,
             },

@@ -93,6 +93,8 @@ public sealed record EndpointDirectory
     public ImmutableArray<DirectoryEntry> FindByAddress(Ip address) =>
         Find(address.GetHashCode(), entry => entry.Addresses.Any(a => a.Address == address));
 
+    public ImmutableArray<DirectoryEntry> FindByMac(string mac) => Find(HashName(mac), entry => entry.Mac == mac);
+
     /// <summary>Returns the members of a service address in any network, starting with the highest claim.</summary>
     public ImmutableArray<ServiceMember> FindMembers(Ip address) =>
         [
@@ -314,6 +316,7 @@ public sealed record EndpointDirectory
             .Names.GetLookupNames(entry.Name)
             .Concat(entry.Names is { Pod.Length: > 0, Namespace.Length: > 0 } pod ? [$"{pod.Pod}.{pod.Namespace}"] : [])
             .SelectMany(name => HashSuffixes(name, EndpointSuffixSeed).Append(HashName(name)))
+            .Union(entry.Mac.Length > 0 ? [HashName(entry.Mac)] : [])
             .Union(entry.Addresses.Select(a => a.Address.GetHashCode()))
             .Union(entry.Services.Select(s => s.Address.GetHashCode() ^ ServiceSeed));
 

@@ -37,6 +37,10 @@ public sealed record EndpointCreated(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public LeaseOptions? Lease { get; init; }
 
+    /// <summary>The MAC address of a runtime's macvlan link, or null. A join records it in its options.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Mac { get; init; }
+
     public bool Equals(EndpointCreated? other) =>
         other is not null
         && Stamp == other.Stamp
@@ -47,6 +51,7 @@ public sealed record EndpointCreated(
         && Ports == other.Ports
         && Published == other.Published
         && Lease == other.Lease
+        && Mac == other.Mac
         && Addresses.SequenceEqual(other.Addresses);
 
     public override int GetHashCode() => Endpoint.GetHashCode();

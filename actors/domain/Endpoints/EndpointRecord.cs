@@ -44,6 +44,9 @@ public sealed record EndpointRecord(
     /// <summary>The network's name in ipvland, or empty if it has not been looked up.</summary>
     public string NetworkName { get; init; } = "";
 
+    /// <inheritdoc cref="DirectoryEntry.Mac"/>
+    public string Mac { get; init; } = "";
+
     public string State { get; init; } = Active;
 
     /// <summary>The time at which the endpoint lost its addresses, or null if it still has them.</summary>
@@ -93,6 +96,7 @@ public sealed record EndpointRecord(
                 Runtime = state.Names.Runtime,
                 ContainerId = state.Names.ContainerId,
                 RuntimeNetwork = state.Names.Network,
+                Mac = state.Spec.Mac ?? "",
             };
     }
 
@@ -114,7 +118,7 @@ public sealed record EndpointRecord(
             == (other.Endpoint, other.Network, other.EndpointName, other.From, other.RequestedBy)
         && (Name, Runtime, ContainerId, RuntimeNetwork, NetworkName)
             == (other.Name, other.Runtime, other.ContainerId, other.RuntimeNetwork, other.NetworkName)
-        && (State, Until, EndedBy) == (other.State, other.Until, other.EndedBy)
+        && (State, Until, EndedBy, Mac) == (other.State, other.Until, other.EndedBy, other.Mac)
         && Addresses.SequenceEqual(other.Addresses);
 
     public override int GetHashCode() => Endpoint.GetHashCode();

@@ -1,7 +1,7 @@
 namespace IpvlanActors.Domain.Endpoints;
 
 /// <summary>Selects the current and former endpoints that have an address or a name.</summary>
-/// <param name="Text">An address, a prefix, a name, or at least 12 digits of a container or endpoint ID.</param>
+/// <param name="Text">An IP or MAC address, a prefix, a name, or 12 or more digits of an ID.</param>
 /// <param name="At">Selects only endpoints that held their addresses at this time. Null selects all.</param>
 public sealed record EndpointSearch(string Text, DateTimeOffset? At = null, int Limit = EndpointSearch.DefaultLimit)
 {
@@ -26,6 +26,9 @@ public sealed record EndpointSearch(string Text, DateTimeOffset? At = null, int 
     /// <summary>The address to search for, or null if the text is a name.</summary>
     public Ip? Address => Ip.TryParse(Text, out var address) ? address : null;
 
+    /// <summary>The MAC address to search for, or null if the text is something else.</summary>
+    public string? Mac => Text.Contains(':', StringComparison.Ordinal) ? MacAddresses.Normalize(Text) : null;
+
     /// <summary>The text in lower case if it may be a container or endpoint ID, or null.</summary>
     public string? Id =>
         Text.Length >= EndpointNames.ShortIdLength && Text.All(char.IsAsciiHexDigit) ? Text.ToLowerInvariant() : null;
@@ -41,7 +44,7 @@ public sealed record EndpointSearch(string Text, DateTimeOffset? At = null, int 
             );
         }
 
-        if (Address is null && Prefix is null && ResemblesAddress)
+        if (Address is null && Prefix is null && Mac is null && ResemblesAddress)
         {
             return new(
                 RefusalCodes.AddressInvalid,
@@ -70,7 +73,8 @@ public sealed record EndpointSearch(string Text, DateTimeOffset? At = null, int 
                 && !(Period.Until < @event.Stamp.At);
         }
 
-        return Id is not null || EndpointRecord.GetAllNames([@event]).Contains(Text, StringComparer.OrdinalIgnoreCase);
+        return (Id ?? Mac) is not null
+            || EndpointRecord.GetAllNames([@event]).Contains(Text, StringComparer.OrdinalIgnoreCase);
     }
 
     /// <summary>Summarizes one endpoint's events, or returns null if the endpoint does not match.</summary>
@@ -89,11 +93,13 @@ public sealed record EndpointSearch(string Text, DateTimeOffset? At = null, int 
             Runtime = entry.Names.Runtime,
             ContainerId = entry.Names.ContainerId,
             RuntimeNetwork = entry.Names.Network,
+            Mac = entry.Mac,
             State = EndpointRecord.LastKnown,
         };
         return
             addresses.Any(a => a == Address || Prefix?.Contains(a) == true)
             || HasId(record)
+            || record.Mac == Mac
             || entry.Names.GetLookupNames(entry.Name).Contains(Text, StringComparer.OrdinalIgnoreCase)
             ? record
             : null;
@@ -147,6 +153,7 @@ public sealed record EndpointSearch(string Text, DateTimeOffset? At = null, int 
         var isMatch =
             Address is not null
             || HasId(record)
+            || record.Mac == Mac
             || EndpointRecord.GetAllNames(events).Contains(Text, StringComparer.OrdinalIgnoreCase);
         return isMatch ? AddressHistory.AddAddresses(record, events, At) : null;
     }

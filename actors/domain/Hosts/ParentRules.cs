@@ -37,23 +37,27 @@ public static class ParentRules
 
         // Before selectors existed, a name such as auto.30 could only refer to a link.
         if (ParentSelector.Parse(text) is not { } selector || (selector.Vlan.Length > 0 && IsLinkName(text, kernel)))
-            return ResolveByName(text, kernel);
+            return ResolveByName(text, kernel, spec.IsMacvlan);
         var (link, refusal) = Select(selector, text, defaultRouteLink, kernel);
         if (link is null)
             return (null, refusal);
         return selector.Vlan.Length == 0
-            ? ResolveExisting(link.Name, link, kernel)
-            : ResolveByName($"{link.Name}{selector.Vlan}", kernel);
+            ? ResolveExisting(link.Name, link, kernel, spec.IsMacvlan)
+            : ResolveByName($"{link.Name}{selector.Vlan}", kernel, spec.IsMacvlan);
     }
 
     /// <summary>Resolves a name to an existing link or to a VLAN to create.</summary>
-    public static (ParentLink? Link, Refusal? Refusal) ResolveByName(string text, ObservedKernel kernel)
+    public static (ParentLink? Link, Refusal? Refusal) ResolveByName(
+        string text,
+        ObservedKernel kernel,
+        bool isMacvlan = false
+    )
     {
         if (!LinkName.TryParse(text, out _))
             return Refuse(RefusalCodes.ParentInvalid, $"parent {text} is not a valid interface name.");
         return kernel.FindLinkByAnyName(text) is { } found
-            ? ResolveExisting(found.Name, found, kernel)
-            : ResolveVlan(text, kernel);
+            ? ResolveExisting(found.Name, found, kernel, isMacvlan)
+            : ResolveVlan(text, kernel, isMacvlan);
     }
 
     /// <summary>Resolves the parent link inside a container, for <c>parent_in=container</c>.</summary>
@@ -126,7 +130,7 @@ public static class ParentRules
                 )
             )
             .Select(e => view.Networks.GetValueOrDefault(e.Network)?.Spec)
-            .FirstOrDefault(s => s is not null && (s.Mode != spec.Mode || s.Flag != spec.Flag));
+            .FirstOrDefault(s => s is not null && s.ParentMode != spec.ParentMode);
 
     private static bool IsLinkName(string text, ObservedKernel kernel) =>
         (kernel.FindLinkByAnyName(text) ?? kernel.FindLinkByAnyName(text[..text.LastIndexOf('.')])) is not null;
@@ -178,10 +182,11 @@ public static class ParentRules
     private static (ParentLink? Link, Refusal? Refusal) ResolveExisting(
         LinkName name,
         ObservedLink found,
-        ObservedKernel kernel
+        ObservedKernel kernel,
+        bool isMacvlan
     )
     {
-        if (ParentObstacle.Find(found, kernel) is { } obstacle)
+        if (ParentObstacle.Find(found, kernel, isMacvlan) is { } obstacle)
             return (null, obstacle.ToRefusal());
         if (
             found.Kind == "vlan"
@@ -196,7 +201,7 @@ public static class ParentRules
         return (ParentLink.Given(name), null);
     }
 
-    private static (ParentLink? Link, Refusal? Refusal) ResolveVlan(string text, ObservedKernel kernel)
+    private static (ParentLink? Link, Refusal? Refusal) ResolveVlan(string text, ObservedKernel kernel, bool isMacvlan)
     {
         var dot = text.LastIndexOf('.');
         if (dot <= 0)
@@ -243,8 +248,8 @@ public static class ParentRules
             );
         }
 
-        if (baseLink.Name.Value != baseName)
-            return ResolveByName($"{baseLink.Name}.{id}", kernel); // Alternative names resolve to the same VLAN.
+        if (baseLink.Name.Value != baseName) // Alternative names resolve to the same VLAN.
+            return ResolveByName($"{baseLink.Name}.{id}", kernel, isMacvlan);
         if (baseLink.IsLoopback || !baseLink.IsEthernet)
         {
             var type = baseLink.IsLoopback ? "loopback" : "non-Ethernet";

@@ -76,6 +76,9 @@ public sealed record AllocateAddresses(
     /// <summary>The host name for a DHCP server, or null to derive it from <see cref="Identity"/>.</summary>
     public string? HostName { get; init; }
 
+    /// <summary>The MAC address for a DHCP server, or null to use the parent's.</summary>
+    public string? Mac { get; init; }
+
     /// <summary>The lease obtained for this command on a network with <c>addresses=dhcp</c>.</summary>
     public Lease? Lease { get; init; }
 
@@ -144,6 +147,9 @@ public sealed record ReleaseAddresses(Stamp Stamp, EndpointId Endpoint) : HostNe
 {
     /// <inheritdoc cref="AddressReleased.Identity"/>
     public string? Identity { get; init; }
+
+    /// <inheritdoc cref="RememberedAddress.Mac"/>
+    public string? Mac { get; init; }
 }
 
 /// <summary>Releases the given blocks if they are still idle.</summary>

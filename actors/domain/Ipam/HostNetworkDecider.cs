@@ -61,7 +61,8 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
             (ReleaseAddresses c, _) => state.Holders.TryGetValue(c.Endpoint, out var holder)
                 ? Accept([
                     .. holder.Addresses.Select(
-                        HostNetworkEvent (a) => new AddressReleased(c.Stamp, a, c.Endpoint) { Identity = c.Identity }
+                        HostNetworkEvent (a) =>
+                            new AddressReleased(c.Stamp, a, c.Endpoint) { Identity = c.Identity, Mac = c.Mac }
                     ),
                 ])
                 : Accept(),
@@ -150,7 +151,7 @@ public sealed class HostNetworkDecider : IDecider<HostNetworkCommand, HostNetwor
             AddressLentOut e => WithLent(state, e.Address, lent => lent.SetItem(e.Address, new(e.To, e.Epoch))),
             AddressCameBack e => ApplyAddressReturned(state, e),
             AddressAllocated e => ApplyAllocated(state, e).Remember(e.Address, e.Identity, e.Endpoint, e.Stamp.At),
-            AddressReleased e => ApplyReleased(state, e).Remember(e.Address, e.Identity, e.Endpoint, e.Stamp.At),
+            AddressReleased e => ApplyReleased(state, e).Remember(e.Address, e.Identity, e.Endpoint, e.Stamp.At, e.Mac),
             LeaseRenewed e => LeaseRules.Evolve(state, e.Endpoint, lease => LeaseRules.ApplyRenewal(lease, e)),
             LeaseLost e => LeaseRules.Evolve(state, e.Endpoint, lease => lease with { Loss = e.Reason }),
             LeaseRegained e => LeaseRules.Evolve(state, e.Endpoint, _ => e.Lease),

@@ -76,6 +76,10 @@ public sealed record AddressReleased(Stamp Stamp, Ip Address, EndpointId Endpoin
     /// <summary>The container to remember the address for, or null if it is unknown.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Identity { get; init; }
+
+    /// <inheritdoc cref="RememberedAddress.Mac"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Mac { get; init; }
 }
 
 /// <summary>

@@ -148,8 +148,21 @@ public sealed record HostNetworkState(
         };
     }
 
-    internal HostNetworkState Remember(Ip address, string? identity, EndpointId endpoint, DateTimeOffset now) =>
-        identity is null ? this : this with { Remembered = Remembered.With(new(address, identity, endpoint, now)) };
+    internal HostNetworkState Remember(
+        Ip address,
+        string? identity,
+        EndpointId endpoint,
+        DateTimeOffset now,
+        string? mac = null
+    ) =>
+        identity is null
+            ? this
+            : this with
+            {
+                Remembered = Remembered.With(
+                    new(address, identity, endpoint, now) { Mac = mac ?? Remembered.FindMac(identity) }
+                ),
+            };
 
     internal HostNetworkState WithoutBlock(Prefix prefix) =>
         this with

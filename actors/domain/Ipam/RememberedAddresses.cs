@@ -1,9 +1,16 @@
+using System.Text.Json.Serialization;
+
 namespace IpvlanActors.Domain.Ipam;
 
 /// <param name="Identity">The container that last had the address. See <c>ContainerIdentity</c>.</param>
 /// <param name="Endpoint">The endpoint or reservation through which the container had it.</param>
 /// <param name="Since">When the address was last allocated to the container or released by it.</param>
-public sealed record RememberedAddress(Ip Address, string Identity, EndpointId Endpoint, DateTimeOffset Since);
+public sealed record RememberedAddress(Ip Address, string Identity, EndpointId Endpoint, DateTimeOffset Since)
+{
+    /// <summary>The MAC address that ipvland last chose for the container, or null.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Mac { get; init; }
+}
 
 /// <summary>
 /// Records which container last had each address on this host, so that it gets the same one when it restarts. An entry
@@ -33,6 +40,9 @@ public sealed class RememberedAddresses
     /// <summary>Returns a container's addresses in ascending order, or none if the identity is null.</summary>
     public ImmutableArray<Ip> GetAddresses(string? identity) =>
         identity is null ? [] : _byIdentity.GetValueOrDefault(identity, []);
+
+    public string? FindMac(string? identity) =>
+        GetAddresses(identity).Select(a => _byAddress[a].Mac).FirstOrDefault(mac => mac is not null);
 
     /// <summary>
     /// Adds an entry. It replaces the addresses of the same family that the container had through other endpoints.

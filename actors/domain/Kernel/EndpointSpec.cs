@@ -39,6 +39,12 @@ public sealed record EndpointSpec
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public PortList? Published { get; init; }
 
+    /// <summary>
+    /// The MAC address of a macvlan link, or null for an ipvlan link. In a request, null lets the host choose.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Mac { get; init; }
+
     /// <summary>Describes each option that is set, for messages and the journal listing.</summary>
     public IEnumerable<string> Describe()
     {
@@ -56,6 +62,8 @@ public sealed record EndpointSpec
             yield return "routes before existing ones";
         if (HasOnlyGivenRoutes)
             yield return "without the network's routes";
+        if (Mac is not null)
+            yield return $"MAC address {Mac}";
     }
 
     /// <summary>
@@ -78,6 +86,8 @@ public sealed record EndpointSpec
             yield return "routes before existing ones";
         if (HasOnlyGivenRoutes)
             yield return "without the network's routes";
+        if (Mac is not null)
+            yield return $"MAC address {Mac}";
     }
 
     public override string ToString() => string.Join(", ", Describe().DefaultIfEmpty("none"));

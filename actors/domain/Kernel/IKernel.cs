@@ -40,8 +40,8 @@ public interface IKernel : IDisposable
     /// </summary>
     ForeignLink? FindModeConflict(LinkName parent, IpvlanMode mode, IpvlanFlag flag);
 
-    /// <summary>Searches all namespaces for links that keep these host links from being ipvlan parents.</summary>
-    ImmutableArray<ParentObstacle> FindObstacles(IReadOnlyCollection<LinkName> parents);
+    /// <summary>Searches all namespaces for links that keep these host links from being parents.</summary>
+    ImmutableArray<ParentObstacle> FindObstacles(IReadOnlyCollection<LinkName> parents, bool isMacvlan = false);
 
     /// <summary>Finds addresses that the kernel would refuse for another ipvlan link on the same parent.</summary>
     ImmutableArray<LinkAddress> FindAddresses(AddressSearch search);
@@ -130,8 +130,24 @@ public sealed record KernelFeatures(bool Ipvlan, bool Vlan, bool Dummy, Immutabl
     /// <summary>Why the socket for <see cref="IKernel.ProbeAddresses"/> cannot be opened, or null if it can.</summary>
     public string? PacketSocketFailure { get; init; }
 
-    /// <summary>Why no container can get a link on any network, or null.</summary>
-    public string? LinkProblem => Ipvlan ? null : Problems.FirstOrDefault();
+    /// <summary>Why macvlan links cannot be created, or null. It is not among the <see cref="Problems"/>.</summary>
+    public string? MacvlanProblem { get; init; }
+
+    /// <summary>Returns why no container can get a link of this type, or null.</summary>
+    public string? GetLinkProblem(bool isMacvlan) =>
+        isMacvlan ? MacvlanProblem
+        : Ipvlan ? null
+        : Problems.FirstOrDefault();
+
+    /// <summary>Returns the problems that concern a host. With only macvlan networks, it needs nothing else.</summary>
+    public IEnumerable<string> GetProblems(IEnumerable<NetworkSpec> networks)
+    {
+        if (Problems.IsEmpty && MacvlanProblem is null)
+            return [];
+        var types = networks.Select(n => n.IsMacvlan).ToHashSet();
+        IEnumerable<string> own = types.Contains(true) && MacvlanProblem is { } missing ? [missing] : [];
+        return types.SetEquals([true]) ? own : Problems.Union(own);
+    }
 }
 
 /// <summary>

@@ -47,10 +47,10 @@ public static class KernelText
     /// <summary>Returns the command that creates a slave in its namespace under its temporary name.</summary>
     public static string AddSlave(Slave slave) =>
         slave.IsParentInSandbox
-            ? $"ip{NetnsOption(slave.Sandbox)} link add link {slave.Parent} name {slave.TemporaryName} type ipvlan "
-                + $"mode {Format(slave.Mode)} {Format(slave.Flag)}"
+            ? $"ip{NetnsOption(slave.Sandbox)} link add link {slave.Parent} name {slave.TemporaryName} "
+                + FormatType(slave.IsMacvlan, slave.Mode, slave.Flag, slave.Spec.Mac)
             : $"ip link add link {slave.Parent} name {slave.TemporaryName} netns {GetNamespaceName(slave.Sandbox)} "
-                + $"type ipvlan mode {Format(slave.Mode)} {Format(slave.Flag)}";
+                + FormatType(slave.IsMacvlan, slave.Mode, slave.Flag, slave.Spec.Mac);
 
     public static string ParentNotFound(Slave slave) =>
         slave.IsParentInSandbox
@@ -58,7 +58,15 @@ public static class KernelText
             : $"link {slave.Parent} not found";
 
     public static string AddRuntimeLink(RuntimeLink slave) =>
-        $"ip link add link {slave.Parent} name {slave.Name} type ipvlan mode {Format(slave.Mode)} {Format(slave.Flag)}";
+        $"ip link add link {slave.Parent} name {slave.Name} "
+        + FormatType(slave.IsMacvlan, slave.Mode, slave.Flag, slave.Mac);
+
+    public static string GetKind(bool isMacvlan) => isMacvlan ? "macvlan" : "ipvlan";
+
+    private static string FormatType(bool isMacvlan, IpvlanMode mode, IpvlanFlag flag, string? mac) =>
+        isMacvlan
+            ? $"{(mac is null ? "" : $"address {mac} ")}type macvlan mode {Format(flag)}"
+            : $"type ipvlan mode {Format(mode)} {Format(flag)}";
 
     public static string MarkSlave(Slave slave) =>
         $"ip{NetnsOption(slave.Sandbox)} link set {slave.TemporaryName} name {slave.Name} alias "

@@ -82,6 +82,13 @@ public sealed record ObservedLink(
 {
     public bool IsLoopback { get; init; }
 
+    /// <summary>Whether this is a Wi-Fi interface. Known only for the host's links.</summary>
+    public bool IsWireless { get; init; }
+
+    public bool IsIpvlan => Kind is "ipvlan" or "ipvtap";
+
+    public bool IsMacvlan => Kind is "macvlan" or "macvtap";
+
     /// <summary>Whether the hardware type is ARPHRD_ETHER, unlike that of tun, WireGuard or InfiniBand links.</summary>
     public bool IsEthernet { get; init; } = true;
 

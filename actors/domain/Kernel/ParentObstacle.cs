@@ -1,6 +1,6 @@
 namespace IpvlanActors.Domain.Kernel;
 
-/// <summary>A reason why the kernel refuses every ipvlan link on a parent.</summary>
+/// <summary>A reason why the kernel refuses every ipvlan or macvlan link on a parent, or why none would work.</summary>
 /// <remarks>
 /// The kernel (ipvlan_port_create) requires an Ethernet link whose receive handler is free. Bridges, bonds, teams and
 /// Open vSwitch take the handler of their ports, and some link types take that of their parent.
@@ -11,7 +11,7 @@ public sealed record ParentObstacle(LinkName Parent, string Code, string Cause, 
     public Refusal ToRefusal() => new(Code, $"parent {Parent} {Cause}. {Fix}");
 
     /// <summary>Returns the obstacle that is visible in the parent's own namespace, or null.</summary>
-    public static ParentObstacle? Find(ObservedLink parent, ObservedKernel kernel)
+    public static ParentObstacle? Find(ObservedLink parent, ObservedKernel kernel, bool isMacvlan = false)
     {
         if (parent.IsLoopback || !parent.IsEthernet)
         {
@@ -19,7 +19,7 @@ public sealed record ParentObstacle(LinkName Parent, string Code, string Cause, 
             return new(
                 parent.Name,
                 RefusalCodes.ParentInvalid,
-                $"{type}, which is not a valid ipvlan parent link",
+                $"{type}, which is not a valid {KernelText.GetKind(isMacvlan)} parent link",
                 "Use an Ethernet interface."
             );
         }
@@ -38,34 +38,48 @@ public sealed record ParentObstacle(LinkName Parent, string Code, string Cause, 
             );
         }
 
+        if (isMacvlan && (parent.IsWireless || parent.Kind == "ipvlan"))
+        {
+            return new(
+                parent.Name,
+                RefusalCodes.ParentInvalid,
+                $"is {(parent.IsWireless ? "a Wi-Fi" : "an ipvlan")} interface, which carries only one MAC address",
+                "Use link=ipvlan, or a wired interface."
+            );
+        }
+
         // A macvlan parent's own parent is in another namespace, where it can have the same index.
         return
-            kernel.Links.FirstOrDefault(l => l.ParentIndex == parent.Index && l != parent && ExcludesIpvlan(l))
+            kernel.Links.FirstOrDefault(l => l.ParentIndex == parent.Index && l != parent && Excludes(l, isMacvlan))
                 is { } link
-            ? UsedBy(parent.Name, link, null)
+            ? UsedBy(parent.Name, link, null, isMacvlan)
             : null;
     }
 
     /// <summary>Returns whether a link is another program's and takes the receive handler of its parent.</summary>
-    public static bool ExcludesIpvlan(ObservedLink link) =>
-        link.Kind is "macvlan" or "macvtap" or "macsec" or "virt_wifi" && !Ownership.IsOurAlias(link.Alias);
+    /// <param name="isMacvlan">Whether the handler is needed for macvlan, and not for ipvlan.</param>
+    public static bool Excludes(ObservedLink link, bool isMacvlan) =>
+        (link.Kind is "macsec" or "virt_wifi" || (isMacvlan ? link.IsIpvlan : link.IsMacvlan))
+        && !Ownership.IsOurAlias(link.Alias);
 
     /// <param name="netns">The path of the link's namespace, or null if it is the parent's.</param>
-    public static ParentObstacle UsedBy(LinkName parent, ObservedLink link, string? netns) =>
+    public static ParentObstacle UsedBy(LinkName parent, ObservedLink link, string? netns, bool isMacvlan = false) =>
         new(
             parent,
             RefusalCodes.ParentInUse,
             $"is in use by {link.Kind} interface {link.Name}{(netns is null ? "" : $" in {netns}")}, and a parent "
-                + $"cannot have both {link.Kind} and ipvlan links",
+                + $"cannot have both {link.Kind} and {KernelText.GetKind(isMacvlan)} links",
             $"Use a different parent, or a VLAN on this one, or remove all {link.Kind} interfaces from it."
+                + (link.IsMacvlan ? " A network with '-o link=macvlan' can share the parent." : "")
         );
 
     /// <summary>Explains an EBUSY from the kernel for which no obstacle was found.</summary>
-    public static ParentObstacle Unidentified(LinkName parent) =>
+    public static ParentObstacle Unidentified(LinkName parent, bool isMacvlan = false) =>
         new(
             parent,
             RefusalCodes.ParentInUse,
-            "is in use by another driver, such as a macvlan interface in a namespace that ipvland cannot see",
+            $"is in use by another driver, such as {(isMacvlan ? "an ipvlan" : "a macvlan")} interface in a namespace "
+                + "that ipvland cannot see",
             "Use a different parent, or a VLAN on this one, or stop the containers and virtual machines that use it."
         );
 }

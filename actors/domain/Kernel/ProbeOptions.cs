@@ -32,5 +32,5 @@ public sealed record ProbeReply(Ip Address, string Mac)
     public bool IsConfirmed { get; init; }
 
     /// <summary>The device as it is named in messages.</summary>
-    public string Device => LocalLink is null ? $"the device {Mac}" : $"the ipvlan link {LocalLink} ({Mac})";
+    public string Device => LocalLink is null ? $"the device {Mac}" : $"the link {LocalLink} ({Mac})";
 }

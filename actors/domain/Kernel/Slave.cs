@@ -2,7 +2,7 @@ using IpvlanActors.Domain.Slaac;
 
 namespace IpvlanActors.Domain.Kernel;
 
-/// <summary>The desired configuration of an endpoint's ipvlan link.</summary>
+/// <summary>The desired configuration of an endpoint's ipvlan or macvlan link.</summary>
 /// <param name="Name">The interface name inside the container, such as <c>eth0</c>.</param>
 /// <param name="Parent">A link of the host's own namespace, unless <see cref="IsParentInSandbox"/>.</param>
 /// <param name="Mtu">The MTU, or null to inherit the parent's.</param>
@@ -31,6 +31,9 @@ public sealed record Slave(
 
     /// <summary>The MTU of the link's routes, or 0 to use the link's. See <see cref="LimitRoutes"/>.</summary>
     public int RouteMtu { get; init; }
+
+    /// <summary>Whether this is a macvlan link, whose mode is <see cref="Flag"/>.</summary>
+    public bool IsMacvlan { get; init; }
 
     /// <summary>The parent is a link of the sandbox itself.</summary>
     public bool IsParentInSandbox { get; init; }
@@ -90,6 +93,12 @@ public sealed record RuntimeLink(
     int? Mtu
 )
 {
+    /// <inheritdoc cref="Slave.IsMacvlan"/>
+    public bool IsMacvlan { get; init; }
+
+    /// <inheritdoc cref="EndpointSpec.Mac"/>
+    public string? Mac { get; init; }
+
     public string Alias => Ownership.SlaveAlias(Network, Endpoint);
 
     public LinkName Name => Ownership.TemporaryName(Endpoint);

@@ -53,6 +53,9 @@ public sealed record EndpointSummary(
     /// <summary>The service addresses that the endpoint holds.</summary>
     public IReadOnlyList<string> ServiceAddresses { get; init; } = [];
 
+    /// <summary>The MAC address on a network with <c>link=macvlan</c>, otherwise empty.</summary>
+    public string Mac { get; init; } = "";
+
     /// <summary>The table of 'ipvlanctl endpoint ls'.</summary>
     public static Column[] Columns =>
         [
@@ -65,6 +68,7 @@ public sealed record EndpointSummary(
             new("PORTS", "ports") { IsOptional = true },
             HealthColumn,
             ServiceColumn,
+            MacColumn,
         ];
 
     /// <summary>The table of the endpoints of all hosts.</summary>
@@ -79,11 +83,14 @@ public sealed record EndpointSummary(
             new("ALIASES", "names"),
             HealthColumn,
             ServiceColumn,
+            MacColumn,
         ];
 
     private static Column HealthColumn => new("HEALTH", "health") { IsOptional = true };
 
     private static Column ServiceColumn => new("SERVICE ADDRESSES", "serviceAddresses") { IsOptional = true };
+
+    private static Column MacColumn => new("MAC", "mac") { IsOptional = true };
 
     private static Column NameColumn => new("NAME", "name") { PreferredField = "displayName" };
 

@@ -34,7 +34,11 @@ public sealed record WhoisReportEntry(
     DateTimeOffset? Until,
     string RequestedBy,
     string EndedBy
-);
+)
+{
+    /// <summary>The MAC address on a network with <c>link=macvlan</c>, otherwise empty.</summary>
+    public string Mac { get; init; } = "";
+}
 
 /// <summary>A reason why a search or a replay may be incomplete.</summary>
 /// <param name="Reason">

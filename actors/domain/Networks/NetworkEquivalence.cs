@@ -1,10 +1,11 @@
+using IpvlanActors.Domain.Macvlan;
 using IpvlanActors.Domain.Runtimes;
 
 namespace IpvlanActors.Domain.Networks;
 
 /// <summary>
 /// Decides whether an existing network can stand in for a definition from another host or container runtime. Names and
-/// labels do not matter. An omitted gateway, range or option matches any value, except for the ipvlan mode and flag.
+/// labels do not matter. An omitted gateway, range or option matches any value, except for the link type and mode.
 /// An updated network also stands in for the definition that it had before (<see cref="DockerOrigin"/>), unless
 /// it has a <see cref="ProtectionGap"/>.
 /// </summary>
@@ -14,6 +15,7 @@ public static class NetworkEquivalence
     [
         NetworkOptions.Mode,
         NetworkOptions.Flag,
+        MacvlanOptions.Link,
         NetworkOptions.ParentIn,
     ];
 

@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Macvlan;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Policy;
 
@@ -14,6 +15,7 @@ internal static class NetworkOptionRules
             .. CheckWithinRack(options, parents),
             .. PolicyOption.Check(options, parents),
             .. NatAllowOption.Check(options),
+            .. MacvlanOptions.Check(options),
         ];
 
     private static Refusal? CheckOption(string name, string value, ImmutableSortedDictionary<string, string> options)
@@ -86,7 +88,14 @@ internal static class NetworkOptionRules
             yield break;
         var access = $"host_access={NetworkOptions.HostAccess.GetRawValue(options)}";
         if (NetworkOptions.Flag.GetValue(options) == "private")
-            yield return RefuseCombination(access, "ipvlan_flag=private isolates all endpoints, including the host's");
+        {
+            var isolating = MacvlanOptions.IsUsed(options) ? MacvlanOptions.Mode : NetworkOptions.Flag;
+            yield return RefuseCombination(
+                access,
+                $"{isolating.Key}=private isolates all endpoints, including the host's"
+            );
+        }
+
         if (parents.InContainer)
             yield return RefuseCombination(access, "with parent_in=container, the parent is not a host interface");
     }

@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Encryption;
+using IpvlanActors.Domain.Macvlan;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Domain.Runtimes;
@@ -96,7 +97,10 @@ public static class NetworkOptions
             Values = ["bridge", "private", "vepa"],
             Synonyms = [("", "bridge")],
             Default = "bridge",
-            DefaultFor = options => IsFullNat(options) ? "vepa" : "bridge",
+            DefaultFor = options =>
+                MacvlanOptions.IsUsed(options) ? MacvlanOptions.Mode.GetValue(options)
+                : IsFullNat(options) ? "vepa"
+                : "bridge",
             DefaultText = "bridge, but vepa with nat=full or only",
             FormatError = value =>
                 $"requested ipvlan flag '{value}' is not valid, 'bridge' is the ipvlan driver default",
@@ -284,6 +288,8 @@ public static class NetworkOptions
         ParentIn,
         Mode,
         Flag,
+        MacvlanOptions.Link,
+        MacvlanOptions.Mode,
         Addresses,
         Addresses6,
         Mtu,

@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization;
 using IpvlanActors.Domain.Encryption;
+using IpvlanActors.Domain.Macvlan;
 using IpvlanActors.Domain.ServiceAddresses;
 
 namespace IpvlanActors.Domain.Networks;
@@ -38,6 +39,14 @@ public sealed record NetworkSpec(
     /// </summary>
     [JsonIgnore]
     public long Term { get; init; }
+
+    /// <summary>Whether each container has a macvlan link, and therefore its own MAC address.</summary>
+    [JsonIgnore]
+    public bool IsMacvlan => MacvlanOptions.IsUsed(Options);
+
+    /// <summary>What all links of a parent must agree on. Null for macvlan, where each link has its own mode.</summary>
+    [JsonIgnore]
+    public (IpvlanMode Mode, IpvlanFlag Flag)? ParentMode => IsMacvlan ? null : (Mode, Flag);
 
     /// <summary>Whether containers on the network get a DNS server for the names of containers.</summary>
     [JsonIgnore]

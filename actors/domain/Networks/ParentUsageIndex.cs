@@ -1,16 +1,18 @@
+using IpvlanActors.Domain.Macvlan;
 using IpvlanActors.Domain.Runtimes;
 
 namespace IpvlanActors.Domain.Networks;
 
 /// <summary>
 /// An immutable index of networks by parent link, used to detect conflicts. The kernel allows only one ipvlan mode and
-/// flag per parent.
+/// flag per parent, and no macvlan links beside them.
 /// </summary>
 public sealed class ParentUsageIndex
 {
-    private static readonly ImmutableArray<(IpvlanMode Mode, IpvlanFlag Flag)> ModeFlagCombinations =
+    private static readonly ImmutableArray<(IpvlanMode Mode, IpvlanFlag Flag)?> ParentModes =
     [
         .. from mode in Enum.GetValues<IpvlanMode>() from flag in Enum.GetValues<IpvlanFlag>() select (mode, flag),
+        null,
     ];
 
     private readonly ImmutableDictionary<Use, SortedMap<NetworkId, NetworkSpec>> _uses;
@@ -34,11 +36,9 @@ public sealed class ParentUsageIndex
     /// </summary>
     public NetworkSpec? FindConflict(string parent, NetworkId network, NetworkSpec spec)
     {
-        foreach (var (mode, flag) in ModeFlagCombinations)
+        foreach (var mode in ParentModes.Remove(spec.ParentMode))
         {
-            if ((mode, flag) == (spec.Mode, spec.Flag))
-                continue;
-            foreach (var (other, otherSpec) in GetNetworks(new(parent, mode, flag)))
+            foreach (var (other, otherSpec) in GetNetworks(new(parent, mode)))
             {
                 if (other != network)
                     return otherSpec;
@@ -57,6 +57,15 @@ public sealed class ParentUsageIndex
     {
         // Docker does not pass the name of a network that it creates.
         var subject = DockerOrigin.IsGenerated(spec.Name) ? "this network" : $"network {spec.Name}";
+        var vlan = parent.Contains('.', StringComparison.Ordinal) ? "a different VLAN" : $"a VLAN such as {parent}.10";
+        if (spec.IsMacvlan || other.IsMacvlan)
+        {
+            return $"parent {parent} is in use by network {other.Name} with "
+                + $"{MacvlanOptions.Link.Format(other.Options)}, but {subject} requires "
+                + $"{MacvlanOptions.Link.Format(spec.Options)}. The kernel allows only one of them per parent. Use the "
+                + $"same type of link, remove network {other.Name}, or use {vlan}.";
+        }
+
         var alternative =
             !spec.HasNat ? FormatMode(other)
             : !other.HasNat ? null
@@ -66,8 +75,7 @@ public sealed class ParentUsageIndex
         return $"parent {parent} is in use by network {other.Name} in mode {FormatMode(other)}, but {subject} "
             + $"requires {FormatMode(spec)}{(spec.HasNat ? " for NAT" : "")}. The kernel allows only one mode and flag "
             + $"per parent. {(alternative is null ? "Remove" : $"Use {alternative}, remove")} network {other.Name}, "
-            + "or use "
-            + (parent.Contains('.', StringComparison.Ordinal) ? "a different VLAN." : $"a VLAN such as {parent}.10.")
+            + $"or use {vlan}."
             + (DockerOrigin.IsGenerated(spec.Name) && spec.Revision == 0 ? SuggestUpdate(spec, other) : "");
     }
 
@@ -87,8 +95,8 @@ public sealed class ParentUsageIndex
     private SortedMap<NetworkId, NetworkSpec> GetNetworks(Use use) =>
         _uses.GetValueOrDefault(use, SortedMap<NetworkId, NetworkSpec>.Empty);
 
-    private readonly record struct Use(string Parent, IpvlanMode Mode, IpvlanFlag Flag)
+    private readonly record struct Use(string Parent, (IpvlanMode, IpvlanFlag)? Mode)
     {
-        public static Use Create(string parent, NetworkSpec spec) => new(parent, spec.Mode, spec.Flag);
+        public static Use Create(string parent, NetworkSpec spec) => new(parent, spec.ParentMode);
     }
 }

@@ -93,6 +93,7 @@ public sealed record DesiredKernel(
                 sandbox.IsHost ? [] : ContainerRoutes.ForEndpoint(leased, spec)
             )
             {
+                IsMacvlan = spec.IsMacvlan,
                 IsParentInSandbox = endpoint.Parent is not null,
                 Spec = endpoint.Spec,
                 Slaac = SlaacRules.GetSettings(endpoint, spec),
@@ -114,6 +115,10 @@ public sealed record DesiredKernel(
                 spec.Flag,
                 spec.Settings.Mtu ?? endpoint.Lease?.Mtu
             )
+            {
+                IsMacvlan = spec.IsMacvlan,
+                Mac = endpoint.Spec.Mac,
+            }
             : null;
 
     /// <summary>

@@ -266,7 +266,7 @@ public sealed record KernelDelta(
         slave = AddInheritedRoutes(slave, sandbox);
         if (sandbox.Slaves.FirstOrDefault(s => MatchesSlave(s, slave)) is not { } actual)
             return [new PlugSlave(slave)];
-        // Only ipvlan links have a mode. It is null when macvlan links are substituted.
+        // Only ipvlan links share their mode.
         if (actual.Link.Mode is not null && (actual.Link.Mode != slave.Mode || actual.Link.Flag != slave.Flag))
         {
             problems.Add(
@@ -301,7 +301,7 @@ public sealed record KernelDelta(
         || (observed.Link.Alias.Length == 0 && observed.Link.Name == slave.TemporaryName);
 
     /// <summary>
-    /// Deletes unused parent links and leftover ipvlan links. An ipvlan link belongs in the host namespace only if it
+    /// Deletes unused parent links and leftover container links. Such a link belongs in the host namespace only if it
     /// is the host's own or a container runtime is about to move it.
     /// </summary>
     private static IEnumerable<KernelOp> DeleteUnusedLinks(DesiredKernel desired, ObservedKernel observed)
@@ -319,7 +319,8 @@ public sealed record KernelDelta(
                         && !desired.ExternalParents.ContainsKey(l.Name)
                         && !desired.Orphans.DependOn(l)
                         && !desired.Parents.Values.Any(p => MatchesParent(p, l, observed)),
-                    "ipvlan" => Ownership.IsSlaveAlias(l.Alias, out _, out _) && !preservedAliases.Contains(l.Alias),
+                    "ipvlan" or "macvlan" => Ownership.IsSlaveAlias(l.Alias, out _, out _)
+                        && !preservedAliases.Contains(l.Alias),
                     _ => false,
                 }
             )

@@ -13,6 +13,8 @@ public static class LinkDifferences
             yield return $"link {link.Name} is down";
         if (slave.Mtu is { } mtu && link.Mtu != mtu)
             yield return $"MTU is {link.Mtu} instead of {mtu}";
+        if (slave.Spec.Mac is { } mac && link.Mac != mac)
+            yield return $"MAC address is {link.Mac} instead of {mac}";
         if (actual.Ipv6 != slave.HasIpv6)
             yield return actual.Ipv6 ? "IPv6 is enabled" : "IPv6 is disabled";
         foreach (var address in slave.Addresses.Except(actual.Addresses))
@@ -35,7 +37,7 @@ public static class LinkDifferences
 
     /// <summary>
     /// Returns the sandbox without the changes that CNI CHECK must allow later plugins to make: routes that were moved
-    /// to another table (<c>sbr</c>), and IPv6 that was enabled (<c>tuning</c>).
+    /// to another table (<c>sbr</c>), and another MAC address or IPv6 that was enabled (<c>tuning</c>).
     /// </summary>
     public static ObservedSandbox IgnoreChainedPlugins(ObservedSandbox sandbox, Slave slave) =>
         sandbox with
@@ -47,6 +49,7 @@ public static class LinkDifferences
                         ? s
                         : s with
                         {
+                            Link = s.Link with { Mac = slave.Spec.Mac ?? s.Link.Mac },
                             Ipv6 = s.Ipv6 && slave.HasIpv6,
                             Routes = [.. s.Routes, .. s.Routes.Select(r => r with { Table = 0 })],
                         }

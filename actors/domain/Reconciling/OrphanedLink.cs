@@ -56,12 +56,17 @@ public sealed record OrphanedLink(
         LeaseOptions? lease = null
     )
     {
+        var mac = spec.IsMacvlan ? Slave.Link.Mac : null;
         if (IsRuntimeManaged)
         {
             var hasDefault = Slave.Routes.Any(r => r.IsDefault);
             return
             [
-                new CreateEndpoint(stamp, Endpoint, Network, name, addresses, BringsDefault: null) { Lease = lease },
+                new CreateEndpoint(stamp, Endpoint, Network, name, addresses, BringsDefault: null)
+                {
+                    Lease = lease,
+                    Mac = mac,
+                },
                 new HandOverEndpoint(stamp, Sandbox with { Inode = 0 }, Ownership.TemporaryName(Endpoint), hasDefault),
             ];
         }
@@ -74,7 +79,12 @@ public sealed record OrphanedLink(
                 Parent = spec.Parents.InContainer ? SandboxParent : null,
                 OtherDefaults = otherDefaults,
                 Lease = lease,
-                Spec = new() { Routes = customRoutes, Bandwidth = Slave.Bandwidth },
+                Spec = new()
+                {
+                    Routes = customRoutes,
+                    Bandwidth = Slave.Bandwidth,
+                    Mac = mac,
+                },
             },
         ];
     }

@@ -66,6 +66,9 @@ public enum Capability
     /// <summary>Honours <c>nat=only</c>.</summary>
     OnlyNat = 1 << 17,
 
+    /// <summary>Honours <c>link=macvlan</c>.</summary>
+    Macvlan = 1 << 18,
+
     /// <summary>Forwards connections between hosts that cannot reach each other, and uses such detours.</summary>
     Detours = 1 << 20,
 
@@ -131,6 +134,10 @@ public static class UpgradeAdvice
 
     public static string Option(string option, IEnumerable<string> hosts) =>
         $"{option} requires version 1.0 on every host, because older hosts would not apply it. Upgrade "
+        + $"{string.Join(", ", hosts)}.";
+
+    public static string Macvlan(IEnumerable<string> hosts) =>
+        "link=macvlan requires version 1.2 on every host, because older hosts would create ipvlan links. Upgrade "
         + $"{string.Join(", ", hosts)}.";
 
     public static string FullNat(IEnumerable<string> hosts) =>

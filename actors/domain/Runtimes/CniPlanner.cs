@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Encryption;
+using IpvlanActors.Domain.Macvlan;
 using IpvlanActors.Domain.Policy;
 
 namespace IpvlanActors.Domain.Runtimes;
@@ -159,7 +160,9 @@ public static class CniPlanner
             options = options.Add($"{NetworkOptions.Parent.Key}@{host.Name}", parent);
         }
 
-        foreach (var option in new[] { NetworkOptions.Mode, NetworkOptions.Flag })
+        foreach (
+            var option in new[] { NetworkOptions.Mode, NetworkOptions.Flag, MacvlanOptions.Link, MacvlanOptions.Mode }
+        )
         {
             if (isOwn && option.GetRawValue(request.Options) is { } value && value != option.GetValue(network.Options))
                 options = options.Add(option.Key, value);

@@ -27,7 +27,7 @@ public sealed record ServiceSituation(HostId Self, bool IsRouted, ImmutableArray
 /// <summary>The replies to one round of probes.</summary>
 /// <param name="Responder">The MAC address that replied for the target, empty for a ping, or null if none did.</param>
 /// <param name="HasWitness">Whether any other machine replied. Otherwise this host may be cut off.</param>
-/// <param name="OwnMac">The parent's MAC address.</param>
+/// <param name="OwnMac">The MAC address from which this host serves the address.</param>
 public sealed record ProbeOutcome(string? Responder, bool HasWitness, string OwnMac)
 {
     /// <summary>Whether a probe was sent. After a link flap, the route to the holder can be missing.</summary>

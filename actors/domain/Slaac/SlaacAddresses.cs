@@ -64,6 +64,9 @@ public static class SlaacRules
                 SlaacSettings.DeriveSecret(ContainerIdentity.Of(endpoint) ?? endpoint.Endpoint.Value),
                 endpoint.Spec.BringsDefault ?? network.WantsDefaultRoute
             )
+            {
+                UsesMac = network.IsMacvlan,
+            }
             : null;
 
     /// <summary>Replaces the container's secret with one that no other endpoint has.</summary>

@@ -20,6 +20,9 @@ public sealed record SlaacSettings(Ip Secret, bool AcceptsDefaultRoute)
     /// <summary>The first four bytes of every secret, "ipvl". They mark a link as configured.</summary>
     private const uint Mark = 0x6970766C;
 
+    /// <summary>Whether the link has its own MAC address, from which it forms its addresses (EUI-64).</summary>
+    public bool UsesMac { get; init; }
+
     /// <summary>Derives a secret from a text. Changing this function would renumber every container.</summary>
     public static Ip DeriveSecret(string seed)
     {

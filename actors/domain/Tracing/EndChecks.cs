@@ -39,7 +39,8 @@ internal static class EndChecks
                 $"Check the cable and the switch port of {end.Host}."
             ),
             { Link: { } link } => Verdict.Ok(
-                $"{link.Name} in {end.Name} is up with {end.Address} (ipvlan {state.Mode} on {parent} {place})"
+                $"{link.Name} in {end.Name} is up with {end.Address} "
+                    + $"({(state.IsMacvlan ? "macvlan" : $"ipvlan {state.Mode}")} on {parent} {place})"
             ),
         };
     }

@@ -13,6 +13,9 @@ public sealed record EndState
 
     public IpvlanFlag Flag { get; init; } = IpvlanFlag.Bridge;
 
+    /// <inheritdoc cref="NetworkSpec.IsMacvlan"/>
+    public bool IsMacvlan { get; init; }
+
     /// <inheritdoc cref="NetworkSpec.IsIsolated"/>
     public bool IsIsolated { get; init; }
 

@@ -10,6 +10,8 @@ internal sealed class Leg(TraceEnd from, EndState state, TraceEnd to, bool isRet
 
     private string PeerHost => to.IsContainer ? to.Host : $"the host of {to.Address}";
 
+    private string Kind => KernelText.GetKind(state.IsMacvlan);
+
     /// <summary>Whether both containers use the same link of one host as their parent.</summary>
     private bool SharesParent =>
         to.State is { IsParentInContainer: false } other
@@ -83,7 +85,7 @@ internal sealed class Leg(TraceEnd from, EndState state, TraceEnd to, bool isRet
         if (state.IsPeerOwnHost)
         {
             return Verdict.Broken(
-                $"{to.Address} belongs to {from.Host}, and ipvlan does not connect containers to their own host",
+                $"{to.Address} belongs to {from.Host}, and {Kind} does not connect containers to their own host",
                 "Use the address of the endpoint @host from 'ipvlanctl endpoint ls'. It exists if network "
                     + $"{from.Network} has the option host_access."
             );
@@ -127,12 +129,13 @@ internal sealed class Leg(TraceEnd from, EndState state, TraceEnd to, bool isRet
     {
         if (IsDirect)
         {
+            var option = state.IsMacvlan ? "macvlan_mode" : "ipvlan_flag";
             return state.Flag == IpvlanFlag.Private
                 ? Verdict.Broken(
-                    $"ipvlan_flag=private on {state.ParentName} blocks traffic between containers on {from.Host}",
-                    "Use a network with ipvlan_flag=bridge on another parent link."
+                    $"{option}=private on {state.ParentName} blocks traffic between containers on {from.Host}",
+                    $"Use a network with {option}=bridge{(state.IsMacvlan ? "" : " on another parent link")}."
                 )
-                : Verdict.Ok($"ipvlan delivers the packets within {from.Host}");
+                : Verdict.Ok($"{Kind} delivers the packets within {from.Host}");
         }
 
         if (LastRoute is not { Discards: false } route)

@@ -1,3 +1,5 @@
+using IpvlanActors.Domain.Macvlan;
+
 namespace IpvlanActors.Runtime.Commands;
 
 /// <summary>
@@ -28,7 +30,8 @@ public sealed record CheckNetworkCommand(string Network, ExpectedNetwork? Expect
         var (addresses, refusals) = EndpointRequestReader.ReadAddresses(Addresses);
         if (!refusals.IsEmpty)
             return new Refused(refusals);
-        if (await CheckHost(context) is { } unfit)
+        var options = context.ExpectedNetworks.Find(Network)?.Options ?? Expected?.Definition.Options;
+        if (await CheckHost(options is not null && MacvlanOptions.IsUsed(options), context) is { } unfit)
             return unfit;
 
         if (context.ExpectedNetworks.Find(Network) is not { } spec)
@@ -48,12 +51,17 @@ public sealed record CheckNetworkCommand(string Network, ExpectedNetwork? Expect
     internal static async Task<Result<NetworkReply>> CheckDefinition(
         NetworkRequest definition,
         CommandContext context
-    ) => await CheckHost(context) is { } refused ? refused : await context.NetworkCreation.Check(definition);
+    ) =>
+        await CheckHost(MacvlanOptions.IsUsed(definition.Options), context) is { } refused
+            ? refused
+            : await context.NetworkCreation.Check(definition);
 
-    private static async Task<Refusal?> CheckHost(CommandContext context) =>
+    private static async Task<Refusal?> CheckHost(bool isMacvlan, CommandContext context) =>
         context.Models.AllocationRefusal
         ?? (
-            await context.Kernel.Probe() is { LinkProblem: { } problem } ? new(RefusalCodes.KernelLacks, problem) : null
+            (await context.Kernel.Probe()).GetLinkProblem(isMacvlan) is { } problem
+                ? new(RefusalCodes.KernelLacks, problem)
+                : null
         );
 
     private static Result<NetworkReply> CheckAttached(

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.Kernel;
+using IpvlanActors.Runtime.Macvlan;
 using IpvlanActors.Runtime.Nat;
 using IpvlanActors.Runtime.Networks;
 using IpvlanActors.Runtime.Networks.Lan;
@@ -45,6 +46,7 @@ public sealed record CommandContext
         ExpectedNetworks = new(node, NetworkCreation);
         Cni = new(this, new CniNetworks(this));
         Joins = new(this);
+        Macs = new(this);
     }
 
     /// <summary>The parent of the spans that the command starts.</summary>
@@ -67,6 +69,7 @@ public sealed record CommandContext
     /// <summary>The last replay, from which a client's further pages are taken until it is collected.</summary>
     internal WeakReference<Domain.Listings.PastListing> LastReplay { get; } = new(null!);
     internal PortAdmission Ports { get; }
+    internal MacAdmission Macs { get; }
     internal AddedAddresses AddedAddresses { get; }
     internal CreateNetworkHandler NetworkCreation { get; }
     internal UpdateNetworkHandler NetworkUpdates { get; }
@@ -95,7 +98,7 @@ public sealed record CommandContext
         [.. observed.Addresses.Select(a => a.Address.Prefix), .. _getHostPrefixes()];
 
     /// <summary>
-    /// Adds the parent link's MAC address and MTU to the reply. An MTU that is configured takes precedence. Queries the
+    /// Adds the parent link's MAC address and MTU to the reply. The endpoint's own values take precedence. Queries the
     /// kernel if the parent is too new to be cached.
     /// </summary>
     internal async Task<EndpointReply> AddLinkDetails(EndpointReply reply)
@@ -106,7 +109,13 @@ public sealed record CommandContext
         var link = reply.Endpoint is { Parent: { } sandboxParent, Sandbox: { } sandbox }
             ? (await Kernel.ReadSandbox(sandbox)).Link(sandboxParent)
             : Models.Kernel.Current.Observed.Link(parent) ?? await Kernel.Find(parent);
-        return link is null ? reply : reply with { Mac = link.Mac, Mtu = reply.Endpoint.GetMtu(spec) ?? link.Mtu };
+        return link is null
+            ? reply
+            : reply with
+            {
+                Mac = reply.Endpoint.Spec.Mac ?? link.Mac,
+                Mtu = reply.Endpoint.GetMtu(spec) ?? link.Mtu,
+            };
     }
 
     /// <summary>

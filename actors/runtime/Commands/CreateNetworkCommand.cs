@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using IpvlanActors.Domain.Macvlan;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Runtime.Clients;
 using IpvlanActors.Runtime.Clustering.Protocol;
@@ -283,7 +284,9 @@ internal sealed class CreateNetworkHandler(CommandContext context)
         {
             return []; // No named parent, or option validation has already rejected it.
         }
-        return ParentRules.ResolveByName(parent, kernel) is (_, { } refusal) ? [refusal] : [];
+        return ParentRules.ResolveByName(parent, kernel, MacvlanOptions.IsUsed(request.Options)) is (_, { } refusal)
+            ? [refusal]
+            : [];
     }
 
     private NetworkId? FindNetwork(IdempotencyKey key)

@@ -55,18 +55,6 @@ internal static class EndpointRequestReader
     public static Result<Create> Read(CreateEndpointCommand command, NetworkId network)
     {
         var refusals = new List<Refusal>();
-        if (!string.IsNullOrEmpty(command.Mac))
-        {
-            refusals.Add(
-                new(
-                    RefusalCodes.OptionInvalid,
-                    "ipvlan interfaces do not support custom mac address assignment: they share the parent's MAC "
-                        + $"address. Remove {command.Mac} from the request, or give the container a macvlan parent of "
-                        + "its own. See 'A container with its own MAC address' in the manual's page dhcp.md."
-                )
-            );
-        }
-
         var ip4 = ReadAddress("address", command.Ip, IpFamily.V4, refusals);
         var ip6 = ReadAddress("address", command.Ip6, IpFamily.V6, refusals);
         if (ip4 is null && ip6 is null && refusals.Count == 0)
@@ -79,6 +67,7 @@ internal static class EndpointRequestReader
         var create = new Create(network, command.Endpoint, ip4, ip6, command.BringsDefault)
         {
             Ports = command.Ports,
+            Mac = MacAddresses.Normalize(command.Mac ?? ""),
             Published = PortRules.Read(command.Publish, refusals),
         };
         return refusals.Count > 0 ? new Refused([.. refusals]) : create;

@@ -60,7 +60,8 @@ public sealed record JoinEndpointCommand(
     /// <summary>A join with a definition can create or update the network.</summary>
     protected override CallerRole GetRequiredRole() =>
         Expected is not null ? CallerRole.Client
-        : !Publish.IsEmpty || Routes is { IsEmpty: false } || Spec.BringsDefault == true ? CallerRole.Attach
+        : !Publish.IsEmpty || Routes is { IsEmpty: false } || Spec.BringsDefault == true || Spec.Mac is not null
+            ? CallerRole.Attach
         : Role;
 
     /// <summary>A missing network is created under the literal name, even if that also refers to another one.</summary>
@@ -75,6 +76,7 @@ public sealed record JoinEndpointCommand(
             ("ip", Ip),
             ("ip6", Ip6),
             ("ifname", Interface),
+            ("mac", Spec.Mac),
             ("idempotency key", Key)
         )
         ?? InputLimits.CheckAddresses(Addresses ?? [])
@@ -110,6 +112,7 @@ public sealed record JoinEndpointCommand(
             Names = new() { Aliases = [.. e.Aliases], Labels = [.. e.Labels] },
             Spec = new()
             {
+                Mac = ClientCommands.NullIfEmpty(e.MacAddress),
                 BringsDefault = e.HasDefaultRoute ? e.DefaultRoute : null,
                 Bandwidth = Bandwidth.Create(e.IngressRate, e.IngressBurst, e.EgressRate, e.EgressBurst),
             },
@@ -120,7 +123,7 @@ public sealed record JoinEndpointCommand(
 /// <summary>The current state of an endpoint, or its last state if it was removed.</summary>
 public sealed record EndpointReply(EndpointState Endpoint)
 {
-    /// <summary>The link's MAC address, inherited from its parent, or empty if not known yet.</summary>
+    /// <summary>The link's MAC address, or empty if not known yet.</summary>
     public string Mac { get; init; } = "";
 
     /// <summary>The link's MTU, or 0 if not known yet.</summary>
@@ -203,7 +206,9 @@ internal sealed class JoinEndpointHandler(CommandContext context)
         join = join with { Sandbox = sandbox, LinkPrefixes = linkPrefixes, Trace = call.Trace };
         var result = await context.Ports.Run(join, () =>
             _joins.Run(sandbox.Inode, () =>
-                context.AddedAddresses.Join(join, call.AskEndpoint, () => IdempotencyKey.Of(id.Value).NewId())
+                context.Macs.Run(join, admitted =>
+                    context.AddedAddresses.Join(admitted, call.AskEndpoint, () => IdempotencyKey.Of(id.Value).NewId())
+                )
             )
         );
         if (result.Refused is not null)

@@ -14,6 +14,15 @@ internal static class OptionSupport
         if (next.IsEncrypted && current?.IsEncrypted != true && CheckEncryption(current, models) is { } refusal)
             return refusal;
         if (
+            next.IsMacvlan
+            && current?.IsMacvlan != true
+            && KnownMembers.GetNamesLacking(Capability.Macvlan, models) is [_, ..] limited
+        )
+        {
+            return new(RefusalCodes.OptionInvalid, UpgradeAdvice.Macvlan(limited));
+        }
+
+        if (
             next.HasOnlyNat
             && current?.HasOnlyNat != true
             && KnownMembers.GetNamesLacking(Capability.OnlyNat, models) is [_, ..] unaware

@@ -10,8 +10,8 @@ internal static class ParentCheck
     {
         if (parent.Made is not (ParentKind.Given or ParentKind.Vlan))
             return null;
-        return await netlink.FindModeConflict(parent.Name, spec.Mode, spec.Flag) is { } foreign
+        return !spec.IsMacvlan && await netlink.FindModeConflict(parent.Name, spec.Mode, spec.Flag) is { } foreign
             ? new(RefusalCodes.ParentInUse, foreign.DescribeConflict(parent.Name, spec.Mode, spec.Flag))
-            : (await netlink.FindObstacle(parent.Name))?.ToRefusal();
+            : (await netlink.FindObstacle(parent.Name, spec.IsMacvlan))?.ToRefusal();
     }
 }

@@ -9,7 +9,8 @@ namespace IpvlanActors.Runtime.Dhcp;
 /// Carries the messages of DHCP exchanges over a parent link. It runs outside actors, and its methods throw
 /// <see cref="IOException"/> if the link is unusable.
 /// </summary>
-internal sealed class DhcpClient(NetlinkWorkerPool kernel, TimeProvider clock)
+/// <param name="getLocalMacs">Returns the MAC addresses of this host's macvlan containers.</param>
+internal sealed class DhcpClient(NetlinkWorkerPool kernel, TimeProvider clock, Func<IEnumerable<string>> getLocalMacs)
 {
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromMilliseconds(500);
 
@@ -36,7 +37,10 @@ internal sealed class DhcpClient(NetlinkWorkerPool kernel, TimeProvider clock)
         var acquisition = create(channel, now());
         while (true)
         {
-            await Run(channel, [new HostLeaseGuard(acquisition, channel.Link.Mac, channel.HostAddresses)], now);
+            IDhcpExchange exchange = acquisition.Client.Mac is null
+                ? new HostLeaseGuard(acquisition, channel.Link.Mac, channel.HostAddresses)
+                : acquisition;
+            await Run(channel, [exchange], now);
             if (acquisition.Unconfirmed is { } abandoned)
                 Send(channel, DhcpRequest.CreateRelease(abandoned, NewTransaction()));
             if (acquisition.Lease is not { } lease)
@@ -75,7 +79,7 @@ internal sealed class DhcpClient(NetlinkWorkerPool kernel, TimeProvider clock)
             using var timeout = new CancellationTokenSource(TimeSpan.FromMilliseconds(wait), clock);
             if (await channel.Receive(timeout.Token) is not { } frame || DhcpReply.Parse(frame) is not { } reply)
                 continue;
-            if (DhcpIdentity.IsSameMac(reply.SenderMac, channel.Link.Mac))
+            if (FindLocalMac(reply.SenderMac, channel) is not null)
                 _hasLocalServer = true;
             open.ForEach(e => e.Receive(reply, now()));
         }
@@ -87,8 +91,8 @@ internal sealed class DhcpClient(NetlinkWorkerPool kernel, TimeProvider clock)
     /// </summary>
     private void Send(IDhcpChannel channel, DhcpRequest request, bool isLate = false)
     {
-        var mac = channel.Link.Mac;
-        var local = request.AdaptToLocalServer(mac);
+        var mac = request.Client.Mac ?? channel.Link.Mac;
+        var local = request.AdaptToLocalServer(FindLocalMac(request.Recipient?.ServerMac, channel) ?? channel.Link.Mac);
         if (local is null)
             channel.Send(request.ToFrame(mac));
         if (local is not null || (request.Recipient is null && (_hasLocalServer || isLate)))
@@ -97,6 +101,11 @@ internal sealed class DhcpClient(NetlinkWorkerPool kernel, TimeProvider clock)
                 _hasLocalServer = false;
         }
     }
+
+    private string? FindLocalMac(string? mac, IDhcpChannel channel) =>
+        mac is null
+            ? null
+            : getLocalMacs().Prepend(channel.Link.Mac).FirstOrDefault(m => DhcpIdentity.IsSameMac(m, mac));
 
     /// <summary>Returns the device that responds for the address, or null if none does or the probe fails.</summary>
     private async Task<string?> FindUser(LinkName parent, Lease lease)

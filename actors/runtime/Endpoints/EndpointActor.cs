@@ -308,7 +308,7 @@ internal sealed class EndpointActor(NodeContext node, EndpointId endpoint, IActo
         node.CrashPoint("endpoint-join.plugged");
         if (fault is { Class: FaultClass.Transient } && isFresh) // The link may exist anyway.
             await Unplug();
-        return fault is null ? null : KernelRefusal.FromFault(fault);
+        return fault is null ? null : KernelRefusal.FromFault(fault, slave.IsMacvlan);
     }
 
     private async ActorTask<Refusal?> CreateLinkForRuntime(bool isFresh, bool onlyPorts = false)

@@ -77,6 +77,8 @@ public static class HealthCodes
     public const string AddressInUse = "address-in-use";
     public const string AddressConflict = "address-conflict";
     public const string AddressDuplicated = "address-duplicated";
+
+    public const string MacDuplicated = "mac-duplicated";
     public const string BandwidthUnenforced = "bandwidth-unenforced";
     public const string ContainerUnknown = "container-unknown";
     public const string ContainerAdopted = "container-adopted";

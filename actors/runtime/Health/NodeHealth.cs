@@ -6,6 +6,7 @@ public static class NodeHealth
     /// <summary>Returns the current conditions, errors first and likely root causes before their effects.</summary>
     public static IEnumerable<HealthCondition> Evaluate(ReadModels models) =>
         CheckFence(models)
+            .Concat(CheckKernel(models))
             .Concat(models.Reported.All.DistinctBy(c => (c.Severity, c.Text, c.Advice)))
             .Concat(SafetyConditions.Evaluate(models))
             .Concat(DuplicateConditions.Evaluate(models))
@@ -23,6 +24,11 @@ public static class NodeHealth
             .Select(c => WithDockerNames(c, models))
             .OrderByDescending(c => c.Severity)
             .ThenByDescending(c => c.Code is HealthCodes.Fenced or HealthCodes.Cluster);
+
+    public static IEnumerable<HealthCondition> CheckKernel(ReadModels models) =>
+        models
+            .Features.Current.GetProblems(models.View.Current.Networks.Values.Select(n => n.Spec).OfType<NetworkSpec>())
+            .Select(problem => HealthCondition.Error(HealthCodes.Kernel, problem, ""));
 
     /// <summary>Returns <c>fenced</c> (address allocation is suspended), <c>degraded</c> or <c>ready</c>.</summary>
     public static string GetState(IReadOnlyCollection<HealthCondition> conditions) =>

@@ -43,8 +43,8 @@ public sealed class NetlinkWorkerPool(IActorRef requestWorker, ImmutableArray<IA
         Read(deleteWorkers[0], kernel => kernel.FindModeConflict(parent, mode, flag));
 
     /// <summary>Uses the worker of <see cref="FindModeConflict"/>, which may already know that there is none.</summary>
-    public Task<ParentObstacle?> FindObstacle(LinkName parent) =>
-        Read(deleteWorkers[0], kernel => kernel.FindObstacles([parent]).FirstOrDefault());
+    public Task<ParentObstacle?> FindObstacle(LinkName parent, bool isMacvlan) =>
+        Read(deleteWorkers[0], kernel => kernel.FindObstacles([parent], isMacvlan).FirstOrDefault());
 
     public Task<ImmutableArray<string>> ListTables() => ReadAfterOps(requestWorker, kernel => kernel.ListTables());
 

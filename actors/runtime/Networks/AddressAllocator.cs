@@ -122,6 +122,7 @@ internal sealed class AddressAllocator(
             {
                 IsReservation = true,
                 Identity = reserve.Identity,
+                Mac = reserve.Mac,
                 HostName = LeaseRules.SelectHostName(reserve.HostName, node.HostName),
             }
         );

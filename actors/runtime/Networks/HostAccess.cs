@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Macvlan;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.EventSourcing;
@@ -144,6 +145,7 @@ internal sealed class HostAccess(HostNetworkActor network, NodeContext node, Net
 
     private async Task<Result<EndpointState>> Join(IActorRef self, ImmutableArray<Prefix> addresses)
     {
+        var mac = network.PendingState.Spec is { IsMacvlan: true } spec ? MacRules.ForHost(node.Host, spec) : null;
         var host = await services.Netlink.IdentifyHost();
         if (host.Sandbox is null)
             return new Refusal(RefusalCodes.KernelRefused, host.Fault!.Text);
@@ -154,7 +156,10 @@ internal sealed class HostAccess(HostNetworkActor network, NodeContext node, Net
             addresses,
             host.Sandbox,
             Ownership.HostSlaveName(network.Id)
-        );
+        )
+        {
+            Spec = new() { Mac = mac },
+        };
         var added = new AddedAddresses(node, services.Netlink);
         return await added.Join(join, attempt => self.Request(attempt, NetworkServices.KernelTimeout), Guid.NewGuid);
     }

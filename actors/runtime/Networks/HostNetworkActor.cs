@@ -1,5 +1,6 @@
 using Akka.Persistence;
 using IpvlanActors.Domain.Dhcp;
+using IpvlanActors.Domain.Macvlan;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Runtime.Dhcp;
 using IpvlanActors.Runtime.Endpoints;
@@ -53,7 +54,9 @@ internal sealed class HostNetworkActor
         _hostAccess = new(this, node, services);
         _lifecycle = new(this, node, services, _blocks, _hostAccess);
 
-        var dhcp = new DhcpClient(services.Netlink, node.Clock);
+        var dhcp = new DhcpClient(services.Netlink, node.Clock, () =>
+            node.View.Current.Endpoints.Values.Select(e => e.Spec.Mac).OfType<string>()
+        );
         _leases = new(this, node, services, dhcp);
         _leaseNames = new(this, node, dhcp);
         LeaseAllocator = new(this, node, dhcp, _leases);
@@ -189,6 +192,9 @@ internal sealed class HostNetworkActor
             case FreeReservation free:
                 Run(Execute(new ReleaseReservation(_node.Now(free.Caller), free.Address)), Requests.Reply);
                 break;
+            case RemoveIfDead request:
+                Run(RemoveIfDead(request), Requests.Reply);
+                break;
             case ReservationExpired expired:
                 Addresses.Expire(expired.Reservation);
                 break;
@@ -247,6 +253,7 @@ internal sealed class HostNetworkActor
                 MustBeNew = join.MustBeNew,
                 Identity = ContainerIdentity.Of(join.Endpoint, join.Name, join.Names, join.Interface),
                 HostName = LeaseRules.SelectHostName(join.Names.HostName, _node.HostName),
+                Mac = join.Spec.Mac,
             }
         );
         if (holder.Refusal is { } refusal)
@@ -306,6 +313,7 @@ internal sealed class HostNetworkActor
         {
             Ports = create.Ports,
             Published = create.Published,
+            Mac = create.Mac,
             Lease = State.GetLease(endpoint)?.Options,
         };
     }
@@ -389,8 +397,14 @@ internal sealed class HostNetworkActor
     private async ActorTask<Result<EndpointState>> Release(EndpointEnded ended)
     {
         StopEndpoint(ended.Endpoint);
-        var identity = ended.Result.Refusal is null ? ContainerIdentity.Of(ended.Result.Value) : null;
-        var refusal = await Execute(new ReleaseAddresses(_node.Now(), ended.Endpoint) { Identity = identity });
+        var last = ended.Result.Refusal is null ? ended.Result.Value : null;
+        var refusal = await Execute(
+            new ReleaseAddresses(_node.Now(), ended.Endpoint)
+            {
+                Identity = last is null ? null : ContainerIdentity.Of(last),
+                Mac = MacRules.KeepIfDerived(last?.Spec.Mac),
+            }
+        );
         _node.CrashPoint("endpoint-rm.released");
 
         // The check returns a borrowed address after its cooldown, unless it is kept.
@@ -456,6 +470,12 @@ internal sealed class HostNetworkActor
             var removal = Self.Request(new SandboxGone(Id, endpoint, sandbox), NetworkServices.KernelTimeout);
             await WaitFor(removal, NetworkServices.KernelFailure);
         }
+    }
+
+    private async ActorTask<Refusal?> RemoveIfDead(RemoveIfDead request)
+    {
+        await RemoveIfDead(request.Endpoint);
+        return null;
     }
 
     /// <summary>A namespace whose path was removed is still alive if another path leads to the link.</summary>

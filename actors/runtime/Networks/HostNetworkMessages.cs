@@ -103,7 +103,13 @@ public sealed record Reserve(NetworkId Network, IpFamily Family, Ip? RequestedAd
 
     /// <inheritdoc cref="Domain.Ipam.AllocateAddresses.HostName"/>
     public string? HostName { get; init; }
+
+    /// <inheritdoc cref="Domain.Ipam.AllocateAddresses.Mac"/>
+    public string? Mac { get; init; }
 }
+
+/// <summary>Removes an endpoint if its namespace is gone.</summary>
+public sealed record RemoveIfDead(NetworkId Network, EndpointId Endpoint) : AuditedNetworkRequest<Done>(Network);
 
 /// <summary>Releases a reserved address.</summary>
 public sealed record FreeReservation(NetworkId Network, Ip Address) : AuditedNetworkRequest<Done>(Network);
@@ -117,6 +123,9 @@ public sealed record Create(NetworkId Network, EndpointId Endpoint, Ip? Ip4, Ip?
 
     /// <inheritdoc cref="EndpointSpec.Published"/>
     public PortList? Published { get; init; }
+
+    /// <inheritdoc cref="EndpointSpec.Mac"/>
+    public string? Mac { get; init; }
 }
 
 /// <summary>The timer message on which a network retries failed operations and releases idle resources.</summary>

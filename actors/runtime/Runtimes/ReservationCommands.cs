@@ -59,8 +59,16 @@ public sealed record ReserveAddressCommand(string Network, IpFamily Family, Ip? 
     /// <inheritdoc cref="Domain.Ipam.AllocateAddresses.HostName"/>
     public string? HostName { get; init; }
 
+    /// <inheritdoc cref="Domain.Ipam.AllocateAddresses.Mac"/>
+    public string? Mac { get; init; }
+
     public override Refusal? CheckLimits() =>
-        InputLimits.CheckLength(("network", Network), ("container name", Identity), ("host name", HostName));
+        InputLimits.CheckLength(
+            ("network", Network),
+            ("container name", Identity),
+            ("host name", HostName),
+            ("mac", Mac)
+        );
 
     public override async Task<Result<AddressReply>> Handle(CommandContext context)
     {
@@ -69,7 +77,12 @@ public sealed record ReserveAddressCommand(string Network, IpFamily Family, Ip? 
             return notFound;
         await context.AddedAddresses.Search(id);
         var reserved = await context.AskNetwork(
-            new Reserve(id, Family, RequestedAddress) { Identity = Identity, HostName = HostName }
+            new Reserve(id, Family, RequestedAddress)
+            {
+                Identity = Identity,
+                HostName = HostName,
+                Mac = Mac,
+            }
         );
         return reserved.Map(address => new AddressReply(address));
     }

@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Macvlan;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Runtime.Commands;
 using IpvlanActors.Runtime.Dns;
@@ -10,7 +11,7 @@ namespace IpvlanActors.Runtime.Runtimes;
 /// <summary>
 /// Creates an endpoint with exactly these reserved or free addresses, without joining it. Idempotent.
 /// </summary>
-/// <param name="Mac">Rejected if set, because ipvlan links share their parent's MAC address.</param>
+/// <param name="Mac">The result of a <c>ReserveMacCommand</c> on a macvlan network. Otherwise it is rejected.</param>
 /// <param name="BringsDefault">
 /// Whether the endpoint provides the container's default route, or null to use the network's setting.
 /// </param>
@@ -43,6 +44,12 @@ public sealed record CreateEndpointCommand(
         var (id, notFound) = ReferenceResolver.ResolveNetwork(Network, context.Models);
         if (notFound is not null)
             return notFound;
+        if (
+            Mac is { Length: > 0 }
+            && context.Models.GetSpec(id) is { } spec
+            && MacRules.Check(Mac, spec, null) is { } unfit
+        )
+            return unfit;
         var request = EndpointRequestReader.Read(this, id);
         if (request.Refused is { } invalid)
             return invalid;

@@ -169,8 +169,10 @@ internal sealed class ServiceSession(NodeContext node, LocalService local, IServ
     /// <summary>Returns the outcome, or null if the replies need a confirmation first.</summary>
     private ProbeOutcome? EndRound()
     {
-        var replies = probe.Collect();
-        var outcome = _round.End(replies, _models.Kernel.Current.Observed.Link(local.Parent)?.Mac ?? "");
+        // A switch can reflect the probe to a macvlan container on this host.
+        var replies = probe.Collect().RemoveAll(r => _members.Exists(m => m.Endpoint.Spec.Mac == r.Mac));
+        var own = _members.Find(m => m.Claim > 0)?.Endpoint.Spec.Mac;
+        var outcome = _round.End(replies, own ?? _models.Kernel.Current.Observed.Link(local.Parent)?.Mac ?? "");
         if (_situation.IsRouted || _round.Target is null)
         {
             _check = ResponderCheck.Initial;

@@ -53,6 +53,7 @@ public sealed class TraceCollector(NodeContext node, IPathInspector inspector)
         {
             Mode = spec.Mode,
             Flag = spec.Flag,
+            IsMacvlan = spec.IsMacvlan,
             IsIsolated = spec.IsIsolated,
             ParentName = parentName.Value,
             IsParentInContainer = state.Parent is not null,

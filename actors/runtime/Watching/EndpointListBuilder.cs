@@ -50,6 +50,7 @@ public sealed class EndpointListBuilder(IContainerModels models)
         {
             NetworkId = endpoint.Network.Value,
             Reason = endpoint.Reason,
+            Mac = endpoint.Spec.Mac ?? "",
             Health = health,
             Ready = endpoint.IsJoined && DirectoryEntry.IsHealthy(health),
             DisplayName = endpoint.Names.GetDisplayName(endpoint.Name),
@@ -71,6 +72,7 @@ public sealed class EndpointListBuilder(IContainerModels models)
             NetworkId = entry.Network.Value,
             DisplayName = entry.DisplayName,
             Health = entry.Health,
+            Mac = entry.Mac,
             Ready = entry is { IsJoined: true, IsDegraded: false } && DirectoryEntry.IsHealthy(entry.Health),
             Names = RowMapper.ToRow(entry.Names),
             ServiceAddresses = new ValueList<string>(

@@ -113,14 +113,14 @@ public static class StateItems
 
     /// <summary>
     /// Returns the slave's MAC address and MTU, or null if its parent was not observed on the host. Both come from the
-    /// parent, unless the endpoint or the network sets an MTU.
+    /// parent, unless the endpoint or the network has its own.
     /// </summary>
     public static (string Mac, int Mtu)? GetLink(EndpointState endpoint, IRouteModels models) =>
         endpoint is { IsJoined: true, Parent: null }
         && models.View.Current.Networks.GetValueOrDefault(endpoint.Network)
             is { Spec: { } spec, Parent.Name: var parent }
         && models.Kernel.Current.Observed.Link(parent) is { } link
-            ? (link.Mac, endpoint.GetMtu(spec) ?? link.Mtu)
+            ? (endpoint.Spec.Mac ?? link.Mac, endpoint.GetMtu(spec) ?? link.Mtu)
             : null;
 
     /// <summary>Returns the name of an attached network. Only attached networks have endpoints.</summary>
@@ -132,7 +132,7 @@ public static class StateItems
     {
         if (models.AttachFailures.Current.TryGetValue(id, out var reason))
             return ("degraded", reason.Text);
-        if (models.Features.Current.LinkProblem is { } missing)
+        if (models.Features.Current.GetLinkProblem(models.GetSpec(id) is { IsMacvlan: true }) is { } missing)
             return ("degraded", missing);
         if (models.UnsupportedFilters.Current.TryGetValue(id, out var unsupported))
             return ("degraded", unsupported);

@@ -48,7 +48,9 @@ public sealed partial class FakeKernel
 
     /// <summary>Simulates a process in the container changing the addresses of its only ipvlan link.</summary>
     public void ChangeSandboxAddresses(string path, Action<List<InterfaceAddress>> change) =>
-        ApplyExternalChange(() => change(_sandboxes[path].Links.Single(l => l.Kind == "ipvlan").Addresses));
+        ApplyExternalChange(() =>
+            change(_sandboxes[path].Links.Single(l => l.Kind is "ipvlan" or "macvlan").Addresses)
+        );
 
     public ObservedKernel ObserveLinks() => Observe([]) with { Routes = [] };
 
@@ -56,7 +58,10 @@ public sealed partial class FakeKernel
 
     public ObservedSandbox ObserveSandbox(Sandbox sandbox) => Observe([sandbox]).Sandboxes[0];
 
-    public ImmutableArray<ParentObstacle> FindObstacles(IReadOnlyCollection<LinkName> parents) => [];
+    public ImmutableArray<ParentObstacle> FindObstacles(
+        IReadOnlyCollection<LinkName> parents,
+        bool isMacvlan = false
+    ) => [];
 
     public ImmutableArray<ShadowedRoute> FindShadowedRoutes(ImmutableArray<Route> ownRoutes) => [];
 

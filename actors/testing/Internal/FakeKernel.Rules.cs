@@ -64,11 +64,12 @@ public sealed partial class FakeKernel
         _links.Add(
             new(_nextIndex++, op.Slave.Name.Value)
             {
-                Kind = "ipvlan",
+                Kind = KernelText.GetKind(op.Slave.IsMacvlan),
+                Mac = op.Slave.Mac ?? "",
                 Alias = op.Slave.Alias,
                 ParentIndex = parent.Index,
                 Mtu = op.Slave.Mtu ?? parent.Mtu,
-                Mode = op.Slave.Mode,
+                Mode = op.Slave.IsMacvlan ? null : op.Slave.Mode,
                 Flag = op.Slave.Flag,
             }
         );

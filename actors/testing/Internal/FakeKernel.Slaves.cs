@@ -33,7 +33,8 @@ public sealed partial class FakeKernel
 
         var link = new FakeLink(_nextIndex++, slave.Name.Value)
         {
-            Kind = "ipvlan",
+            Kind = KernelText.GetKind(slave.IsMacvlan),
+            Mac = slave.Spec.Mac ?? "",
             ParentIndex = parent.Index,
             Alias = slave.Alias,
             Mtu = slave.Mtu ?? parent.Mtu,

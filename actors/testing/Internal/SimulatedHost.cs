@@ -17,6 +17,7 @@ using IpvlanActors.Runtime.Dhcp;
 using IpvlanActors.Runtime.Encryption;
 using IpvlanActors.Runtime.Hosting;
 using IpvlanActors.Runtime.Kernel;
+using IpvlanActors.Runtime.Macvlan;
 using IpvlanActors.Runtime.Nat;
 using IpvlanActors.Runtime.Policy;
 using IpvlanActors.Runtime.ServiceAddresses;
@@ -111,6 +112,7 @@ public class SimulatedHost(string name, string address, int port, params int[] s
             new() { Step = c => FilterStep.Start(c, () => filters) },
             new() { Conditions = LeaseOverlapConditions.Evaluate },
             new() { Conditions = m => SlaacConditions.Evaluate(m.View.Current, TimeProvider.System.GetUtcNow()) },
+            new() { Conditions = MacConditions.Evaluate },
         ];
 
     public async Task Start()

@@ -175,7 +175,8 @@ internal sealed record DockerEndpoint(
     string? GlobalIPv6Address = null,
     string? Gateway = null,
     string? IPv6Gateway = null,
-    string? NetworkID = null
+    string? NetworkID = null,
+    string? MacAddress = null
 )
 {
     /// <summary>The current addresses, or the configured ones if the container is stopped.</summary>

@@ -187,6 +187,8 @@ internal sealed class NetavarkPlugin
             CniResultWriter.Write(_environment.Output, json => PodmanContainer.Write(json, joined, dns));
             if (joined.Lease is { State: "lost" })
                 Warn($"no DHCP server responded in {joined.Network}. The container gets its address later");
+            else if (container.GetMissingIps(joined).FirstOrDefault() is { } ip)
+                Warn($"the DHCP server of {joined.Network} did not assign {ip}. Reserve that address on the server");
             else if (container.PortMappings.Length > 0 && request.Publish is null)
                 WarnAboutPortMappings(container, joined);
         }

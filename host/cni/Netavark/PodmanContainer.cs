@@ -89,6 +89,8 @@ internal sealed class PodmanContainer
                         : GetAddressesOrWildcard(ip4, "0.0.0.0/0"),
                     .. GetAddressesOrWildcard(ip6, "::/0"),
                 ],
+            MacAddress =
+                _options.ReadString("static_mac") is { Length: > 0 } mac && getNetwork().IsMacvlan ? mac : null,
             MustBeNew = true,
             Routes = routes,
             DefaultRoute = defaultRoute,
@@ -117,11 +119,19 @@ internal sealed class PodmanContainer
             throw new CniException(
                 CniCode.Unsupported,
                 $"--mac-address {mac}: not supported, because ipvlan interfaces share their parent's MAC address. Omit "
-                    + "the option, or give the container a macvlan parent of its own. See 'A container with its own "
-                    + "MAC address' in the manual's page dhcp.md"
+                    + "the option, or use a network with '-o link=macvlan'"
             );
         }
     }
+
+    /// <summary>Returns the requested addresses that a DHCP server did not assign.</summary>
+    public IEnumerable<string> GetMissingIps(EndpointDetail joined) =>
+        joined.Lease is null
+            ? []
+            : _options
+                .ReadStrings("static_ips")
+                .Where(i => !PodmanNetwork.IsV6(i))
+                .Except(joined.Addresses.Select(a => a.Split('/')[0]));
 
     /// <summary>Writes the response to <c>setup</c>.</summary>
     /// <param name="dns">The lease whose DNS settings the container uses, or null to leave them to Podman.</param>

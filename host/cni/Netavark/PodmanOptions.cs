@@ -64,14 +64,11 @@ internal sealed class PodmanOptions
 
     private void TranslateMode()
     {
-        if (
-            _options.Remove("mode", out var mode)
-            && !_options.TryAdd("ipvlan_mode", mode)
-            && _options["ipvlan_mode"] != mode
-        )
-        {
-            throw CreateError("mode", mode, $"contradicts ipvlan_mode={_options["ipvlan_mode"]}. Remove one of them");
-        }
+        if (!_options.Remove("mode", out var mode))
+            return;
+        var option = NetworkOptionKeys.GetModeOption(mode);
+        if (!_options.TryAdd(option, mode) && _options[option] != mode)
+            throw CreateError("mode", mode, $"contradicts {option}={_options[option]}. Remove one of them");
     }
 
     private uint? TakeMetric() =>

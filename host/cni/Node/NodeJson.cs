@@ -25,6 +25,8 @@ internal static class NodeJson
             if (request.DefaultRoute is { } defaultRoute)
                 json.WriteBoolean("defaultRoute", defaultRoute);
             WriteNames(json, request.Names);
+            if (request.MacAddress is not null)
+                json.WriteString("macAddress", request.MacAddress);
             if (request.Publish is not null)
                 WriteArray(json, "publish", request.Publish);
             if (request.Bandwidth is not { } limits) // omitted if unset, because older nodes reject it

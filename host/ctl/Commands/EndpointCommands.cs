@@ -42,6 +42,7 @@ internal static class EndpointCommands
             "Address to assign, or a subnet to allocate one from. Repeat for each address. Use instead of --ip and "
                 + "--ip6"
         );
+        var mac = Flags.One("--mac-address", "MAC", "Fixed MAC address. Requires link=macvlan");
         var device = Flags.One("--ifname", "NAME", "Interface name inside the namespace");
         device.DefaultValueFactory = _ => "eth0";
         var route = Flags.Choice(
@@ -73,7 +74,7 @@ internal static class EndpointCommands
             Fields = c => c.EndpointDetail,
             ProgressText = "allocating addresses and creating the interface",
         }
-            .With(network, netns, name, aliases, labels, ip, ip6, addresses, device, route, publish)
+            .With(network, netns, name, aliases, labels, ip, ip6, addresses, mac, device, route, publish)
             .With(ingress, ingressBurst, egress, egressBurst)
             .WithAction(globals, async s =>
             {
@@ -100,6 +101,7 @@ internal static class EndpointCommands
                     {
                         Addresses = Flags.SplitValues(s.Get(addresses)) is { Count: > 0 } requested ? requested : null,
                         Names = ToNames(Flags.SplitValues(s.Get(aliases)), Flags.SplitValues(s.Get(labels))),
+                        MacAddress = s.Get(mac),
                         DefaultRoute = s.Get(route) is { } choice ? choice == "yes" : null,
                         Publish = Flags.SplitValues(s.Get(publish)) is { Count: > 0 } ports ? ports : null,
                         Bandwidth = ParseBandwidth(

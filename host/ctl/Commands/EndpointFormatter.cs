@@ -39,6 +39,7 @@ internal static class EndpointFormatter
             .Add("Addresses", e.Addresses)
             .Add("Service addresses", e.ServiceAddresses ?? [])
             .Add("Interface", e.IfName)
+            .Add("MAC address", e.Mac)
             .Add("Sandbox", e.Sandbox)
             .Add("Routes", e.Routes)
             .Add("Lease", e.Lease is { } lease ? FormatLease(lease) : null)

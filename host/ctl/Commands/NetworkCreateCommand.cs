@@ -1,4 +1,5 @@
 using System.CommandLine.Completions;
+using IpvlanActors.Domain.Macvlan;
 using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Ctl.Commands;
@@ -55,9 +56,10 @@ internal sealed class NetworkCreateCommand
     );
     private readonly Option<string?> _driver = Flags.Choice(
         "--driver",
-        "Accepted for Docker compatibility",
+        "Accepted for Docker compatibility. macvlan is short for '-o link=macvlan'",
         "ipvlan",
-        "ipvland"
+        "ipvland",
+        MacvlanOptions.Macvlan
     );
 
     public static Verb Build(GlobalOptions globals) => new NetworkCreateCommand().BuildCommand(globals);
@@ -134,7 +136,11 @@ internal sealed class NetworkCreateCommand
             Flags.Pairs(session.Get(_reserved)),
             session.Get(_internal),
             session.Get(_ipv4),
-            Flags.Pairs(session.Get(_options)),
+            Flags.Pairs(
+                session.Get(_driver) == MacvlanOptions.Macvlan
+                    ? ["link=macvlan", .. session.Get(_options) ?? []]
+                    : session.Get(_options)
+            ),
             Flags.Pairs(session.Get(_labels))
         )
         {

@@ -98,10 +98,13 @@ internal static class WhoisCommand
 
     private static void WriteTable(WhoisReport report, OutputTarget page)
     {
-        var table = new Table("NAME", "ADDRESSES", "HOST", "NETWORK", "STATE", "FROM", "UNTIL", "REQUESTED BY");
+        string[] columns = ["NAME", "ADDRESSES", "HOST", "NETWORK", "STATE", "FROM", "UNTIL", "REQUESTED BY", "MAC"];
+        var count = columns.Length - (report.Entries.Any(e => e.Mac is { Length: > 0 }) ? 0 : 1);
+        var table = new Table(columns[..count]);
         foreach (var e in report.Entries)
         {
-            table.Add(
+            string[] cells =
+            [
                 e.Name,
                 string.Join(',', e.Addresses),
                 e.Host,
@@ -109,8 +112,10 @@ internal static class WhoisCommand
                 e.State,
                 FormatTime(e.From),
                 e.Until is { } until ? FormatTime(until) : "-",
-                e.RequestedBy
-            );
+                e.RequestedBy,
+                e.Mac ?? "",
+            ];
+            table.Add(cells[..count]);
         }
 
         table.Write(page);

@@ -19,18 +19,19 @@ internal sealed class MigrationPlanner(MigrationApi docker, MigrationTarget targ
             ?? throw MigrationException.Refuse(
                 $"Docker has no network named {name}. Use a name from 'docker network ls'."
             );
-        var isBuiltIn = network.Driver == NetworkTranslator.BuiltInDriver;
+        var isBuiltIn = NetworkTranslator.IsBuiltIn(network.Driver);
         if (!isBuiltIn && !IsIpvland(network.Driver))
         {
             throw MigrationException.Refuse(
-                $"network {name} uses driver {network.Driver}. Only networks of Docker's ipvlan driver can be migrated."
+                $"network {name} uses driver {network.Driver}. Only networks of Docker's ipvlan and macvlan "
+                    + "drivers can be migrated."
             );
         }
 
         if (isBuiltIn == isRollback)
             return (null, []);
         var translator = new NetworkTranslator(network, await docker.ListContainers(network));
-        var containers = translator.ReadContainers();
+        var containers = translator.ReadContainers((await docker.GetInfo()).ServerVersion);
         var (builtIn, ipvland) = isRollback
             ? (await PlanRollback(translator), translator.Copy())
             : (translator.Copy(), await PlanMigration(translator, containers));

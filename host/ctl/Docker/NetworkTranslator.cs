@@ -1,17 +1,17 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Macvlan;
 using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Ctl.Docker;
 
 /// <summary>
-/// Translates a Docker network between the built-in ipvlan driver and ipvland. Collects everything that prevents the
-/// migration or that the user should know.
+/// Translates a Docker network between the built-in ipvlan or macvlan driver and ipvland. Collects everything that
+/// prevents the migration or that the user should know.
 /// </summary>
 internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<DockerContainer> containers)
 {
-    public const string BuiltInDriver = "ipvlan";
-
     public const string BuiltInIpamDriver = "default";
 
     /// <summary>The driver option that names the ipvland network.</summary>
@@ -22,18 +22,28 @@ internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<Doc
     /// <summary>From this version, Docker's driver no longer assumes a gateway in L2 mode.</summary>
     private const int VersionWithoutDefaultGateway = 29;
 
-    private static readonly string[] BuiltInOptions =
-    [
-        NetworkOptions.Parent.Key,
-        NetworkOptions.Mode.Key,
-        NetworkOptions.Flag.Key,
-    ];
+    /// <summary>From this version, Docker's macvlan driver uses random MAC addresses.</summary>
+    private const int VersionWithRandomMacs = 28;
 
     public List<string> Problems { get; } = [];
 
     public List<string> Notes { get; } = [];
 
+    private bool IsMacvlan =>
+        IsBuiltIn(network.Driver)
+            ? network.Driver == MacvlanOptions.Macvlan
+            : MacvlanOptions.IsUsed(ToRequest(network, "").Options);
+
+    private string BuiltInDriver => KernelText.GetKind(IsMacvlan);
+
+    private string[] BuiltInOptions =>
+        IsMacvlan
+            ? [NetworkOptions.Parent.Key, MacvlanOptions.Mode.Key]
+            : [NetworkOptions.Parent.Key, NetworkOptions.Mode.Key, NetworkOptions.Flag.Key];
+
     private IEnumerable<DockerEndpoint> Running => containers.Where(c => c.State.Running).Select(GetEndpoint);
+
+    public static bool IsBuiltIn(string driver) => driver is "ipvlan" or MacvlanOptions.Macvlan;
 
     /// <summary>Returns the request that re-creates the network as it is.</summary>
     public DockerNetwork Copy() =>
@@ -46,7 +56,7 @@ internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<Doc
             Containers = null,
             // Docker names the dummy link of a network without a parent after the network's ID.
             Options = (network.Options ?? [])
-                .Where(o => o.Key != NetworkOptions.Parent.Key || o.Value != $"di-{network.Id![..12]}")
+                .Where(o => o.Key != NetworkOptions.Parent.Key || o.Value != $"d{BuiltInDriver[0]}-{network.Id![..12]}")
                 .ToDictionary(),
         };
 
@@ -84,8 +94,10 @@ internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<Doc
         }
 
         var options = source.Options!.Where(o => KeepOption(o.Key, o.Value)).ToDictionary();
+        if (IsMacvlan)
+            options[MacvlanOptions.Link.Key] = MacvlanOptions.Macvlan;
         var pools = source.IPAM.Config!;
-        if (source.GetOption(NetworkOptions.Mode.Key) is "" or "l2" && parent.Length > 0)
+        if (options.GetValueOrDefault(NetworkOptions.Mode.Key, "") is "" or "l2" && parent.Length > 0)
         {
             pools = [.. pools.Select(p => p with { Gateway = FindGateway(p, dockerVersion) })];
             if (pools.TrueForAll(p => p.Gateway is null))
@@ -108,7 +120,9 @@ internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<Doc
     {
         var source = Copy();
         var options = source
-            .Options!.Where(o => o.Key != NameOption && o.Key != NetworkOptions.Gateway.Key)
+            .Options!.Where(o =>
+                o.Key != NameOption && o.Key != NetworkOptions.Gateway.Key && o.Key != MacvlanOptions.Link.Key
+            )
             .ToDictionary();
         foreach (var (key, value) in options.Where(o => !BuiltInOptions.Contains(o.Key)))
             Notes.Add($"Docker's driver ignores option {key}={value}");
@@ -119,7 +133,7 @@ internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<Doc
         {
             Problems.Add(
                 $"network {network.Name} selects its parent in a way that Docker's driver does not support. "
-                    + "Re-create it with '-d ipvlan -o parent=LINK'."
+                    + $"Re-create it with '-d {BuiltInDriver} -o parent=LINK'."
             );
         }
 
@@ -132,7 +146,7 @@ internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<Doc
     }
 
     /// <summary>Checks that the network can be re-created and that every container can be reconnected.</summary>
-    public List<MigratedContainer> ReadContainers()
+    public List<MigratedContainer> ReadContainers(string dockerVersion)
     {
         if (network.Scope == "swarm" || network.ConfigFrom?.Network is { Length: > 0 })
         {
@@ -150,7 +164,7 @@ internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<Doc
             );
         }
 
-        return [.. containers.Select(ReadContainer)];
+        return [.. containers.Select(c => ReadContainer(c, dockerVersion))];
     }
 
     /// <summary>Returns the definition that ipvland derives from a Docker network.</summary>
@@ -170,7 +184,7 @@ internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<Doc
             Options = (docker.Options ?? []).ToImmutableSortedDictionary(StringComparer.Ordinal).Remove(NameOption),
         };
 
-    private MigratedContainer ReadContainer(DockerContainer container)
+    private MigratedContainer ReadContainer(DockerContainer container, string dockerVersion)
     {
         var (name, endpoint) = (container.Name.TrimStart('/'), GetEndpoint(container));
         if (container.State.Status is "restarting" or "removing" or "dead")
@@ -197,8 +211,37 @@ internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<Doc
 
         if (endpoint.DriverOpts?.ContainsKey(InterfaceNameOption) == true)
             Notes.Add($"container {name} sets {InterfaceNameOption}, which only Docker's own drivers support");
-        return new(container.Id, name, container.State.Running, endpoint.ToSettings());
+        var settings = endpoint.ToSettings();
+        if (IsMacvlan && FindMac(endpoint, dockerVersion) is { } mac)
+        {
+            if (!IsBuiltIn(network.Driver))
+                Notes.Add(
+                    $"Docker's driver may replace MAC address {mac} of container {name}. Re-create it to set that"
+                );
+
+            // Docker 26 ignores the field when it connects a container, but keeps a driver option.
+            settings = settings with
+            {
+                MacAddress = mac,
+                DriverOpts = new(settings.DriverOpts ?? []) { ["mac_address"] = mac },
+            };
+        }
+
+        return new(container.Id, name, container.State.Running, settings);
     }
+
+    /// <summary>Returns a container's MAC address, or the one that Docker's driver would give it.</summary>
+    private string? FindMac(DockerEndpoint endpoint, string dockerVersion) =>
+        endpoint.MacAddress is { Length: > 0 } mac ? mac
+        : IsBuiltIn(network.Driver)
+        && IsBefore(dockerVersion, VersionWithRandomMacs)
+        && endpoint.DriverOpts?.ContainsKey("mac_address") != true
+        && Ip.TryParse(endpoint.Addresses.IPv4Address, out var ip)
+            ? MacAddresses.Format([0x02, 0x42, .. BitConverter.GetBytes((uint)ip.Low).Reverse()])
+        : null;
+
+    private static bool IsBefore(string dockerVersion, int version) =>
+        int.TryParse(dockerVersion.Split('.')[0], CultureInfo.InvariantCulture, out var major) && major < version;
 
     private bool IsInPool(string address) =>
         Ip.TryParse(address, out var ip)
@@ -215,7 +258,11 @@ internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<Doc
     {
         if (BuiltInOptions.Contains(key))
             return true;
-        var isKnown = NetworkOptions.Find(key) is not null;
+
+        // The other driver's options would change the type of the links, or contradict it.
+        var isKnown =
+            NetworkOptions.Find(key) is not null
+            && key is not ("link" or "macvlan_mode" or "ipvlan_mode" or "ipvlan_flag");
         Notes.Add(
             $"Docker's driver ignores option {key}={value}. "
                 + (isKnown ? "ipvland applies it" : "ipvland does not know it, so it is dropped")
@@ -232,10 +279,7 @@ internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<Doc
         var used = Running
             .SelectMany(e => new[] { e.Gateway, e.IPv6Gateway })
             .FirstOrDefault(g => Ip.TryParse(g, out var ip) && subnet.Contains(ip));
-        var isAssumed =
-            int.TryParse(dockerVersion.Split('.')[0], CultureInfo.InvariantCulture, out var major)
-            && major < VersionWithoutDefaultGateway;
-        if (used is not null || !isAssumed)
+        if (used is not null || !IsBefore(dockerVersion, VersionWithoutDefaultGateway))
             return used;
         var isInRange = Prefix.TryParse(pool.IPRange, out var range) && range.First != subnet.First;
         return (isInRange ? range.First : subnet.First.Offset(1)).ToString();

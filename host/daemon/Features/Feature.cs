@@ -3,6 +3,7 @@ using IpvlanActors.Daemon.Features.Dhcp;
 using IpvlanActors.Daemon.Features.Discovery;
 using IpvlanActors.Daemon.Features.Dns;
 using IpvlanActors.Daemon.Features.Encryption;
+using IpvlanActors.Daemon.Features.Macvlan;
 using IpvlanActors.Daemon.Features.Nat;
 using IpvlanActors.Daemon.Features.Policy;
 using IpvlanActors.Daemon.Features.ServiceAddresses;
@@ -31,6 +32,7 @@ internal abstract class Feature
         new DhcpFeature(),
         new SlaacFeature(),
         new DiscoveryFeature(),
+        new MacvlanFeature(),
     ];
 
     /// <summary>Returns its reconciler step, conditions and actor. Runs before the actors start.</summary>

@@ -53,7 +53,7 @@ internal static class Doctor
         var translation = new NatTrafficChecks(view, observed, new("/")).Run();
         List<HealthCondition> findings =
         [
-            .. await HealthChecks.RefreshKernel(daemon, ProbeKernel) ? [KernelWorks] : Array.Empty<HealthCondition>(),
+            .. await HealthChecks.RefreshKernel(daemon, ProbeKernel) ? CheckKernel(models.Features.Current, view) : [],
             .. HealthChecks.RefreshDisk(daemon),
             .. CheckJournalSize(daemon.Settings.JournalPath, daemon.Settings.JournalKeep),
             .. PodmanChecks.CheckIsolation(models.View.Current, Environment.MachineName),
@@ -96,7 +96,7 @@ internal static class Doctor
             ),
             .. journal,
             .. CheckJournalSize(settings.JournalPath, settings.JournalKeep),
-            .. CheckKernel(features),
+            .. CheckKernel(features, view),
             .. HealthChecks.CheckPacketSocket(features),
             .. Directory.Exists(settings.Data) ? HealthChecks.CheckDisk(settings.Data) : [],
             .. HealthChecks.CheckMachine(settings, view),
@@ -150,15 +150,17 @@ internal static class Doctor
             [.. results.Select(r => new DoctorFinding(r.Check, r.Level, r.Text, r.Advice) { Code = r.Code })]
         );
 
-    public static IReadOnlyList<HealthCondition> CheckKernel(KernelFeatures features) =>
-        features.Problems.IsEmpty
-            ? [KernelWorks]
-            :
-            [
-                .. features.Problems.Select(p =>
-                    CheckResult.Error("kernel", "a required kernel feature is missing", p)
+    public static IReadOnlyList<HealthCondition> CheckKernel(KernelFeatures features, HostView? view = null) =>
+        [
+            .. features
+                .GetProblems(view?.Networks.Values.Select(n => n.Spec).OfType<NetworkSpec>() ?? [])
+                .Select(p => CheckResult.Error("kernel", "a required kernel feature is missing", p))
+                .DefaultIfEmpty(
+                    features.Problems.IsEmpty
+                        ? KernelWorks
+                        : CheckResult.Passed("kernel", "macvlan links are supported")
                 ),
-            ];
+        ];
 
     internal static KernelFeatures ProbeKernel()
     {
@@ -166,10 +168,10 @@ internal static class Doctor
         return kernel.Probe();
     }
 
-    private static ImmutableArray<ParentObstacle> FindObstacles(IReadOnlyCollection<LinkName> parents)
+    private static ImmutableArray<ParentObstacle> FindObstacles(IReadOnlyCollection<LinkName> parents, bool isMacvlan)
     {
         using var kernel = new LinuxKernel(asMacvlan: MacvlanOverride.IsEnabled);
-        return kernel.FindObstacles(parents);
+        return kernel.FindObstacles(parents, isMacvlan);
     }
 
     private static async Task<IEnumerable<HealthCondition>> CheckGateways(HostView view)

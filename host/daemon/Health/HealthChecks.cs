@@ -59,14 +59,13 @@ internal static class HealthChecks
         await RecordAsync(models, HealthCodes.Kernel, async () =>
         {
             var features = daemon.Node.Context.Writers.Features.Current = await Task.Run(probe);
-            return
-            [
-                .. features.Problems.Select(p => CheckResult.Error(HealthCodes.Kernel, p, "")),
-                .. CheckPacketSocket(features),
-            ];
+            return [.. CheckPacketSocket(features)];
         });
-        return models.Reported.Get(HealthCodes.Kernel).IsEmpty;
+        return HasKernelSupport(models);
     }
+
+    public static bool HasKernelSupport(ReadModels models) =>
+        models.Reported.Get(HealthCodes.Kernel).IsEmpty && !NodeHealth.CheckKernel(models).Any();
 
     public static IEnumerable<HealthCondition> CheckPacketSocket(KernelFeatures features)
     {

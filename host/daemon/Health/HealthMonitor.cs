@@ -94,7 +94,7 @@ internal sealed class HealthMonitor(DaemonContext daemon, Func<KernelFeatures> p
         _previousInputs = inputs;
 
         // Report a missing kernel feature before the first join. Probe again, because a module may be installed later.
-        if (isFirst || (isFull && !Models.Reported.Get(HealthCodes.Kernel).IsEmpty))
+        if (isFirst || (isFull && !HealthChecks.HasKernelSupport(Models)))
             await HealthChecks.RefreshKernel(daemon, probeKernel).WaitAsync(stop);
         await journal.ProbeAfterFailure().WaitAsync(stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         ReportJournal(journal);

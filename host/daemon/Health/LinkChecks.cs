@@ -23,12 +23,15 @@ internal static class LinkChecks
         HostView view,
         ObservedKernel kernel,
         MachineFiles machine,
-        Func<IReadOnlyCollection<LinkName>, ImmutableArray<ParentObstacle>>? findObstacles = null
+        Func<IReadOnlyCollection<LinkName>, bool, ImmutableArray<ParentObstacle>>? findObstacles = null
     )
     {
-        var parents = view.Networks.Values.Select(n => n.Parent).Where(p => p is { Made: not ParentKind.Container });
-        var obstacles = findObstacles?.Invoke([.. parents.Select(p => p!.Name).Distinct()]);
-        return Check(view.Networks.Values, kernel, machine, obstacles?.ToDictionary(o => o.Parent));
+        var obstacles = view
+            .Networks.Values.Where(n => n.Parent is { Made: not ParentKind.Container })
+            .DistinctBy(n => n.Parent!.Name)
+            .GroupBy(n => n.Spec!.IsMacvlan, n => n.Parent!.Name)
+            .SelectMany(parents => findObstacles?.Invoke([.. parents], parents.Key) ?? []);
+        return Check(view.Networks.Values, kernel, machine, obstacles.ToDictionary(o => o.Parent));
     }
 
     public static IEnumerable<HealthCondition> Check(
@@ -49,7 +52,8 @@ internal static class LinkChecks
                 ?
                 [
                     .. CheckUsable(
-                        ParentObstacle.Find(link, kernel) ?? obstacles?.GetValueOrDefault(link.Name),
+                        ParentObstacle.Find(link, kernel, networks[0].Spec!.IsMacvlan)
+                            ?? obstacles?.GetValueOrDefault(link.Name),
                         networks
                     ),
                     .. CheckParent(link, networks, kernel, machine),

@@ -92,6 +92,7 @@ internal static class EndpointApi
             Spec = new()
             {
                 BringsDefault = r.DefaultRoute,
+                Mac = string.IsNullOrEmpty(r.MacAddress) ? null : r.MacAddress,
                 Bandwidth = r.Bandwidth is { } b
                     ? Bandwidth.Create(b.IngressRate, b.IngressBurst, b.EgressRate, b.EgressBurst)
                     : null,
@@ -161,7 +162,7 @@ internal static class EndpointApi
             e.Created
         )
         {
-            Mac = reply?.Mac ?? link?.Mac ?? "",
+            Mac = e.Spec.Mac ?? reply?.Mac ?? link?.Mac ?? "",
             Mtu = reply?.Mtu ?? link?.Mtu ?? 0,
             Gateways = gateways.Exists(g => g is not null) ? [.. gateways.Select(g => g?.ToString() ?? "")] : [],
             Hops = [.. routes.Select(GivenRoute.FromRoute).Select(MapRoute)],

@@ -29,6 +29,7 @@ internal sealed class DhcpChannel : IDhcpChannel
     ];
 
     private readonly byte[] _buffer = new byte[MaxFrameLength];
+    private readonly HashSet<string> _senders = [];
     private readonly Socket _socket;
     private readonly LocalDhcpServers _local;
 
@@ -49,6 +50,10 @@ internal sealed class DhcpChannel : IDhcpChannel
 
     public void Send(byte[] frame)
     {
+        // The network card drops replies to a MAC address that no link has yet.
+        var source = frame[MacAddresses.Length..(2 * MacAddresses.Length)];
+        if (MacAddresses.Format(source) is var sender && sender != Link.Mac && _senders.Add(sender))
+            PacketSocket.Subscribe((int)_socket.Handle, Link.Index, source);
         _socket.Send(frame, SocketFlags.None, out var error);
         if (error is not (SocketError.Success or SocketError.WouldBlock or SocketError.NoBufferSpaceAvailable))
             throw new IOException($"cannot send on {Link.Name} ({error})");

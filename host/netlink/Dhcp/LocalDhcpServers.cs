@@ -7,7 +7,7 @@ using Tmds.Linux;
 namespace IpvlanActors.Netlink.Dhcp;
 
 /// <summary>
-/// Delivers messages to the DHCP servers on a parent's own side of the wire: on the host, or behind an ipvlan link in a
+/// Delivers messages to the DHCP servers on a parent's own side of the wire: on the host, or behind a link in a
 /// container. A frame that is sent on the parent reaches neither. The kernel does loop a UDP broadcast back to the
 /// namespace that sends it, so each message is broadcast from the server's own namespace and link.
 /// </summary>
@@ -59,7 +59,7 @@ internal sealed class LocalDhcpServers(NetlinkConnection connection, ObservedLin
             ?
             [
                 .. from link in links
-                where link.Link is { Kind: "ipvlan", Up: true } && link.Link.ParentIndex == parent.Index
+                where link.Link is { Kind: "ipvlan" or "macvlan", Up: true } && link.Link.ParentIndex == parent.Index
                 where link.ParentNamespace == host
                 select link.Link.Name,
             ]

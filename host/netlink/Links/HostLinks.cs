@@ -11,9 +11,6 @@ internal sealed class HostLinks(NetlinkConnection connection, ParentModeGuard gu
     /// </summary>
     private const int FirstIndex = 1 << 30;
 
-    /// <summary>Whether links for container runtimes are macvlan links, for benchmarks.</summary>
-    public bool AsMacvlan { get; init; }
-
     public static int NewIndex() => FirstIndex + Random.Shared.Next(FirstIndex - 1);
 
     public KernelFault? Create(CreateDummy op)
@@ -49,16 +46,16 @@ internal sealed class HostLinks(NetlinkConnection connection, ParentModeGuard gu
         var parent = connection.IndexOf(slave.Parent);
         if (parent == 0)
             return Errno.Fault(Errno.ENODEV, command, $"link {slave.Parent} not found");
-        if (!AsMacvlan && guard.Check(slave.Network, slave.Parent, slave.Mode, slave.Flag) is { } conflict)
+        if (!slave.IsMacvlan && guard.Check(slave.Network, slave.Parent, slave.Mode, slave.Flag) is { } conflict)
             return conflict;
         var failures = connection.Host.Batch(
-            (ref writer, sequence) => LinkRequests.CreateRuntimeLink(ref writer, sequence, parent, slave, AsMacvlan),
+            (ref writer, sequence) => LinkRequests.CreateRuntimeLink(ref writer, sequence, parent, slave),
             (ref writer, sequence) => LinkRequests.SetAlias(ref writer, sequence, slave.Name, slave.Alias)
         );
         if (failures[0] is { Errno: Errno.EEXIST } && failures[1] is null)
             return null; // the link already existed and now has our alias
         return failures[0] is { } failure
-            ? new ParentInspector(connection).Explain(failure.ToFault(command), slave.Parent)
+            ? new ParentInspector(connection).Explain(failure.ToFault(command), slave.Parent, slave.IsMacvlan)
             : failures[1]?.ToFault(command);
     }
 

@@ -5,13 +5,19 @@ namespace IpvlanActors.Netlink.Links;
 
 /// <summary>Changes to a link. Unspecified properties keep their values.</summary>
 /// <param name="ArpNotify">Enables arp_notify, which sends gratuitous ARP when the link comes up.</param>
+/// <param name="ArpFilter">
+/// Together with <paramref name="ArpNotify"/>, limits the link's ARP to its own addresses and to the machines that are
+/// routed through it. The LAN would otherwise learn a second MAC address for the host.
+/// </param>
 internal readonly record struct LinkChange(
     LinkName? Name = null,
     string? Alias = null,
     int? Mtu = null,
     uint? Group = null,
     bool? Up = null,
-    bool ArpNotify = false
+    bool ArpNotify = false,
+    bool ArpFilter = false,
+    string? Mac = null
 );
 
 /// <summary>
@@ -74,25 +80,24 @@ internal static class LinkRequests
         Slave slave
     )
     {
-        BeginCreateInNamespace(ref writer, sequence, parentIndex, namespaceFd, slave);
-        EndSlave(ref writer, slave.Mode, slave.Flag);
+        BeginCreate(ref writer, sequence, 0, slave.TemporaryName);
+        writer.U32(IfLink.IFLA_LINK, (uint)parentIndex);
+        writer.U32(IfLink.IFLA_NET_NS_FD, (uint)namespaceFd);
+        if (slave.IsMacvlan)
+            EndMacvlan(ref writer, slave.Flag, slave.Spec.Mac);
+        else
+            EndSlave(ref writer, slave.Mode, slave.Flag);
     }
 
     /// <summary>Creates a slave in the host namespace and leaves it down.</summary>
-    public static void CreateRuntimeLink(
-        ref NetlinkWriter writer,
-        uint sequence,
-        int parentIndex,
-        RuntimeLink slave,
-        bool asMacvlan = false
-    )
+    public static void CreateRuntimeLink(ref NetlinkWriter writer, uint sequence, int parentIndex, RuntimeLink slave)
     {
         BeginCreate(ref writer, sequence, 0, slave.Name);
         writer.U32(IfLink.IFLA_LINK, (uint)parentIndex);
         if (slave.Mtu is { } mtu)
             writer.U32(IfLink.IFLA_MTU, (uint)mtu);
-        if (asMacvlan)
-            EndMacvlan(ref writer);
+        if (slave.IsMacvlan)
+            EndMacvlan(ref writer, slave.Flag, slave.Mac);
         else
             EndSlave(ref writer, slave.Mode, slave.Flag);
     }
@@ -133,27 +138,20 @@ internal static class LinkRequests
         writer.End();
     }
 
-    /// <summary>
-    /// Creates a macvlan link, which has the same kernel cost, for benchmarks on kernels without ipvlan.
-    /// </summary>
-    public static void CreateMacvlan(
-        ref NetlinkWriter writer,
-        uint sequence,
-        int parentIndex,
-        int namespaceFd,
-        Slave slave
-    )
+    private static void EndMacvlan(ref NetlinkWriter writer, IpvlanFlag flag, string? mac)
     {
-        BeginCreateInNamespace(ref writer, sequence, parentIndex, namespaceFd, slave);
-        EndMacvlan(ref writer);
-    }
-
-    private static void EndMacvlan(ref NetlinkWriter writer)
-    {
+        if (mac is not null)
+            writer.Bytes(IfLink.IFLA_ADDRESS, MacAddresses.ToBytes(mac));
+        var mode = flag switch
+        {
+            IpvlanFlag.Private => IfLink.MACVLAN_MODE_PRIVATE,
+            IpvlanFlag.Vepa => IfLink.MACVLAN_MODE_VEPA,
+            _ => IfLink.MACVLAN_MODE_BRIDGE,
+        };
         var info = writer.Open(IfLink.IFLA_LINKINFO);
         writer.Bytes(IfLink.IFLA_INFO_KIND, "macvlan"u8);
         var data = writer.Open(IfLink.IFLA_INFO_DATA);
-        writer.U32(IfLink.IFLA_MACVLAN_MODE, IfLink.MACVLAN_MODE_BRIDGE);
+        writer.U32(IfLink.IFLA_MACVLAN_MODE, mode);
         writer.Close(data);
         writer.Close(info);
         writer.End();
@@ -170,8 +168,10 @@ internal static class LinkRequests
             writer.Text(IfLink.IFLA_IFNAME, name.Value);
         if (change.Alias is { } alias)
             writer.Text(IfLink.IFLA_IFALIAS, alias);
+        if (change.Mac is { } mac)
+            writer.Bytes(IfLink.IFLA_ADDRESS, MacAddresses.ToBytes(mac));
         if (change.ArpNotify)
-            WriteArpNotify(ref writer);
+            WriteArpNotify(ref writer, change.ArpFilter);
         writer.End();
     }
 
@@ -232,12 +232,18 @@ internal static class LinkRequests
     }
 
     /// <summary>Sets arp_notify through netlink, which needs no access to /proc/sys.</summary>
-    private static void WriteArpNotify(ref NetlinkWriter writer)
+    private static void WriteArpNotify(ref NetlinkWriter writer, bool withFilter)
     {
         var families = writer.Open(IfLink.IFLA_AF_SPEC);
         var inet = writer.Open(Rtnetlink.AF_INET);
         var settings = writer.Open(IfLink.IFLA_INET_CONF);
         writer.U32(IfLink.IPV4_DEVCONF_ARP_NOTIFY, 1);
+        if (withFilter)
+        {
+            writer.U32(IfLink.IPV4_DEVCONF_ARPFILTER, 1);
+            writer.U32(IfLink.IPV4_DEVCONF_ARP_ANNOUNCE, 2);
+        }
+
         writer.Close(settings);
         writer.Close(inet);
         writer.Close(families);
@@ -272,19 +278,6 @@ internal static class LinkRequests
             IpvlanFlag.Vepa => IfLink.IPVLAN_F_VEPA,
             _ => throw new ArgumentOutOfRangeException(nameof(flag), flag, "Invalid ipvlan flag."),
         };
-
-    private static void BeginCreateInNamespace(
-        ref NetlinkWriter writer,
-        uint sequence,
-        int parentIndex,
-        int namespaceFd,
-        Slave slave
-    )
-    {
-        BeginCreate(ref writer, sequence, 0, slave.TemporaryName);
-        writer.U32(IfLink.IFLA_LINK, (uint)parentIndex);
-        writer.U32(IfLink.IFLA_NET_NS_FD, (uint)namespaceFd);
-    }
 
     /// <param name="index">The interface index, or 0 to let the kernel assign one.</param>
     public static void BeginCreate(ref NetlinkWriter writer, uint sequence, int index, LinkName name)

@@ -3,17 +3,12 @@ using IpvlanActors.Netlink.Namespaces;
 namespace IpvlanActors.Netlink.Links;
 
 /// <summary>
-/// Creates containers' ipvlan links. One system call in the host namespace creates a whole batch directly in the
+/// Creates containers' links. One system call in the host namespace creates a whole batch directly in the
 /// containers' namespaces, then one call in each configures the link. A link that cannot be configured is deleted. If
 /// the parent link is inside the container, the create request is also sent from there.
 /// </summary>
 internal sealed class SlaveCreator(NetlinkConnection connection, ParentModeGuard guard)
 {
-    /// <summary>
-    /// Whether to create macvlan links, for benchmarks. See <see cref="LinkRequests.CreateMacvlan"/>.
-    /// </summary>
-    public bool AsMacvlan { get; init; }
-
     /// <summary>The batch size. Each pending creation holds two file descriptors.</summary>
     private const int MaxBatchSize = 64;
 
@@ -49,7 +44,7 @@ internal sealed class SlaveCreator(NetlinkConnection connection, ParentModeGuard
     private void CreateAndConfigure(NetlinkSocket parentSocket, PendingSlave[] creations, Span<KernelFault?> results)
     {
         var failures = new NetlinkFailure?[creations.Length];
-        parentSocket.Batch(creations, AsMacvlan ? CreateMacvlan : Create, failures);
+        parentSocket.Batch(creations, Create, failures);
         var inspector = new ParentInspector(connection);
         for (var i = 0; i < creations.Length; i++)
         {
@@ -99,18 +94,17 @@ internal sealed class SlaveCreator(NetlinkConnection connection, ParentModeGuard
     /// <param name="accepted">The links of this batch that have passed. Each parent is checked once.</param>
     private KernelFault? CheckMode(Slave slave, int parent, NetlinkSocket socket, List<PendingSlave> accepted)
     {
+        if (slave.IsMacvlan)
+            return null;
         if (slave.IsParentInSandbox)
             return ParentModeGuard.CheckInSandbox(socket, parent, slave);
-        return AsMacvlan || accepted.Exists(c => c.ParentIndex == parent && !c.Slave.IsParentInSandbox)
+        return accepted.Exists(c => c.ParentIndex == parent && !c.Slave.IsParentInSandbox)
             ? null
             : guard.Check(slave.Network, slave.Parent, slave.Mode, slave.Flag);
     }
 
     private static void Create(ref Wire.NetlinkWriter writer, uint sequence, in PendingSlave creation) =>
         LinkRequests.CreateSlave(ref writer, sequence, creation.ParentIndex, creation.Sandbox.Fd, creation.Slave);
-
-    private static void CreateMacvlan(ref Wire.NetlinkWriter writer, uint sequence, in PendingSlave creation) =>
-        LinkRequests.CreateMacvlan(ref writer, sequence, creation.ParentIndex, creation.Sandbox.Fd, creation.Slave);
 
     private KernelFault? Finish(PendingSlave creation, NetlinkFailure? createFailure, ParentInspector inspector)
     {
@@ -128,7 +122,7 @@ internal sealed class SlaveCreator(NetlinkConnection connection, ParentModeGuard
         if (createFailure is { IsReplyLost: false })
         {
             var socket = slave.IsParentInSandbox ? creation.Socket : null;
-            return AsMacvlan ? fault : inspector.Explain(fault!, slave.Parent, socket);
+            return inspector.Explain(fault!, slave.Parent, slave.IsMacvlan, socket);
         }
 
         fault ??= Configure(creation);

@@ -16,7 +16,8 @@ internal sealed class SlaveSteps(Slave slave, int index, NetlinkSocket socket)
     /// <param name="addresses">The addresses that the link does not have yet.</param>
     public void ConfigureNewLink(IEnumerable<InterfaceAddress> addresses)
     {
-        Change(new(slave.Name, slave.Alias, slave.Mtu, ArpNotify: slave.HasNeighbours), KernelText.MarkSlave(slave));
+        var change = new LinkChange(slave.Name, slave.Alias, slave.Mtu, ArpNotify: slave.HasNeighbours);
+        Change(change with { ArpFilter = slave.IsMacvlan && slave.Sandbox.IsHost }, KernelText.MarkSlave(slave));
         LoopbackUp();
         ApplyBandwidthLimits();
         AddDiscardRoutes();

@@ -45,7 +45,8 @@ internal static class KernelProbe
                 e.Fault.Class == FaultClass.NotPermitted
                     ? " Run as root, or with CAP_NET_ADMIN and CAP_SYS_ADMIN."
                     : "";
-            return new(false, false, false, [$"Failed to detect kernel features: {e.Fault.Text}.{hint}"]);
+            var problem = $"Failed to detect kernel features: {e.Fault.Text}.{hint}";
+            return new(false, false, false, [problem]) { MacvlanProblem = problem };
         }
     }
 
@@ -65,12 +66,42 @@ internal static class KernelProbe
         var ipvlan = socket.Execute(
             (ref writer, sequence) => LinkRequests.CreateSlave(ref writer, sequence, parent, netns.Fd, slave)
         );
+
+        // The dummy link cannot be the parent of both types.
+        var macvlan = socket.Execute(
+            (ref writer, sequence) =>
+                LinkRequests.CreateSlave(
+                    ref writer,
+                    sequence,
+                    0,
+                    netns.Fd,
+                    slave with
+                    {
+                        IsMacvlan = true,
+                        Endpoint = EndpointId.Parse(new string('1', 32)),
+                    }
+                )
+        );
+        var lacking = ImmutableArray.CreateBuilder<string>();
+        var consequence = CheckSupport(
+            macvlan,
+            0,
+            "macvlan",
+            "macvlan",
+            "networks with link=macvlan do not work",
+            lacking
+        )
+            ? "containers can be connected only to networks with '-o link=macvlan'"
+            : "containers cannot be connected";
         return new(
-            CheckSupport(ipvlan, parent, "ipvlan", "ipvlan", "containers cannot be connected", problems),
+            CheckSupport(ipvlan, parent, "ipvlan", "ipvlan", consequence, problems),
             CheckSupport(vlan, parent, "802.1q", "8021q", "VLAN parents such as eth0.10 cannot be created", problems),
             CheckSupport(dummy, 1, "dummy", "dummy", "internal and parentless networks cannot be created", problems),
             problems.ToImmutable()
-        );
+        )
+        {
+            MacvlanProblem = lacking.FirstOrDefault(),
+        };
     }
 
     private static bool CheckSupport(

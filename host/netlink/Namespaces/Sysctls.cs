@@ -62,6 +62,8 @@ internal sealed partial class Sysctls : IDisposable
         Set(link, "ra_defrtr_metric", SlaacSettings.DefaultRouteMetric.ToString(CultureInfo.InvariantCulture));
         EnableNdiscNotify(link);
         Set(link, "stable_secret", settings.Secret.ToString());
+        if (settings.UsesMac)
+            Set(link, "addr_gen_mode", "0"); // Writing the secret has selected its mode. It remains as the mark.
     }
 
     /// <summary>Returns whether <see cref="EnableSlaac"/> has completed on the link.</summary>

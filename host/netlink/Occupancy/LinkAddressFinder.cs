@@ -37,7 +37,7 @@ internal sealed class LinkAddressFinder(NetlinkConnection connection) : IDisposa
         ];
 
         bool IsOnParent(LinkReply link) =>
-            link.Link.Kind is "ipvlan" or "ipvtap"
+            (link.Link.IsIpvlan || link.Link.IsMacvlan)
             && (
                 parent is null
                     ? link.ParentNamespace is null

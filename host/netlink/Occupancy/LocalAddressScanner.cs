@@ -2,7 +2,7 @@ using IpvlanActors.Netlink.Namespaces;
 
 namespace IpvlanActors.Netlink.Occupancy;
 
-/// <summary>Finds addresses on the ipvlan links that other programs created on a parent, in any namespace.</summary>
+/// <summary>Finds addresses on the links that other programs created on a parent, in any namespace.</summary>
 internal sealed class LocalAddressScanner(NetlinkConnection connection)
 {
     public List<ProbeReply> Run(ObservedLink parent, IReadOnlySet<Ip> addresses, IReadOnlySet<ulong> skippedInodes) =>
@@ -23,7 +23,7 @@ internal sealed class LocalAddressScanner(NetlinkConnection connection)
             var links = KernelTables
                 .Links(socket)
                 .FindAll(l =>
-                    l.Link.Kind is "ipvlan" or "ipvtap"
+                    (l.Link.IsIpvlan || l.Link.IsMacvlan)
                     && l.Link.ParentIndex == parent.Index
                     && !Ownership.IsOurAlias(l.Link.Alias)
                     && !Ownership.IsTemporaryName(l.Link.Name.Value)
@@ -39,7 +39,7 @@ internal sealed class LocalAddressScanner(NetlinkConnection connection)
                 .. from link in links
                 where link.ParentNamespace == host && (isHost || host is not null)
                 from address in KernelTables.Addresses(socket, link.Link.Index)
-                select new ProbeReply(address.Address.Address, parent.Mac)
+                select new ProbeReply(address.Address.Address, link.Link.Mac)
                 {
                     LocalLink = $"{link.Link.Name} {(isHost ? "on this host" : $"in {path}")}",
                 },

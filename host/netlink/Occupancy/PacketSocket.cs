@@ -48,7 +48,7 @@ internal sealed class PacketSocket : SafeHandleZeroOrMinusOneIsInvalid
             if (!filter.IsEmpty)
                 opened.AttachFilter(filter);
             if (etherType == Packets.ETH_P_IPV6)
-                opened.JoinAllNodes(link);
+                Subscribe(fd, link, ProbeFrames.AllNodes); // Neighbours reply to this group, even if IPv6 is disabled.
             var address = new sockaddr_ll
             {
                 sll_family = Packets.AF_PACKET,
@@ -132,21 +132,19 @@ internal sealed class PacketSocket : SafeHandleZeroOrMinusOneIsInvalid
 
     protected override bool ReleaseHandle() => close((int)handle) == 0;
 
-    /// <summary>
-    /// Subscribes to the all-nodes group, to which neighbours send their replies. The network card filters it out if
-    /// IPv6 is disabled on the link.
-    /// </summary>
-    private unsafe void JoinAllNodes(int link)
+    /// <summary>Makes the network card accept a destination for as long as the socket is open.</summary>
+    public static unsafe void Subscribe(int fd, int link, ReadOnlySpan<byte> mac)
     {
-        // struct packet_mreq: the link index, the type (0 for multicast), the address length and the address.
+        // struct packet_mreq: the link index, the type (0 for multicast, 3 for unicast), the length and the address.
         Span<byte> request = stackalloc byte[16];
         request.Clear();
         BitConverter.TryWriteBytes(request, link);
-        BitConverter.TryWriteBytes(request[6..], (ushort)ProbeFrames.AllNodes.Length);
-        ProbeFrames.AllNodes.CopyTo(request[8..]);
+        BitConverter.TryWriteBytes(request[4..], (ushort)((mac[0] & 1) == 1 ? 0 : 3));
+        BitConverter.TryWriteBytes(request[6..], (ushort)mac.Length);
+        mac.CopyTo(request[8..]);
         fixed (byte* value = request)
         {
-            if (setsockopt((int)handle, PacketLevel, AddMembership, value, (uint)request.Length) != 0)
+            if (setsockopt(fd, PacketLevel, AddMembership, value, (uint)request.Length) != 0)
                 throw NetlinkException.FromErrno("setsockopt(PACKET_ADD_MEMBERSHIP)");
         }
     }

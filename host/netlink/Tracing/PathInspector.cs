@@ -146,7 +146,9 @@ public sealed class PathInspector : IPathInspector
             // An address on one of ipvland's own links belongs to the host's endpoint, which containers can reach.
             IsPeerOwnHost = addresses.Exists(a =>
                 a.Address.Address == endpoint.Peer
-                && !routes.Links.Any(l => l.Index == a.LinkIndex && Ownership.IsOurAlias(l.Alias) && l.Mode is not null)
+                && !routes.Links.Any(l =>
+                    l.Index == a.LinkIndex && Ownership.IsOurAlias(l.Alias) && (l.IsIpvlan || l.IsMacvlan)
+                )
             ),
         };
         if (!state.IsRoutedByHost)

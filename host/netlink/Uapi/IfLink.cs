@@ -30,6 +30,8 @@ internal static class IfLink
     public const ushort IFLA_VLAN_PROTOCOL = 5;
 
     public const ushort IFLA_MACVLAN_MODE = 1;
+    public const uint MACVLAN_MODE_PRIVATE = 1;
+    public const uint MACVLAN_MODE_VEPA = 2;
     public const uint MACVLAN_MODE_BRIDGE = 4;
     public const ushort IFLA_IPVLAN_MODE = 1;
     public const ushort IFLA_IPVLAN_FLAGS = 2;
@@ -37,6 +39,8 @@ internal static class IfLink
     public const ushort IPVLAN_F_VEPA = 2;
 
     public const ushort IFLA_INET_CONF = 1;
+    public const ushort IPV4_DEVCONF_ARPFILTER = 13;
+    public const ushort IPV4_DEVCONF_ARP_ANNOUNCE = 18;
     public const ushort IPV4_DEVCONF_ARP_NOTIFY = 22;
     public const ushort IPV4_DEVCONF_ROUTE_LOCALNET = 26;
 

@@ -14,6 +14,7 @@ internal sealed class EndpointEvents : StreamEvents<EndpointEvents, EndpointEven
                 Read = EndpointsMapping.ToDomain,
                 Text = e =>
                     $"{e.Name} in network {e.Network.Short} with {string.Join(", ", e.Addresses)}"
+                    + (e.Mac is null ? "" : $", MAC address {e.Mac}")
                     + (e.Ports.Length == 0 ? "" : $", port mapping -p {e.Ports} ignored")
                     + (e.Published is null ? "" : $", publishing {e.Published}"),
                 Check = (e, s, stream) =>

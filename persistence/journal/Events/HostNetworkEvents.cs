@@ -92,10 +92,12 @@ internal sealed class HostNetworkEvents : StreamEvents<HostNetworkEvents, HostNe
                         Address = e.Address.ToBytes(),
                         Endpoint = e.Endpoint.ToBytes(),
                         Identity = e.Identity ?? "",
+                        Mac = e.Mac ?? "",
                     },
                 Read = p =>
                     new(p.Stamp.ToDomain(), p.Address.ToIp(), p.Endpoint.ToEndpointId())
                     {
+                        Mac = EndpointsMapping.ReadMac(p.Mac),
                         Identity = p.Identity.Length > 0 ? p.Identity : null,
                     },
                 Text = e => $"{e.Address} by endpoint {e.Endpoint.Short}",

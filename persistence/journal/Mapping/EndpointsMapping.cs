@@ -17,6 +17,7 @@ internal static class EndpointsMapping
             Addresses = { e.Addresses.Select(a => a.ToProto()) },
             Ports = e.Ports,
             Lease = e.Lease?.ToProto(),
+            Mac = e.Mac ?? "",
             Published = { FormatPorts(e.Published) },
         };
         if (e.BringsDefault is { } hasDefaultRoute)
@@ -36,6 +37,7 @@ internal static class EndpointsMapping
             BringsDefault = p.HasBringsDefault ? p.BringsDefault : null,
             Ports = p.Ports,
             Lease = p.Lease?.ToDomain(),
+            Mac = ReadMac(p.Mac),
             Published = ParsePorts(p.Published),
         };
 
@@ -60,6 +62,7 @@ internal static class EndpointsMapping
             PrependsRoutes = e.Spec.PrependsRoutes,
             OnlyGivenRoutes = e.Spec.HasOnlyGivenRoutes,
             IsRenaming = e.IsRenaming,
+            Mac = e.Spec.Mac ?? "",
             Names = ToProto(e.Names),
         };
         if (e.Spec.BringsDefault is { } hasDefaultRoute)
@@ -85,6 +88,7 @@ internal static class EndpointsMapping
                 Routes = p.Routes?.ToDomain(),
                 Published = ParsePorts(p.Published),
                 Mtu = p.Mtu == 0 ? null : (int)p.Mtu,
+                Mac = ReadMac(p.Mac),
                 PrependsRoutes = p.PrependsRoutes,
                 HasOnlyGivenRoutes = p.OnlyGivenRoutes,
                 BringsDefault = p.HasBringsDefault ? p.BringsDefault : null,
@@ -92,6 +96,11 @@ internal static class EndpointsMapping
             },
         };
     }
+
+    public static string? ReadMac(string text) =>
+        text.Length == 0
+            ? null
+            : MacAddresses.Normalize(text) ?? throw new FormatException($"invalid MAC address {text}");
 
     private static IEnumerable<string> FormatPorts(PortList? ports) => ports?.All.Select(p => p.ToString()) ?? [];
 

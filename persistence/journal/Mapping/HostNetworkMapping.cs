@@ -124,6 +124,7 @@ internal static class HostNetworkMapping
             Identity = entry.Identity,
             Endpoint = entry.Endpoint.ToBytes(),
             SinceUnixMs = entry.Since.ToUnixTimeMilliseconds(),
+            Mac = entry.Mac ?? "",
         };
 
     private static RememberedAddress ToDomain(Schema.RememberedAddress proto) =>
@@ -132,7 +133,10 @@ internal static class HostNetworkMapping
             proto.Identity,
             proto.Endpoint.ToEndpointId(),
             DateTimeOffset.FromUnixTimeMilliseconds(proto.SinceUnixMs)
-        );
+        )
+        {
+            Mac = EndpointsMapping.ReadMac(proto.Mac),
+        };
 
     private static Schema.Holder ToProto(EndpointId endpoint, AddressHolder holder) =>
         new()

@@ -20,6 +20,7 @@ public sealed class FeatureWallTests
         ["Discovery"] = ["ServiceAddresses"],
         ["Dns"] = ["Policy"],
         ["Encryption"] = ["Nat"],
+        ["Macvlan"] = [],
         ["Nat"] = ["Policy", "ServiceAddresses"],
         ["Policy"] = ["Dhcp", "Dns"],
         ["ServiceAddresses"] = ["Nat"],

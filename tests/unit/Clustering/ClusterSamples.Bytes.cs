@@ -110,6 +110,9 @@ internal static partial class ClusterSamples
         XQ1
         XA1 08f6c1e285e368
         XA1
+        MC1 0a1130323a30303a35653a30303a35333a3032
+        MC1 0a1130323a30303a35653a30303a35333a30321210ffffffffffffffffffffffffffffffff
+        MH1 0a0c656e64706f696e74207765621210ffffffffffffffffffffffffffffffff
         WQ1 10011a10a0a1a2a3a4a5a6a7a8a9aaabacadaeaf
         RV1 0a1908f6c1e285e3681210a0a1a2a3a4a5a6a7a8a9aaabacadaeaf
         YR1 08ae0210ad022a09080910fba0f1c2b134

@@ -59,7 +59,7 @@ public class HelpTests
     [Theory]
     [InlineData("ipvlanctl netw", "network\n")]
     [InlineData("ipvlanctl network create --gat", "--gateway\n")]
-    [InlineData("ipvlanctl network create -d ", "ipvlan\nipvland\n")]
+    [InlineData("ipvlanctl network create -d ", "ipvlan\nipvland\nmacvlan\n")]
     [InlineData("ipvlanctl network ls --format ", "json\ntable\n")]
     [InlineData("ipvlanctl events --fo", "--follow\n--format\n")]
     [InlineData("ipvlanctl ev", "events\n")]

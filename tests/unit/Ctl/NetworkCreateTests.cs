@@ -150,7 +150,7 @@ public class NetworkCreateTests
     [InlineData("--attachable n", "unknown flag: --attachable")]
     [InlineData("--attachable", "unknown flag: --attachable")]
     [InlineData("n --scope=local", "unknown flag: --scope")]
-    [InlineData("-d bridge n", "-d: 'bridge' must be one of ipvlan, ipvland")]
+    [InlineData("-d bridge n", "-d: 'bridge' must be one of ipvlan, ipvland, macvlan")]
     [InlineData("-o parent n", "-o: 'parent' must have the form key=value")]
     [InlineData("--opt =eth0 n", "--opt: '=eth0' must have the form key=value")]
     [InlineData("--label =v n", "--label: '=v' must have the form key=value")]

@@ -21,6 +21,7 @@ public class EndpointSpecTests
         BringsDefault = true,
         Published = new([.. PublishedPort.Parse("[2001:db8::1]:8080:80/udp")!]),
         Mtu = 1400,
+        Mac = "02:00:5e:00:53:02",
         PrependsRoutes = true,
         HasOnlyGivenRoutes = true,
         Bandwidth = new(null, new(20_000, 1_000_000)),
@@ -53,6 +54,7 @@ public class EndpointSpecTests
                 AllOptions with
                 {
                     Mtu = null,
+                    Mac = null,
                     PrependsRoutes = false,
                     HasOnlyGivenRoutes = false,
                     Routes = null,

@@ -274,6 +274,8 @@ internal static partial class EventSamples
         new ServiceAddressTaken(At, Ip.Parse("10.1.0.9"), 7, "r"),
         new ServiceAddressReleased(At, Ip.Parse("10.1.0.9"), "r"),
         new NetworkDetached(At) { IsRemoved = true },
+        new EndpointCreated(At, Endpoint, Network, "web", []) { Mac = "6e:00:00:00:00:01" },
+        new AddressReleased(At, Ip.Parse("10.1.0.2"), Endpoint) { Identity = "docker/a", Mac = "6e:00:00:00:00:01" },
     ];
 
     private static VlanId Vlan(int number) =>

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using IpvlanActors.Domain.Deciding;
+using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Runtime.Runtimes;
 using IpvlanActors.Runtime.Watching;
@@ -41,6 +42,7 @@ public class CommandLimitsTests
     {
         var type = Commands().Single(c => c.Name == command);
         var instance = Empty(type);
+        type.GetProperty(nameof(JoinEndpointCommand.Spec))?.SetValue(instance, EndpointSpec.Default);
         var propertyInfo = type.GetProperty(property)!;
         var text = new string('x', Huge);
         propertyInfo.SetValue(

@@ -74,8 +74,10 @@ internal sealed class KernelGate(FakeKernel kernel)
 
         public ObservedSandbox ObserveSandbox(Sandbox sandbox) => Observe([sandbox]).Sandboxes[0];
 
-        public ImmutableArray<ParentObstacle> FindObstacles(IReadOnlyCollection<LinkName> parents) =>
-            kernel.FindObstacles(parents);
+        public ImmutableArray<ParentObstacle> FindObstacles(
+            IReadOnlyCollection<LinkName> parents,
+            bool isMacvlan = false
+        ) => kernel.FindObstacles(parents, isMacvlan);
 
         public ImmutableArray<ShadowedRoute> FindShadowedRoutes(ImmutableArray<Route> ownRoutes) =>
             kernel.FindShadowedRoutes(ownRoutes);

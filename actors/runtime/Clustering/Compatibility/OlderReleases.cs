@@ -52,6 +52,8 @@ internal static class OlderReleases
         | Capability.TokenMerge
         | Capability.CertificateQuery;
 
+    private const Capability AddedIn12 = Capability.VersionRequest | Capability.OnlyNat | Capability.Macvlan;
+
     public static string OwnVersion { get; } = typeof(OlderReleases).Assembly.GetName().Version!.ToString(3);
 
     /// <summary>Returns the version in a host's roles, or for an older host the release that they imply.</summary>
@@ -87,7 +89,7 @@ internal static class OlderReleases
         (roles.Contains(RelayRole) ? Capability.All & ~Capability.RegistryHandover : Capability.None)
         | (roles.Contains(PolicyRole) ? Capability.Policy : Capability.None)
         | (roles.Contains(ConfirmationRole) ? AddedIn11 : Capability.None)
-        | (roles.Contains(VersionRequestRole) ? Capability.VersionRequest | Capability.OnlyNat : Capability.None)
+        | (roles.Contains(VersionRequestRole) ? AddedIn12 : Capability.None)
         | (roles.Contains(DeduplicationRole) ? Capability.Deduplication : Capability.None)
         | (roles.Contains(VotingRole) ? Capability.Voting | Capability.Credentials : Capability.None)
         | (roles.Contains(VotingRole) ? Capability.PodNetworks : Capability.None)

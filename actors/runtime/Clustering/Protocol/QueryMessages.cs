@@ -45,3 +45,15 @@ public sealed record CertificateQuery : IHostQuery<CertificateReply>;
 
 /// <param name="Expires">The end of the certificate's validity, or null if the host has none.</param>
 public sealed record CertificateReply(DateTimeOffset? Expires) : IClusterMessage;
+
+/// <summary>Asks a host whether it uses a MAC address.</summary>
+/// <param name="Claimant">If set, the query records that host's claim, and asks for the earlier ones instead.</param>
+public sealed record MacQuery(string Mac, HostId? Claimant) : IHostQuery<MacReply>;
+
+/// <param name="Holder">A description of the endpoint that has the address, or empty.</param>
+public sealed record MacReply(string Holder, ImmutableArray<HostId> Claimants) : IClusterMessage
+{
+    public bool Equals(MacReply? other) => Holder == other?.Holder && Claimants.SequenceEqual(other.Claimants);
+
+    public override int GetHashCode() => Claimants.Length;
+}

@@ -41,10 +41,13 @@ internal sealed class AddedAddresses(NodeContext node, NetlinkWorkerPool netlink
         where T : notnull
     {
         if (
-            node.ReadModels.AddedAddresses.Current.GetValueOrDefault(join.Network) is { } last
-            && (
-                node.Clock.GetElapsedTime(last.At) > MaxAge
-                || last.Addresses.Any(a => join.RequestedAddresses.Contains(Prefix.Single(a.Address)))
+            join.Spec.Mac is not null // The kernel does not refuse a duplicate address on a macvlan link.
+            || (
+                node.ReadModels.AddedAddresses.Current.GetValueOrDefault(join.Network) is { } last
+                && (
+                    node.Clock.GetElapsedTime(last.At) > MaxAge
+                    || last.Addresses.Any(a => join.RequestedAddresses.Contains(Prefix.Single(a.Address)))
+                )
             )
         )
         {
@@ -114,5 +117,5 @@ internal sealed class AddedAddresses(NodeContext node, NetlinkWorkerPool netlink
         Ownership.IsSlaveAlias(link.Alias, out _, out var id)
         && models.View.Current.Endpoints.TryGetValue(id, out var endpoint)
             ? $"container {endpoint.Names.GetDisplayName(endpoint.Name)}, which added it to its link {link.Name}"
-            : $"the ipvlan link {link.Name} of another container on this host";
+            : $"the {link.Kind} link {link.Name} of another container on this host";
 }

@@ -7,7 +7,7 @@ namespace IpvlanActors.Daemon.Runtimes.Docker;
 /// <summary>
 /// Announces the addresses of Docker's L2 containers, so that neighbours stop sending to the host that had them before.
 /// Docker does not report when it has configured the link. The addresses are therefore announced from the parent
-/// immediately, and from the container once its link is up.
+/// immediately if that has the same MAC address, and from the container once its link is up.
 /// </summary>
 internal sealed class DockerAnnouncer(INetworkModels models, ILoggingAdapter log) : IDisposable
 {
@@ -46,7 +46,8 @@ internal sealed class DockerAnnouncer(INetworkModels models, ILoggingAdapter log
         Ip[] addresses = [.. endpoint.Addresses.Select(a => a.Address)];
         await Attempt(endpoint, (announcer, link) =>
         {
-            announcer.AnnounceFromParent(link.Parent, addresses);
+            if (!link.IsMacvlan)
+                announcer.AnnounceFromParent(link.Parent, addresses);
             return true;
         });
 

@@ -29,11 +29,13 @@ internal sealed class DockerLeases(DockerCommands commands, StartingContainers? 
         );
 
     /// <summary>Reserves a lease and any IPv6 address, and creates the endpoint with them.</summary>
+    /// <param name="container">The result of <see cref="Identify"/>, or null if it has not been called.</param>
     /// <returns>The addresses that Docker did not supply.</returns>
     public async Task<ImmutableArray<InterfaceAddress>> CreateEndpoint(
         CreateEndpointCall call,
         CreateEndpointCommand command,
-        HostNetworkState network
+        HostNetworkState network,
+        (string? Identity, string? HostName)? container
     )
     {
         if (call.Options?.Keys.FirstOrDefault(IsMisspelledNameKey) is { } key)
@@ -42,7 +44,7 @@ internal sealed class DockerLeases(DockerCommands commands, StartingContainers? 
         if (network.GetAddresses(command.Endpoint) is { IsEmpty: false } existing) // A retry after a lost response.
             return existing.RemoveAll(a => !a.Address.IsV4 && !needsIpv6);
 
-        var (identity, hostName) = await Identify(call);
+        var (identity, hostName) = container ?? await Identify(call);
         var reserved = new List<InterfaceAddress>();
         try
         {
@@ -60,25 +62,36 @@ internal sealed class DockerLeases(DockerCommands commands, StartingContainers? 
         async Task<string> Reserve(IpFamily family)
         {
             var reply = await commands.SendOrThrow(
-                new ReserveAddressCommand(command.Network, family, null) { Identity = identity, HostName = hostName }
+                new ReserveAddressCommand(command.Network, family, null)
+                {
+                    Identity = identity,
+                    HostName = hostName,
+                    Mac = command.Mac,
+                }
             );
             reserved.Add(reply.Address);
             return reply.Address.Address.ToString();
         }
     }
 
-    private async Task<(string? Identity, string? HostName)> Identify(CreateEndpointCall call)
+    /// <summary>Finds out which container an endpoint is for. The values are null if that is not certain.</summary>
+    public async Task<(string? Identity, string? HostName)> Identify(CreateEndpointCall call)
     {
         if (ReadName(call) is { } name)
             return (ContainerIdentity.OfDocker(name), null);
-        return starting is not null && await starting.Identify(call.NetworkID, HasNoName, _ => true) is { } container
+        return starting is not null && await starting.Identify(call.NetworkID, FitsRequest, _ => true) is { } container
             ? (ContainerIdentity.OfDocker(container.Name), starting.FindHostName(container))
             : default;
 
-        static bool HasNoName(DockerEndpoint e) => string.IsNullOrEmpty(e.DriverOpts?.GetValueOrDefault(NameKey));
+        bool FitsRequest(DockerEndpoint e) =>
+            string.IsNullOrEmpty(e.DriverOpts?.GetValueOrDefault(NameKey))
+            && (
+                e.IPAMConfig?.IPv4Address is not { Length: > 0 } address
+                || call.Interface?.Address?.Split('/')[0] == address
+            );
     }
 
-    private static string? ReadName(CreateEndpointCall call) =>
+    public static string? ReadName(CreateEndpointCall call) =>
         call.Options?.GetValueOrDefault(NameKey).ToString() switch
         {
             null or "" => null,

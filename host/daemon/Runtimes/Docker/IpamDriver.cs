@@ -166,7 +166,7 @@ internal sealed class IpamDriver(
             var reserved = await commands.SendOrThrow(
                 new ReserveAddressCommand(network.Value, pool.Subnet.Family, requested)
                 {
-                    Identity = await Identify(call, network, pool.Subnet.Family, isFixed: requested is not null),
+                    Identity = await Identify(call, network, pool.Subnet.Family, requested),
                 }
             );
             return new() { ["Address"] = reserved.Address.ToString(), ["Data"] = new JsonObject() };
@@ -202,27 +202,36 @@ internal sealed class IpamDriver(
 
     /// <summary>
     /// Returns the requesting container, or null if it is unknown. Only Docker 29 and later name it. Older versions are
-    /// queried if a container may have an address to get back.
+    /// queried if a container may have an address to get back, or needs its MAC address.
     /// </summary>
-    private async Task<string?> Identify(AddressCall call, NetworkId network, IpFamily family, bool isFixed)
+    private async Task<string?> Identify(AddressCall call, NetworkId network, IpFamily family, Ip? requested)
     {
         if (call.Options?.GetValueOrDefault(ContainerKey) is { } name && NameSyntax.IsValid(name))
             return ContainerIdentity.OfDocker(name);
         if (
-            isFixed
-            || starting is null
+            starting is null
             || models.View.Current.Networks.GetValueOrDefault(network) is not { Binding: { } binding } state
-            || !state.Remembered.NewestFirst.Any(r => ContainerIdentity.IsDocker(r.Identity))
         )
         {
             return null;
         }
 
-        var container = await starting.Identify(binding.Key, IsDynamic, IsRemembered);
+        var isMacvlan = state.Spec!.IsMacvlan;
+        if (
+            !isMacvlan
+            && (requested is not null || !state.Remembered.NewestFirst.Any(r => ContainerIdentity.IsDocker(r.Identity)))
+        )
+            return null;
+
+        var container = await starting.Identify(binding.Key, FitsRequest, candidate =>
+            isMacvlan || IsRemembered(candidate)
+        );
         return container is null ? null : ContainerIdentity.OfDocker(container.Name);
 
-        bool IsDynamic(DockerEndpoint e) =>
-            string.IsNullOrEmpty(family == IpFamily.V4 ? e.IPAMConfig?.IPv4Address : e.IPAMConfig?.IPv6Address);
+        bool FitsRequest(DockerEndpoint e) =>
+            Ip.TryParse(family == IpFamily.V4 ? e.IPAMConfig?.IPv4Address : e.IPAMConfig?.IPv6Address, out var ip)
+                ? ip == requested
+                : requested is null;
 
         bool IsRemembered(string candidate) =>
             !state.Remembered.GetAddresses(ContainerIdentity.OfDocker(candidate)).IsEmpty;

@@ -2,7 +2,10 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Domain.Macvlan;
 using IpvlanActors.Domain.Runtimes;
+using IpvlanActors.Runtime.Macvlan;
 using IpvlanActors.Runtime.Runtimes;
 using Route = IpvlanActors.Domain.Kernel.Route;
 
@@ -24,6 +27,9 @@ internal sealed class NetworkDriver(
 {
     /// <summary>The option that maps a Docker network to a cluster network: <c>-o network=blue</c>.</summary>
     public const string NetworkKey = "network";
+
+    /// <summary>The endpoint's driver option for a fixed MAC address, which older versions of Docker need.</summary>
+    private const string MacKey = "mac_address";
     private const int IdDigits = 32;
 
     /// <summary>Whether <c>docker.auto-create</c> is on.</summary>
@@ -293,13 +299,24 @@ internal sealed class NetworkDriver(
             );
         }
 
-        var hasNat = models.GetSpec(network) is { HasNat: true };
+        var state = models.View.Current.Networks[network];
+        var given = call.Interface?.MacAddress is { Length: > 0 } own ? own : null;
+        var (mac, container) = await ReserveMac(
+            call,
+            given ?? call.Options?.GetValueOrDefault(MacKey).ToString(),
+            state
+        );
+        using var reservation = mac;
+
+        // dockerd rejects a response that repeats a value from its request.
+        var link = given is null && mac.Mac is { } chosen ? new JsonObject { ["MacAddress"] = chosen } : [];
+        var hasNat = state.Spec!.HasNat;
         var command = new CreateEndpointCommand(
             network.Value,
             ToEndpointId(call.EndpointID),
             StripPrefixLength(call.Interface?.Address),
             StripPrefixLength(call.Interface?.AddressIPv6),
-            call.Interface?.MacAddress,
+            mac.Mac,
             WantsDefaultRoute(call)
         )
         {
@@ -307,14 +324,9 @@ internal sealed class NetworkDriver(
             Publish = hasNat ? DockerJson.PortsToPublish(call.Options) : [],
         };
 
-        // A request for a MAC address is refused below, before it takes a lease.
-        if (
-            string.IsNullOrEmpty(command.Mac)
-            && models.View.Current.Networks.GetValueOrDefault(network) is { Spec.UsesDhcp: true } state
-        )
+        if (state.Spec.UsesDhcp)
         {
-            var link = new JsonObject();
-            foreach (var address in await leases.CreateEndpoint(call, command, state))
+            foreach (var address in await leases.CreateEndpoint(call, command, state, container))
                 link[address.Address.IsV4 ? "Address" : "AddressIPv6"] = address.ToString();
             return new() { ["Interface"] = link };
         }
@@ -325,15 +337,38 @@ internal sealed class NetworkDriver(
             { Reasons: [{ Code: RefusalCodes.AddressInUse or RefusalCodes.AddressElsewhere } conflict, ..] }
         )
         {
-            throw Refuse(
-                conflict.Code,
-                $"{conflict.Text} {GetIpamConflictAdvice(models.View.Current.Networks[network].Spec!.Name)}"
-            );
+            throw Refuse(conflict.Code, $"{conflict.Text} {GetIpamConflictAdvice(state.Spec.Name)}");
         }
 
         if (reply is { Refused: { } refused })
             throw new RefusedException(refused);
-        return new() { ["Interface"] = new JsonObject() };
+        return new() { ["Interface"] = link };
+    }
+
+    /// <returns>The MAC address, and the container if it had to be identified.</returns>
+    private async Task<(MacReservation, (string? Identity, string? HostName)?)> ReserveMac(
+        CreateEndpointCall call,
+        string? requested,
+        HostNetworkState network
+    )
+    {
+        requested = requested is "" ? null : requested;
+        if (requested is null && !network.Spec!.IsMacvlan)
+            return (new(Mac: null), null);
+        var text = StripPrefixLength(call.Interface?.Address) ?? StripPrefixLength(call.Interface?.AddressIPv6);
+        Ip? address = Ip.TryParse(text, out var ip) ? ip : null;
+
+        // ipvland's IPAM driver has already looked for the container, and remembers it with the reservation.
+        var reservation = address is null ? null : network.FindReservation(ip);
+        (string? Identity, string? HostName)? container =
+            requested is not null ? null
+            : reservation is null || DockerLeases.ReadName(call) is not null ? await leases.Identify(call)
+            : (network.Remembered.Find(ip) is { } entry && entry.Endpoint == reservation ? entry.Identity : null, null);
+        var request = new MacRequest(network.Network, ToEndpointId(call.EndpointID), requested, container?.Identity)
+        {
+            Address = address,
+        };
+        return (await commands.SendOrThrow(new ReserveMacCommand(request)), container);
     }
 
     /// <returns>The endpoint's default_route driver option, or null to use the network's setting.</returns>

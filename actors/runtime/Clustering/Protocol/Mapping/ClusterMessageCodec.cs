@@ -73,6 +73,8 @@ internal sealed record ClusterMessageCodec(
         Create("QX1", Wire.HostQueryRefused.Parser, QueryMapping.ToProto, QueryMapping.ToDomain),
         Create("XQ1", Wire.CertificateQuery.Parser, QueryMapping.ToProto, QueryMapping.ToDomain),
         Create("XA1", Wire.CertificateReply.Parser, QueryMapping.ToProto, QueryMapping.ToDomain),
+        Create("MC1", Wire.MacQuery.Parser, QueryMapping.ToProto, QueryMapping.ToDomain),
+        Create("MH1", Wire.MacReply.Parser, QueryMapping.ToProto, QueryMapping.ToDomain),
         Create("WO1", Wire.WhoisQuery.Parser, WhoisMapping.ToProto, WhoisMapping.ToDomain),
         Create("WA1", Wire.WhoisReply.Parser, WhoisMapping.ToProto, WhoisMapping.ToDomain),
         Create("EQ1", Wire.PastEndpointsQuery.Parser, HistoryMapping.ToProto, HistoryMapping.ToDomain),
@@ -115,6 +117,16 @@ internal static class QueryMapping
     public static Wire.HostQueryRefused ToProto(HostQueryRefused m) => new() { Reason = m.Reason.ToProto() };
 
     public static HostQueryRefused ToDomain(Wire.HostQueryRefused p) => new(p.Reason.ToDomain());
+
+    public static Wire.MacQuery ToProto(MacQuery m) =>
+        m.Claimant is { } host ? new() { Mac = m.Mac, Claimant = host.ToBytes() } : new() { Mac = m.Mac };
+
+    public static MacQuery ToDomain(Wire.MacQuery p) => new(p.Mac, p.Claimant.IsEmpty ? null : p.Claimant.ToHostId());
+
+    public static Wire.MacReply ToProto(MacReply m) =>
+        new() { Holder = m.Holder, Claimants = { m.Claimants.Select(h => h.ToBytes()) } };
+
+    public static MacReply ToDomain(Wire.MacReply p) => new(p.Holder, [.. p.Claimants.Select(h => h.ToHostId())]);
 
     public static Wire.CertificateQuery ToProto(CertificateQuery _) => new();
 

@@ -54,6 +54,7 @@ internal static partial class TraceMapping
                 Netns = proto.Netns,
                 Mode = ValuesMapping.ToEnum<IpvlanMode>((int)proto.Mode),
                 Flag = ValuesMapping.ToEnum<IpvlanFlag>((int)proto.Flag),
+                IsMacvlan = proto.IsMacvlan,
                 IsIsolated = proto.IsIsolated,
                 Link = Read(proto.Link),
                 HasAddress = proto.HasAddress,

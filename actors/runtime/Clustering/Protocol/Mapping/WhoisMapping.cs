@@ -61,5 +61,6 @@ internal static partial class WhoisMapping
             State = p.State,
             Until = p.HasUntilMs ? p.UntilMs.ToTime() : null,
             EndedBy = p.EndedBy,
+            Mac = p.Mac,
         };
 }

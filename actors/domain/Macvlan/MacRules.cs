@@ -1,0 +1,96 @@
+using System.Security.Cryptography;
+using System.Text;
+using IpvlanActors.Domain.Ipam;
+
+namespace IpvlanActors.Domain.Macvlan;
+
+/// <summary>What is known about an endpoint when its MAC address is chosen.</summary>
+/// <param name="Fixed">The address that the user has specified, or null.</param>
+/// <param name="Identity">See <c>ContainerIdentity</c>. Null if the container is unknown.</param>
+public sealed record MacRequest(NetworkId Network, EndpointId Endpoint, string? Fixed, string? Identity)
+{
+    /// <summary>The endpoint's IP address, which stands in for an unknown identity, or null.</summary>
+    public Ip? Address { get; init; }
+}
+
+/// <summary>
+/// Derives the MAC addresses of containers. Routers reserve leases by them, so the derivation must not change.
+/// </summary>
+public static class MacRules
+{
+    /// <summary>A locally administered first byte, which tells a derived address from a fixed one.</summary>
+    private const string Prefix = "6e:";
+
+    /// <summary>Returns the addresses that the endpoint may have, in order of preference.</summary>
+    /// <param name="cluster">The cluster's ID, which keeps apart the namesakes of two clusters on one LAN.</param>
+    public static IEnumerable<string> GetCandidates(
+        MacRequest request,
+        HostNetworkState network,
+        Guid cluster,
+        HostId host
+    )
+    {
+        if (request.Fixed is { } mac)
+            return [mac];
+        if ((request.Identity ?? request.Address?.ToString()) is not { } container)
+            return [];
+
+        // The last one is for a container whose name is in use on another host.
+        string?[] candidates =
+        [
+            network.Remembered.FindMac(request.Identity),
+            cluster == Guid.Empty ? null : Derive(cluster.ToString(), network.Spec!, container),
+            Derive(host.ToString(), network.Spec!, container),
+        ];
+        return candidates.OfType<string>().Distinct();
+    }
+
+    /// <summary>Returns an address that no other endpoint can have, because its ID is random.</summary>
+    public static string GetUnique(EndpointId endpoint, NetworkSpec network) => Derive("", network, endpoint.Value);
+
+    /// <summary>Returns the address of the host's own link, for <c>host_access</c>.</summary>
+    public static string ForHost(HostId host, NetworkSpec network) => Derive(host.ToString(), network, "host");
+
+    /// <summary>Returns the address to remember for a container. A fixed one ends with its option.</summary>
+    public static string? KeepIfDerived(string? mac) =>
+        mac?.StartsWith(Prefix, StringComparison.Ordinal) == true ? mac : null;
+
+    /// <summary>Returns why a link cannot have the address that a user has specified, or null.</summary>
+    /// <param name="parent">The parent link on this host, or null if it is unknown.</param>
+    public static Refusal? Check(string text, NetworkSpec network, ObservedLink? parent)
+    {
+        if (!network.IsMacvlan)
+        {
+            return new(
+                RefusalCodes.OptionInvalid,
+                "ipvlan interfaces do not support custom mac address assignment: they share the parent's MAC "
+                    + $"address. Remove {text} from the request, or use a network with '-o link=macvlan'."
+            );
+        }
+
+        var problem = MacAddresses.Normalize(text) switch
+        {
+            null => "expected six pairs of hexadecimal digits",
+            "00:00:00:00:00:00" => "it is all zeros",
+            var mac when (MacAddresses.ToBytes(mac)[0] & 1) == 1 => "an odd first byte means multicast",
+            var mac when mac == parent?.Mac => $"it belongs to the parent {parent.Name}",
+            _ => null,
+        };
+        return problem is null
+            ? null
+            : new(
+                RefusalCodes.AddressInvalid,
+                $"invalid MAC address {text}: {problem}. Use one like 02:00:00:12:34:56."
+            );
+    }
+
+    /// <summary>The network's ID is not used, because Compose re-creates networks.</summary>
+    private static string Derive(string scope, NetworkSpec network, string container)
+    {
+        var segment = network is { UsesDhcp: false, Subnets: [var first, ..] }
+            ? $"{first.Prefix}"
+            : network.Parents.Name;
+        var hash = SHA256.HashData(Encoding.UTF8.GetBytes($"{scope}\n{segment}\n{container}"));
+        return Prefix + MacAddresses.Format(hash.Take(MacAddresses.Length - 1));
+    }
+}

@@ -1,0 +1,125 @@
+using System.Collections.Immutable;
+using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Ipam;
+using IpvlanActors.Domain.Kernel;
+using IpvlanActors.Domain.Macvlan;
+using IpvlanActors.Domain.Networks;
+using Xunit;
+
+namespace IpvlanActors.Tests.Unit.Macvlan;
+
+public sealed class MacvlanRuleTests
+{
+    private static readonly HostId First = new(new Guid("11111111-1111-1111-1111-111111111111"));
+    private static readonly HostId Second = new(Guid.AllBitsSet);
+
+    private static readonly ObservedLink Parent = new(
+        2,
+        LinkName.Parse("eth0"),
+        "",
+        "",
+        0,
+        1500,
+        true,
+        true,
+        null,
+        null,
+        null
+    )
+    {
+        Mac = "02:00:00:00:00:01",
+    };
+
+    [Theory]
+    [InlineData("link=macvlan", IpvlanFlag.Bridge)]
+    [InlineData("macvlan_mode=", IpvlanFlag.Bridge)]
+    [InlineData("macvlan_mode=private ipvlan_mode=l2", IpvlanFlag.Private)]
+    [InlineData("link=macvlan macvlan_mode=vepa", IpvlanFlag.Vepa)]
+    public void Either_option_selects_macvlan(string options, IpvlanFlag mode)
+    {
+        var spec = Read(options).Spec!;
+
+        Assert.Equal((true, IpvlanMode.L2, mode), (spec.IsMacvlan, spec.Mode, spec.Flag));
+    }
+
+    [Theory]
+    [InlineData("link=macvlan ipvlan_mode=l3", "it cannot route, as ipvlan_mode=l3 requires")]
+    [InlineData("link=macvlan nat=only", "nat=only needs a routed mode")]
+    [InlineData("macvlan_mode=passthru", "'passthru' is not supported")]
+    [InlineData("link=ipvlan macvlan_mode=bridge", "it does not apply to link=ipvlan")]
+    [InlineData("link=macvlan ipvlan_flag=private", "Use macvlan_mode=private")]
+    [InlineData("macvlan_mode=private host_access=true", "macvlan_mode=private isolates")]
+    public void Contradiction_is_refused(string options, string text) =>
+        Assert.Contains(Read(options).Refusals, r => r.Text.Contains(text, StringComparison.Ordinal));
+
+    [Theory]
+    [InlineData("02:00:00:00:01", "six pairs")]
+    [InlineData("01:00:5e:00:00:01", "multicast")]
+    [InlineData("00:00:00:00:00:00", "all zeros")]
+    [InlineData("02-00-00-00-00-01", "belongs to the parent eth0")]
+    public void Unusable_address_is_refused(string mac, string text) =>
+        Assert.Contains(text, MacRules.Check(mac, Read("link=macvlan").Spec!, Parent)?.Text, StringComparison.Ordinal);
+
+    [Fact]
+    public void Wireless_parent_is_refused_only_for_macvlan()
+    {
+        var wireless = Parent with { IsWireless = true };
+
+        Assert.Contains(
+            "Wi-Fi",
+            ParentObstacle.Find(wireless, ObservedKernel.Empty, isMacvlan: true)?.Cause,
+            StringComparison.Ordinal
+        );
+        Assert.Null(ParentObstacle.Find(wireless, ObservedKernel.Empty));
+    }
+
+    [Fact]
+    public void Derived_addresses_never_change_and_the_first_is_the_same_on_every_host()
+    {
+        var network = HostNetworkDecider.Initial with { Spec = Read("link=macvlan").Spec };
+        var request = new MacRequest(default, default, Fixed: null, "docker/web");
+
+        Assert.Equal(
+            ["6e:9b:f9:1a:e0:06", "6e:dd:55:c2:5e:03"],
+            MacRules.GetCandidates(request, network, Guid.AllBitsSet, First)
+        );
+        Assert.Equal("6e:9b:f9:1a:e0:06", MacRules.GetCandidates(request, network, Guid.AllBitsSet, Second).First());
+    }
+
+    [Fact]
+    public void Claim_is_reported_to_other_hosts_until_it_expires()
+    {
+        var claims = new MacClaims();
+
+        Assert.Empty(claims.Add("a", First, TimeSpan.Zero));
+        Assert.Empty(claims.Add("a", First, TimeSpan.Zero));
+        Assert.Empty(claims.Add("b", Second, TimeSpan.Zero));
+        Assert.Equal(First, Assert.Single(claims.Add("a", Second, MacClaims.Lifetime)));
+        Assert.Empty(claims.Add("a", Second, MacClaims.Lifetime * 1.5));
+    }
+
+    [Fact]
+    public void Missing_ipvlan_is_a_problem_unless_every_network_uses_macvlan()
+    {
+        var features = new KernelFeatures(false, true, true, ["no ipvlan"]);
+        var (macvlan, ipvlan) = (Read("link=macvlan").Spec!, Read("link=ipvlan").Spec!);
+
+        Assert.Equal(["no ipvlan"], features.GetProblems([]));
+        Assert.Equal(["no ipvlan"], features.GetProblems([macvlan, ipvlan]));
+        Assert.Empty(features.GetProblems([macvlan]));
+        Assert.Equal(["no macvlan"], (features with { MacvlanProblem = "no macvlan" }).GetProblems([macvlan]));
+    }
+
+    private static (NetworkSpec? Spec, ImmutableArray<Domain.Deciding.Refusal> Refusals) Read(string options) =>
+        NetworkSpecReader.Read(
+            new()
+            {
+                Name = "lan",
+                Subnets = ["10.1.0.0/24"],
+                Options = $"parent=eth0 {options}"
+                    .Split(' ')
+                    .Select(o => o.Split('='))
+                    .ToImmutableSortedDictionary(o => o[0], o => o[1]),
+            }
+        );
+}
