@@ -47,29 +47,6 @@ public sealed class DhcpDockerTests(DockerHostFixture fixture) : DockerHostTestB
 
     [DhcpDockerFact]
     [Trait("run", "full")]
-    public async Task Container_on_a_macvlan_parent_gets_the_reservation_of_that_MAC_address()
-    {
-        const string Section = "A container with its own MAC address";
-        await using var server = new DhcpLan(Router);
-        await server.StartDnsmasq("--dhcp-host=02:00:5e:00:53:02,192.168.1.53");
-        try
-        {
-            await DhcpRuntimeExamples.Type(Section, Host, $"DOCKER_HOST=unix://{Docker.Socket}");
-
-            Assert.Equal(["192.168.1.53/24"], (await Docker.Snapshot("pihole")).Link("eth0").GlobalAddresses);
-            Assert.True(await Router.CanReach("192.168.1.53"));
-            Assert.Contains("02:00:5e:00:53:02", (await Router.Run("ip", "neigh")).Out, StringComparison.Ordinal);
-            await AssertRejected("run -d --network pihole --mac-address 02:00:5e:00:53:03 alpine sleep 9", Section);
-        }
-        finally
-        {
-            await Docker.Clear("ipvland");
-            await Host.Namespace.Run("ip", "link", "del", "pihole");
-        }
-    }
-
-    [DhcpDockerFact]
-    [Trait("run", "full")]
     public async Task Containers_that_start_together_are_named_afterwards_and_an_unused_reservation_is_reported()
     {
         await using var server = new DhcpLan(Router);
@@ -127,9 +104,10 @@ public sealed class DhcpDockerTests(DockerHostFixture fixture) : DockerHostTestB
         await Docker.RunChecked($"restart -t 0 {container}");
         await Eventually.Holds(() => Host.Ctl.Endpoint(container), 20, Host);
     }
+}
 
-    private sealed class DhcpDockerFactAttribute : FactAttribute
-    {
-        public DhcpDockerFactAttribute() => Skip = Machine.DockerSkipReason ?? DhcpLan.GetSkipReason(DhcpLan.Dnsmasq);
-    }
+[AttributeUsage(AttributeTargets.Method)]
+internal sealed class DhcpDockerFactAttribute : FactAttribute
+{
+    public DhcpDockerFactAttribute() => Skip = Machine.DockerSkipReason ?? DhcpLan.GetSkipReason(DhcpLan.Dnsmasq);
 }

@@ -67,6 +67,8 @@ internal sealed partial class ScheduleRun
         if (_model.Networks.Count >= MaxNetworks)
             return Skipped;
         var network = Draw(random, ++_lastName % 100, HasTraffic, _modes);
+        if (!_schedule.Has(Traits.Old))
+            network.ChooseLink();
         AddServices(network, number);
         var result = await RunCommand(host, $"network create {network.Arguments}");
         (Acknowledge(host, result, AcknowledgedOperation.NetworkCreated) ? _model.Networks : _doubtfulNetworks).Add(

@@ -51,15 +51,6 @@ internal static class SlaacSupport
 
     /// <summary>Runs a code block of the manual's SLAAC page on a host, and returns its output.</summary>
     /// <param name="setup">Shell commands to run first.</param>
-    public static async Task<string> TypeManual(this LabHost host, string text, string setup = "")
-    {
-        var script = $"""
-            export PATH="{Machine.BinDirectory}:$PATH"
-            export IPVLAND_SOCKET="{host.Daemon.Socket}"
-            {setup}
-            {Manual.GetCommands("slaac.md", text)}
-            """;
-        var result = await Shell.Run("nsenter", [$"--net={host.Namespace.Path}", "bash", "-exc", script], seconds: 60);
-        return result.EnsureSuccess().Out;
-    }
+    public static Task<string> TypeManual(this LabHost host, string text, string setup = "") =>
+        Manual.Type(host, "slaac.md", text, setup);
 }

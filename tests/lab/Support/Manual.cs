@@ -15,6 +15,20 @@ internal static partial class Manual
             block => block.Contains(text, StringComparison.Ordinal)
         );
 
+    /// <summary>Runs that block on a host, and returns its output.</summary>
+    /// <param name="setup">Shell commands to run first.</param>
+    public static async Task<string> Type(LabHost host, string page, string text, string setup)
+    {
+        var script = $"""
+            export PATH="{Machine.BinDirectory}:$PATH"
+            export IPVLAND_SOCKET="{host.Daemon.Socket}"
+            {setup}
+            {GetCommands(page, text)}
+            """;
+        var result = await Shell.Run("nsenter", [$"--net={host.Namespace.Path}", "bash", "-exc", script], seconds: 60);
+        return result.EnsureSuccess().Out;
+    }
+
     [GeneratedRegex("^```sh\n(.*?)\n```", RegexOptions.Multiline | RegexOptions.Singleline)]
     private static partial Regex CodeBlock();
 }

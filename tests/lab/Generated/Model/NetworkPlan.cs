@@ -64,6 +64,13 @@ internal sealed record NetworkPlan(string Name, int Number, Dictionary<string, s
         return plan;
     }
 
+    /// <summary>Gives an L2 network macvlan links, except on one parent. The model is the same for both.</summary>
+    public void ChooseLink()
+    {
+        if (!IsRouted && Parent != "eth0.10")
+            Options["link"] = "macvlan";
+    }
+
     /// <summary>
     /// Adds service addresses for an alias and a label. Without NAT, a host would soon allocate them.
     /// </summary>
