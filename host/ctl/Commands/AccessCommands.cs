@@ -33,7 +33,11 @@ internal static class AccessCommands
         {
             Formatters = { ["since"] = r => Session.Read(r, c => c.RevokedAccess).Since.UtcDateTime.ToString("u") },
         }.Build(
-            new Verb("ls", "List revoked credentials", "ipvlanctl access ls")
+            new Verb(
+                "ls",
+                "List revoked credentials. To list profiles, use 'access credentials'",
+                "ipvlanctl access ls"
+            )
             {
                 Fields = c => c.RevokedAccess,
             }.WithAlias("list"),

@@ -73,7 +73,11 @@ internal static class CredentialCommands
         {
             Formatters = { ["expires"] = r => $"{Session.Read(r, c => c.CredentialSummary).Expires:u}" },
         }.Build(
-            new Verb("credentials", "List the certificates that the cluster has issued", "ipvlanctl access credentials")
+            new Verb(
+                "credentials",
+                "List the profiles and other certificates that the cluster has issued",
+                "ipvlanctl access credentials"
+            )
             {
                 Fields = c => c.CredentialSummary,
             },

@@ -14,7 +14,7 @@ internal static class DockerCommands
     public static Verb Build(GlobalOptions globals) =>
         new Verb(
             "docker",
-            "Take over networks from Docker's built-in ipvlan driver",
+            "Take over networks from Docker's ipvlan and macvlan drivers",
             "ipvlanctl docker migrate db_net"
         ).With(Migrate(globals));
 

@@ -45,21 +45,34 @@ internal static class CommandLine
             "ipvlanctl status"
         );
         root.With(globals.Socket, globals.Profile, globals.Contact, globals.Format, HelpWithExamples.Option());
-        root.With(NetworkCommands.Build(globals), EndpointCommands.Build(globals), RouteCommands.Build(globals));
-        root.With(PolicyCommands.Build(globals));
-        root.With(ApplyCommand.Build(globals), BgpCommands.Build(globals), DockerCommands.Build(globals));
-        root.With(ClusterCommands.Build(globals), AccessCommands.Build(globals), JournalCommands.Build(globals));
-        root.With(EventCommands.Build(globals), WhoisCommand.Build(globals), TopCommand.Build(globals));
-        root.With(
-            NodeCommands.Status(globals),
+        root.With(NodeCommands.Status(globals), NetworkCommands.Build(globals), EndpointCommands.Build(globals));
+        root.With(PolicyCommands.Build(globals), ApplyCommand.Build(globals));
+        root.WithGroup(
+            "Diagnostic commands",
             NodeCommands.Doctor(globals),
-            SupportBundleCommand.Build(globals),
             TraceCommands.Build(globals),
+            WhoisCommand.Build(globals),
+            EventCommands.Build(globals),
+            TopCommand.Build(globals),
+            SupportBundleCommand.Build(globals)
+        );
+        root.WithGroup(
+            "Cluster commands",
+            ClusterCommands.Build(globals),
+            AccessCommands.Build(globals),
+            RouteCommands.Build(globals),
+            BgpCommands.Build(globals)
+        );
+        root.WithGroup(
+            "Maintenance commands",
+            DockerCommands.Build(globals),
+            JournalCommands.Build(globals),
             ReloadCommand.Build(globals),
             NodeCommands.Uninstall(globals),
-            NodeCommands.Version(globals)
+            NodeCommands.Version(globals),
+            CompletionCommands.Script(globals),
+            CompletionCommands.Complete(globals, root)
         );
-        root.With(CompletionCommands.Script(globals), CompletionCommands.Complete(globals, root));
         return root;
     }
 

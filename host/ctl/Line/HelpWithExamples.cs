@@ -18,7 +18,7 @@ internal sealed class HelpWithExamples : SynchronousCommandLineAction
     {
         // Stops the help from advertising extra arguments for commands that forward unknown ones to the daemon.
         parseResult.CommandResult.Command.TreatUnmatchedTokensAsErrors = true;
-        var code = _help.Invoke(parseResult);
+        var code = WriteStandardHelp(parseResult);
         if (parseResult.CommandResult.Command is Verb verb)
         {
             var width = verb.Keys.Rows.Select(r => r.Key.Length).DefaultIfEmpty().Max();
@@ -42,6 +42,23 @@ internal sealed class HelpWithExamples : SynchronousCommandLineAction
             Write(parseResult.InvocationConfiguration.Output, "Examples", [.. verb.Examples.Select(e => $"$ {e}")]);
         }
 
+        return code;
+    }
+
+    /// <summary>The library prints one list of commands, so the headings are inserted into its output.</summary>
+    private int WriteStandardHelp(ParseResult parseResult)
+    {
+        var (configuration, output) = (parseResult.InvocationConfiguration, parseResult.InvocationConfiguration.Output);
+        using var buffer = new StringWriter();
+        configuration.Output = buffer;
+        var code = _help.Invoke(parseResult);
+        configuration.Output = output;
+        var text = buffer.ToString();
+        foreach (
+            var verb in parseResult.CommandResult.Command.Subcommands.OfType<Verb>().Where(v => v.Heading is not null)
+        )
+            text = text.Replace($"\n  {verb.Name} ", $"\n\n{verb.Heading}:\n  {verb.Name} ", StringComparison.Ordinal);
+        output.Write(text);
         return code;
     }
 

@@ -11,6 +11,9 @@ internal sealed class Verb(string name, string description, params IReadOnlyList
     /// <summary>The keys accepted by one of the command's options, listed under a heading in the help.</summary>
     public (string Heading, IReadOnlyList<(string Key, string Text)> Rows) Keys { get; init; } = ("", []);
 
+    /// <summary>The heading that precedes this command in its parent's help, or null to continue a group.</summary>
+    public string? Heading { get; private set; }
+
     /// <summary>The output type for --format templates, or null if only table and json are supported.</summary>
     public Func<ContractJson, JsonTypeInfo>? Fields { get; init; }
 
@@ -51,6 +54,13 @@ internal sealed class Verb(string name, string description, params IReadOnlyList
         }
 
         return this;
+    }
+
+    /// <summary>Adds commands that the help lists under a heading of their own.</summary>
+    public Verb WithGroup(string heading, params ReadOnlySpan<Verb> verbs)
+    {
+        verbs[0].Heading = heading;
+        return With([.. verbs]);
     }
 
     public Verb WithAction(GlobalOptions globals, Func<Session, Task<int>> run)

@@ -185,8 +185,8 @@ public class ExitCodeTests
     [Theory]
     [InlineData(
         "",
-        "missing command. Available commands: network, endpoint, route, policy, apply, bgp, docker, cluster, access, "
-            + "journal, events, whois, top, status, doctor, support-bundle, trace, reload, uninstall, version, "
+        "missing command. Available commands: status, network, endpoint, policy, apply, doctor, trace, whois, "
+            + "events, top, support-bundle, cluster, access, route, bgp, docker, journal, reload, uninstall, version, "
             + "completions",
         "ipvlanctl"
     )]
@@ -205,8 +205,8 @@ public class ExitCodeTests
     [InlineData("network rm", "NETWORK is missing (name, ID or unique ID prefix)", "ipvlanctl network rm")]
     [InlineData(
         "ls",
-        "unknown command: ls; did you mean ipvlanctl network ls, ipvlanctl endpoint ls, ipvlanctl route ls, "
-            + "ipvlanctl policy ls, ipvlanctl cluster ls, ipvlanctl access ls or ipvlanctl journal ls?",
+        "unknown command: ls; did you mean ipvlanctl network ls, ipvlanctl endpoint ls, ipvlanctl policy ls, "
+            + "ipvlanctl cluster ls, ipvlanctl access ls, ipvlanctl route ls or ipvlanctl journal ls?",
         "ipvlanctl"
     )]
     [InlineData("network rm --sokcet x a", "unknown flag: --sokcet; did you mean --socket?", "ipvlanctl network rm")]
