@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.RegularExpressions;
 using Deque.AxeCore.Playwright;
 using IpvlanActors.Tests.Web.Support;
 using Microsoft.Playwright;
@@ -31,6 +32,8 @@ public sealed class BigPageTests(Browser browser, SyntheticCluster cluster) : IC
         var page = await browser.Open(cluster.Address);
         await Expect(page.Locator("#headline"))
             .ToContainTextAsync("h1 reaches 191 of 197 hosts that advertise routes; 2 uncertain; 4 unreachable");
+        await Expect(page.Locator("#headline"))
+            .ToHaveTextAsync(new Regex(@"^h\d+, h\d+ and \d+ others are unreachable"));
         await Expect(page.Locator("#tab-endpoints b")).ToHaveTextAsync("5,000");
         Assert.Equal(
             (SyntheticCluster.Hosts + 1).ToString(CultureInfo.InvariantCulture),

@@ -32,6 +32,8 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
     {
         var page = await browser.Open(_listener.Address);
         await Expect(page.Locator("#tab-endpoints b")).ToHaveTextAsync("0");
+        await Expect(page.Locator("#first-network")).ToBeVisibleAsync();
+        await Expect(page.Locator("#no-networks")).ToBeHiddenAsync();
 
         await _node.Create("web", "10.1.0.0/24", L3);
         var endpoint = await _node.Join("web", _host.Container("c1"));
@@ -42,6 +44,20 @@ public sealed class NodePageTests(Browser browser) : IAsyncLifetime
             .ToContainTextAsync(endpoint.Addresses[0].Address.ToString());
         await page.ClickAsync("#tab-changes");
         await Expect(page.Locator("#list")).ToContainTextAsync("endpoint c1");
+        await Expect(page.Locator("#first-network")).ToBeHiddenAsync();
+    }
+
+    [BrowserFact]
+    public async Task Search_finds_an_ID_only_by_its_start()
+    {
+        await _node.Create("lan", "10.1.0.0/24", L3);
+        var id = (await _node.Join("lan", _host.Container("c1"))).Network.Value;
+        var page = await browser.Open(_listener.Address);
+
+        await page.FillAsync("#search", id[6..16]);
+        await Expect(page.Locator("#no-networks")).ToBeVisibleAsync();
+        await page.FillAsync("#search", id[..6]);
+        await Expect(page.Locator("#networks h3")).ToContainTextAsync("lan");
     }
 
     [BrowserFact]

@@ -145,7 +145,7 @@ function nameOf(id) {
 /** A path may break behind its dots. */
 const breakable = (path) => path.split(/(?<=\.)/).flatMap((part) => [part, el('wbr')]);
 
-const when = (at) => at.replace('T', ' ').replace(/(\.\d{3})?\d*(Z|\+00:00)$/, '$1Z');
+const when = (at) => new Date(at).toISOString().replace('T', ' ');
 
 /** @returns null: there is no such thing in this host's journal, or the node does not answer. */
 async function ask(id, rest) {

@@ -45,7 +45,8 @@ export class Networks {
       this.#cards.get(id).root.remove();
       this.#cards.delete(id);
     }
-    byId('no-networks').hidden = wanted.length > 0;
+    byId('no-networks').hidden = wanted.length > 0 || model.network.size === 0;
+    byId('first-network').hidden = model.network.size > 0 || model.node === null;
   }
 
   repaint() {

@@ -139,11 +139,20 @@ export function headline(node, rows) {
     const isDisconnected = node.conditions?.some((c) => DISCONNECTED_CODES.includes(c.code));
     return { text: isDisconnected ? `${name} is not connected to its cluster.` : `${name} is the only host.`, counts };
   }
-  if (advertising === 0) return { text: `${others.length} other ${others.length === 1 ? 'host' : 'hosts'}; none advertises routes to ${name}.`, counts };
+  const down = nameUnreachable(others);
+  if (advertising === 0) return { text: `${down}${others.length} other ${others.length === 1 ? 'host' : 'hosts'}; none advertises routes to ${name}.`, counts };
   const parts = [`${name} reaches ${counts.reached} of ${advertising} hosts that advertise routes`];
   if (counts.doubt) parts.push(`${counts.doubt} uncertain`);
   if (counts.cut) parts.push(`${counts.cut} unreachable in some network`);
-  return { text: `${parts.join('; ')}.`, counts };
+  return { text: `${down}${parts.join('; ')}.`, counts };
+}
+
+/** Returns a sentence and a space that name the first unreachable hosts, or nothing if there are none. */
+function nameUnreachable(rows) {
+  const names = rows.filter((r) => r.level === 'cut' || !r.host.reachable).map((r) => r.host.host || r.host.address);
+  if (names.length === 0) return '';
+  const listed = names.length > 3 ? [...names.slice(0, 2), `${names.length - 2} others`] : names;
+  return `${new Intl.ListFormat('en-GB').format(listed)} ${names.length === 1 ? 'is' : 'are'} unreachable. `;
 }
 
 /** Returns the words that distinguish a network from an open, unencrypted one. */

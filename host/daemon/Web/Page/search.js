@@ -11,7 +11,7 @@ export function searchFor(text) {
   return {
     prefix,
     text: text.trim(),
-    matches: (kind, value, extra = '') => words.every((w) => haystack(kind, value).includes(w) || extra.toLowerCase().includes(w)) || (prefix !== null && lies(prefix, prefixesOf(kind, value))),
+    matches: (kind, value, extra = '') => words.every((w) => has(haystack(kind, value), w) || extra.toLowerCase().includes(w)) || (prefix !== null && lies(prefix, prefixesOf(kind, value))),
   };
 }
 
@@ -24,13 +24,22 @@ const TEXTS = {
   route: (r) => [r.prefix, r.network, r.ownNetwork, r.host, r.nextHop, r.device, r.state, r.kernel, r.reason],
 };
 
+/** Short words such as "db" occur in most hexadecimal IDs, so only the start of an ID matches, from four digits. */
+const MIN_ID_DIGITS = 4;
+const HEX_ID = /[0-9a-f]{12,}/g;
+
 const known = new WeakMap();
 
 function haystack(kind, value) {
-  let text = known.get(value);
-  if (text === undefined) known.set(value, (text = TEXTS[kind](value).join('\n').toLowerCase()));
-  return text;
+  if (!known.has(value)) {
+    const all = TEXTS[kind](value).join('\n').toLowerCase();
+    known.set(value, { all, text: all.replace(HEX_ID, '\n'), ids: all.match(HEX_ID) ?? [] });
+  }
+  return known.get(value);
 }
+
+const has = ({ all, text, ids }, word) =>
+  text.includes(word) || (/^[0-9a-f]+$/.test(word) ? word.length >= MIN_ID_DIGITS && ids.some((id) => id.startsWith(word)) : all.includes(word));
 
 function prefixesOf(kind, value) {
   const texts = { network: value.subnets, block: [value.block], route: [value.prefix], endpoint: value.addresses?.map((a) => a.split('/')[0]) }[kind] ?? [];
