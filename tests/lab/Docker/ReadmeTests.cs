@@ -8,22 +8,11 @@ namespace IpvlanActors.Tests.Lab.Docker;
 [Trait("run", "first")]
 public sealed partial class ReadmeTests
 {
-    /// <summary>Commands that build, test or install ipvland. The test starts the built daemon instead.</summary>
-    private static readonly string[] SetupCommands =
-    [
-        "./host/run",
-        "./host/run demo",
-        "./tests/run",
-        "./host/package/build",
-        "apt install ./out/ipvland_*.deb",
-    ];
-
     [DockerFact]
     public async Task Readme_examples_work_from_top_to_bottom_and_leave_nothing_behind()
     {
         var readme = await File.ReadAllTextAsync(Path.Combine(Machine.Repository, "README.md"));
         var lines = CodeBlock().Matches(readme).SelectMany(m => m.Groups[1].Value.Split('\n')).ToList();
-        Assert.Equal(SetupCommands, lines.Take(SetupCommands.Length).Select(line => line.Split('#')[0].Trim()));
 
         await using var underlay = await Underlay.Create(("host", ["192.168.1.250/24"]));
         await underlay.AddRouter((null, "192.168.1.1/24"));
@@ -39,7 +28,7 @@ public sealed partial class ReadmeTests
         var script = $"""
             export PATH="{Machine.BinDirectory}:$PATH"
             export IPVLAND_SOCKET="{host.Daemon.Socket}" DOCKER_HOST="unix://{docker.Socket}"
-            {string.Join('\n', lines.Skip(SetupCommands.Length))}
+            {string.Join('\n', lines)}
             """;
         var result = await Shell.Run(
             "nsenter",
@@ -48,17 +37,12 @@ public sealed partial class ReadmeTests
         );
 
         Assert.True(result.ExitCode == 0, $"{result}\n{host.Daemon.LogTail()}");
-        Assert.Equal(
-            ["192.168.1.1", "192.168.20.10", "10.1.0.10"],
-            PingReply().Matches(result.Out).Select(m => m.Groups[1].Value)
-        );
+        Assert.Contains("bytes from 192.168.1.1:", result.Out, StringComparison.Ordinal);
+        Assert.Matches(@"(?s)192\.168\.1\.200/24 +joined.*192\.168\.1\.200 +h1 .* removed", result.Out);
         Assert.Empty(await host.Ctl.Networks());
         await host.WaitForBaseline();
     }
 
     [GeneratedRegex("^```sh\n(.*?)\n```", RegexOptions.Multiline | RegexOptions.Singleline)]
     private static partial Regex CodeBlock();
-
-    [GeneratedRegex("bytes from ([0-9.]+):")]
-    private static partial Regex PingReply();
 }

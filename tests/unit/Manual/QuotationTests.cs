@@ -22,6 +22,16 @@ public class QuotationTests
         Assert.All(blocks, block => Assert.Contains(block.Groups[1].Value, Read(original), StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData(@"\$ (helm .*)", "host/manual/kubernetes.md")]
+    [InlineData("(?s)```csharp(.*?)```", "actors/client/README.md")]
+    public void Example_in_the_README_matches_its_original(string pattern, string original) =>
+        Assert.Contains(
+            Assert.Single(Regex.Matches(Read("README.md"), pattern)).Groups[1].Value,
+            Read(original),
+            StringComparison.Ordinal
+        );
+
     [Fact]
     public void Symptoms_on_the_troubleshooting_page_occur_in_the_source()
     {
