@@ -113,6 +113,8 @@ internal sealed class Plugin
         var bandwidth = RequestedBandwidth.Read(_configuration);
         var ips = Ipam is null ? RequestedIps.Read(_configuration, _call.Args) : new RequestedIps([]);
         var mac = RequestedMac.Read(_configuration, _call.Args, () => IsMacvlan(expected));
+        if (_configuration.Root.Get("bcqueuelen") is not null)
+            Warn("bcqueuelen has no effect. Links have the kernel's default queue for broadcasts");
         var ipam = Ipam;
         var ipamResult =
             ipam is not null ? AllocateAddresses(ipam)

@@ -11,7 +11,7 @@ internal static class WhoisCommand
     {
         var text = Flags.Ref(
             "ADDRESS|NAME",
-            "An IP address or prefix, or the name, alias or ID of a container, pod or endpoint"
+            "An IP address, prefix or MAC address, or the name, alias or ID of a container, pod or endpoint"
         );
         var at = TimeFlags.CreatePeriod("--at", "Only show endpoints that existed at this time or in this period");
         var limit = CreateLimitOption();

@@ -105,7 +105,7 @@ const VIEWS = {
         endpoint.stale ? el('p', { class: 'note' }, sign('doubt'), ` Stale: this is the last state received from ${endpoint.host}.`) : null,
         endpoint.reason ? el('p', { class: 'is-bad' }, sign('cut'), ` ${endpoint.reason}`) : null,
         facts([['Id', endpoint.id], ['Name in ipvland', ownName(endpoint)], ['Host', isLocal ? '' : link(`host/${endpoint.hostId}`, endpoint.host)], ['Network', link(`network/${endpoint.networkId}`, endpoint.network)], ['Addresses', endpoint.addresses.join(', ')], ['Service addresses', endpoint.serviceAddresses?.join(', ') ?? ''], ['State', endpoint.state], ['Sandbox', endpoint.sandbox],
-          ['Runtime', names.runtime], ['Container ID', names.containerId], ['Compose project', names.project], ['Compose service', names.service], ['Aliases', names.aliases?.join(', ')]]),
+          ['MAC address', endpoint.mac], ['Runtime', names.runtime], ['Container ID', names.containerId], ['Compose project', names.project], ['Compose service', names.service], ['Aliases', names.aliases?.join(', ')]]),
       ],
       ...(isLocal ? { journals: journalsOf('endpoint', id, model) } : { elsewhere: endpoint.host }),
     };
