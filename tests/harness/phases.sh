@@ -127,12 +127,12 @@ phase_native() {
   run_suite native 1 out/native/IpvlanActors.Tests.Native "$@"
 }
 
-# This test needs a kernel that lacks a module, so it is skipped in lab kernels.
+# These tests need a kernel that lacks a module, so they are skipped in lab kernels.
 phase_missing-modules() {
   if kernel_has_ipvlan; then
     skip_suite missing-modules "needs a kernel that lacks a module"
   else
-    run_suite missing-modules 1 dotnet "$LAB_PROGRAM" Probe_suggests_modprobe
+    run_on_this_kernel missing-modules Probe_suggests_modprobe Example_of_the_run_script
   fi
 }
 

@@ -1,0 +1,40 @@
+using IpvlanActors.Netlink.Namespaces;
+using IpvlanActors.Tests.Lab.Kernel;
+using IpvlanActors.Tests.Lab.Support;
+using Xunit;
+
+namespace IpvlanActors.Tests.Lab.Macvlan;
+
+public sealed class KernelWithoutIpvlanTests
+{
+    [OnlyMacvlanFact]
+    public async Task Example_of_the_run_script_works_and_status_offers_macvlan()
+    {
+        var script = await File.ReadAllLinesAsync(Path.Combine(Machine.Repository, "host", "run"));
+        var example = script
+            .Single(line => line.Contains("ipvlanctl network create", StringComparison.Ordinal))
+            .Split("network create ")[1]
+            .Replace("${PARENT:-eth0}", "eth0", StringComparison.Ordinal)
+            .Replace("$TYPE", "link=macvlan", StringComparison.Ordinal);
+        await using var underlay = await Underlay.Create(("host", ["192.168.1.250/24"]));
+        await using var host = LabHost.On(underlay.Hosts[0], new("h1"));
+        await host.Daemon.Start();
+        await host.WaitForProblem("only to networks with '-o link=macvlan'");
+
+        await host.CreateNetwork(example);
+
+        await (await host.RunContainer("ipnet110")).AssertCanPing(await host.RunContainer("ipnet110"));
+        Assert.Equal("ready", (await host.Ctl.Status()).State);
+    }
+
+    private sealed class OnlyMacvlanFactAttribute : FactAttribute
+    {
+        public OnlyMacvlanFactAttribute() =>
+            Skip = Requires.GetSkipReason(Needs.Root)
+                ?? (
+                    KernelProbe.Run() is { Ipvlan: false, MacvlanProblem: null }
+                        ? null
+                        : "needs a kernel with macvlan, but no ipvlan"
+                );
+    }
+}

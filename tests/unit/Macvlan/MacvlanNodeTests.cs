@@ -1,0 +1,57 @@
+using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Networks;
+using IpvlanActors.Runtime.Commands;
+using IpvlanActors.Runtime.State;
+using IpvlanActors.Tests.Unit.Runtime;
+using IpvlanActors.Tests.Unit.Support;
+using Xunit;
+
+namespace IpvlanActors.Tests.Unit.Macvlan;
+
+/// <summary>Tests how a node chooses MAC addresses, in the fake kernel.</summary>
+public sealed class MacvlanNodeTests : IAsyncLifetime
+{
+    private const string Fixed = "02:00:5e:00:53:02";
+
+    private static readonly (string, string)[] Options = [("parent", "eth0"), ("link", "macvlan")];
+    private readonly TestHost _host = new();
+    private TestNode _node = null!;
+
+    public async Task InitializeAsync() => _node = await _host.Start();
+
+    public Task DisposeAsync() => _host.DisposeAsync().AsTask();
+
+    [Fact]
+    public async Task Fixed_address_is_free_once_its_container_is_gone_and_is_not_remembered()
+    {
+        await _node.Create("lan", "10.9.0.0/24", Options);
+        var derived = (await _node.AssertSuccess<EndpointReply>(Join("a", null))).Mac;
+        await _node.AssertSuccess<EndpointReply>(new RemoveEndpointCommand("a"));
+        var again = new JoinEndpointCommand("lan", "a", "a", null, null, "eth0");
+        await _node.AssertSuccess<EndpointReply>(again with { Spec = new() { Mac = Fixed } });
+        var second = Join("b", Fixed);
+        var refusal = await _node.AssertRefusedWithoutChanges(second);
+        Assert.Contains("in use by endpoint a on this host", refusal.Text, StringComparison.Ordinal);
+
+        _host.EndContainer("a");
+        Assert.Equal(Fixed, (await _node.AssertSuccess<EndpointReply>(second)).Mac);
+        await _node.AssertSuccess<EndpointReply>(new RemoveEndpointCommand("b"));
+
+        Assert.Equal(derived, (await _node.AssertSuccess<EndpointReply>(Join("a", null))).Mac);
+    }
+
+    [Fact]
+    public void Network_is_refused_while_a_host_is_too_old()
+    {
+        var request = TestNode.BuildCreate("lan", "10.9.0.0/24", Options).Request;
+        var models = new ReadModels(new HostViewStore(HostView.Empty));
+        models.Writers.Cluster.Current = new([new(Domains.HostB, "b:1", "Up", true, false, false)], null);
+
+        var refusal = OptionSupport.Check(null, NetworkSpecReader.Read(request).Spec!, models);
+
+        Assert.StartsWith("link=macvlan requires version 1.2", refusal?.Text, StringComparison.Ordinal);
+    }
+
+    private JoinEndpointCommand Join(string name, string? mac) =>
+        new("lan", _host.Container(name), name, null, null, "eth0") { Spec = new() { Mac = mac } };
+}
