@@ -110,6 +110,7 @@ internal static class HealthChecks
             .. Feature.All.SelectMany(f => f.CheckMachine(Files, view)),
             .. PodmanChecks.Check(Files, view, Environment.MachineName, rules),
             .. DockerChecks.CheckPublishedPorts(view),
+            .. DockerChecks.CheckMacAddresses(view),
             .. KubernetesChecks.Check(Files, view, watchesPolicies: settings.Kubernetes?.EnforcesPolicies == true),
             .. KubernetesChecks.CheckProxyMode(Files, view),
             .. settings.Kubernetes is null ? [] : KubernetesChecks.CheckPlugin(Files, view),

@@ -32,6 +32,34 @@ public sealed class MacvlanDockerTests(DockerHostFixture fixture) : DockerHostTe
         await AssertRejected($"run -d --network lan --mac-address {Fixed} {Shell}", $"MAC address {Fixed} is in use");
     }
 
+    [DhcpDockerFact]
+    public async Task Containers_that_start_together_are_told_apart_by_their_exposed_ports()
+    {
+        await using var server = new DhcpLan(Router);
+        await server.StartDnsmasq();
+        await Docker.RunChecked(
+            "network create -d ipvland --ipam-driver null -o parent=eth0 -o link=macvlan -o addresses=dhcp lan"
+        );
+        await Docker.RunChecked($"run -d --name web --network lan --restart always --expose 80 {Shell}");
+        await Docker.RunChecked($"run -d --name dns --network lan --restart always --expose 53/udp {Shell}");
+        await Docker.RunChecked($"run -d --name job --network lan --restart always {Shell}");
+        var before = await GetMacs();
+
+        await Docker.RunChecked("kill web dns job");
+        await Task.WhenAll(
+            Docker.RunChecked("start web"),
+            Docker.RunChecked("start dns"),
+            Docker.RunChecked("start job")
+        );
+        Assert.Equal(before, await GetMacs());
+
+        await Docker.Stop();
+        await Docker.Start();
+        Assert.Equal(before, await GetMacs());
+
+        Task<string[]> GetMacs() => Task.WhenAll(Docker.GetMac("web"), Docker.GetMac("dns"), Docker.GetMac("job"));
+    }
+
     /// <summary>The networks in the documentation of Docker's macvlan driver must give the same result.</summary>
     [DockerTheory]
     [Trait("run", "full")]

@@ -179,6 +179,19 @@ public sealed class ContainerIdentityTests : DockerPluginTestBase
         await Eventually.True(() => !UnusedReservations.Any(), "the report ends");
     }
 
+    [Fact]
+    public async Task Doctor_reports_the_temporary_MAC_address_of_an_unknown_container()
+    {
+        await StartWithLease(("link", "macvlan"));
+        await Name('1', "web");
+
+        Assert.Contains(
+            "container web has the temporary MAC address 6e:",
+            Assert.Single(DockerChecks.CheckMacAddresses(Node.View)).Text,
+            StringComparison.Ordinal
+        );
+    }
+
     private async Task<FakeEngine> StartEngine(TimeSpan timeout)
     {
         var engine = await FakeEngine.Start(Id('a'));
@@ -204,9 +217,9 @@ public sealed class ContainerIdentityTests : DockerPluginTestBase
         return engine;
     }
 
-    private async Task StartWithLease()
+    private async Task StartWithLease(params (string, string)[] options)
     {
-        var network = Network('a', "0.0.0.0/0", "null", ("parent", "eth0"), ("addresses", "dhcp"));
+        var network = Network('a', "0.0.0.0/0", "null", [("parent", "eth0"), ("addresses", "dhcp"), .. options]);
         await CallOk("NetworkDriver.CreateNetwork", network);
         await CallOk("NetworkDriver.CreateEndpoint", Endpoint('a', '1', ""));
         await CallOk("NetworkDriver.Join", Join('a', '1'));

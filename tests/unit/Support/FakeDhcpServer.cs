@@ -17,8 +17,7 @@ internal sealed class FakeDhcpServer
     /// <summary>Offsets in a frame whose options begin with the type, the identifier and any address.</summary>
     private const int TransactionOffset = 46,
         ClientAddressOffset = 54,
-        TypeOffset = 284,
-        ThirdOptionOffset = 310;
+        TypeOffset = 284;
 
     private readonly Dictionary<uint, string> _offers = [];
     private volatile string? _refusedClient;
@@ -48,10 +47,11 @@ internal sealed class FakeDhcpServer
         if (IsSilent)
             return null;
         var transaction = BinaryPrimitives.ReadUInt32BigEndian(frame.AsSpan(TransactionOffset));
-        var isRequested = frame[ThirdOptionOffset] == (byte)DhcpOption.RequestedAddress;
-        var offset = isRequested ? ThirdOptionOffset + 2 : ClientAddressOffset;
+        var third = TypeOffset + 3 + frame[TypeOffset + 2];
+        var isRequested = frame[third] == (byte)DhcpOption.RequestedAddress;
+        var offset = isRequested ? third + 2 : ClientAddressOffset;
         var address = Ip.FromNetworkBytes(frame.AsSpan(offset, 4)).ToString();
-        var client = Convert.ToHexString(frame.AsSpan((TypeOffset + 1)..ThirdOptionOffset));
+        var client = Convert.ToHexString(frame.AsSpan((TypeOffset + 1)..third));
         switch ((DhcpMessageType)frame[TypeOffset])
         {
             case DhcpMessageType.Discover when client == _refusedClient && Substitute is { } substitute:
@@ -79,7 +79,7 @@ internal sealed class FakeDhcpServer
     private bool HasReservedName(byte[] frame) =>
         ReservedName is { } name
         && frame
-            .AsSpan(ThirdOptionOffset)
+            .AsSpan(TypeOffset)
             .IndexOf([(byte)DhcpOption.HostName, (byte)name.Length, .. Encoding.ASCII.GetBytes(name)]) >= 0;
 
     private string ChooseAddress(uint transaction)

@@ -1,5 +1,4 @@
 using IpvlanActors.Daemon.Health;
-using IpvlanActors.Daemon.Http;
 using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Macvlan;

@@ -1,4 +1,5 @@
 using IpvlanActors.Daemon.Health;
+using IpvlanActors.Domain.Macvlan;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Runtimes;
 
@@ -23,6 +24,19 @@ internal static class DockerChecks
                 ? "Compose derives such names from the project, so they are not shared even if the file sets them. "
                     + $"To share the network, give it a 'name' that does not start with '{project}_', and re-create it."
                 : "If they should be one network, give both the same options, and re-create them."
+        );
+
+    /// <summary>Finds containers whose MAC address is not derived from their identity, which was unknown.</summary>
+    public static IEnumerable<HealthCondition> CheckMacAddresses(HostView view) =>
+        from endpoint in view.Endpoints.Values
+        let spec = view.Networks.GetValueOrDefault(endpoint.Network)?.Spec
+        where endpoint.IsHandedOver && spec is { IsMacvlan: true }
+        where endpoint.Spec.Mac == MacRules.GetUnique(endpoint.Endpoint, spec)
+        select CheckResult.Warning(
+            "docker",
+            $"container {endpoint.Names.GetDisplayName(endpoint.Name)} has the temporary MAC address "
+                + $"{endpoint.Spec.Mac}, because ipvland could not tell which container was starting",
+            "Give it a fixed MAC address, or restart it alone to get its usual one."
         );
 
     public static IEnumerable<HealthCondition> CheckPublishedPorts(HostView view) =>

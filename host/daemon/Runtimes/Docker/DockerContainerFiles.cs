@@ -29,6 +29,21 @@ internal sealed class DockerContainerFiles(string cache)
     public string? ReadHostName(string id) =>
         Read(Path.Combine(GetDirectory(), id, ConfigFile), StoredJson.Default.StoredContainer).Config?.Hostname;
 
+    /// <summary>Returns whether dockerd could list exactly these exposed ports for a container.</summary>
+    /// <remarks>Whether it includes published ports and ranges depends on its version.</remarks>
+    public bool MayExpose(string id, IReadOnlySet<string> ports)
+    {
+        var directory = Path.Combine(GetDirectory(), id);
+        var config = Read(Path.Combine(directory, ConfigFile), StoredJson.Default.StoredContainer).Config;
+        var exposed = (config?.ExposedPorts ?? []).Keys;
+        var published = (ReadHostConfig(directory).PortBindings ?? []).Keys;
+        return !exposed.Concat(published).All(IsSinglePort)
+            || (ports.IsSupersetOf(exposed) && ports.IsSubsetOf(exposed.Concat(published)));
+
+        static bool IsSinglePort(string port) =>
+            port.Split('/') is [[not '0', ..] number, "tcp" or "udp" or "sctp"] && number.All(char.IsAsciiDigit);
+    }
+
     /// <summary>Lists the containers that a starting dockerd may have yet to connect to a network.</summary>
     /// <param name="network">Docker's ID for the network.</param>
     /// <param name="fits">Selects containers by their settings for the network.</param>
@@ -39,10 +54,11 @@ internal sealed class DockerContainerFiles(string cache)
         let container = Read(file, StoredJson.Default.StoredContainer)
         where
             container.GetEndpoints(network).Any(fits)
-            && container.AwaitsRestart(
-                Read(Path.Combine(directory, "hostconfig.json"), StoredJson.Default.DockerHostConfig).RestartPolicy
-            )
+            && container.AwaitsRestart(ReadHostConfig(directory).RestartPolicy)
         select new StartingContainer(Path.GetFileName(directory), container.Name?.TrimStart('/') ?? "");
+
+    private static DockerHostConfig ReadHostConfig(string directory) =>
+        Read(Path.Combine(directory, "hostconfig.json"), StoredJson.Default.DockerHostConfig);
 
     private string GetDirectory() =>
         _root is { Length: > 0 } root

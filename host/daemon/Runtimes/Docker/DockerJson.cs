@@ -66,6 +66,7 @@ internal sealed partial class DockerJson : JsonSerializerContext
 {
     private const string Generic = "com.docker.network.generic";
     private const string PortMap = "com.docker.network.portmap";
+    private const string Exposed = "com.docker.network.endpoint.exposedports";
     private const string Internal = "com.docker.network.internal";
 
     /// <summary>Returns the options passed with <c>-o key=value</c>.</summary>
@@ -107,6 +108,12 @@ internal sealed partial class DockerJson : JsonSerializerContext
                     .Select(p => Format(p, $"{HostPortChoice.DefaultRange}:")),
             ]
             : [];
+
+    /// <summary>Returns the exposed ports, such as <c>80/tcp</c>, or null if the call does not list them.</summary>
+    public static HashSet<string>? ExposedPorts(IReadOnlyDictionary<string, JsonElement>? options) =>
+        options?.GetValueOrDefault(Exposed) is { ValueKind: JsonValueKind.Array } ports
+            ? [.. ports.Deserialize(Default.IReadOnlyListPortBinding)!.Select(p => Format(p, anyPort: ""))]
+            : null;
 
     /// <summary>Returns the address part of a port mapping, including its colon.</summary>
     public static string FormatHostAddress(string? address) =>

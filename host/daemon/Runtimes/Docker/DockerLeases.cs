@@ -79,7 +79,10 @@ internal sealed class DockerLeases(DockerCommands commands, StartingContainers? 
     {
         if (ReadName(call) is { } name)
             return (ContainerIdentity.OfDocker(name), null);
-        return starting is not null && await starting.Identify(call.NetworkID, FitsRequest, _ => true) is { } container
+        var exposed = DockerJson.ExposedPorts(call.Options);
+        return
+            starting is not null
+            && await starting.Identify(call.NetworkID, FitsRequest, _ => true, exposed) is { } container
             ? (ContainerIdentity.OfDocker(container.Name), starting.FindHostName(container))
             : default;
 

@@ -221,7 +221,9 @@ internal sealed class IpamDriver(
             !isMacvlan
             && (requested is not null || !state.Remembered.NewestFirst.Any(r => ContainerIdentity.IsDocker(r.Identity)))
         )
+        {
             return null;
+        }
 
         var container = await starting.Identify(binding.Key, FitsRequest, candidate =>
             isMacvlan || IsRemembered(candidate)

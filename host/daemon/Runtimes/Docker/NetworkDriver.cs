@@ -358,12 +358,13 @@ internal sealed class NetworkDriver(
         var text = StripPrefixLength(call.Interface?.Address) ?? StripPrefixLength(call.Interface?.AddressIPv6);
         Ip? address = Ip.TryParse(text, out var ip) ? ip : null;
 
-        // ipvland's IPAM driver has already looked for the container, and remembers it with the reservation.
+        // If ipvland's IPAM driver has identified the container, it remembers that with the reservation.
         var reservation = address is null ? null : network.FindReservation(ip);
+        var known = network.Remembered.Find(ip) is { } entry && entry.Endpoint == reservation ? entry.Identity : null;
         (string? Identity, string? HostName)? container =
             requested is not null ? null
-            : reservation is null || DockerLeases.ReadName(call) is not null ? await leases.Identify(call)
-            : (network.Remembered.Find(ip) is { } entry && entry.Endpoint == reservation ? entry.Identity : null, null);
+            : known is null || DockerLeases.ReadName(call) is not null ? await leases.Identify(call)
+            : (known, null);
         var request = new MacRequest(network.Network, ToEndpointId(call.EndpointID), requested, container?.Identity)
         {
             Address = address,

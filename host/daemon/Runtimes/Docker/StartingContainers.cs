@@ -35,23 +35,37 @@ internal sealed class StartingContainers(DockerApi api, DockerContainerFiles fil
     /// <param name="network">Docker's ID for the network.</param>
     /// <param name="fitsRequest">Whether a container with these settings would cause this call.</param>
     /// <param name="isRelevant">Whether a name affects the result. If no candidate's does, none is inspected.</param>
+    /// <param name="exposed">The container's exposed ports, such as <c>80/tcp</c>, if the call lists them.</param>
     public async Task<StartingContainer?> Identify(
         string network,
         Func<DockerEndpoint, bool> fitsRequest,
-        Func<string, bool> isRelevant
+        Func<string, bool> isRelevant,
+        IReadOnlySet<string>? exposed = null
     )
     {
         try
         {
-            var container = await FindAtStartup(network, fitsRequest) is (true, var restarting)
+            var container = await FindAtStartup(network, fitsRequest, FitsPorts) is (true, var restarting)
                 ? restarting
-                : await FindByElimination(network, fitsRequest, isRelevant);
+                : await FindByElimination(network, fitsRequest, FitsPorts, isRelevant);
             return container is not null && NameSyntax.IsValid(container.Name) ? container : null;
         }
         catch (Exception e) when (IsQueryFailure(e))
         {
             log.Info("failed to identify the container that requests an address: {Cause}", e.Message);
             return null;
+        }
+
+        bool FitsPorts(StartingContainer container)
+        {
+            try
+            {
+                return exposed is null || files.MayExpose(container.Id, exposed);
+            }
+            catch (Exception e) when (IsQueryFailure(e))
+            {
+                return true;
+            }
         }
     }
 
@@ -80,13 +94,14 @@ internal sealed class StartingContainers(DockerApi api, DockerContainerFiles fil
     /// <summary>Until dockerd serves its API, only a restart policy can start a container.</summary>
     private async Task<(bool IsStartup, StartingContainer? Container)> FindAtStartup(
         string network,
-        Func<DockerEndpoint, bool> fitsRequest
+        Func<DockerEndpoint, bool> fitsRequest,
+        Func<StartingContainer, bool> fitsPorts
     )
     {
         var startup = _startup;
         if (startup.IsCompleted)
             return (false, null);
-        if (files.ListAwaitingRestart(network, fitsRequest).Take(2).ToList() is not [var only])
+        if (files.ListAwaitingRestart(network, fitsRequest).Where(fitsPorts).Take(2).ToList() is not [var only])
             return (true, null);
 
         // If the API has just started, this call may come from a user's request that was queued along with the ping.
@@ -97,6 +112,7 @@ internal sealed class StartingContainers(DockerApi api, DockerContainerFiles fil
     private async Task<StartingContainer?> FindByElimination(
         string networkId,
         Func<DockerEndpoint, bool> fitsRequest,
+        Func<StartingContainer, bool> fitsPorts,
         Func<string, bool> isRelevant
     )
     {
@@ -110,6 +126,8 @@ internal sealed class StartingContainers(DockerApi api, DockerContainerFiles fil
             .Where(c => c.Name is not null && !connected.Contains(c.Name) && MayConnect(c, network, fitsRequest))
             .Select(c => new StartingContainer(c.Id, c.Name!))
             .ToList();
+        if (candidates.Count > 1)
+            candidates.RemoveAll(c => !fitsPorts(c));
         if (candidates is [var only])
             return only;
 
