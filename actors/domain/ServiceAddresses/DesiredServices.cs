@@ -87,7 +87,10 @@ public sealed record DesiredServices(ServiceObjects Objects) : IDesiredFeature
         {
             if (ServiceAddressOption.IsRouted(network.Spec!))
                 yield return DesiredKernel.GetUnreachableRoute(Prefix.Single(address));
-            if (network.Spec!.HasHostAccess && HostEndpoint.IsJoined(network, view))
+
+            // With SLAAC, the host's link has IPv6 disabled.
+            var isCovered = address.IsV4 || network.Spec!.GetSubnets(IpFamily.V6).Any();
+            if (isCovered && network.Spec!.HasHostAccess && HostEndpoint.IsJoined(network, view))
                 yield return HostEndpoint.RouteTo(network.Network, address);
         }
     }

@@ -25,8 +25,9 @@ public sealed class CombinedServiceAddressTests : ServiceTestBase
         await using var server = new DhcpLan(router);
         await server.StartDnsmasq();
         using var advertiser = await router.StartAdvertising(H1, H2);
-        await CreateNetwork($"{Option} -o addresses=dhcp -o addresses6=slaac lan");
+        await CreateNetwork($"{Option} -o addresses=dhcp -o addresses6=slaac -o host_access=true lan");
         await AssertMoves(Join, router);
+        Assert.DoesNotContain("ih-", await H1.Ctl.RunChecked("status"), StringComparison.Ordinal);
     }
 
     [LabFact]
