@@ -17,7 +17,8 @@ public static class SlaacConditions
             if (network.Spec is not { UsesSlaac: true } spec)
                 continue;
             var names = view.GetEndpoints(id)
-                .Where(e => e is { IsJoined: true, Slaac: not null } && now - e.Joined > Grace)
+                .Where(e => e is { IsJoined: true, Slaac: not null })
+                .Where(e => now - (e.IsHandedOver ? e.Created : e.Joined) > Grace)
                 .Where(e => e.Slaac!.All.All(a => a.Address.IsLinkLocal))
                 .Select(e => e.Names.GetDisplayName(e.Name))
                 .Order(StringComparer.Ordinal)

@@ -175,6 +175,16 @@ public sealed class SlaacWatcherTests
         Run(1);
     }
 
+    [Fact]
+    public void Docker_container_has_15_seconds_to_receive_a_prefix()
+    {
+        var endpoint = Replay(Created(), HandOver()) with { Slaac = Select(LinkLocal) };
+        var view = _view.With(endpoint.Endpoint, endpoint);
+
+        Assert.Empty(SlaacConditions.Evaluate(view, endpoint.Created.AddSeconds(14)));
+        Assert.Single(SlaacConditions.Evaluate(view, endpoint.Created.AddSeconds(16)));
+    }
+
     private EndpointHandedOver HandOver()
     {
         var handedOver = new EndpointHandedOver(At(), Netns with { Inode = 0 }, Link("iv-1"), true);
