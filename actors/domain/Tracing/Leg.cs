@@ -247,6 +247,15 @@ internal sealed class Leg(TraceEnd from, EndState state, TraceEnd to, bool isRet
     {
         if (state.NatUplink is { } uplink)
             return $"Check that {uplink} on {from.Host} is connected to the right segment.";
+        if (SharesParent && state.Flag == IpvlanFlag.Vepa)
+            return $"In vepa mode, the switch must send packets back to {state.ParentName}. Enable hairpin mode there.";
+        return state.IsMacvlan
+            ? $"{DescribeSwitches()} Run 'ipvlanctl doctor' on {from.Host} to check for a MAC address filter."
+            : DescribeSwitches();
+    }
+
+    private string DescribeSwitches()
+    {
         var ports = to.IsContainer && to.Host != from.Host ? $"{from.Host} and {to.Host}" : from.Host;
         if (state.Parent is { Vlan: > 0 and var vlan })
             return $"Allow VLAN {vlan} on the switch ports of {ports}, and on every trunk along the path.";

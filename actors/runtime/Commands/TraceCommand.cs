@@ -115,11 +115,25 @@ public sealed record TraceCommand(string From, string To, int? Port = null)
             ClientReplies.ToProto
         );
 
+    /// <summary>A join is acknowledged shortly before the directory lists its endpoint.</summary>
+    private static ImmutableArray<DirectoryEntry> FindUnpublished(string text, HostView view) =>
+        [
+            .. from endpoint in view.Endpoints.Values
+            where view.Host.Id is not null
+            where
+                Ip.TryParse(text, out var address)
+                    ? endpoint.Addresses.Any(a => a.Address == address)
+                    : endpoint.Names.Matches(text, endpoint.Name)
+            select DirectoryEntry.From(view.Host.Id!.Value, endpoint, view.Host.BootId),
+        ];
+
     private (TraceSelection? Selection, Refusal? Refusal) Select(IClusterModels models)
     {
         var directory = models.Directory.Current;
         return TraceSelection.Select(From, To, text =>
-            Ip.TryParse(text, out var address) ? Find(address) : directory.FindByName(text)
+            (Ip.TryParse(text, out var address) ? Find(address) : directory.FindByName(text)) is [_, ..] found
+                ? found
+                : FindUnpublished(text, models.View.Current)
         );
 
         // With NAT, a service address belongs to the host.

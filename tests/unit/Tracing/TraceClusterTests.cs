@@ -43,6 +43,10 @@ public sealed class TraceClusterTests : ClientClusterTestBase
             (trace.From.Host, trace.To.Host, trace.To.Network, trace.To.Address)
         );
         Assert.Null((await TraceAs(new("ci") { Networks = ["we*"] })).Refusal);
+
+        // The directory does not list a new endpoint yet.
+        await Join("h2", "c4");
+        Assert.Equal("h2", (await Client.On("h2").Trace("c4", "c3")).From.Host);
     }
 
     [Fact]
