@@ -93,6 +93,14 @@ internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<Doc
             );
         }
 
+        if (parent.Contains('.', StringComparison.Ordinal))
+        {
+            Notes.Add(
+                $"if Docker created {parent}, it deletes that link. ipvland re-creates it, but you must restore the "
+                    + "addresses, routes and links that you added to it, such as one that reaches the containers"
+            );
+        }
+
         var options = source.Options!.Where(o => KeepOption(o.Key, o.Value)).ToDictionary();
         if (IsMacvlan)
             options[MacvlanOptions.Link.Key] = MacvlanOptions.Macvlan;
@@ -215,9 +223,11 @@ internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<Doc
         if (IsMacvlan && FindMac(endpoint, dockerVersion) is { } mac)
         {
             if (!IsBuiltIn(network.Driver))
+            {
                 Notes.Add(
                     $"Docker's driver may replace MAC address {mac} of container {name}. Re-create it to set that"
                 );
+            }
 
             // Docker 26 ignores the field when it connects a container, but keeps a driver option.
             settings = settings with

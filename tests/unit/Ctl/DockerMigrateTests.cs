@@ -49,7 +49,8 @@ public sealed class DockerMigrateTests : IAsyncLifetime
     {
         var result = await Migrate();
 
-        Assert.Equal((0, "", Steps), (result.Code, result.Error, _docker.Changes));
+        Assert.Equal((0, Steps), (result.Code, _docker.Changes));
+        Assert.Matches("^ipvlanctl: note: if Docker created eth0.20, .*\n$", result.Error);
         AssertUses("ipvland");
         Assert.Matches(@"\nweb +running +10\.1\.0\.2 +www +\d+\.\d\d s\n", result.Out);
         Assert.Matches(@"\njob +stopped +10\.1\.0\.7 +cron +-\n", result.Out);
@@ -59,8 +60,10 @@ public sealed class DockerMigrateTests : IAsyncLifetime
     [Fact]
     public async Task Dry_run_lists_the_containers_and_changes_nothing()
     {
-        var report = JsonNode.Parse((await Migrate("--dry-run --format json")).Out)!;
+        var result = await Migrate("--dry-run --format json");
+        var report = JsonNode.Parse(result.Out)!;
 
+        Assert.Contains("if Docker created eth0.20, it deletes that link", result.Error, StringComparison.Ordinal);
         Assert.Equal(("planned", 0), ((string?)report["result"], _docker.Changes));
         Assert.Equal(["db", "job", "web"], report["containers"]!.AsArray().Select(c => (string?)c!["name"]));
         Assert.Single(_docker.Networks);
