@@ -1,3 +1,5 @@
+using IpvlanActors.Domain.Macvlan;
+
 namespace IpvlanActors.Domain.Encryption;
 
 /// <summary>Declares and validates the <c>encrypted</c> option.</summary>
@@ -31,7 +33,9 @@ public static class EncryptionOption
             yield return Refuse("an isolated network has no traffic between hosts. Remove the option, or add a parent");
         else if (parents.InContainer)
             yield return Refuse("with parent_in=container, traffic bypasses the host. Remove one of the two options");
-        if (NetworkOptions.Mode.GetValue(options) == "l2")
+        if (MacvlanOptions.IsUsed(options))
+            yield return Refuse("it requires a routed network, which link=macvlan cannot be. Remove one of the two");
+        else if (NetworkOptions.Mode.GetValue(options) == "l2")
             yield return Refuse("it requires a routed network. Add '-o ipvlan_mode=l3' or '-o nat=on'");
         else if (NetworkOptions.Flag.GetValue(options) == "vepa" && !NetworkOptions.Nat.IsEnabled(options))
             yield return Refuse("ipvlan_flag=vepa sends local traffic to the switch. Remove it, or add '-o nat=on'");

@@ -49,7 +49,10 @@ public sealed record CreateEndpointCommand(
             && context.Models.GetSpec(id) is { } spec
             && MacRules.Check(Mac, spec, null) is { } unfit
         )
+        {
             return unfit;
+        }
+
         var request = EndpointRequestReader.Read(this, id);
         if (request.Refused is { } invalid)
             return invalid;

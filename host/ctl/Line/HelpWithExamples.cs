@@ -57,7 +57,10 @@ internal sealed class HelpWithExamples : SynchronousCommandLineAction
         foreach (
             var verb in parseResult.CommandResult.Command.Subcommands.OfType<Verb>().Where(v => v.Heading is not null)
         )
+        {
             text = text.Replace($"\n  {verb.Name} ", $"\n\n{verb.Heading}:\n  {verb.Name} ", StringComparison.Ordinal);
+        }
+
         output.Write(text);
         return code;
     }

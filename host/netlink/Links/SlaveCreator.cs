@@ -119,6 +119,11 @@ internal sealed class SlaveCreator(NetlinkConnection connection, ParentModeGuard
         }
 
         var fault = createFailure?.ToFault(KernelText.AddSlave(slave));
+        if (fault is { Errno: Errno.EOPNOTSUPP } && !slave.IsMacvlan)
+        {
+            return fault with { SuggestedFix = "Run 'modprobe ipvlan', or use an L2 network with '-o link=macvlan'." };
+        }
+
         if (createFailure is { IsReplyLost: false })
         {
             var socket = slave.IsParentInSandbox ? creation.Socket : null;

@@ -40,7 +40,7 @@ public sealed class LanTests(TwoHostCluster cluster) : ClusterTestBase<TwoHostCl
         await H1.CreateNetwork("--subnet=10.80.0.0/24 -o parent=eth0 lan");
 
         await (await H1.RunContainer("lan")).AssertAddresses("10.80.0.3/24");
-        await H1.AssertJoinRefused("lan --ip 10.80.0.2", $"the ipvlan link other0 in {foreign.Path}");
+        await H1.AssertJoinRefused("lan --ip 10.80.0.2", $"the link other0 in {foreign.Path}");
         await foreign.Ip("link del other0");
         await (await H1.RunContainer("lan --ip 10.80.0.2")).AssertAddresses("10.80.0.2/24");
     }

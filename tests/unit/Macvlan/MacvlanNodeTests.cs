@@ -1,6 +1,5 @@
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Networks;
-using IpvlanActors.Runtime.Commands;
 using IpvlanActors.Runtime.State;
 using IpvlanActors.Tests.Unit.Runtime;
 using IpvlanActors.Tests.Unit.Support;

@@ -219,7 +219,7 @@ public sealed class LanAddressCheckTests : IAsyncLifetime
 
         _host.Kernel.ForeignLinkAddresses = [I("fd00:1::5")];
         var refusal = await _node.AssertRefused(join);
-        Assert.Contains("fd00:1::5 is used by the ipvlan link foreign0", refusal.Text, StringComparison.Ordinal);
+        Assert.Contains("fd00:1::5 is used by the link foreign0", refusal.Text, StringComparison.Ordinal);
         var scan = Assert.Single(_host.Kernel.LocalScans, s => s.Addresses.Contains(I("fd00:1::5")));
         Assert.Contains(I("10.1.0.5"), scan.Addresses);
 
