@@ -37,15 +37,13 @@ public static class TenantExtensions
                 }
             );
 
-    // Of two nodes, neither is a majority, so each continues without the other. Two instances of the actor do no harm,
-    // because ipvland holds all of its state. The larger frame lets a view of thousands of containers reach the other.
+    // Akka's default split brain resolver keeps the majority, so it takes three nodes to survive the loss of one.
+    // The larger frame lets a view of thousands of containers reach another node.
     // With passive connections, Akka can stop reading from a node that restarts immediately, so that it never joins.
     private static string CreateConfig(int port) =>
         $$"""
             akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}} }
             akka.remote.dot-netty.tcp.maximum-frame-size = 10 MiB
             akka.remote.use-passive-connections = off
-            akka.cluster.downing-provider-class = "Akka.Cluster.AutoDowning, Akka.Cluster"
-            akka.cluster.auto-down-unreachable-after = 2s
             """;
 }

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Clients;
 
-/// <summary>Runs the sample as an Akka cluster of two nodes.</summary>
+/// <summary>Runs the sample as an Akka cluster of three nodes.</summary>
 [Trait("run", "by name")]
 public sealed class SampleClusterTests() : ReachableCluster(3)
 {
@@ -17,10 +17,13 @@ public sealed class SampleClusterTests() : ReachableCluster(3)
         await first.WaitUntilListening();
         await using var second = new SampleNode(Profile, $"--Seed={first.NodePort}");
         await second.WaitUntilListening();
+        await using var third = new SampleNode(Profile, $"--Seed={first.NodePort}");
+        await third.WaitUntilListening();
         foreach (var host in Hosts)
             await Attach(second, 1, host);
         await AssertView(first, await List(Hosts));
         await AssertView(second, await List(Hosts));
+        await AssertView(third, await List(Hosts));
 
         var kept = await List([H1]);
         await Task.WhenAll(first.Kill(), H1.Daemon.Kill());
