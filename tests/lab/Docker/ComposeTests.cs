@@ -14,14 +14,20 @@ public sealed partial class ComposeTests() : DockerClusterTestBase(autoCreate: t
     {
         var manual = await File.ReadAllTextAsync("host/manual/docker.md");
         await H1.Ctl.RunChecked(CreateCommandPattern().Match(manual).Groups["words"].Value);
-        foreach (var host in Hosts)
+        const string External = "networks: {shop: {external: true}}";
+        Assert.Contains(External, manual, StringComparison.Ordinal);
+        foreach (var (host, services) in new[] { (H1, "db web"), (H2, "worker") })
         {
             await WaitForDockerNetwork(host, "shop");
             await File.WriteAllTextAsync(
                 host.Docker!.ComposeFile,
-                ComposeFilePattern(host.Name).Match(manual).Groups["file"].Value
+                $$"""
+                x-service: &service {image: alpine, command: sleep 1d, networks: [shop]}
+                services: {db: *service, web: *service, worker: *service}
+                {{External}}
+                """
             );
-            await host.Docker.RunCompose("up -d");
+            await host.Docker.RunCompose($"up -d {services}");
         }
 
         await Dockers[0].RunCompose("exec -T web ping -c 1 -W 5 db");
@@ -30,7 +36,7 @@ public sealed partial class ComposeTests() : DockerClusterTestBase(autoCreate: t
         await Dockers[0].RunCompose("down --timeout 0");
         await Dockers[1].RunCompose("down --timeout 0");
         await AssertTwoTierApplicationHasOneDatabase(manual);
-        await AssertNamedNetworkWithoutASubnetIsShared(manual);
+        await AssertNamedNetworkWithoutASubnetIsShared();
         await AssertProjectRestartsWithoutTheRegistry();
     }
 
@@ -39,7 +45,7 @@ public sealed partial class ComposeTests() : DockerClusterTestBase(autoCreate: t
     {
         var services = ImagePattern()
             .Replace(
-                ReadmeFilePattern().Matches(manual)[1].Groups["file"].Value,
+                ReadmeFilePattern().Match(manual).Groups["file"].Value,
                 "image: alpine, command: sleep 1d, stop_signal: KILL"
             );
         foreach (var (docker, variable) in new[] { (Dockers[0], "DB=1"), (Dockers[1], "WEB=1") })
@@ -55,14 +61,14 @@ public sealed partial class ComposeTests() : DockerClusterTestBase(autoCreate: t
     }
 
     /// <summary>
-    /// Runs the README's example, which the manual repeats under another name. The second host's service is also in a
-    /// bridge network. tests/package/compose adds Podman, the internet and a reboot.
+    /// Runs the README's example, which the tutorial repeats, under another name. The second host's service is also in
+    /// a bridge network. tests/package/compose adds Podman, the internet and a reboot.
     /// </summary>
-    private async Task AssertNamedNetworkWithoutASubnetIsShared(string manual)
+    private async Task AssertNamedNetworkWithoutASubnetIsShared()
     {
         var file = ReadmeFilePattern().Match(await File.ReadAllTextAsync("README.md")).Groups["file"].Value;
+        Assert.Contains(file, await File.ReadAllTextAsync("host/manual/tutorial-compose.md"), StringComparison.Ordinal);
         Replace("shop", "store");
-        Assert.Equal(file, ReadmeFilePattern().Match(manual).Groups["file"].Value);
         Replace("image: nginx", "container_name: web, image: alpine, command: busybox httpd -f -h /etc");
         Replace(
             "image: redis, networks: [",
@@ -139,7 +145,4 @@ public sealed partial class ComposeTests() : DockerClusterTestBase(autoCreate: t
 
     [GeneratedRegex(@"image: \w+")]
     private static partial Regex ImagePattern();
-
-    private static Regex ComposeFilePattern(string host) =>
-        new($"^```yaml\n(?<file># compose.yaml on {host}\n.*?)^```", RegexOptions.Multiline | RegexOptions.Singleline);
 }
