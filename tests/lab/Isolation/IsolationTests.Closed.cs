@@ -16,7 +16,7 @@ public sealed partial class IsolationTests
     public async Task Every_cell_of_the_table_for_closed_networks_is_correct()
     {
         var table = ReadTable("### Closed networks");
-        Assert.Equal(["l2", "l3", "l3s", "nat=on"], table[0].Skip(1));
+        Assert.Equal(["l2", "l3", "l3s", "NAT"], table[0].Skip(1));
         var paths = (
             from row in table.Skip(1)
             from cell in table[0].Zip(row).Skip(1)

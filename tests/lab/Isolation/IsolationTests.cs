@@ -20,7 +20,7 @@ public sealed partial class IsolationTests(IsolationFixture lab) : IClassFixture
 
     private Mode L3s => lab.Modes["l3s"];
 
-    private Mode Nat => lab.Modes["nat=on"];
+    private Mode Nat => lab.Modes["NAT"];
 
     [NatFact]
     public async Task Every_cell_of_the_reachability_table_in_the_manual_is_correct()
