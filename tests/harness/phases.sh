@@ -154,6 +154,10 @@ phase_docker-20() {
   fi
 }
 
+phase_upgrade-1.0() {
+  run_suite upgrade-1.0 1 env --unset IPVLAND_PREVIOUS IPVLAND_RELEASE=83c0ccb tests/upgrade/run --built --full
+}
+
 phase_upgrade-0.10() {
   run_suite upgrade-0.10 1 env --unset IPVLAND_PREVIOUS IPVLAND_RELEASE=89b80de tests/upgrade/run --built --full
 }

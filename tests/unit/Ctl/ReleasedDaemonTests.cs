@@ -10,7 +10,7 @@ namespace IpvlanActors.Tests.Unit.Ctl;
 /// <summary>Tests the current ipvlanctl and CNI plugin against the HTTP APIs of the released daemons.</summary>
 public sealed class ReleasedDaemonTests : IDisposable
 {
-    /// <summary>The examples that need a shell, a terminal, local files or other programs, or that never end.</summary>
+    /// <summary>The examples that need a shell, a terminal, local files, other programs or a stream.</summary>
     private static readonly string[] LocalExamples =
     [
         "$(",
@@ -24,6 +24,7 @@ public sealed class ReleasedDaemonTests : IDisposable
         " access renew",
         " cluster join",
         " top",
+        " events --all-hosts --endpoint",
         " --follow",
         " --watch",
     ];

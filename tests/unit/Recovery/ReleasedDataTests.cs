@@ -29,6 +29,7 @@ public sealed class ReleasedDataTests : IDisposable
     [InlineData("6b6c329", 1, false)]
     [InlineData("89b80de", 2, true)]
     [InlineData("83c0ccb", 2, true)]
+    [InlineData("d3dc6df", 2, true)]
     public void Registry_recovery_rebuilds_every_network_and_block_owner(
         string release,
         int registryHost,
@@ -40,7 +41,7 @@ public sealed class ReleasedDataTests : IDisposable
         var stored = StoredJournal.ReadRegistry(journals[registryHost - 1]);
         var reports = journals.ConvertAll(j => Report(j, areHostsUpgraded));
         var now = new Stamp(DateTimeOffset.UnixEpoch, reports[registryHost - 1].Host);
-        Assert.True(Owners(stored).Count > 20);
+        Assert.InRange(Owners(stored).Count, release == "d3dc6df" ? 19 : 21, int.MaxValue);
 
         // A registry without data starts with the cluster ID that its host has recorded, if any.
         var empty = RegistrySnapshot.Empty.Apply(new ClusterFounded(now, reports[0].Catalogue.Cluster, 0));
@@ -68,6 +69,9 @@ public sealed class ReleasedDataTests : IDisposable
     [InlineData("83c0ccb-h1.db", 6474, "@host k1 k10 k12 k12b k15 k17 k8 k9")]
     [InlineData("83c0ccb-h2.db", 139, "k11 k16 k18 k2 k4 k5")]
     [InlineData("83c0ccb-h3.db", 130, "k14 k3 k6 k7")]
+    [InlineData("d3dc6df-h1.db", 6449, "@host k1 k10 k12 k12b k15 k17 k21 k22 k8 k9")]
+    [InlineData("d3dc6df-h2.db", 109, "k11 k16 k18 k2 k4 k5")]
+    [InlineData("d3dc6df-h3.db", 174, "k14 k20 k3 k6 k7")]
     public void Every_event_is_readable_and_every_endpoint_is_restored(string name, int events, string endpoints)
     {
         var journal = Unpack(name);

@@ -28,6 +28,7 @@ public sealed class ReleasedCompactionTests : IDisposable
     [InlineData("6b6c329")]
     [InlineData("89b80de")]
     [InlineData("83c0ccb")]
+    [InlineData("d3dc6df")]
     public async Task File_shrinks_and_keeps_its_identity_and_state(string release)
     {
         Extract(release);
@@ -60,6 +61,7 @@ public sealed class ReleasedCompactionTests : IDisposable
     [InlineData("6b6c329")]
     [InlineData("89b80de")]
     [InlineData("83c0ccb")]
+    [InlineData("d3dc6df")]
     public async Task Compacted_registry_keeps_its_state_and_can_be_restored(string release)
     {
         Extract(release);
