@@ -31,7 +31,7 @@ public sealed class BigPageTests(Browser browser, SyntheticCluster cluster) : IC
     {
         var page = await browser.Open(cluster.Address);
         await Expect(page.Locator("#headline"))
-            .ToContainTextAsync("h1 reaches 191 of 197 hosts that advertise routes; 2 uncertain; 4 unreachable");
+            .ToContainTextAsync("h1 reaches 191 of 197 hosts that advertise routes; 2 uncertain.");
         await Expect(page.Locator("#headline"))
             .ToHaveTextAsync(new Regex(@"^h\d+, h\d+ and \d+ others are unreachable"));
         await Expect(page.Locator("#tab-endpoints b")).ToHaveTextAsync("5,000");

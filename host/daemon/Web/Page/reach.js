@@ -143,7 +143,6 @@ export function headline(node, rows) {
   if (advertising === 0) return { text: `${down}${others.length} other ${others.length === 1 ? 'host' : 'hosts'}; none advertises routes to ${name}.`, counts };
   const parts = [`${name} reaches ${counts.reached} of ${advertising} hosts that advertise routes`];
   if (counts.doubt) parts.push(`${counts.doubt} uncertain`);
-  if (counts.cut) parts.push(`${counts.cut} unreachable in some network`);
   return { text: `${down}${parts.join('; ')}.`, counts };
 }
 
