@@ -62,7 +62,7 @@ public class IsolationFixture()
     public Target Bridge { get; private set; } = null!;
 
     /// <summary>The value of the option <c>nat</c>.</summary>
-    protected virtual string Nat => "on";
+    public virtual string Nat => "on";
 
     /// <summary>Returns the addresses of host 1, 2 or 3 on a VLAN.</summary>
     public Target GetHost(int host, int vlan) => new(Hosts[host - 1].Namespace, GetAddresses(host, vlan));

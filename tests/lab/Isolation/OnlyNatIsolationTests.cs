@@ -18,5 +18,5 @@ public sealed class OnlyNatIsolationTests(OnlyNatIsolationFixture lab) : IClassF
 
 public sealed class OnlyNatIsolationFixture : IsolationFixture
 {
-    protected override string Nat => "only";
+    public override string Nat => "only";
 }
