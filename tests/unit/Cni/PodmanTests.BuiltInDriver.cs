@@ -108,7 +108,7 @@ public sealed partial class PodmanTests
     [InlineData("""{"routes":[{"destination":"fd00::/64","gateway":"10.1.0.9"}]}""", "same address family")]
     [InlineData("""{"routes":[{"destination":"10.7.0.0/16","route_type":"throw"}]}""", "invalid type 'throw'")]
     [InlineData("""{"options":{"metric":"-1"}}""", "-o metric=-1: must be a number")]
-    [InlineData("""{"options":{"mode":"bridge"}}""", "ipvlan mode 'bridge' is not valid")]
+    [InlineData("""{"options":{"mode":"l4"}}""", "ipvlan mode 'l4' is not valid")]
     [InlineData("""{"options":{"mode":"l2","ipvlan_mode":"l3"}}""", "contradicts ipvlan_mode=l3")]
     [InlineData("""{"options":{"no_default_route":"maybe"}}""", "must be true or false")]
     [InlineData("""{"options":{"no_default_route":"1","default_route":"yes"}}""", "contradicts default_route=yes")]

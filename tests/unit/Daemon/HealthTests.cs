@@ -42,10 +42,16 @@ public sealed class HealthTests : IAsyncLifetime
     public async Task Host_barred_from_allocating_addresses_passes_liveness_but_fails_readiness() =>
         await WithWebServer(async http =>
         {
-            _host.ReadModels.Writers.Registration.Current = new(new Refusal(RefusalCodes.Fenced, "it is a copy."), 0);
-            var (code, text) = await Get(http, "/readyz");
-            Assert.Equal(HttpStatusCode.ServiceUnavailable, code);
-            Assert.Equal("it is a copy.\n", text);
+            // Each accepted registration clears the refusal, so repeat a request during which that happened.
+            var registration = _host.ReadModels.Writers.Registration;
+            (HttpStatusCode, string) readiness;
+            do
+            {
+                registration.Current = new(new Refusal(RefusalCodes.Fenced, "it is a copy."), 0);
+                readiness = await Get(http, "/readyz");
+            } while (registration.Current.Refusal is null);
+
+            Assert.Equal((HttpStatusCode.ServiceUnavailable, "it is a copy.\n"), readiness);
             Assert.Equal(HttpStatusCode.OK, (await Get(http, "/livez")).Code);
         });
 
