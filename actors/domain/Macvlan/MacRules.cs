@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Ipam;
 
 namespace IpvlanActors.Domain.Macvlan;
@@ -21,6 +22,9 @@ public static class MacRules
     /// <summary>A locally administered first byte, which tells a derived address from a fixed one.</summary>
     private const string Prefix = "6e:";
 
+    /// <summary>The first byte for an unknown container. It differs, so that the address is not remembered.</summary>
+    private const string TemporaryPrefix = "6a:";
+
     /// <summary>Returns the addresses that the endpoint may have, in order of preference.</summary>
     /// <param name="cluster">The cluster's ID, which keeps apart the namesakes of two clusters on one LAN.</param>
     public static IEnumerable<string> GetCandidates(
@@ -32,8 +36,8 @@ public static class MacRules
     {
         if (request.Fixed is { } mac)
             return [mac];
-        if ((request.Identity ?? request.Address?.ToString()) is not { } container)
-            return [];
+        if (request.Identity is not { } container)
+            return request.Address is { } address ? [DeriveTemporary(network.Spec!, address.ToString())] : [];
 
         // The last one is for a container whose name is in use on another host.
         string?[] candidates =
@@ -46,7 +50,16 @@ public static class MacRules
     }
 
     /// <summary>Returns an address that no other endpoint can have, because its ID is random.</summary>
-    public static string GetUnique(EndpointId endpoint, NetworkSpec network) => Derive("", network, endpoint.Value);
+    public static string GetUnique(EndpointId endpoint, NetworkSpec network) =>
+        DeriveTemporary(network, endpoint.Value);
+
+    /// <summary>Returns whether an endpoint's address was chosen without knowing its container.</summary>
+    public static bool IsTemporary(EndpointState endpoint, NetworkSpec network) =>
+        endpoint.Spec.Mac is { } mac
+        && (
+            mac == GetUnique(endpoint.Endpoint, network)
+            || endpoint.Addresses.Any(a => mac == DeriveTemporary(network, a.Address.ToString()))
+        );
 
     /// <summary>Returns the address of the host's own link, for <c>host_access</c>.</summary>
     public static string ForHost(HostId host, NetworkSpec network) => Derive(host.ToString(), network, "host");
@@ -83,6 +96,9 @@ public static class MacRules
                 $"invalid MAC address {text}: {problem}. Use one like 02:00:00:12:34:56."
             );
     }
+
+    private static string DeriveTemporary(NetworkSpec network, string key) =>
+        TemporaryPrefix + Derive("", network, key)[Prefix.Length..];
 
     /// <summary>The network's ID is not used, because Compose re-creates networks.</summary>
     private static string Derive(string scope, NetworkSpec network, string container)

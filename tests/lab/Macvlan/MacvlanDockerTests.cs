@@ -130,6 +130,30 @@ public sealed class MacvlanDockerTests(DockerHostFixture fixture) : DockerHostTe
     }
 
     [DockerFact]
+    public async Task Unidentified_containers_get_their_own_MAC_addresses_back_when_they_start_alone()
+    {
+        await Docker.RunChecked($"network create -d ipvland --ipam-driver ipvland {Vlan} -o link=macvlan lan");
+        await Docker.RunChecked($"run -d --name web --network lan --restart always {Shell}");
+        await Docker.RunChecked($"run -d --name db --network lan --restart always {Shell}");
+        var before = await Task.WhenAll(Docker.GetMac("web"), Docker.GetMac("db"));
+
+        await Docker.Stop();
+        await Docker.Start();
+        Assert.Contains(await Task.WhenAll(Docker.GetMac("web"), Docker.GetMac("db")), mac =>
+            mac.StartsWith("6a:", StringComparison.Ordinal)
+        );
+        await Eventually.Holds(
+            async () => Assert.Matches("container (web|db) has the temporary MAC", (await Host.Ctl.Run("doctor")).Out),
+            20,
+            Host
+        );
+
+        await Docker.RunChecked("restart web");
+        await Docker.RunChecked("restart db");
+        Assert.Equal(before, await Task.WhenAll(Docker.GetMac("web"), Docker.GetMac("db")));
+    }
+
+    [DockerFact]
     [Trait("run", "full")]
     public async Task Compose_services_keep_their_MAC_addresses_when_the_project_is_created_again()
     {
@@ -139,6 +163,8 @@ public sealed class MacvlanDockerTests(DockerHostFixture fixture) : DockerHostTe
             x-service: &service {image: alpine, command: sleep 999, stop_signal: KILL}
             services:
               web: {<<: *service, container_name: web, networks: {lan: {ipv4_address: 192.168.20.9} } }
+              dns: {<<: *service, container_name: dns, networks: [lan], expose: [53]}
+              job: {<<: *service, container_name: job, networks: [lan], expose: [81]}
               app: {<<: *service, container_name: app, networks: {lan: {ipv4_address: 192.168.20.8} } }
               db: {<<: *service, container_name: db, networks: {lan: {mac_address: "{{Fixed}}"} } }
             networks:
@@ -148,13 +174,14 @@ public sealed class MacvlanDockerTests(DockerHostFixture fixture) : DockerHostTe
                 ipam: {driver: ipvland, config: [{subnet: 192.168.20.0/24}]}
             """
         );
+        string[] services = ["db", "web", "app", "dns", "job"];
         await Docker.RunCompose("up -d");
-        var before = await Task.WhenAll(Docker.GetMac("db"), Docker.GetMac("web"), Docker.GetMac("app"));
+        var before = await Task.WhenAll(services.Select(Docker.GetMac));
 
         await Docker.RunCompose("down");
         await Docker.RunCompose("up -d");
 
         Assert.Equal(Fixed, before[0]);
-        Assert.Equal(before, await Task.WhenAll(Docker.GetMac("db"), Docker.GetMac("web"), Docker.GetMac("app")));
+        Assert.Equal(before, await Task.WhenAll(services.Select(Docker.GetMac)));
     }
 }

@@ -186,7 +186,7 @@ public sealed class ContainerIdentityTests : DockerPluginTestBase
         await Name('1', "web");
 
         Assert.Contains(
-            "container web has the temporary MAC address 6e:",
+            "container web has the temporary MAC address 6a:",
             Assert.Single(DockerChecks.CheckMacAddresses(Node.View)).Text,
             StringComparison.Ordinal
         );

@@ -35,10 +35,13 @@ internal sealed class DockerContainerFiles(string cache)
     {
         var directory = Path.Combine(GetDirectory(), id);
         var config = Read(Path.Combine(directory, ConfigFile), StoredJson.Default.StoredContainer).Config;
-        var exposed = (config?.ExposedPorts ?? []).Keys;
-        var published = (ReadHostConfig(directory).PortBindings ?? []).Keys;
+        var exposed = (config?.ExposedPorts ?? []).Keys.Select(Normalize).ToList();
+        var published = (ReadHostConfig(directory).PortBindings ?? []).Keys.Select(Normalize).ToList();
         return !exposed.Concat(published).All(IsSinglePort)
             || (ports.IsSupersetOf(exposed) && ports.IsSubsetOf(exposed.Concat(published)));
+
+        // Compose stores 'expose: [80]' without a protocol.
+        static string Normalize(string port) => port.Contains('/', StringComparison.Ordinal) ? port : $"{port}/tcp";
 
         static bool IsSinglePort(string port) =>
             port.Split('/') is [[not '0', ..] number, "tcp" or "udp" or "sctp"] && number.All(char.IsAsciiDigit);
