@@ -144,6 +144,20 @@ public sealed partial class ManualTests() : LabCluster(new(4) { Formation = Form
         await WaitUntilSettled();
         await RunBlock(ReadCodeBlocks(Upgrade, "Upgrade a host")[0], all);
 
+        // The cluster is younger than the example's ten minutes.
+        var undo = ReadCodeBlocks(Recovery, "Undo a change")[0];
+        await RunScript(
+            h1,
+            "before=$(date -u +%FT%T.%3NZ); ipvlanctl network update -o dns=on net\n"
+                + undo.Replace("10m", "$before", StringComparison.Ordinal)
+        );
+        _executedBlocks.Add(undo);
+        Assert.DoesNotContain(
+            "\"dns\"",
+            (await RunScript(h1, "ipvlanctl network inspect net")).Out,
+            StringComparison.Ordinal
+        );
+
         // Restore a backup, then replace a machine.
         await RunBlock(ReadCodeBlocks(Recovery, "Backup and restore")[0], all);
         await RunBlock(ReadCodeBlocks(Recovery, "Backup and restore")[1], all);
