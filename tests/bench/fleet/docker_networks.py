@@ -147,11 +147,19 @@ class Macvlan(DockerNetwork):
 
 class IpvlandMacvlan(Macvlan):
     label = "ipvland"
+    probe = "on"
 
     def create(self, name: str, subnet: IPv4Network, containers: list[str]) -> None:
         self.options = f"-d {self.docker.driver} --ipam-driver {self.docker.driver} -o parent=eth1 -o link=macvlan"
+        self.options += f" -o address_probe={self.probe}"
         super().create(name, subnet, containers)
         self.site.wait_for_network(subnet)
+
+
+class UnprobedMacvlan(IpvlandMacvlan):
+    """Like Docker's driver, it does not check whether a device has the address."""
+    label = "ipvland, address_probe=off"
+    probe = "off"
 
 
 class Overlay(DockerNetwork):
@@ -200,4 +208,4 @@ def run_docker_networks(site: Site, dockerds: dict[Host, Dockerd]) -> Iterator[d
         for dockerd in others:
             dockerd.run(f"swarm join --advertise-addr {dockerd.host.address} --token {token} {first.host.address}")
         yield {"docker run": [system(site, dockerds) for system in (Ipvland, Bridge, Ipvlan, Overlay)],
-               "link=macvlan": [system(site, dockerds) for system in (IpvlandMacvlan, Macvlan)]}
+               "link=macvlan": [system(site, dockerds) for system in (IpvlandMacvlan, UnprobedMacvlan, Macvlan)]}
