@@ -54,7 +54,7 @@ internal static class EndpointCommands
         var publish = Flags.List(
             "--publish",
             "PORTS",
-            "Forward a host port, as [ADDRESS:]HOST_PORT:PORT[/tcp|/udp]. Requires nat=on. Repeat for each port"
+            "Forward a host port, as [ADDRESS:]HOST_PORT:PORT[/tcp|/udp]. Requires NAT. Repeat for each port"
         );
         var ingress = Flags.Bits("--ingress-rate", "RATE", "Inbound rate limit per second, such as 100mbit");
         var ingressBurst = Flags.Bits("--ingress-burst", "BITS", $"Inbound {BurstHelp}");
