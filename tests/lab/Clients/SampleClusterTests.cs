@@ -6,7 +6,7 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Clients;
 
-/// <summary>Runs the sample as an Akka cluster of three nodes.</summary>
+/// <summary>Runs the sample as an Akka cluster of four nodes.</summary>
 [Trait("run", "by name")]
 public sealed class SampleClusterTests() : ReachableCluster(3)
 {
@@ -16,9 +16,12 @@ public sealed class SampleClusterTests() : ReachableCluster(3)
         await using var first = new SampleNode(Profile);
         await first.WaitUntilListening();
         await using var second = new SampleNode(Profile, $"--Seed={first.NodePort}");
-        await second.WaitUntilListening();
         await using var third = new SampleNode(Profile, $"--Seed={first.NodePort}");
-        await third.WaitUntilListening();
+        await Task.WhenAll(second.WaitUntilUp(), third.WaitUntilUp());
+
+        // A node is admitted only after the others have seen each other, which they need to form a majority.
+        await using var fourth = new SampleNode(Profile, $"--Seed={first.NodePort}");
+        await fourth.WaitUntilUp();
         foreach (var host in Hosts)
             await Attach(second, 1, host);
         await AssertView(first, await List(Hosts));

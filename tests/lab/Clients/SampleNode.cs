@@ -57,6 +57,13 @@ internal sealed partial class SampleNode : IAsyncDisposable
             60
         );
 
+    /// <summary>Waits until the node is a full member of another node's cluster.</summary>
+    public async Task WaitUntilUp()
+    {
+        await WaitUntilListening();
+        await Eventually.IsTrue(() => Output.Contains("[Start -> Younger]", StringComparison.Ordinal), "not Up", 60);
+    }
+
     public async Task Kill()
     {
         _process.Kill();
