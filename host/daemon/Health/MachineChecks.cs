@@ -248,7 +248,7 @@ internal static class MachineChecks
         const int Strict = 1;
         var scope = Scopes.FirstOrDefault(s => machine.ReadNumber($"/proc/sys/net/ipv4/conf/{s}/rp_filter") == Strict);
         var multihomed = view
-            .Endpoints.Values.Where(e => e is { IsJoined: true, Sandbox: not null })
+            .Endpoints.Values.Where(e => e is { IsJoined: true, Sandbox.IsHost: false })
             .GroupBy(e => e.Sandbox!)
             .Where(s => s.Select(e => e.Network).Distinct().Skip(1).Any())
             .Select(s => s.Select(e => e.Name).Min(StringComparer.Ordinal)!)

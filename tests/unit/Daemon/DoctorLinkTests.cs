@@ -115,8 +115,15 @@ public sealed class DoctorLinkTests : DoctorTestBase
             "web-a",
             "all.rp_filter=2"
         );
+        var multihomed = WithEndpoint(singleNetwork, 'b', '2');
+
+        // The host's own endpoints are not a container.
+        joined = joined with { Sandbox = joined.Sandbox with { Path = Domain.Kernel.Sandbox.HostPath } };
+        var hostAccess = WithEndpoint(WithEndpoint(Scene.View, 'a', '1'), 'b', '2');
+        Assert.Empty(MachineChecks.CheckReversePathFilter(Machine, hostAccess));
+
         WriteFile("/proc/sys/net/ipv4/conf/all/rp_filter", "2");
-        Assert.Empty(MachineChecks.CheckReversePathFilter(Machine, WithEndpoint(singleNetwork, 'b', '2')));
+        Assert.Empty(MachineChecks.CheckReversePathFilter(Machine, multihomed));
     }
 
     [Fact]
