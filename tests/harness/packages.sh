@@ -36,6 +36,7 @@ install_packages() {
 install_debian_packages() {
   local required=() optional=() entry postgres=postgresql:/usr/lib/postgresql/15/bin/initdb
   local python=/usr/lib/python3/dist-packages
+  local firewalls=(ufw:/usr/sbin/ufw firewalld:/usr/sbin/firewalld dbus-daemon:dbus-daemon)
   ! selected lint || required+=(shellcheck:shellcheck flake8:/usr/bin/flake8 mypy:/usr/bin/mypy nodejs:node npm:npm
     "python3-sphinx:$python/sphinx" "python3-myst-parser:$python/myst_parser"
     "python3-sphinx-rtd-theme:$python/sphinx_rtd_theme")
@@ -57,6 +58,7 @@ install_debian_packages() {
   ! selected web ||
     optional+=(chromium:/usr/bin/chromium fonts-dejavu-core:/usr/share/fonts/truetype/dejavu/DejaVuSans.ttf)
   ! selected nat || optional+=(podman:podman crun:crun bind9-dnsutils:/usr/bin/dig dnsmasq-base:/usr/sbin/dnsmasq)
+  ! selected traffic || optional+=("${firewalls[@]}")
   ! selected lab traffic || optional+=(busybox-static:/usr/bin/busybox)
   if selected lab; then
     ! has_slow_tests || ! may_select 'docker|migrat' ||
@@ -71,8 +73,7 @@ install_debian_packages() {
     ! may_select 'dhcp|lease' || optional+=(dnsmasq-base:/usr/sbin/dnsmasq isc-dhcp-server:/usr/sbin/dhcpd)
     ! has_slow_tests || ! may_select 'dhcp|lease|kea' ||
       optional+=(kea-dhcp4-server:/usr/sbin/kea-dhcp4 bind9-dnsutils:/usr/bin/dig)
-    ! has_slow_tests || ! may_select firewall ||
-      optional+=(ufw:/usr/sbin/ufw firewalld:/usr/sbin/firewalld dbus-daemon:dbus-daemon)
+    ! has_slow_tests || ! may_select firewall || optional+=("${firewalls[@]}")
     ! may_select 'rout|bgp' || optional+=(bird2:/usr/sbin/bird frr:/usr/lib/frr/bgpd)
     ! may_select wireguard || optional+=(wireguard-go:wireguard-go wireguard-tools:wg)
   fi
