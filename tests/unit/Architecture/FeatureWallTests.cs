@@ -19,7 +19,7 @@ public sealed class FeatureWallTests
         ["Dhcp"] = [],
         ["Discovery"] = ["ServiceAddresses"],
         ["Dns"] = ["Policy"],
-        ["Encryption"] = ["Nat"],
+        ["Encryption"] = ["Macvlan", "Nat"],
         ["Macvlan"] = [],
         ["Nat"] = ["Policy", "ServiceAddresses"],
         ["Policy"] = ["Dhcp", "Dns"],
