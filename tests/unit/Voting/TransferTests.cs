@@ -97,6 +97,9 @@ public sealed class TransferTests
         await WaitForSameState(rig.A, rig.C);
         await rig.C.Stop();
         await Write(rig.A, first: 5, cycles: 2 * CyclesPerPart, eventsPerEntry: 1);
+
+        // Committed entries reach the journal later, and compaction must include events that the follower lacks.
+        await rig.A.Replica.PrepareReplay(isFirst: false);
         await Compact(rig.A);
         var (paused, resume) = (new TaskCompletionSource(), new TaskCompletionSource());
         rig.Delay = request =>
