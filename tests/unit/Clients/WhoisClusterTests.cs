@@ -174,7 +174,7 @@ public sealed class WhoisClusterTests : IAsyncLifetime
             "h3 knows the endpoint"
         );
 
-        // A new voter that dies before it has joined Akka.Cluster is listed as gone, not as down.
+        // Otherwise the kill can interrupt a new voter's change from agent to member.
         await Eventually.True(
             () => _hosts.All(h => h.ReadModels.Cluster.Current.Members.Count(m => !m.IsAgent && m.Status == "Up") == 3),
             "the voters have become members"
@@ -198,7 +198,13 @@ public sealed class WhoisClusterTests : IAsyncLifetime
             "the peer watch has followed the cluster"
         );
         Assert.Matches("HostUnreachable .*host h2", (await Tool.Run("events --all-hosts --since 1m", socket)).Out);
-        Assert.Matches("h2 .* down ", (await Tool.Run("cluster ls", socket)).Out);
+
+        // The status depends on whether Akka.Cluster still has the member. ListTests checks the word "down".
+        var row = (await Tool.Run("cluster ls --filter reachable=no", socket)).Out.Split('\n')[1];
+        Assert.True(
+            row.StartsWith("h2 ", StringComparison.Ordinal) && !row.Contains(" Up ", StringComparison.Ordinal),
+            row
+        );
 
         var beforeJoin = await Tool.Run($"{Endpoints} --at 1h", socket);
         Assert.Contains("no reply from host h2", beforeJoin.Error, StringComparison.Ordinal);

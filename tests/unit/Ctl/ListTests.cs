@@ -120,6 +120,10 @@ public sealed class ListTests : IAsyncLifetime
         );
     }
 
+    [Fact]
+    public async Task Unreachable_member_is_listed_as_down() =>
+        Assert.Matches("h2 .* down ", (await Tool.Run(_node, "cluster ls")).Out);
+
     [Theory]
     [InlineData("network ls --format {{.Foo}}", "'{{.Foo}}': unknown field 'Foo'. Valid fields: id, name, mode,")]
     [InlineData(
