@@ -47,7 +47,7 @@ public sealed class BigPageTests(Browser browser, SyntheticCluster cluster) : IC
         {
             cluster.SetDead(20, turn % 2 == 0);
             await Expect(page.Locator("#headline"))
-                .ToContainTextAsync(turn % 2 == 0 ? "5 unreachable" : "4 unreachable");
+                .ToContainTextAsync(turn % 2 == 0 ? "4 others are unreachable" : "3 others are unreachable");
         }
 
         Console.Out.WriteLine(

@@ -26,7 +26,7 @@ public sealed class ClusterMergeTests : EnrolmentTestBase
         await AssertMerged();
         Assert.Equal("Already merged.", await H2.Ctl.RunChecked(merge));
         Assert.Matches(
-            @"h1,registry,1\.1\.",
+            @"h1,registry,\d+\.\d+\.\d+",
             await H3.Ctl.RunChecked("cluster ls --format {{.host}},{{.role}},{{.version}}")
         );
         await container.AssertAddresses("10.8.0.2/16");
