@@ -24,6 +24,7 @@ public sealed class ReleasedDaemonTests : IDisposable
         " access renew",
         " cluster join",
         " top",
+        " support-bundle",
         " events --all-hosts --endpoint",
         " --follow",
         " --watch",
@@ -68,6 +69,7 @@ public sealed class ReleasedDaemonTests : IDisposable
         string[] substitutes =
         [
             "journal compact --keep 30d",
+            $"support-bundle --out {Path.Combine(_folder, "bundle.tar.gz")}",
             $"apply --prune -f {Write("networks.yaml", "networks: {web: {driver_opts: {parent: eth0}}}")}",
             .. api.GetFields(nameof(PolicyRequest)) is null
                 ? []
