@@ -21,7 +21,11 @@ public static class NameSyntax
 
     private static readonly string[] IgnoredLabels = ["com.docker.", "org.opencontainers.", "org.label-schema."];
 
-    private static readonly string[] ProxyLabels = ["traefik.", "prometheus.", "caddy"];
+    /// <summary>The prefixes of programs that read their configuration, including secrets, from labels.</summary>
+    private static readonly string[] ConfigurationLabels = ["traefik.", "prometheus.", "caddy", "homepage."];
+
+    /// <summary>Endings that mark any label as a secret. Vaguer words could be in a label that a rule names.</summary>
+    private static readonly string[] SecretEndings = ["password", "passwd", "apikey", "api_key", "api-key"];
 
     private static readonly string[] SecretWords =
     [
@@ -38,7 +42,11 @@ public static class NameSyntax
 
     /// <summary>Returns whether a label's key suggests that its value is a secret.</summary>
     private static bool MayBeSecret(string key) =>
-        Array.Exists(SecretWords, word => key.Contains(word, StringComparison.OrdinalIgnoreCase));
+        Array.Exists(SecretEndings, ending => key.EndsWith(ending, StringComparison.OrdinalIgnoreCase))
+        || (
+            Array.Exists(ConfigurationLabels, prefix => key.StartsWith(prefix, StringComparison.OrdinalIgnoreCase))
+            && Array.Exists(SecretWords, word => key.Contains(word, StringComparison.OrdinalIgnoreCase))
+        );
 
     public static bool IsValid(string name) =>
         name.Length is > 0 and <= MaxLength
@@ -59,15 +67,12 @@ public static class NameSyntax
         [
             .. reported
                 .Where(l => !Array.Exists(IgnoredLabels, p => l.Key.StartsWith(p, StringComparison.Ordinal)))
-                .Where(l => !(IsForProxy(l.Key) && MayBeSecret(l.Key)))
+                .Where(l => !MayBeSecret(l.Key))
                 .Select(l => $"{l.Key}={l.Value}")
                 .Where(IsLabel)
                 .Order(StringComparer.Ordinal)
                 .Take(MaxLabels),
         ];
-
-    private static bool IsForProxy(string key) =>
-        Array.Exists(ProxyLabels, prefix => key.StartsWith(prefix, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>Returns the name if it is valid, and otherwise an empty string.</summary>
     public static string KeepIfValid(string? name) => name is not null && IsValid(name) ? name : "";

@@ -42,7 +42,7 @@ internal static partial class BundleArchive
         """
             -----BEGIN[A-Z ]*PRIVATE\ KEY-----[^-]*(-----END[A-Z ]*-----)?
             | \bipvl1-[0-9a-z]+-[0-9a-z]+
-            | (?<=(pass(w|ph|(?![a-z]))|pwd|secret|token|hook|credential|authorization|(api|access|private)[_-]?key)
+            | (?<=(pass(w|ph|(?![a-z]))|pwd|secret|token|hook|credential|authorization|(api|access|private|[._-])key)
                 [\w.-]{0,40}(\ ?=|\\u003D|":\ ?"|':\ ?'|\\+("|u002[27]):))
                 (\\.|(?!;[\w\ ]+=)[^"\\\r\n])+
             | (?<=/)(?<=(http|ws)s?://[^\s"/]{1,200}/)[^\s"]+

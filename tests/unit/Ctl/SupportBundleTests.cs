@@ -25,6 +25,7 @@ public sealed class SupportBundleTests
     [InlineData("""["secret=a","API_TOKEN=b","tier=db"]""", """["secret=[removed]","API_TOKEN=[removed]","tier=db"]""")]
     [InlineData("""{"db.password": "a","owner":"b"}""", """{"db.password": "[removed]","owner":"b"}""")]
     [InlineData("""["DB_PASS=a b;c\"d","passed=yes"]""", """["DB_PASS=[removed]","passed=yes"]""")]
+    [InlineData("""["widget.key=a","monkey=b"]""", """["widget.key=[removed]","monkey=b"]""")]
     [InlineData("slack.webhook=https://example.org/hunter2", "slack.webhook=[removed]")]
     [InlineData("collector = user:hun@ter2@127.0.0.1:4318 must", "collector = user:[removed]@127.0.0.1:4318 must")]
     [InlineData("""{"dsn":"u:hunter2@tcp(db:3306)/x"}""", """{"dsn":"u:[removed]@tcp(db:3306)/x"}""")]

@@ -91,6 +91,16 @@ public sealed class DiscoveryServiceTests : IAsyncLifetime
         Assert.Equal(["traefik.enable=true"], NameSyntax.SelectLabels(labels));
     }
 
+    [Theory]
+    [InlineData("db.password", false)]
+    [InlineData("SONARR_API_KEY", false)]
+    [InlineData("homepage.widget.key", false)]
+    [InlineData("homepage.group", true)]
+    [InlineData("auth", true)]
+    [InlineData("shard.key", true)]
+    public void Label_is_a_policy_label_unless_its_key_names_a_secret(string key, bool isKept) =>
+        Assert.Equal(isKept, NameSyntax.SelectLabels([new(key, "k3VQz8")]).Contains($"{key}=k3VQz8"));
+
     [Fact]
     public async Task Container_above_the_size_limit_is_omitted_with_a_warning_until_it_is_removed()
     {
