@@ -66,12 +66,13 @@ public sealed class ParentUsageIndex
                 + $"same type of link, remove network {other.Name}, or use {vlan}.";
         }
 
+        // In the mode of a hairpin, containers without NAT cannot reach each other.
         var alternative =
-            !spec.HasNat ? FormatMode(other)
-            : !other.HasNat ? null
-            : other.HasOnlyNat ? "nat=only"
+            other.HasOnlyNat ? "nat=only"
             : other.HasHairpin ? "nat=full"
-            : "nat=on in its default mode";
+            : !spec.HasNat ? FormatMode(other)
+            : other.HasNat ? "nat=on in its default mode"
+            : null;
         return $"parent {parent} is in use by network {other.Name} in mode {FormatMode(other)}, but {subject} "
             + $"requires {FormatMode(spec)}{(spec.HasNat ? " for NAT" : "")}. The kernel allows only one mode and flag "
             + $"per parent. {(alternative is null ? "Remove" : $"Use {alternative}, remove")} network {other.Name}, "

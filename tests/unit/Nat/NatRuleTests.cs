@@ -188,6 +188,19 @@ public sealed class NatRuleTests
         Assert.Equal(before == "nat=only", ProtectionGap.Find(old.Options, next) is not null);
     }
 
+    [Theory]
+    [InlineData("nat=only", "ipvlan_mode=l3", "Use nat=only, remove")]
+    [InlineData("nat=full", "ipvlan_mode=l2", "Use nat=full, remove")]
+    [InlineData("nat=on", "ipvlan_mode=l3", "Use l3s/bridge, remove")]
+    [InlineData("nat=on", "nat=only", "Use nat=on in its default mode, remove")]
+    [InlineData("ipvlan_mode=l2", "nat=only", "per parent. Remove")]
+    public void Conflict_on_a_parent_suggests_options_that_work_there(string existing, string added, string advice)
+    {
+        var other = NetworkSpecReader.Read(Request($"parent=eth0 {existing}")).Spec!;
+        var spec = NetworkSpecReader.Read(Request($"parent=eth0 {added}")).Spec!;
+        Assert.Contains(advice, ParentUsageIndex.FormatConflict(spec, "eth0", other), StringComparison.Ordinal);
+    }
+
     private static NetworkRequest Request(string options) =>
         TestNode
             .BuildCreate("web", "10.9.0.0/24", [.. options.Split(' ').Select(o => (o.Split('=')[0], o.Split('=')[1]))])
