@@ -144,7 +144,15 @@ public class SimulatedHost(string name, string address, int port, params int[] s
     /// <summary>Simulates kill -9: the host stops without notifying its peers.</summary>
     public async Task Kill()
     {
-        (ClusterSystem as ExtendedActorSystem)?.Abort();
+        if (ClusterSystem is ExtendedActorSystem system)
+        {
+            // Stopping the host requests a graceful leave, which could overtake the abort. Akka runs one shutdown only.
+            _ = CoordinatedShutdown
+                .Get(system)
+                .Run(CoordinatedShutdown.UnknownReason.Instance, CoordinatedShutdown.PhaseActorSystemTerminate);
+            system.Abort();
+        }
+
         await Stop();
     }
 

@@ -198,13 +198,7 @@ public sealed class WhoisClusterTests : IAsyncLifetime
             "the peer watch has followed the cluster"
         );
         Assert.Matches("HostUnreachable .*host h2", (await Tool.Run("events --all-hosts --since 1m", socket)).Out);
-
-        // The status depends on whether Akka.Cluster still has the member. ListTests checks the word "down".
-        var row = (await Tool.Run("cluster ls --filter reachable=no", socket)).Out.Split('\n')[1];
-        Assert.True(
-            row.StartsWith("h2 ", StringComparison.Ordinal) && !row.Contains(" Up ", StringComparison.Ordinal),
-            row
-        );
+        Assert.Matches("h2 .* down ", (await Tool.Run("cluster ls", socket)).Out);
 
         var beforeJoin = await Tool.Run($"{Endpoints} --at 1h", socket);
         Assert.Contains("no reply from host h2", beforeJoin.Error, StringComparison.Ordinal);
@@ -231,6 +225,25 @@ public sealed class WhoisClusterTests : IAsyncLifetime
             await Eventually.True(() => DateTimeOffset.UtcNow > time.AddMilliseconds(1), "the time has passed");
             return TimeArgument.Format(time);
         }
+    }
+
+    [Fact]
+    public async Task Killed_host_does_not_leave_even_if_its_actors_stop_slowly()
+    {
+        await Voting.VotingCluster.Settle(_hosts, voters: 3);
+        await Eventually.True(
+            () => _hosts.All(h => h.ReadModels.Cluster.Current.Members.Count(m => !m.IsAgent && m.Status == "Up") == 3),
+            "the voters have become members"
+        );
+        await KillSwitch.Systems[_hosts[1].Port].ActorOf<SlowToStop>().Ask<ActorIdentity>(new Identify(null), Timeout);
+
+        await _hosts[1].Kill();
+
+        await Eventually.True(
+            () => _hosts[2].ReadModels.Cluster.Current.Members.Count(m => m.Reachable) == 2,
+            "h2 is unreachable or gone"
+        );
+        Assert.Equal(["Up", "Up", "Up"], _hosts[2].ReadModels.Cluster.Current.Members.Select(m => m.Status));
     }
 
     private async Task AssertClientFollowsATimeRange(DateTimeOffset time)
@@ -289,4 +302,11 @@ public sealed class WhoisClusterTests : IAsyncLifetime
             null,
             RegistryJournal.InFile
         );
+
+    private sealed class SlowToStop : ReceiveActor
+    {
+#pragma warning disable RS0030 // The delay is the injected fault.
+        protected override void PostStop() => Thread.Sleep(TimeSpan.FromSeconds(1));
+#pragma warning restore RS0030
+    }
 }
