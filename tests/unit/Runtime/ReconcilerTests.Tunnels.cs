@@ -2,6 +2,7 @@ using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Runtime.Kernel;
+using IpvlanActors.Runtime.State;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Runtime;
@@ -16,9 +17,9 @@ public sealed partial class ReconcilerTests
         await RunPass();
         var (first, second) = (TunnelRoute("10.1.0.64/26"), TunnelRoute("2001:db8::40/122"));
         _reconciler.Tell(RouteDelta([first]));
-        await WaitForTunnels(first);
+        await ExpectPassWithTunnels(_reconciler, first);
         _reconciler.Tell(RouteDelta([second])); // the same host, but another next hop
-        await WaitForTunnels(first, second);
+        await ExpectPassWithTunnels(_reconciler, first, second);
 
         var commands = _kernel.Log.ToList();
         Assert.True(
@@ -42,21 +43,23 @@ public sealed partial class ReconcilerTests
         _reconciler.Tell(FullTable(route));
         await RunPass();
         var again = Sys.ActorOf(Props.Create<ReconcilerActor>(_node, _workers, ReconcilerSteps.None));
-        await WaitForTunnels(route);
+        await ExpectPassWithTunnels(again, route);
         Assert.Equal(0, (await RunPass(again)).Writes);
     }
 
     private static Route TunnelRoute(string block) =>
         Route.ViaTunnel(Prefix.Parse(block), Ip.Parse("10.2.0.3"), LinkName.Parse("eth0"));
 
-    private async Task WaitForTunnels(params Route[] routes)
+    /// <summary>Waits for the end of the pass, because a request that arrives earlier starts no timer yet.</summary>
+    private async Task ExpectPassWithTunnels(IActorRef reconciler, params Route[] routes)
     {
-        await WaitUntilProcessed();
+        Sys.EventStream.Subscribe(TestActor, typeof(KernelReport));
+        await reconciler.Ask<ActorIdentity>(new Identify(null), WaitTimeout);
         Clock.Advance(TimeSpan.FromMilliseconds(20));
-        await Eventually.True(
-            () =>
-                _kernel.Observe([]).Tunnels?.Hops.SetEquals(routes.Select(r => TunnelHop.FromRoute(r)!.Value)) == true,
-            "the tunnels match the routes"
+        await ExpectMsgAsync<KernelReport>(WaitTimeout);
+        Assert.Equal(
+            routes.Select(r => TunnelHop.FromRoute(r)!.Value).ToHashSet(),
+            _kernel.Observe([]).Tunnels!.Hops.ToHashSet()
         );
     }
 }
