@@ -24,7 +24,6 @@ public sealed class ReleasedDaemonTests : IDisposable
         " access renew",
         " cluster join",
         " top",
-        " support-bundle",
         " events --all-hosts --endpoint",
         " --follow",
         " --watch",
@@ -69,7 +68,6 @@ public sealed class ReleasedDaemonTests : IDisposable
         string[] substitutes =
         [
             "journal compact --keep 30d",
-            $"support-bundle --out {Path.Combine(_folder, "bundle.tar.gz")}",
             $"apply --prune -f {Write("networks.yaml", "networks: {web: {driver_opts: {parent: eth0}}}")}",
             .. api.GetFields(nameof(PolicyRequest)) is null
                 ? []
@@ -84,7 +82,7 @@ public sealed class ReleasedDaemonTests : IDisposable
         foreach (var line in examples.Concat(substitutes))
         {
             var before = node.Requests.Count;
-            var result = await Tool.Run(node, line);
+            var result = await Tool.Run(node, line == "support-bundle" ? $"{line} --out {_folder}/bundle" : line);
 
             // 'access revoke' continues without the list of profiles.
             var unsupported = api.Unsupported.Where(u =>
