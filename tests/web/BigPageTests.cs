@@ -147,7 +147,7 @@ public sealed class BigPageTests(Browser browser, SyntheticCluster cluster) : IC
     public async Task Rapid_status_changes_cause_at_most_two_screen_reader_announcements()
     {
         var page = await browser.Open(cluster.Address);
-        await Expect(page.Locator("#live")).ToContainTextAsync("4 unreachable");
+        await Expect(page.Locator("#live")).ToContainTextAsync("3 others are unreachable");
         await page.EvaluateAsync(
             "() => { window.heard = []; new MutationObserver(() => "
                 + "heard.push(document.getElementById('live').textContent)).observe(document.getElementById('live'), "
@@ -155,10 +155,10 @@ public sealed class BigPageTests(Browser browser, SyntheticCluster cluster) : IC
         );
         foreach (var host in Enumerable.Range(30, 5))
             cluster.SetDead(host, true);
-        await Expect(page.Locator("#headline")).ToContainTextAsync("9 unreachable");
+        await Expect(page.Locator("#headline")).ToContainTextAsync("8 others are unreachable");
         foreach (var host in Enumerable.Range(31, 4))
             cluster.SetDead(host, false);
-        await Expect(page.Locator("#live")).ToContainTextAsync("5 unreachable");
+        await Expect(page.Locator("#live")).ToContainTextAsync("4 others are unreachable");
         cluster.SetDead(30, false);
         Assert.InRange(await page.EvaluateAsync<int>("heard.length"), 1, 2);
     }
