@@ -57,9 +57,8 @@ public sealed partial class ReconcilerTests
         await reconciler.Ask<ActorIdentity>(new Identify(null), WaitTimeout);
         Clock.Advance(TimeSpan.FromMilliseconds(20));
         await ExpectMsgAsync<KernelReport>(WaitTimeout);
-        Assert.Equal(
-            routes.Select(r => TunnelHop.FromRoute(r)!.Value).ToHashSet(),
-            _kernel.Observe([]).Tunnels!.Hops.ToHashSet()
-        );
+        HashSet<TunnelHop> expected = [.. routes.Select(r => TunnelHop.FromRoute(r)!.Value)];
+        HashSet<TunnelHop> actual = [.. _kernel.Observe([]).Tunnels!.Hops];
+        Assert.Equal(expected, actual);
     }
 }
