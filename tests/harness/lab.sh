@@ -71,9 +71,10 @@ run_prepared_lab() {
 # run_nat [NAME...]: runs the tests that need nftables under QEMU, in Debian's unmodified kernel.
 run_nat() {
   local logs=$PWD/out/nat
-  # The real ufw and firewalld would take ten minutes there.
-  [ $# != 0 ] || set -- --without Advice_for_ufw --without Advice_for_firewalld Lab.Nat. Lab.Isolation. DnsCaptureTests \
-    PolicyTests.Closed_network EncryptionTests.No_plaintext
+  # The real ufw and firewalld would take ten minutes there, and the tests of host profiles need br_netfilter.
+  [ $# != 0 ] || set -- --without Advice_for_ufw --without Advice_for_firewalld \
+    --without HostProfileTests --without BridgeParentTests \
+    Lab.Nat. Lab.Isolation. DnsCaptureTests PolicyTests.Closed_network EncryptionTests.No_plaintext
   rm -rf "$logs"
   mkdir -p "$logs"
   need_docker_programs
