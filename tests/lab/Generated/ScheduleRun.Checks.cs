@@ -345,7 +345,7 @@ internal sealed partial class ScheduleRun
                 from finding in findings
                 where finding is { Level: not "ok", Check: not ("kernel" or "local-mtu"), Code: not "default-route" }
                 where !IsTrueVacancy($"{finding.Code}: {finding.Text}") && !IsTrueMissingReturnRoute(finding.Text)
-                where !IsTrueFilterGap($"{finding.Code}: {finding.Text}")
+                where !IsTrueFilterGap($"{finding.Code}: {finding.Text}") && !IsTrueMissingGateway(finding.Text)
                 where !finding.Text.Contains("This kernel has no", StringComparison.Ordinal)
                 where
                     !(
@@ -370,6 +370,12 @@ internal sealed partial class ScheduleRun
             n.IsRouted
             && !n.IsOn("nat")
             && text.Contains($"no route back to network {n.Name},", StringComparison.Ordinal)
+        );
+
+    /// <summary>The lab's routers have no address in an L2 network's subnet.</summary>
+    private bool IsTrueMissingGateway(string text) =>
+        _model.Networks.Any(n =>
+            !n.IsRouted && text.Contains($"of network {n.Name} does not answer on", StringComparison.Ordinal)
         );
 
     private bool HasRun(Act act) => _schedule.Rounds[..Rounds].Any(round => round.Any(step => step.Act == act));

@@ -101,8 +101,8 @@ public sealed partial class BridgeBehaviourTests(NatHostFixture fixture) : IClas
         using var dns = await StartDnsServer();
         await Assert.ThrowsAsync<LabException>(() => fixture.Router.Dig(Lan, $"+time=1 {DnsTools.ExternalName}"));
         var findings = await GetFindings();
-        Assert.Single(findings, f => Regex.IsMatch(f, "container shop .*kill switch.*nat=full"));
-        Assert.Single(findings, f => Regex.IsMatch(f, "container dns .*runs dnsmasq.*nat=full"));
+        Assert.Single(findings, f => Regex.IsMatch(f, "container shop .*kill switch.*nat=only"));
+        Assert.Single(findings, f => Regex.IsMatch(f, "container dns .*runs dnsmasq.*nat=only"));
     }
 
     /// <summary>nft stores the rules in a form that iptables can no longer list.</summary>
