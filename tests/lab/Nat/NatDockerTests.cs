@@ -16,7 +16,7 @@ public sealed class NatDockerTests(NatHostFixture fixture) : IClassFixture<NatHo
     {
         var docker = fixture.Docker;
         await fixture.TypeManual("docker run", script =>
-            script.Replace("nat=full", "nat=on", StringComparison.Ordinal)
+            script.Replace("nat=only", "nat=on", StringComparison.Ordinal)
         );
         var container = $"/proc/{await docker.GetPid("shop")}/ns/net";
         await AssertSeenAs("192.168.1.250", container, "192.168.1.1:80");

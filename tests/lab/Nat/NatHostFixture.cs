@@ -41,6 +41,7 @@ public sealed class NatHostFixture : IAsyncLifetime
             export IPVLAND_SOCKET="{Host.Daemon.Socket}" DOCKER_HOST="unix://{Docker.Socket}"
             {Manual.GetCommands("nat.md", text)}
             """;
+        Assert.NotEqual(script, edit?.Invoke(script));
         var result = await Shell.Run(
             "nsenter",
             [$"--net={Host.Namespace.Path}", "bash", "-exc", edit?.Invoke(script) ?? script],
