@@ -34,7 +34,7 @@ public sealed record ParentObstacle(LinkName Parent, string Code, string Cause, 
                 parent.Name,
                 RefusalCodes.ParentInUse,
                 $"is a port of {master.Name}, which intercepts its traffic",
-                $"Either use {alternative} as the parent, or detach the port with 'ip link set {parent.Name} nomaster'."
+                $"Instead of the port, use {alternative} as the parent."
             );
         }
 

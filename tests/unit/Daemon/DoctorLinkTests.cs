@@ -154,14 +154,8 @@ public sealed class DoctorLinkTests : DoctorTestBase
         var eth0 = kernel.Link(Link("eth0"))!;
         var bridge = eth0 with { Index = 77, Name = Link("br0"), Kind = "bridge" };
         kernel = kernel with { Links = [.. kernel.Links.Replace(eth0, eth0 with { MasterIndex = 77 }), bridge] };
-        AssertFinding(
-            LinkChecks.Check(Scene.View, kernel, Machine),
-            "parent",
-            "error",
-            "a port of br0",
-            "use br0",
-            "nomaster"
-        );
+        var findings = LinkChecks.Check(Scene.View, kernel, Machine);
+        AssertFinding(findings, "parent", "error", "a port of br0", "use br0 as the parent.");
     }
 
     [Theory]
