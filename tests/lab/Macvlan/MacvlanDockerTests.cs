@@ -157,6 +157,10 @@ public sealed class MacvlanDockerTests(DockerHostFixture fixture) : DockerHostTe
     [Trait("run", "full")]
     public async Task Compose_services_keep_their_MAC_addresses_when_the_project_is_created_again()
     {
+        var version = (await Support.Shell.Run(Dockerd.Compose, ["version", "--short"])).EnsureSuccess().Out;
+        var db = version.StartsWith("1.", StringComparison.Ordinal) // Compose 1 has no MAC address per network.
+            ? $"networks: [lan], mac_address: '{Fixed}'"
+            : $"networks: {{lan: {{mac_address: '{Fixed}'}}}}";
         await File.WriteAllTextAsync(
             Docker.ComposeFile,
             $$"""
@@ -166,7 +170,7 @@ public sealed class MacvlanDockerTests(DockerHostFixture fixture) : DockerHostTe
               dns: {<<: *service, container_name: dns, networks: [lan], expose: [53]}
               job: {<<: *service, container_name: job, networks: [lan], expose: [81]}
               app: {<<: *service, container_name: app, networks: {lan: {ipv4_address: 192.168.20.8} } }
-              db: {<<: *service, container_name: db, networks: {lan: {mac_address: "{{Fixed}}"} } }
+              db: {<<: *service, container_name: db, {{db}} }
             networks:
               lan:
                 driver: ipvland
