@@ -346,6 +346,7 @@ internal sealed partial class ScheduleRun
                 where finding is { Level: not "ok", Check: not ("kernel" or "local-mtu"), Code: not "default-route" }
                 where !IsTrueVacancy($"{finding.Code}: {finding.Text}") && !IsTrueMissingReturnRoute(finding.Text)
                 where !IsTrueFilterGap($"{finding.Code}: {finding.Text}") && !IsTrueMissingGateway(finding.Text)
+                where !IsTrueIpv6Refusal(finding.Text)
                 where !finding.Text.Contains("This kernel has no", StringComparison.Ordinal)
                 where
                     !(
@@ -376,6 +377,12 @@ internal sealed partial class ScheduleRun
     private bool IsTrueMissingGateway(string text) =>
         _model.Networks.Any(n =>
             !n.IsRouted && text.Contains($"of network {n.Name} does not answer on", StringComparison.Ordinal)
+        );
+
+    /// <summary>With host access to a dual-stack network, a host has a public IPv6 address.</summary>
+    private bool IsTrueIpv6Refusal(string text) =>
+        _model.Networks.Any(n =>
+            !n.IsDualStack && text.Contains($"of network {n.Name} refuse IPv6 clients", StringComparison.Ordinal)
         );
 
     private bool HasRun(Act act) => _schedule.Rounds[..Rounds].Any(round => round.Any(step => step.Act == act));
