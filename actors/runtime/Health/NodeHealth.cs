@@ -28,7 +28,7 @@ public static class NodeHealth
     public static IEnumerable<HealthCondition> CheckKernel(ReadModels models) =>
         models
             .Features.Current.GetProblems(models.View.Current.Networks.Values.Select(n => n.Spec).OfType<NetworkSpec>())
-            .Select(problem => HealthCondition.Error(HealthCodes.Kernel, problem, ""));
+            .Select(problem => HealthCondition.Error(HealthCodes.Kernel, problem, "") with { Check = "kernel" });
 
     /// <summary>Returns <c>fenced</c> (address allocation is suspended), <c>degraded</c> or <c>ready</c>.</summary>
     public static string GetState(IReadOnlyCollection<HealthCondition> conditions) =>

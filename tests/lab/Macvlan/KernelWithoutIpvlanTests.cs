@@ -20,6 +20,7 @@ public sealed class KernelWithoutIpvlanTests
         await using var host = LabHost.On(underlay.Hosts[0], new("h1"));
         await host.Daemon.Start();
         await host.WaitForProblem("only to networks with '-o link=macvlan'");
+        Assert.Contains((await host.Ctl.Doctor()).Findings, f => f is { Check: "kernel", Level: "error" });
 
         await host.CreateNetwork(example);
 
