@@ -162,6 +162,7 @@ public sealed class ClientActorTests : ActorTestBase
         await Subscribe(new(TestActor));
         _cluster.Joins[Second] = 1;
         Assert.Equal(Second, (await ExpectJoin(1)).HostId);
+        await Ipvlan.Ask<Unsubscribed>(new Unsubscribe(TestActor));
 
         _cluster.Intercept = r => r.Host == Second ? Refuse("host-unknown") : null;
         var missed = await Resubscribe<EventsMissed>(EventCursor.Parse($"v1;{First}=0;{Second}=1"));
