@@ -7,7 +7,7 @@ metadata:
   namespace: kube-system
   labels:
     app.kubernetes.io/name: ipvland
-    app.kubernetes.io/version: "1.2.0"
+    app.kubernetes.io/version: "2.0.0"
 automountServiceAccountToken: false
 ---
 apiVersion: v1
@@ -17,7 +17,7 @@ metadata:
   namespace: kube-system
   labels:
     app.kubernetes.io/name: ipvland
-    app.kubernetes.io/version: "1.2.0"
+    app.kubernetes.io/version: "2.0.0"
 ---
 # The nodes record their cluster here. The manifest sets no data, so applying it again keeps the record.
 apiVersion: v1
@@ -27,7 +27,7 @@ metadata:
   namespace: kube-system
   labels:
     app.kubernetes.io/name: ipvland
-    app.kubernetes.io/version: "1.2.0"
+    app.kubernetes.io/version: "2.0.0"
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -35,7 +35,7 @@ metadata:
   name: ipvland
   labels:
     app.kubernetes.io/name: ipvland
-    app.kubernetes.io/version: "1.2.0"
+    app.kubernetes.io/version: "2.0.0"
 rules:
   # The policy below limits patches to ipvland's own taints.
   - { apiGroups: [""], resources: [nodes], verbs: [get, list, patch] }
@@ -51,7 +51,7 @@ metadata:
   name: ipvland
   labels:
     app.kubernetes.io/name: ipvland
-    app.kubernetes.io/version: "1.2.0"
+    app.kubernetes.io/version: "2.0.0"
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: ipvland }
 subjects: [{ kind: ServiceAccount, name: ipvland, namespace: kube-system }]
 ---
@@ -62,7 +62,7 @@ metadata:
   namespace: kube-system
   labels:
     app.kubernetes.io/name: ipvland
-    app.kubernetes.io/version: "1.2.0"
+    app.kubernetes.io/version: "2.0.0"
 rules:
   - { apiGroups: [""], resources: [configmaps], resourceNames: [ipvland-cluster], verbs: [get, patch] }
   - { apiGroups: [""], resources: [secrets], resourceNames: [ipvland-ca], verbs: [get, patch] }
@@ -78,7 +78,7 @@ metadata:
   namespace: kube-system
   labels:
     app.kubernetes.io/name: ipvland
-    app.kubernetes.io/version: "1.2.0"
+    app.kubernetes.io/version: "2.0.0"
 rules:
   - { apiGroups: [""], resources: [configmaps], resourceNames: [kubeadm-config, kube-proxy], verbs: [get] }
 ---
@@ -89,7 +89,7 @@ metadata:
   namespace: kube-system
   labels:
     app.kubernetes.io/name: ipvland
-    app.kubernetes.io/version: "1.2.0"
+    app.kubernetes.io/version: "2.0.0"
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: ipvland }
 subjects: [{ kind: ServiceAccount, name: ipvland, namespace: kube-system }]
 ---
@@ -100,7 +100,7 @@ metadata:
   namespace: kube-system
   labels:
     app.kubernetes.io/name: ipvland
-    app.kubernetes.io/version: "1.2.0"
+    app.kubernetes.io/version: "2.0.0"
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: ipvland-pod-subnets }
 subjects: [{ kind: ServiceAccount, name: ipvland, namespace: kube-system }]
 ---
@@ -111,7 +111,7 @@ metadata:
   namespace: kube-system
   labels:
     app.kubernetes.io/name: ipvland
-    app.kubernetes.io/version: "1.2.0"
+    app.kubernetes.io/version: "2.0.0"
 spec:
   selector:
     matchLabels: { app.kubernetes.io/name: ipvland }
@@ -124,7 +124,7 @@ spec:
     metadata:
       labels:
         app.kubernetes.io/name: ipvland
-        app.kubernetes.io/version: "1.2.0"
+        app.kubernetes.io/version: "2.0.0"
     spec:
       priorityClassName: system-node-critical
       nodeSelector:
@@ -140,7 +140,7 @@ spec:
       terminationGracePeriodSeconds: 20
       initContainers:
         - name: install-cni
-          image: ipvland:1.2.0
+          image: ipvland:2.0.0
           args: [install-cni]
           securityContext:
             readOnlyRootFilesystem: true
@@ -151,7 +151,7 @@ spec:
             - { name: cni-bin, mountPath: /opt/cni/bin }
       containers:
         - name: ipvland
-          image: ipvland:1.2.0
+          image: ipvland:2.0.0
           env:
             - name: IPVLAND_HOST_NAME
               valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
@@ -238,7 +238,7 @@ metadata:
   name: ipvland
   labels:
     app.kubernetes.io/name: ipvland
-    app.kubernetes.io/version: "1.2.0"
+    app.kubernetes.io/version: "2.0.0"
 spec:
   matchConstraints:
     resourceRules: [{ apiGroups: [""], apiVersions: [v1], operations: [UPDATE], resources: [nodes, nodes/status] }]
@@ -270,5 +270,5 @@ metadata:
   name: ipvland
   labels:
     app.kubernetes.io/name: ipvland
-    app.kubernetes.io/version: "1.2.0"
+    app.kubernetes.io/version: "2.0.0"
 spec: { policyName: ipvland, validationActions: [Deny] }

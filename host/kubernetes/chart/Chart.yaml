@@ -1,6 +1,6 @@
 apiVersion: v2
 name: ipvland
 description: ipvlan networks for pods
-version: 1.2.0
-appVersion: 1.2.0
+version: 2.0.0
+appVersion: 2.0.0
 kubeVersion: ">= 1.30.0-0"

@@ -1,4 +1,4 @@
-# The image from host/image/build, as one reference such as registry.example/ipvland:1.2.0, or in parts:
+# The image from host/image/build, as one reference such as registry.example/ipvland:2.0.0, or in parts:
 #   image:
 #     repository: ipvland
 #     tag: ""          # Default: the chart's version
