@@ -42,7 +42,7 @@ public static class JournalEvents
     public static byte[] Write(object @event)
     {
         var declaration = GetDeclaration(@event);
-        var bytes = declaration.Encode(@event, GetStamp(@event));
+        var bytes = declaration.Encode(@event);
         Decode(declaration, bytes);
         return bytes;
     }

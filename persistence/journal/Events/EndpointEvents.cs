@@ -1,4 +1,6 @@
 using IpvlanActors.Journal.Mapping;
+using static IpvlanActors.Journal.Mapping.EndpointsMapping;
+using static IpvlanActors.Journal.Mapping.EventsMapping;
 using static IpvlanActors.Journal.Mapping.ValuesMapping;
 
 namespace IpvlanActors.Journal.Events;
@@ -8,9 +10,8 @@ internal sealed class EndpointEvents : StreamEvents<EndpointEvents, EndpointEven
 {
     protected override IEnumerable<EventDeclaration> Declare() =>
         [
-            new Declaration<EndpointCreated, Schema.EndpointCreated>("EndpointCreated")
+            new Declaration<EndpointCreated, Schema.EndpointCreated>("EndpointCreated", ToProto)
             {
-                Write = EndpointsMapping.ToProto,
                 Read = EndpointsMapping.ToDomain,
                 Text = e =>
                     $"{e.Name} in network {e.Network.Short} with {string.Join(", ", e.Addresses)}"
@@ -22,35 +23,26 @@ internal sealed class EndpointEvents : StreamEvents<EndpointEvents, EndpointEven
                     : PersistenceIds.Endpoint(e.Endpoint) == stream ? []
                     : [$"the event belongs to another endpoint, {e.Endpoint}"],
             },
-            new Declaration<EndpointJoined, Schema.EndpointJoined>("EndpointJoined")
+            new Declaration<EndpointJoined, Schema.EndpointJoined>("EndpointJoined", ToProto)
             {
-                Write = EndpointsMapping.ToProto,
                 Read = EndpointsMapping.ToDomain,
                 Text = e => e.IsRenaming ? $"names reported: {e.Names}" : DescribeJoin(e),
                 Check = (e, s, stream) => e.IsRenaming ? RequireJoined(e, s, stream) : RequireLeft(e, s, stream),
             },
-            new Declaration<EndpointHandedOver, Schema.EndpointHandedOver>("EndpointHandedOver")
+            new Declaration<EndpointHandedOver, Schema.EndpointHandedOver>("EndpointHandedOver", ToProto)
             {
-                Write = EndpointsMapping.ToProto,
                 Read = EndpointsMapping.ToDomain,
                 Text = DescribeHandover,
                 Check = (e, s, stream) => s.IsHandedOver ? [] : RequireLeft(e, s, stream),
             },
-            new Declaration<EndpointJoinFailed, Schema.EndpointJoinFailed>("EndpointJoinFailed")
+            new Declaration<EndpointJoinFailed, Schema.EndpointJoinFailed>("EndpointJoinFailed", ToProto)
             {
-                Write = e => new() { Reason = e.Reason },
                 Read = p => new(p.Stamp.ToDomain(), p.Reason),
                 Text = e => e.Reason,
                 Check = RequireJoined,
             },
-            new Declaration<EndpointAutoconfigured, Schema.EndpointAutoconfigured>("EndpointAutoconfigured")
+            new Declaration<EndpointAutoconfigured, Schema.EndpointAutoconfigured>("EndpointAutoconfigured", ToProto)
             {
-                Write = e =>
-                    new()
-                    {
-                        Primary = { (e.Addresses?.Primary ?? []).Select(a => a.ToProto()) },
-                        Secondary = { (e.Addresses?.Secondary ?? []).Select(a => a.ToProto()) },
-                    },
                 Read = p =>
                     new(
                         p.Stamp.ToDomain(),
@@ -61,36 +53,26 @@ internal sealed class EndpointEvents : StreamEvents<EndpointEvents, EndpointEven
                 Text = e => $"SLAAC addresses: {e.Addresses?.ToString() ?? "none"}",
                 Check = RequireJoined,
             },
-            new Declaration<EndpointReaddressed, Schema.EndpointReaddressed>("EndpointReaddressed")
+            new Declaration<EndpointReaddressed, Schema.EndpointReaddressed>("EndpointReaddressed", ToProto)
             {
-                Write = e => new() { Address = e.Address?.ToProto(), Lease = e.Lease.ToProto() },
                 Read = p => new(p.Stamp.ToDomain(), p.Address?.ToDomain(), Require(p.Lease, "lease").ToDomain()),
                 Text = e => $"leased address: {e.Address?.ToString() ?? "none"}",
                 Check = AlwaysValid,
             },
-            new Declaration<ServiceAddressTaken, Schema.ServiceAddressTaken>("ServiceAddressTaken")
+            new Declaration<ServiceAddressTaken, Schema.ServiceAddressTaken>("ServiceAddressTaken", ToProto)
             {
-                Write = e =>
-                    new()
-                    {
-                        Address = e.Address.ToBytes(),
-                        Claim = e.Claim,
-                        Reason = e.Reason,
-                    },
                 Read = p => new(p.Stamp.ToDomain(), p.Address.ToIp(), p.Claim, p.Reason),
                 Text = e => $"service address {e.Address} with claim {e.Claim}: {e.Reason}",
                 Check = RequireJoined,
             },
-            new Declaration<ServiceAddressReleased, Schema.ServiceAddressReleased>("ServiceAddressReleased")
+            new Declaration<ServiceAddressReleased, Schema.ServiceAddressReleased>("ServiceAddressReleased", ToProto)
             {
-                Write = e => new() { Address = e.Address.ToBytes(), Reason = e.Reason },
                 Read = p => new(p.Stamp.ToDomain(), p.Address.ToIp(), p.Reason),
                 Text = e => $"service address {e.Address}: {e.Reason}",
                 Check = RequireJoined,
             },
-            new Declaration<EndpointLeft, Schema.EndpointLeft>("EndpointLeft")
+            new Declaration<EndpointLeft, Schema.EndpointLeft>("EndpointLeft", ToProto)
             {
-                Write = e => new() { Reason = (Schema.LeaveReason)e.Reason },
                 Read = p => new(p.Stamp.ToDomain(), ToEnum<LeaveReason>((int)p.Reason)),
                 Text = e =>
                     e.Reason switch
@@ -102,9 +84,8 @@ internal sealed class EndpointEvents : StreamEvents<EndpointEvents, EndpointEven
                     },
                 Check = RequireJoined,
             },
-            new Declaration<EndpointRemoved, Schema.EndpointRemoved>("EndpointRemoved")
+            new Declaration<EndpointRemoved, Schema.EndpointRemoved>("EndpointRemoved", ToProto)
             {
-                Write = _ => new(),
                 Read = p => new(p.Stamp.ToDomain()),
                 Text = _ => "name and addresses released for reuse",
                 Check = RequireLeft,

@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using IpvlanActors.Journal.Mapping;
 
 namespace IpvlanActors.Journal.Events;
 
@@ -10,7 +9,7 @@ internal abstract class EventDeclaration(string manifest, Type type)
 
     public Type Type => type;
 
-    public abstract byte[] Encode(object @event, Stamp stamp);
+    public abstract byte[] Encode(object @event);
 
     public abstract object Decode(byte[] bytes);
 
@@ -39,14 +38,12 @@ internal abstract class StreamEvents<TSelf, TEvent, TState>
     protected static Func<TEvent, TState, string, IEnumerable<string>> AlwaysValid { get; } = (_, _, _) => [];
 
     /// <param name="manifest">The stored name, which must never change.</param>
-    protected sealed class Declaration<T, TProto>(string manifest) : EventDeclaration(manifest, typeof(T))
+    protected sealed class Declaration<T, TProto>(string manifest, Func<T, TProto> write)
+        : EventDeclaration(manifest, typeof(T))
         where T : class, TEvent
         where TProto : IMessage<TProto>, new()
     {
         private static readonly MessageParser<TProto> Parser = new(() => new());
-
-        /// <summary>Maps every field except the stamp.</summary>
-        public required Func<T, TProto> Write { get; init; }
 
         public required Func<TProto, T> Read { get; init; }
 
@@ -56,9 +53,7 @@ internal abstract class StreamEvents<TSelf, TEvent, TState>
         /// <summary>Returns the violations, given the preceding state and the persistence ID.</summary>
         public required Func<T, TState, string, IEnumerable<string>> Check { get; init; }
 
-        // The stamp is field 1 of every event, and concatenating protobuf messages merges them.
-        public override byte[] Encode(object @event, Stamp stamp) =>
-            [.. new Schema.Stamped { Stamp = stamp.ToProto() }.ToByteArray(), .. Write((T)@event).ToByteArray()];
+        public override byte[] Encode(object @event) => write((T)@event).ToByteArray();
 
         public override object Decode(byte[] bytes) => Read(Parser.ParseFrom(bytes));
 

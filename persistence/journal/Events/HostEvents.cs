@@ -1,6 +1,7 @@
 using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Journal.Mapping;
 using static IpvlanActors.Journal.Events.EventText;
+using static IpvlanActors.Journal.Mapping.EventsMapping;
 
 namespace IpvlanActors.Journal.Events;
 
@@ -11,22 +12,14 @@ internal sealed class HostEvents : StreamEvents<HostEvents, HostEvent, HostState
 
     protected override IEnumerable<EventDeclaration> Declare() =>
         [
-            new Declaration<HostBorn, Schema.HostBorn>("HostBorn")
+            new Declaration<HostBorn, Schema.HostBorn>("HostBorn", ToProto)
             {
-                Write = e => new() { Id = e.Id.ToBytes() },
                 Read = p => new(p.Stamp.ToDomain(), p.Id.ToHostId()),
                 Text = e => $"host initialized with ID {e.Id}",
                 Check = (_, s, _) => s.Id is null ? [] : ["the host already has an ID"],
             },
-            new Declaration<HostStarted, Schema.HostStarted>("HostStarted")
+            new Declaration<HostStarted, Schema.HostStarted>("HostStarted", ToProto)
             {
-                Write = e =>
-                    new()
-                    {
-                        Incarnation = e.Incarnation,
-                        BootId = e.BootId,
-                        Journal = e.Journal,
-                    },
                 Read = p => new(p.Stamp.ToDomain(), p.Incarnation, p.BootId, p.Journal),
                 Text = e =>
                     $"start {e.Incarnation}, kernel boot "
@@ -36,9 +29,8 @@ internal sealed class HostEvents : StreamEvents<HostEvents, HostEvent, HostState
                     : e.Incarnation == s.Incarnation + 1 ? []
                     : [$"the host's start count jumps from {s.Incarnation} to {e.Incarnation}"],
             },
-            new Declaration<HostConfirmed, Schema.HostConfirmed>("HostConfirmed")
+            new Declaration<HostConfirmed, Schema.HostConfirmed>("HostConfirmed", ToProto)
             {
-                Write = e => new() { Incarnation = e.Incarnation },
                 Read = p => new(p.Stamp.ToDomain(), p.Incarnation),
                 Text = e => $"journal confirmed by the registry; start count continues from {e.Incarnation}",
                 Check = (e, s, _) =>
@@ -46,24 +38,8 @@ internal sealed class HostEvents : StreamEvents<HostEvents, HostEvent, HostState
                     : e.Incarnation >= s.Incarnation ? []
                     : [$"the confirmed start count {e.Incarnation} is lower than the current count {s.Incarnation}"],
             },
-            new Declaration<ClusterRemembered, Schema.ClusterRemembered>("ClusterRemembered")
+            new Declaration<ClusterRemembered, Schema.ClusterRemembered>("ClusterRemembered", ToProto)
             {
-                Write = e =>
-                    new()
-                    {
-                        Id = e.Cluster.Id.ToBytes(),
-                        Term = e.Cluster.Term,
-                        Voters = { e.Cluster.Voters.Select(v => v.ToBytes()) },
-                        Members =
-                        {
-                            e.Cluster.Members.Select(m => new Schema.KnownMember
-                            {
-                                Host = m.Host.ToBytes(),
-                                Name = m.Name,
-                                Address = m.Address,
-                            }),
-                        },
-                    },
                 Read = p =>
                     new(
                         p.Stamp.ToDomain(),
@@ -79,9 +55,8 @@ internal sealed class HostEvents : StreamEvents<HostEvents, HostEvent, HostState
                 Text = e => DescribeCluster(e.Cluster),
                 Check = AlwaysValid,
             },
-            new Declaration<RegistryAllowed, Schema.RegistryAllowed>("RegistryAllowed")
+            new Declaration<RegistryAllowed, Schema.RegistryAllowed>("RegistryAllowed", ToProto)
             {
-                Write = e => new() { IsAllowed = e.IsAllowed },
                 Read = p => new(p.Stamp.ToDomain(), p.IsAllowed),
                 Text = e =>
                     e.IsAllowed
@@ -89,16 +64,14 @@ internal sealed class HostEvents : StreamEvents<HostEvents, HostEvent, HostState
                         : "registry disabled on this host because another host took it over",
                 Check = AlwaysValid,
             },
-            new Declaration<RegistryPromoted, Schema.RegistryPromoted>("RegistryPromoted")
+            new Declaration<RegistryPromoted, Schema.RegistryPromoted>("RegistryPromoted", ToProto)
             {
-                Write = e => new() { Host = e.Promotion.Host.ToBytes(), Term = e.Promotion.Term },
                 Read = p => new(p.Stamp.ToDomain(), new(p.Host.ToHostId(), p.Term)),
                 Text = e => $"registry moved to host {Short(e.Promotion.Host)} for term {e.Promotion.Term}",
                 Check = AlwaysValid,
             },
-            new Declaration<JournalCompacted, Schema.JournalCompacted>("JournalCompacted")
+            new Declaration<JournalCompacted, Schema.JournalCompacted>("JournalCompacted", ToProto)
             {
-                Write = e => new() { BeforeUnixMs = e.Before.ToUnixTimeMilliseconds() },
                 Read = p => new(p.Stamp.ToDomain(), DateTimeOffset.FromUnixTimeMilliseconds(p.BeforeUnixMs)),
                 Text = e => $"history before {FormatTime(e.Before)} compacted",
                 Check = AlwaysValid,

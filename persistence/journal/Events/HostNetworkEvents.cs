@@ -1,5 +1,6 @@
 using IpvlanActors.Journal.Mapping;
 using static IpvlanActors.Journal.Events.EventText;
+using static IpvlanActors.Journal.Mapping.EventsMapping;
 using static IpvlanActors.Journal.Mapping.ValuesMapping;
 
 namespace IpvlanActors.Journal.Events;
@@ -9,23 +10,14 @@ internal sealed class HostNetworkEvents : StreamEvents<HostNetworkEvents, HostNe
 {
     protected override IEnumerable<EventDeclaration> Declare() =>
         [
-            new Declaration<NetworkUpdateApplied, Schema.NetworkUpdateApplied>("NetworkUpdateApplied")
+            new Declaration<NetworkUpdateApplied, Schema.NetworkUpdateApplied>("NetworkUpdateApplied", ToProto)
             {
-                Write = e => new() { Spec = e.Spec.ToProto(), Parent = e.Parent.ToProto() },
                 Read = p => new(p.Stamp.ToDomain(), p.Spec.ToDomain(), p.Parent.ToDomain()),
                 Text = e => $"revision {e.Spec.Revision}, parent {Format(e.Parent)}: {Format(e.Spec)}",
                 Check = AlwaysValid,
             },
-            new Declaration<NetworkAttached, Schema.NetworkAttached>("NetworkAttached")
+            new Declaration<NetworkAttached, Schema.NetworkAttached>("NetworkAttached", ToProto)
             {
-                Write = e =>
-                    new()
-                    {
-                        Network = e.Network.ToBytes(),
-                        Spec = e.Spec.ToProto(),
-                        Parent = e.Parent.ToProto(),
-                        CreatedUnixMs = e.Created.ToUnixTimeMilliseconds(),
-                    },
                 Read = p =>
                     new(
                         p.Stamp.ToDomain(),
@@ -42,32 +34,20 @@ internal sealed class HostNetworkEvents : StreamEvents<HostNetworkEvents, HostNe
                         ? ["the network was already attached"]
                         : ValidateStream(stream, e.Stamp.Host, e.Network),
             },
-            new Declaration<ParentLinkCreated, Schema.ParentLinkCreated>("ParentLinkCreated")
+            new Declaration<ParentLinkCreated, Schema.ParentLinkCreated>("ParentLinkCreated", ToProto)
             {
-                Write = e => new() { Link = e.Link.ToProto() },
                 Read = p => new(p.Stamp.ToDomain(), p.Link.ToDomain()),
                 Text = e => $"parent link {Format(e.Link)} is managed by ipvland",
                 Check = AlwaysValid,
             },
-            new Declaration<BlockReceived, Schema.BlockReceived>("BlockReceived")
+            new Declaration<BlockReceived, Schema.BlockReceived>("BlockReceived", ToProto)
             {
-                Write = e => new() { Block = e.Block.ToProto(), Epoch = e.Epoch },
                 Read = p => new(p.Stamp.ToDomain(), p.Block.ToDomain("block"), p.Epoch),
                 Text = e => $"{e.Block} assigned to this host, epoch {e.Epoch}",
                 Check = (e, s, _) => ValidateReceipt(s, e),
             },
-            new Declaration<AddressAllocated, Schema.AddressAllocated>("AddressAllocated")
+            new Declaration<AddressAllocated, Schema.AddressAllocated>("AddressAllocated", ToProto)
             {
-                Write = e =>
-                    new()
-                    {
-                        Address = e.Address.ToBytes(),
-                        Endpoint = e.Endpoint.ToBytes(),
-                        EndpointName = e.EndpointName,
-                        Kind = (Schema.AddressKind)e.Kind,
-                        Identity = e.Identity ?? "",
-                        Lease = e.Lease?.ToProto(),
-                    },
                 Read = p =>
                     new(
                         p.Stamp.ToDomain(),
@@ -84,16 +64,8 @@ internal sealed class HostNetworkEvents : StreamEvents<HostNetworkEvents, HostNe
                 Check = (e, s, _) =>
                     e.Lease is null ? ValidateAllocation(s, e) : ValidateLease(s, e.Address, e.Endpoint),
             },
-            new Declaration<AddressReleased, Schema.AddressReleased>("AddressReleased")
+            new Declaration<AddressReleased, Schema.AddressReleased>("AddressReleased", ToProto)
             {
-                Write = e =>
-                    new()
-                    {
-                        Address = e.Address.ToBytes(),
-                        Endpoint = e.Endpoint.ToBytes(),
-                        Identity = e.Identity ?? "",
-                        Mac = e.Mac ?? "",
-                    },
                 Read = p =>
                     new(p.Stamp.ToDomain(), p.Address.ToIp(), p.Endpoint.ToEndpointId())
                     {
@@ -106,16 +78,8 @@ internal sealed class HostNetworkEvents : StreamEvents<HostNetworkEvents, HostNe
                         ? []
                         : [$"{e.Address} was not allocated to endpoint {e.Endpoint}"],
             },
-            new Declaration<LeaseRenewed, Schema.LeaseRenewed>("LeaseRenewed")
+            new Declaration<LeaseRenewed, Schema.LeaseRenewed>("LeaseRenewed", ToProto)
             {
-                Write = e =>
-                    new()
-                    {
-                        Address = e.Address.ToBytes(),
-                        Endpoint = e.Endpoint.ToBytes(),
-                        Term = e.Term.ToProto(),
-                        HostName = e.HostName ?? "",
-                    },
                 Read = p =>
                     new(
                         p.Stamp.ToDomain(),
@@ -129,9 +93,8 @@ internal sealed class HostNetworkEvents : StreamEvents<HostNetworkEvents, HostNe
                 Text = e => $"{e.Address} of endpoint {e.Endpoint.Short} until {FormatTime(e.Term.ExpiresAt)}",
                 Check = AlwaysValid,
             },
-            new Declaration<LeaseRegained, Schema.LeaseRegained>("LeaseRegained")
+            new Declaration<LeaseRegained, Schema.LeaseRegained>("LeaseRegained", ToProto)
             {
-                Write = e => new() { Endpoint = e.Endpoint.ToBytes(), Lease = e.Lease.ToProto() },
                 Read = p => new(p.Stamp.ToDomain(), p.Endpoint.ToEndpointId(), Require(p.Lease, "lease").ToDomain()),
                 Text = e =>
                     $"{e.Lease.Address.Address} to endpoint {e.Endpoint.Short}, leased from "
@@ -141,29 +104,20 @@ internal sealed class HostNetworkEvents : StreamEvents<HostNetworkEvents, HostNe
                         ? [$"endpoint {e.Endpoint} had not lost a lease"]
                         : ValidateLease(s, e.Lease.Address.Address, e.Endpoint),
             },
-            new Declaration<LeaseLost, Schema.LeaseLost>("LeaseLost")
+            new Declaration<LeaseLost, Schema.LeaseLost>("LeaseLost", ToProto)
             {
-                Write = e =>
-                    new()
-                    {
-                        Address = e.Address.ToBytes(),
-                        Endpoint = e.Endpoint.ToBytes(),
-                        Reason = e.Reason,
-                    },
                 Read = p => new(p.Stamp.ToDomain(), p.Address.ToIp(), p.Endpoint.ToEndpointId(), p.Reason),
                 Text = e => $"{e.Address} of endpoint {e.Endpoint.Short}: {e.Reason}",
                 Check = AlwaysValid,
             },
-            new Declaration<BlockSurrendered, Schema.BlockSurrendered>("BlockSurrendered")
+            new Declaration<BlockSurrendered, Schema.BlockSurrendered>("BlockSurrendered", ToProto)
             {
-                Write = e => new() { Block = e.Block.ToProto(), Epoch = e.Epoch },
                 Read = p => new(p.Stamp.ToDomain(), p.Block.ToDomain("block"), p.Epoch),
                 Text = e => $"{e.Block} released by this host, epoch {e.Epoch}",
                 Check = (e, s, _) => ValidateSurrender(s, e),
             },
-            new Declaration<BlockLost, Schema.BlockLost>("BlockLost")
+            new Declaration<BlockLost, Schema.BlockLost>("BlockLost", ToProto)
             {
-                Write = e => new() { Block = e.Block.ToProto(), Epoch = e.Epoch },
                 Read = p => new(p.Stamp.ToDomain(), p.Block.ToDomain("block"), p.Epoch),
                 Text = e => $"{e.Block} reclaimed from this host, epoch {e.Epoch}",
                 Check = (e, s, _) =>
@@ -171,15 +125,8 @@ internal sealed class HostNetworkEvents : StreamEvents<HostNetworkEvents, HostNe
                         ? []
                         : [$"this host did not own block {e.Block} with epoch {e.Epoch}"],
             },
-            new Declaration<AddressLentOut, Schema.AddressLentOut>("AddressLentOut")
+            new Declaration<AddressLentOut, Schema.AddressLentOut>("AddressLentOut", ToProto)
             {
-                Write = e =>
-                    new()
-                    {
-                        Address = e.Address.ToBytes(),
-                        To = e.To.ToBytes(),
-                        Epoch = e.Epoch,
-                    },
                 Read = p => new(p.Stamp.ToDomain(), p.Address.ToIp(), p.To.ToHostId(), p.Epoch),
                 Text = e =>
                     e.Epoch == LentAddress.InUseEpoch
@@ -187,9 +134,8 @@ internal sealed class HostNetworkEvents : StreamEvents<HostNetworkEvents, HostNe
                         : $"{e.Address} lent to host {Short(e.To)}, epoch {e.Epoch}",
                 Check = (e, s, _) => ValidateLending(s, e),
             },
-            new Declaration<AddressCameBack, Schema.AddressCameBack>("AddressCameBack")
+            new Declaration<AddressCameBack, Schema.AddressCameBack>("AddressCameBack", ToProto)
             {
-                Write = e => new() { Address = e.Address.ToBytes(), Epoch = e.Epoch },
                 Read = p => new(p.Stamp.ToDomain(), p.Address.ToIp(), p.Epoch),
                 Text = e => $"lent address {e.Address} returned to this host, epoch {e.Epoch}",
                 Check = (e, s, _) =>
@@ -197,16 +143,8 @@ internal sealed class HostNetworkEvents : StreamEvents<HostNetworkEvents, HostNe
                         ? []
                         : [$"{e.Address} was not lent out with epoch {e.Epoch}"],
             },
-            new Declaration<NetworkBound, Schema.NetworkBound>("NetworkBound")
+            new Declaration<NetworkBound, Schema.NetworkBound>("NetworkBound", ToProto)
             {
-                Write = e =>
-                    new()
-                    {
-                        Key = e.Key,
-                        IsMaker = e.IsMaker,
-                        IsRemoved = e.IsRemoved,
-                        Pools = { e.Pools.Select(p => p.ToProto()) },
-                    },
                 Read = p =>
                     new(p.Stamp.ToDomain(), p.Key, p.IsMaker)
                     {
@@ -219,23 +157,20 @@ internal sealed class HostNetworkEvents : StreamEvents<HostNetworkEvents, HostNe
                         : $"bound as {e.Key} to a container runtime{(e.IsMaker ? ", which created it" : "")}",
                 Check = AlwaysValid,
             },
-            new Declaration<NetworkUnbound, Schema.NetworkUnbound>("NetworkUnbound")
+            new Declaration<NetworkUnbound, Schema.NetworkUnbound>("NetworkUnbound", ToProto)
             {
-                Write = _ => new(),
                 Read = p => new(p.Stamp.ToDomain()),
                 Text = _ => "network no longer used by a container runtime on this host",
                 Check = AlwaysValid,
             },
-            new Declaration<NetworkDetached, Schema.NetworkDetached>("NetworkDetached")
+            new Declaration<NetworkDetached, Schema.NetworkDetached>("NetworkDetached", ToProto)
             {
-                Write = e => new() { IsRemoved = e.IsRemoved },
                 Read = p => new(p.Stamp.ToDomain()) { IsRemoved = p.IsRemoved },
                 Text = _ => "network detached from this host",
                 Check = (_, s, _) => s.Holders.IsEmpty ? [] : [$"{s.Holders.Count} endpoint(s) still held addresses"],
             },
-            new Declaration<NetworkBaseline, Schema.NetworkBaseline>("NetworkBaseline")
+            new Declaration<NetworkBaseline, Schema.NetworkBaseline>("NetworkBaseline", ToProto)
             {
-                Write = e => new() { State = e.State.ToProto() },
                 Read = p =>
                     new(
                         p.Stamp.ToDomain(),

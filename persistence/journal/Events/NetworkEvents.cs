@@ -1,6 +1,8 @@
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Journal.Mapping;
 using static IpvlanActors.Journal.Events.EventText;
+using static IpvlanActors.Journal.Mapping.BaselinesMapping;
+using static IpvlanActors.Journal.Mapping.EventsMapping;
 using static IpvlanActors.Journal.Mapping.ValuesMapping;
 
 namespace IpvlanActors.Journal.Events;
@@ -10,9 +12,8 @@ internal sealed class NetworkEvents : StreamEvents<NetworkEvents, NetworkEvent, 
 {
     protected override IEnumerable<EventDeclaration> Declare() =>
         [
-            new Declaration<NetworkCreated, Schema.NetworkCreated>("NetworkCreated")
+            new Declaration<NetworkCreated, Schema.NetworkCreated>("NetworkCreated", ToProto)
             {
-                Write = e => new() { Network = e.Network.ToBytes(), Spec = e.Spec.ToProto() },
                 Read = p => new(p.Stamp.ToDomain(), p.Network.ToNetworkId(), p.Spec.ToDomain()),
                 Text = e => $"network {e.Network.Short}, {FormatOrigin(e.Stamp)}: {Format(e.Spec)}",
                 Check = (e, s, stream) =>
@@ -20,9 +21,8 @@ internal sealed class NetworkEvents : StreamEvents<NetworkEvents, NetworkEvent, 
                     : PersistenceIds.Network(e.Network) == stream ? []
                     : [$"the event belongs to another network, {e.Network}"],
             },
-            new Declaration<NetworkUpdated, Schema.NetworkUpdated>("NetworkUpdated")
+            new Declaration<NetworkUpdated, Schema.NetworkUpdated>("NetworkUpdated", ToProto)
             {
-                Write = e => new() { Spec = e.Spec.ToProto() },
                 Read = p => new(p.Stamp.ToDomain(), p.Spec.ToDomain()),
                 Text = e => $"revision {e.Spec.Revision}, {FormatOrigin(e.Stamp)}: {FormatInFull(e.Spec)}",
                 Check = (e, s, _) =>
@@ -30,22 +30,14 @@ internal sealed class NetworkEvents : StreamEvents<NetworkEvents, NetworkEvent, 
                         ? []
                         : [$"revision {e.Spec.Revision} is not newer than revision {s.Spec.Revision}"],
             },
-            new Declaration<BlockClaimed, Schema.BlockClaimed>("BlockClaimed")
+            new Declaration<BlockClaimed, Schema.BlockClaimed>("BlockClaimed", ToProto)
             {
-                Write = e =>
-                    new()
-                    {
-                        Block = e.Block.ToProto(),
-                        Owner = e.Owner.ToBytes(),
-                        Epoch = e.Epoch,
-                    },
                 Read = p => new(p.Stamp.ToDomain(), p.Block.ToDomain("block"), p.Owner.ToHostId(), p.Epoch),
                 Text = e => $"{e.Block} assigned to host {Short(e.Owner)}, epoch {e.Epoch}",
                 Check = (e, s, _) => ValidateClaim(s, e),
             },
-            new Declaration<BlockReleased, Schema.BlockReleased>("BlockReleased")
+            new Declaration<BlockReleased, Schema.BlockReleased>("BlockReleased", ToProto)
             {
-                Write = e => new() { Block = e.Block.ToProto(), Epoch = e.Epoch },
                 Read = p => new(p.Stamp.ToDomain(), p.Block.ToDomain("block"), p.Epoch),
                 Text = e => $"{e.Block} released by host {Short(e.Stamp.Host)}, epoch {e.Epoch}",
                 Check = (e, s, _) =>
@@ -53,38 +45,22 @@ internal sealed class NetworkEvents : StreamEvents<NetworkEvents, NetworkEvent, 
                     : owner.Epoch == e.Epoch ? []
                     : [$"block {e.Block} was claimed with epoch {owner.Epoch} but released with epoch {e.Epoch}"],
             },
-            new Declaration<EpochsSkipped, Schema.EpochsSkipped>("EpochsSkipped")
+            new Declaration<EpochsSkipped, Schema.EpochsSkipped>("EpochsSkipped", ToProto)
             {
-                Write = e => new() { To = e.To },
                 Read = p => new(p.Stamp.ToDomain(), p.To),
                 Text = e => $"epochs up to {e.To} skipped because lost events had used them",
                 Check = (e, s, _) => e.To > s.LastEpoch ? [] : [$"epochs up to {s.LastEpoch} were already used"],
             },
-            new Declaration<BlockFenced, Schema.BlockFenced>("BlockFenced")
+            new Declaration<BlockFenced, Schema.BlockFenced>("BlockFenced", ToProto)
             {
-                Write = e =>
-                    new()
-                    {
-                        Block = e.Block.ToProto(),
-                        Host = e.Host.ToBytes(),
-                        Epoch = e.Epoch,
-                    },
                 Read = p => new(p.Stamp.ToDomain(), p.Block.ToDomain("block"), p.Host.ToHostId(), p.Epoch),
                 Text = e =>
                     $"{e.Block} forcibly reclaimed from host {Short(e.Host)}, requested on host {Short(e.Stamp.Host)}, "
                     + $"epoch {e.Epoch}",
                 Check = (e, s, _) => ValidateFence(s, e),
             },
-            new Declaration<LoanOffered, Schema.LoanOffered>("LoanOffered")
+            new Declaration<LoanOffered, Schema.LoanOffered>("LoanOffered", ToProto)
             {
-                Write = e =>
-                    new()
-                    {
-                        Address = e.Address.ToBytes(),
-                        From = e.From.ToBytes(),
-                        To = e.To.ToBytes(),
-                        Epoch = e.Epoch,
-                    },
                 Read = p => new(p.Stamp.ToDomain(), p.Address.ToIp(), p.From.ToHostId(), p.To.ToHostId(), p.Epoch),
                 Text = e =>
                     e.From == default
@@ -93,16 +69,8 @@ internal sealed class NetworkEvents : StreamEvents<NetworkEvents, NetworkEvent, 
                             + $"epoch {e.Epoch}",
                 Check = (e, s, _) => ValidateOffer(s, e),
             },
-            new Declaration<AddressLent, Schema.AddressLent>("AddressLent")
+            new Declaration<AddressLent, Schema.AddressLent>("AddressLent", ToProto)
             {
-                Write = e =>
-                    new()
-                    {
-                        Address = e.Address.ToBytes(),
-                        From = e.From.ToBytes(),
-                        To = e.To.ToBytes(),
-                        Epoch = e.Epoch,
-                    },
                 Read = p => new(p.Stamp.ToDomain(), p.Address.ToIp(), p.From.ToHostId(), p.To.ToHostId(), p.Epoch),
                 Text = e =>
                     e.From == default
@@ -110,15 +78,8 @@ internal sealed class NetworkEvents : StreamEvents<NetworkEvents, NetworkEvent, 
                         : $"{e.Address} lent by host {Short(e.From)} to host {Short(e.To)}, epoch {e.Epoch}",
                 Check = (e, s, _) => ValidateLoan(s, e),
             },
-            new Declaration<AddressReturned, Schema.AddressReturned>("AddressReturned")
+            new Declaration<AddressReturned, Schema.AddressReturned>("AddressReturned", ToProto)
             {
-                Write = e =>
-                    new()
-                    {
-                        Address = e.Address.ToBytes(),
-                        Epoch = e.Epoch,
-                        ByForce = e.ByForce,
-                    },
                 Read = p => new(p.Stamp.ToDomain(), p.Address.ToIp(), p.Epoch) { ByForce = p.ByForce },
                 Text = e => $"{e.Address} returned to the host that owns its block, epoch {e.Epoch}",
                 Check = (e, s, _) =>
@@ -126,23 +87,15 @@ internal sealed class NetworkEvents : StreamEvents<NetworkEvents, NetworkEvent, 
                         ? []
                         : [$"{e.Address} was not lent with epoch {e.Epoch}"],
             },
-            new Declaration<NetworkRemoved, Schema.NetworkRemoved>("NetworkRemoved")
+            new Declaration<NetworkRemoved, Schema.NetworkRemoved>("NetworkRemoved", ToProto)
             {
-                Write = _ => new(),
                 Read = p => new(p.Stamp.ToDomain()),
                 Text = e => $"requested on host {Short(e.Stamp.Host)}",
                 Check = (_, s, _) =>
                     s.Owners.IsEmpty ? [] : [$"blocks {string.Join(", ", s.Owners.Keys)} were still assigned to hosts"],
             },
-            new Declaration<ClaimRecovered, Schema.ClaimRecovered>("ClaimRecovered")
+            new Declaration<ClaimRecovered, Schema.ClaimRecovered>("ClaimRecovered", ToProto)
             {
-                Write = e =>
-                    new()
-                    {
-                        Block = e.Block.ToProto(),
-                        Owner = e.Owner.ToBytes(),
-                        Epoch = e.Epoch,
-                    },
                 Read = p => new(p.Stamp.ToDomain(), p.Block.ToDomain("block"), p.Owner.ToHostId(), p.Epoch),
                 Text = e => $"{e.Block} assigned to host {Short(e.Owner)} after recovery, epoch {e.Epoch}",
                 Check = (e, s, _) =>
@@ -150,16 +103,14 @@ internal sealed class NetworkEvents : StreamEvents<NetworkEvents, NetworkEvent, 
                         ? [$"block {e.Block} is assigned to host {e.Owner}, but was still owned by host {other.Host}"]
                         : [],
             },
-            new Declaration<ClaimsMerged, Schema.ClaimsMerged>("ClaimsMerged")
+            new Declaration<ClaimsMerged, Schema.ClaimsMerged>("ClaimsMerged", ToProto)
             {
-                Write = e => new() { Host = e.Host.ToBytes(), Epoch = e.Epoch },
                 Read = p => new(p.Stamp.ToDomain(), p.Host.ToHostId(), p.Epoch),
                 Text = e => $"block claims of host {Short(e.Host)} merged up to epoch {e.Epoch}",
                 Check = AlwaysValid,
             },
-            new Declaration<BlockContested, Schema.BlockContested>("BlockContested")
+            new Declaration<BlockContested, Schema.BlockContested>("BlockContested", ToProto)
             {
-                Write = e => new() { Contest = e.Contest.ToProto(e.Block) },
                 Read = p =>
                     new(
                         p.Stamp.ToDomain(),
@@ -171,16 +122,14 @@ internal sealed class NetworkEvents : StreamEvents<NetworkEvents, NetworkEvent, 
                     + string.Join(", ", e.Contest.Claims.Select(c => Short(c.Host)).Distinct()),
                 Check = AlwaysValid,
             },
-            new Declaration<ContestResolved, Schema.ContestResolved>("ContestResolved")
+            new Declaration<ContestResolved, Schema.ContestResolved>("ContestResolved", ToProto)
             {
-                Write = e => new() { Block = e.Block.ToProto() },
                 Read = p => new(p.Stamp.ToDomain(), p.Block.ToDomain("block")),
                 Text = e => $"ownership conflict for {e.Block} resolved",
                 Check = (e, s, _) => s.Contested.ContainsKey(e.Block) ? [] : [$"{e.Block} was not contested"],
             },
-            new Declaration<OwnershipBaseline, Schema.OwnershipBaseline>("OwnershipBaseline")
+            new Declaration<OwnershipBaseline, Schema.OwnershipBaseline>("OwnershipBaseline", ToProto)
             {
-                Write = e => e.State.ToProto(),
                 Read = p => new(p.Stamp.ToDomain(), p.ToDomain()),
                 Text = e => $"earlier events were compacted to {e.State.Blocks.Count} assigned block(s)",
                 Check = AlwaysValid,

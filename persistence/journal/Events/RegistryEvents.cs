@@ -2,6 +2,9 @@ using IpvlanActors.Domain.Enrolment;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Journal.Mapping;
 using static IpvlanActors.Journal.Events.EventText;
+using static IpvlanActors.Journal.Mapping.BaselinesMapping;
+using static IpvlanActors.Journal.Mapping.CredentialsMapping;
+using static IpvlanActors.Journal.Mapping.EventsMapping;
 using static IpvlanActors.Journal.Mapping.ValuesMapping;
 
 namespace IpvlanActors.Journal.Events;
@@ -11,19 +14,8 @@ internal sealed class RegistryEvents : StreamEvents<RegistryEvents, RegistryEven
 {
     protected override IEnumerable<EventDeclaration> Declare() =>
         [
-            new Declaration<HostRegistered, Schema.HostRegistered>("HostRegistered")
+            new Declaration<HostRegistered, Schema.HostRegistered>("HostRegistered", ToProto)
             {
-                Write = e =>
-                    new()
-                    {
-                        Id = e.Id.ToBytes(),
-                        Name = e.Name,
-                        Incarnation = e.Incarnation,
-                        Machine = e.Machine,
-                        FollowsUpdates = e.FollowsUpdates,
-                        CanVote = e.CanVote,
-                        InstanceId = e.InstanceId.ToBytes(),
-                    },
                 Read = p =>
                     new(p.Stamp.ToDomain(), p.Id.ToHostId(), p.Name, p.Incarnation)
                     {
@@ -36,16 +28,14 @@ internal sealed class RegistryEvents : StreamEvents<RegistryEvents, RegistryEven
                     $"host {Short(e.Id)} registered as {e.Name}{(e.Incarnation > 0 ? $", start {e.Incarnation}" : "")}",
                 Check = AlwaysValid,
             },
-            new Declaration<ClusterFounded, Schema.ClusterFounded>("ClusterFounded")
+            new Declaration<ClusterFounded, Schema.ClusterFounded>("ClusterFounded", ToProto)
             {
-                Write = e => new() { Id = e.Id.ToBytes(), Term = e.Term },
                 Read = p => new(p.Stamp.ToDomain(), p.Id.ToOptionalGuid(), p.Term),
                 Text = e => $"registry established for cluster {e.Id:N}, term {e.Term}",
                 Check = AlwaysValid,
             },
-            new Declaration<HostForgotten, Schema.HostForgotten>("HostForgotten")
+            new Declaration<HostForgotten, Schema.HostForgotten>("HostForgotten", ToProto)
             {
-                Write = e => new() { Id = e.Id.ToBytes() },
                 Read = p => new(p.Stamp.ToDomain(), p.Id.ToHostId()),
                 Text = e =>
                     e.Id == e.Stamp.Host
@@ -53,38 +43,21 @@ internal sealed class RegistryEvents : StreamEvents<RegistryEvents, RegistryEven
                         : $"host {Short(e.Id)} removed from the cluster, requested on host {Short(e.Stamp.Host)}",
                 Check = (e, s, _) => s.Hosts.ContainsKey(e.Id) ? [] : [$"host {e.Id} was not registered"],
             },
-            new Declaration<JoinTokenCreated, Schema.JoinTokenCreated>("JoinTokenCreated")
+            new Declaration<JoinTokenCreated, Schema.JoinTokenCreated>("JoinTokenCreated", ToProto)
             {
-                Write = e =>
-                    new()
-                    {
-                        Hash = e.Hash,
-                        Expires = e.Expires.ToUnixTimeMilliseconds(),
-                        Replaces = e.Replaces,
-                    },
                 Read = p =>
                     new(p.Stamp.ToDomain(), p.Hash, DateTimeOffset.FromUnixTimeMilliseconds(p.Expires), p.Replaces),
                 Text = e => $"join token {EnrolmentState.GetTokenId(e.Hash)} created, valid until {e.Expires:u}",
                 Check = AlwaysValid,
             },
-            new Declaration<JoinTokenRevoked, Schema.JoinTokenRevoked>("JoinTokenRevoked")
+            new Declaration<JoinTokenRevoked, Schema.JoinTokenRevoked>("JoinTokenRevoked", ToProto)
             {
-                Write = e => new() { TokenId = e.TokenId },
                 Read = p => new(p.Stamp.ToDomain(), p.TokenId),
                 Text = e => $"join token {e.TokenId} revoked",
                 Check = AlwaysValid,
             },
-            new Declaration<HostEnrolled, Schema.HostEnrolled>("HostEnrolled")
+            new Declaration<HostEnrolled, Schema.HostEnrolled>("HostEnrolled", ToProto)
             {
-                Write = e =>
-                    new()
-                    {
-                        Name = e.Name,
-                        KeyHash = e.KeyHash,
-                        TokenId = e.TokenId,
-                        Replaces = e.Replaces?.ToBytes() ?? Google.Protobuf.ByteString.Empty,
-                        NewHost = e.NewHost?.ToBytes() ?? Google.Protobuf.ByteString.Empty,
-                    },
                 Read = p =>
                     new(p.Stamp.ToDomain(), p.Name, p.KeyHash, p.TokenId)
                     {
@@ -94,23 +67,14 @@ internal sealed class RegistryEvents : StreamEvents<RegistryEvents, RegistryEven
                 Text = e => $"host {e.Name} enrolled with join token {e.TokenId}",
                 Check = AlwaysValid,
             },
-            new Declaration<CredentialIssued, Schema.CredentialIssued>("CredentialIssued")
+            new Declaration<CredentialIssued, Schema.CredentialIssued>("CredentialIssued", ToProto)
             {
-                Write = e => e.ToProto(withStamp: false),
                 Read = CredentialsMapping.ToDomain,
                 Text = e => $"{e.Role} certificate issued to {e.Name}, valid until {e.Expires:u}",
                 Check = AlwaysValid,
             },
-            new Declaration<PolicyChanged, Schema.PolicyChanged>("PolicyChanged")
+            new Declaration<PolicyChanged, Schema.PolicyChanged>("PolicyChanged", ToProto)
             {
-                Write = e =>
-                    new()
-                    {
-                        Term = e.Term,
-                        Revision = e.Revision,
-                        Added = { e.Added },
-                        Removed = { e.Removed },
-                    },
                 Read = p => new(p.Stamp.ToDomain(), p.Term, p.Revision, [.. p.Added], [.. p.Removed]),
                 Text = DescribePolicyChange,
                 Check = (e, s, _) =>
@@ -118,44 +82,38 @@ internal sealed class RegistryEvents : StreamEvents<RegistryEvents, RegistryEven
                         ? [$"rule '{rule}' did not exist"]
                         : [],
             },
-            new Declaration<AccessRevoked, Schema.AccessRevoked>("AccessRevoked")
+            new Declaration<AccessRevoked, Schema.AccessRevoked>("AccessRevoked", ToProto)
             {
-                Write = e => new() { Holder = e.Holder },
                 Read = p => new(p.Stamp.ToDomain(), p.Holder),
                 Text = e => $"access revoked for {e.Holder} on all hosts",
                 Check = (e, s, _) => s.Revoked.ContainsKey(e.Holder) ? [$"{e.Holder} was already revoked"] : [],
             },
-            new Declaration<AccessAllowed, Schema.AccessAllowed>("AccessAllowed")
+            new Declaration<AccessAllowed, Schema.AccessAllowed>("AccessAllowed", ToProto)
             {
-                Write = e => new() { Holder = e.Holder },
                 Read = p => new(p.Stamp.ToDomain(), p.Holder),
                 Text = e => $"access restored for {e.Holder}",
                 Check = (e, s, _) => s.Revoked.ContainsKey(e.Holder) ? [] : [$"{e.Holder} was not revoked"],
             },
-            new Declaration<RegistryDoubted, Schema.RegistryDoubted>("RegistryDoubted")
+            new Declaration<RegistryDoubted, Schema.RegistryDoubted>("RegistryDoubted", ToProto)
             {
-                Write = e => new() { Why = e.Why, Version = e.Version },
                 Read = p => new(p.Stamp.ToDomain(), p.Why, p.Version),
                 Text = e => $"registry paused allocation at version {e.Version} for recovery: {e.Why}",
                 Check = AlwaysValid,
             },
-            new Declaration<TestimonyAdopted, Schema.TestimonyAdopted>("TestimonyAdopted")
+            new Declaration<TestimonyAdopted, Schema.TestimonyAdopted>("TestimonyAdopted", ToProto)
             {
-                Write = e => new() { From = e.From.ToBytes(), Version = e.Version },
                 Read = p => new(p.Stamp.ToDomain(), p.From.ToHostId(), p.Version),
                 Text = e => $"registry state up to version {e.Version} recovered from host {Short(e.From)}",
                 Check = RequireRecovery,
             },
-            new Declaration<RegistryTrusted, Schema.RegistryTrusted>("RegistryTrusted")
+            new Declaration<RegistryTrusted, Schema.RegistryTrusted>("RegistryTrusted", ToProto)
             {
-                Write = e => new() { Lost = e.Lost },
                 Read = p => new(p.Stamp.ToDomain(), p.Lost),
                 Text = e => $"registry recovery complete: all hosts reported; version advanced by {e.Lost}",
                 Check = RequireRecovery,
             },
-            new Declaration<NetworkNameReserved, Schema.NetworkNameReserved>("NetworkNameReserved")
+            new Declaration<NetworkNameReserved, Schema.NetworkNameReserved>("NetworkNameReserved", ToProto)
             {
-                Write = e => new() { Network = e.Network.ToBytes(), Spec = e.Spec.ToProto() },
                 Read = p => new(p.Stamp.ToDomain(), p.Network.ToNetworkId(), p.Spec.ToDomain()),
                 Text = e => $"network {e.Network.Short}, {FormatOrigin(e.Stamp)}: {Format(e.Spec)}",
                 Check = (e, s, _) =>
@@ -163,37 +121,32 @@ internal sealed class RegistryEvents : StreamEvents<RegistryEvents, RegistryEven
                         ? [$"network {e.Network} already had a reserved name"]
                         : FindConflicts(s, e.Spec),
             },
-            new Declaration<NetworkNameFreed, Schema.NetworkNameFreed>("NetworkNameFreed")
+            new Declaration<NetworkNameFreed, Schema.NetworkNameFreed>("NetworkNameFreed", ToProto)
             {
-                Write = e => new() { Network = e.Network.ToBytes(), Events = e.Events },
                 Read = p => new(p.Stamp.ToDomain(), p.Network.ToNetworkId(), p.Events),
                 Text = e => $"name of removed network {e.Network.Short} released after {e.Events} events",
                 Check = (e, s, _) => s.Networks.ContainsKey(e.Network) ? [] : [$"network {e.Network} was not reserved"],
             },
-            new Declaration<NetworkRedefined, Schema.NetworkRedefined>("NetworkRedefined")
+            new Declaration<NetworkRedefined, Schema.NetworkRedefined>("NetworkRedefined", ToProto)
             {
-                Write = e => new() { Network = e.Network.ToBytes(), Spec = e.Spec.ToProto() },
                 Read = p => new(p.Stamp.ToDomain(), p.Network.ToNetworkId(), p.Spec.ToDomain()),
                 Text = e => $"reservation of network {e.Network.Short} changed: {Format(e.Spec)}",
                 Check = (e, s, _) => s.Networks.ContainsKey(e.Network) ? [] : [$"network {e.Network} was not reserved"],
             },
-            new Declaration<TombstoneRecorded, Schema.TombstoneRecorded>("TombstoneRecorded")
+            new Declaration<TombstoneRecorded, Schema.TombstoneRecorded>("TombstoneRecorded", ToProto)
             {
-                Write = e => new() { Tombstone = e.Tombstone.ToProto() },
                 Read = p => new(p.Stamp.ToDomain(), Require(p.Tombstone.ToDomain(), "tombstone")),
                 Text = e => DescribeTombstone(e.Tombstone),
                 Check = AlwaysValid,
             },
-            new Declaration<VersionsSkipped, Schema.VersionsSkipped>("VersionsSkipped")
+            new Declaration<VersionsSkipped, Schema.VersionsSkipped>("VersionsSkipped", ToProto)
             {
-                Write = e => new() { Count = e.Count },
                 Read = p => new(p.Stamp.ToDomain(), p.Count),
                 Text = e => $"catalogue version advanced by {e.Count}",
                 Check = AlwaysValid,
             },
-            new Declaration<ConflictsChanged, Schema.ConflictsChanged>("ConflictsChanged")
+            new Declaration<ConflictsChanged, Schema.ConflictsChanged>("ConflictsChanged", ToProto)
             {
-                Write = e => new() { Conflicts = { e.Conflicts.Select(c => c.ToProto()) } },
                 Read = p => new(p.Stamp.ToDomain(), [.. p.Conflicts.Select(c => c.ToDomain())]),
                 Text = e =>
                     e.Conflicts.IsEmpty
@@ -201,9 +154,8 @@ internal sealed class RegistryEvents : StreamEvents<RegistryEvents, RegistryEven
                         : string.Join(" ", e.Conflicts.Select(c => c.Text)),
                 Check = AlwaysValid,
             },
-            new Declaration<RegistryBaseline, Schema.RegistryBaseline>("RegistryBaseline")
+            new Declaration<RegistryBaseline, Schema.RegistryBaseline>("RegistryBaseline", ToProto)
             {
-                Write = e => e.State.ToProto(),
                 Read = p => new(p.Stamp.ToDomain(), p.ToDomain()),
                 Text = e =>
                     $"earlier events were compacted to {e.State.Hosts.Count} host(s) and "

@@ -6,14 +6,18 @@ using static IpvlanActors.Journal.Mapping.ValuesMapping;
 namespace IpvlanActors.Journal.Mapping;
 
 /// <summary>Maps the states of the registry and of its networks, for snapshots and compaction.</summary>
-internal static class BaselinesMapping
+[Mapper]
+[UseStaticMapper(typeof(ValuesMapping))]
+internal static partial class BaselinesMapping
 {
     private static readonly StringComparer Ordinal = StringComparer.Ordinal;
 
-    public static Schema.RegistryBaseline ToProto(this RegistryState state)
+    public static Schema.RegistryBaseline ToProto(RegistryBaseline e)
     {
+        var state = e.State;
         var proto = new Schema.RegistryBaseline
         {
+            Stamp = e.Stamp.ToProto(),
             Published = state.ToCatalogue(0, SortedMap<NetworkId, CatalogueEntry>.Empty).ToProto(),
             RetiredEvents = state.RetiredEvents,
             Networks =
@@ -47,18 +51,7 @@ internal static class BaselinesMapping
             },
             FollowingHosts = { state.FollowingHosts.Order().Select(h => h.ToBytes()) },
             VotingHosts = { state.VotingHosts.Order().Select(h => h.ToBytes()) },
-            Instances =
-            {
-                state
-                    .Instances.OrderBy(i => i.Key)
-                    .Select(i => new Schema.HostInstance
-                    {
-                        Host = i.Key.ToBytes(),
-                        InstanceId = i.Value.Current.ToBytes(),
-                        Displaced = i.Value.Displaced.ToBytes(),
-                        Copy = i.Value.Copy.ToBytes(),
-                    }),
-            },
+            Instances = { state.Instances.OrderBy(i => i.Key).Select(i => Write(i.Value, i.Key)) },
             RemovedNetworks = UnsafeByteOperations.UnsafeWrap(state.RemovedNetworks.ToBytes()),
             RemovalOrder = { state.RemovalOrder.Select(t => t.ToProto()) },
             Tokens = { state.Enrolment.Tokens.OrderBy(t => t.Key, Ordinal).Select(t => Embed(t.Value)) },
@@ -118,24 +111,17 @@ internal static class BaselinesMapping
         };
     }
 
-    public static Schema.OwnershipBaseline ToProto(this NetworkState state) =>
+    public static Schema.OwnershipBaseline ToProto(OwnershipBaseline e) => ToProto(e.Stamp, e.State);
+
+    private static Schema.OwnershipBaseline ToProto(Stamp stamp, NetworkState state) =>
         new()
         {
+            Stamp = stamp.ToProto(),
             Spec = state.Spec?.ToProto(),
             Created = state.Created == default ? null : state.Created.ToProto(),
             Blocks = { state.Blocks.ToProto() },
             Owners = { state.Owners.ToProto() },
-            Loans =
-            {
-                state.Loans.Values.Select(l => new Schema.Loan
-                {
-                    Address = l.Address.ToBytes(),
-                    From = l.From.ToBytes(),
-                    To = l.To.ToBytes(),
-                    Epoch = l.Epoch,
-                    Agreed = l.Agreed,
-                }),
-            },
+            Loans = { state.Loans.Values.Select(Write) },
             CoolingDown = { state.CoolingDown.ToProto() },
             LastEpoch = state.LastEpoch,
             Removed = state.Removed,
@@ -192,10 +178,16 @@ internal static class BaselinesMapping
             LastRequestId = proto.LastRequestId,
         };
 
+    [MapperIgnoreSource("Prefix")]
+    private static partial Schema.Loan Write(Loan loan);
+
+    [MapProperty("Current", "InstanceId")]
+    private static partial Schema.HostInstance Write(Domain.Clustering.ProcessHistory history, HostId host);
+
     private static Schema.EmbeddedEvent Embed(RegistryEvent @event)
     {
         var declaration = JournalEvents.GetDeclaration(@event);
-        var payload = UnsafeByteOperations.UnsafeWrap(declaration.Encode(@event, @event.Stamp));
+        var payload = UnsafeByteOperations.UnsafeWrap(declaration.Encode(@event));
         return new() { Manifest = declaration.Manifest, Payload = payload };
     }
 

@@ -1,19 +1,11 @@
 namespace IpvlanActors.Journal.Mapping;
 
 /// <summary>Maps the one event that the catalogue's snapshot contains too.</summary>
-internal static class CredentialsMapping
+[Mapper]
+[UseStaticMapper(typeof(ValuesMapping))]
+internal static partial class CredentialsMapping
 {
-    public static Schema.CredentialIssued ToProto(this CredentialIssued e, bool withStamp = true) =>
-        new()
-        {
-            Stamp = withStamp ? e.Stamp.ToProto() : null,
-            Name = e.Name,
-            Role = e.Role,
-            Networks = e.Networks,
-            Fingerprint = e.Fingerprint,
-            KeyHash = e.KeyHash,
-            Expires = e.Expires.ToUnixTimeMilliseconds(),
-        };
+    public static partial Schema.CredentialIssued ToProto(CredentialIssued e);
 
     public static CredentialIssued ToDomain(this Schema.CredentialIssued p) =>
         new(

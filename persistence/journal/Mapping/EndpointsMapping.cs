@@ -5,25 +5,12 @@ using static IpvlanActors.Journal.Mapping.ValuesMapping;
 
 namespace IpvlanActors.Journal.Mapping;
 
-internal static class EndpointsMapping
+[Mapper]
+[UseStaticMapper(typeof(ValuesMapping))]
+[UseStaticMapper(typeof(LeasesMapping))]
+internal static partial class EndpointsMapping
 {
-    public static Schema.EndpointCreated ToProto(this EndpointCreated e)
-    {
-        var proto = new Schema.EndpointCreated
-        {
-            Endpoint = e.Endpoint.ToBytes(),
-            Network = e.Network.ToBytes(),
-            Name = e.Name,
-            Addresses = { e.Addresses.Select(a => a.ToProto()) },
-            Ports = e.Ports,
-            Lease = e.Lease?.ToProto(),
-            Mac = e.Mac ?? "",
-            Published = { FormatPorts(e.Published) },
-        };
-        if (e.BringsDefault is { } hasDefaultRoute)
-            proto.BringsDefault = hasDefaultRoute;
-        return proto;
-    }
+    public static partial Schema.EndpointCreated ToProto(EndpointCreated e);
 
     public static EndpointCreated ToDomain(this Schema.EndpointCreated p) =>
         new(
@@ -41,34 +28,22 @@ internal static class EndpointsMapping
             Published = ParsePorts(p.Published),
         };
 
-    public static Schema.EndpointJoined ToProto(this EndpointJoined e)
+    public static Schema.EndpointJoined ToProto(EndpointJoined e)
     {
-        var proto = new Schema.EndpointJoined
-        {
-            Sandbox = new()
-            {
-                Path = e.Sandbox.Path,
-                Inode = e.Sandbox.Inode,
-                BootId = e.Sandbox.BootId,
-            },
-            Interface = e.Interface.Value,
-            Routes = e.Spec.Routes?.ToProto(),
-            Parent = e.Parent?.Value ?? "",
-            OtherDefaults = (uint)e.OtherDefaults,
-            Ingress = e.Spec.Bandwidth?.Ingress?.ToProto(),
-            Egress = e.Spec.Bandwidth?.Egress?.ToProto(),
-            Published = { FormatPorts(e.Spec.Published) },
-            Mtu = (uint)(e.Spec.Mtu ?? 0),
-            PrependsRoutes = e.Spec.PrependsRoutes,
-            OnlyGivenRoutes = e.Spec.HasOnlyGivenRoutes,
-            IsRenaming = e.IsRenaming,
-            Mac = e.Spec.Mac ?? "",
-            Names = ToProto(e.Names),
-        };
-        if (e.Spec.BringsDefault is { } hasDefaultRoute)
-            proto.BringsDefault = hasDefaultRoute;
+        var proto = WriteWithoutSpec(e);
+        WriteSpec(e.Spec, proto);
         return proto;
     }
+
+    [UserMapping(Default = false)]
+    [MapperIgnoreSource("Spec")]
+    [MapperRequiredMapping(RequiredMappingStrategy.Source)]
+    private static partial Schema.EndpointJoined WriteWithoutSpec(EndpointJoined e);
+
+    [MapNestedProperties("Bandwidth")]
+    [MapProperty("HasOnlyGivenRoutes", "OnlyGivenRoutes")]
+    [MapperRequiredMapping(RequiredMappingStrategy.Source)]
+    private static partial void WriteSpec(EndpointSpec spec, Schema.EndpointJoined proto);
 
     public static EndpointJoined ToDomain(this Schema.EndpointJoined p)
     {
@@ -97,12 +72,17 @@ internal static class EndpointsMapping
         };
     }
 
+    [UserMapping(Ignore = true)]
     public static string? ReadMac(string text) =>
         text.Length == 0
             ? null
             : MacAddresses.Normalize(text) ?? throw new FormatException($"invalid MAC address {text}");
 
-    private static IEnumerable<string> FormatPorts(PortList? ports) => ports?.All.Select(p => p.ToString()) ?? [];
+    [MapperIgnoreSource("IsHost")]
+    private static partial Schema.Sandbox ToProto(Sandbox sandbox);
+
+    private static void WritePorts(PortList ports, RepeatedField<string?> texts) =>
+        texts.Add(ports.All.Select(p => p.ToString()));
 
     private static PortList? ParsePorts(RepeatedField<string> texts) =>
         texts.Count == 0
@@ -111,25 +91,16 @@ internal static class EndpointsMapping
                 .. texts.SelectMany(t => PublishedPort.Parse(t) ?? throw new FormatException($"invalid port {t}")),
             ]);
 
-    private static Schema.RateLimit ToProto(this RateLimit limit) => new() { Rate = limit.Rate, Burst = limit.Burst };
+    [MapperIgnoreSource("MaxBurst")]
+    [MapperIgnoreSource("UsualBurst")]
+    private static partial Schema.RateLimit ToProto(RateLimit limit);
 
     private static RateLimit ToDomain(this Schema.RateLimit p) => new(p.Rate, p.Burst);
 
-    public static Schema.EndpointHandedOver ToProto(this EndpointHandedOver e) =>
-        new()
-        {
-            Sandbox = new()
-            {
-                Path = e.Sandbox.Path,
-                Inode = e.Sandbox.Inode,
-                BootId = e.Sandbox.BootId,
-            },
-            Link = e.Link.Value,
-            HasDefault = e.HasDefault,
-            Unpublished = e.Published == PortList.None,
-            Published = { FormatPorts(e.Published) },
-            Names = ToProto(e.Names),
-        };
+    [MapPropertyFromSource("Unpublished", Use = nameof(ClosesPorts))]
+    public static partial Schema.EndpointHandedOver ToProto(EndpointHandedOver e);
+
+    private static bool ClosesPorts(EndpointHandedOver e) => e.Published == PortList.None;
 
     public static EndpointHandedOver ToDomain(this Schema.EndpointHandedOver p)
     {
@@ -146,24 +117,12 @@ internal static class EndpointsMapping
         };
     }
 
-    private static Schema.EndpointNames? ToProto(EndpointNames names) =>
-        names.IsEmpty
-            ? null
-            : new()
-            {
-                Runtime = names.Runtime,
-                Container = names.Container,
-                ContainerId = names.ContainerId,
-                Network = names.Network,
-                Aliases = { names.Aliases },
-                Labels = { names.Labels },
-                HostName = names.HostName ?? "",
-                Service = names.Service,
-                Project = names.Project,
-                Pod = names.Pod,
-                PodUid = names.PodUid ?? "",
-                Namespace = names.Namespace,
-            };
+    [UserMapping(Default = true)]
+    private static Schema.EndpointNames? ToProto(EndpointNames names) => names.IsEmpty ? null : WriteNames(names);
+
+    [MapperIgnoreSource("IsEmpty")]
+    [MapperIgnoreSource("QualifiedPod")]
+    private static partial Schema.EndpointNames WriteNames(EndpointNames names);
 
     private static EndpointNames ToDomain(Schema.EndpointNames? p) =>
         p is null
@@ -184,23 +143,7 @@ internal static class EndpointsMapping
                 Namespace = p.Namespace,
             };
 
-    private static Schema.GivenRoutes ToProto(this GivenRoutes routes) =>
-        new()
-        {
-            All =
-            {
-                routes.All.Select(r => new Schema.GivenRoute
-                {
-                    Destination = r.Destination.ToProto(),
-                    Via = r.Via.ToBytes(),
-                    Metric = r.Metric,
-                    Mtu = r.Mtu,
-                    AdvMss = r.AdvMss,
-                    Table = r.Table,
-                    Kind = r.Kind == RouteKind.Unicast ? 0 : (uint)r.Kind,
-                }),
-            },
-        };
+    private static uint ToNumber(RouteKind kind) => kind == RouteKind.Unicast ? 0 : (uint)kind;
 
     private static GivenRoutes ToDomain(this Schema.GivenRoutes p) =>
         new([

@@ -3,7 +3,10 @@ using System.Collections.Immutable;
 namespace IpvlanActors.Journal.Mapping;
 
 /// <summary>Maps the complete state of a network on one host to and from its snapshot.</summary>
-internal static class HostNetworkMapping
+[Mapper]
+[UseStaticMapper(typeof(ValuesMapping))]
+[UseStaticMapper(typeof(LeasesMapping))]
+internal static partial class HostNetworkMapping
 {
     public static Schema.HostNetwork ToProto(this HostNetworkState state) =>
         state.Spec is not { } spec
@@ -15,12 +18,12 @@ internal static class HostNetworkMapping
                 CreatedUnixMs = state.Created.ToUnixTimeMilliseconds(),
                 Parent = state.Parent!.ToProto(),
                 OwnsParent = state.OwnsParent,
-                Blocks = { state.Blocks.Select(b => ToProto(b.Key, b.Value)) },
+                Blocks = { state.Blocks.Select(b => ToProto(b.Value, b.Key)) },
                 Holders =
                 {
                     state
                         .Holders.OrderBy(h => h.Key.Value, StringComparer.Ordinal)
-                        .Select(h => ToProto(h.Key, h.Value)),
+                        .Select(h => ToProto(h.Value, h.Key)),
                 },
                 Lost = { state.Lost.Select(l => new Schema.LostBlock { Block = l.Key.ToProto(), Epoch = l.Value }) },
                 LastEpoch = state.LastEpoch,
@@ -51,15 +54,8 @@ internal static class HostNetworkMapping
                 proto.Holders.Select(h => KeyValuePair.Create(h.Endpoint.ToEndpointId(), ToDomain(h)))
             );
 
-    private static Schema.RuntimeBinding ToProto(RuntimeBinding binding) =>
-        new()
-        {
-            Key = binding.Key,
-            IsMaker = binding.IsMaker,
-            IsRemoved = binding.IsRemoved,
-            Replaced = { binding.Replaced },
-            Pools = { binding.Pools.Select(p => p.ToProto()) },
-        };
+    [MapperIgnoreSource("IsPending")]
+    private static partial Schema.RuntimeBinding ToProto(RuntimeBinding binding);
 
     private static RuntimeBinding ToDomain(Schema.RuntimeBinding proto) =>
         new(proto.Key, proto.IsMaker)
@@ -69,37 +65,23 @@ internal static class HostNetworkMapping
             Pools = [.. proto.Pools.Select(p => p.ToDomain("pools"))],
         };
 
-    private static Schema.HeldBlock ToProto(Prefix prefix, OwnBlock block) =>
-        new()
-        {
-            Block = prefix.ToProto(),
-            Epoch = block.Epoch,
-            Used =
-            {
-                block.Used.Select(u => new Schema.UsedAddress
-                {
-                    Address = u.Key.ToBytes(),
-                    Endpoint = u.Value.ToBytes(),
-                }),
-            },
-            Resting =
-            {
-                block.CoolingDown.Select(r => new Schema.RestingAddress
-                {
-                    Address = r.Key.ToBytes(),
-                    SinceUnixMs = r.Value.ToUnixTimeMilliseconds(),
-                }),
-            },
-            Lent =
-            {
-                block.Lent.Select(l => new Schema.LentAddress
-                {
-                    Address = l.Key.ToBytes(),
-                    Host = l.Value.To.ToBytes(),
-                    Epoch = l.Value.Epoch,
-                }),
-            },
-        };
+    [MapProperty("CoolingDown", "Resting")]
+    [MapperIgnoreSource("FreeSince")] // It is only a cache.
+    private static partial Schema.HeldBlock ToProto(OwnBlock held, Prefix block);
+
+    [MapProperty("Key", "Address")]
+    [MapProperty("Value", "Endpoint")]
+    private static partial Schema.UsedAddress ToProto(KeyValuePair<Ip, EndpointId> used);
+
+    [MapProperty("Key", "Address")]
+    [MapProperty("Value", "SinceUnixMs")]
+    private static partial Schema.RestingAddress ToProto(KeyValuePair<Ip, DateTimeOffset> released);
+
+    private static Schema.LentAddress ToProto(KeyValuePair<Ip, LentAddress> l) => ToProto(l.Value, l.Key);
+
+    [MapProperty("To", "Host")]
+    [MapperIgnoreSource("IsInUse")]
+    private static partial Schema.LentAddress ToProto(LentAddress loan, Ip address);
 
     private static OwnBlock ToDomain(Schema.HeldBlock proto) =>
         new(
@@ -117,15 +99,8 @@ internal static class HostNetworkMapping
             ),
         };
 
-    private static Schema.RememberedAddress ToProto(RememberedAddress entry) =>
-        new()
-        {
-            Address = entry.Address.ToBytes(),
-            Identity = entry.Identity,
-            Endpoint = entry.Endpoint.ToBytes(),
-            SinceUnixMs = entry.Since.ToUnixTimeMilliseconds(),
-            Mac = entry.Mac ?? "",
-        };
+    [MapProperty("Since", "SinceUnixMs")]
+    private static partial Schema.RememberedAddress ToProto(RememberedAddress entry);
 
     private static RememberedAddress ToDomain(Schema.RememberedAddress proto) =>
         new(
@@ -138,15 +113,7 @@ internal static class HostNetworkMapping
             Mac = EndpointsMapping.ReadMac(proto.Mac),
         };
 
-    private static Schema.Holder ToProto(EndpointId endpoint, AddressHolder holder) =>
-        new()
-        {
-            Endpoint = endpoint.ToBytes(),
-            Name = holder.Name,
-            Addresses = { holder.Addresses.Select(a => a.ToBytes()) },
-            IsReservation = holder.IsReservation,
-            Lease = holder.Lease?.ToProto(),
-        };
+    private static partial Schema.Holder ToProto(AddressHolder holder, EndpointId endpoint);
 
     private static AddressHolder ToDomain(Schema.Holder proto) =>
         new(proto.Name, [.. proto.Addresses.Select(a => a.ToIp())])

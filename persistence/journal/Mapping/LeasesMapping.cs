@@ -4,18 +4,13 @@ using static IpvlanActors.Journal.Mapping.ValuesMapping;
 
 namespace IpvlanActors.Journal.Mapping;
 
-internal static class LeasesMapping
+[Mapper]
+[UseStaticMapper(typeof(ValuesMapping))]
+internal static partial class LeasesMapping
 {
-    public static Schema.Lease ToProto(this Lease lease) =>
-        new()
-        {
-            ClientId = lease.Client.ClientId,
-            HostName = lease.Client.HostName,
-            Address = lease.Address.ToProto(),
-            Options = lease.Options.ToProto(),
-            Term = ToProto(lease.Term),
-            Loss = lease.Loss ?? "",
-        };
+    [MapNestedProperties("Client")]
+    [MapperIgnoreSource("ValidAddress")]
+    public static partial Schema.Lease ToProto(this Lease lease);
 
     public static Lease ToDomain(this Schema.Lease p) =>
         new(
@@ -28,21 +23,8 @@ internal static class LeasesMapping
             Loss = p.Loss.Length > 0 ? p.Loss : null,
         };
 
-    public static Schema.LeaseOptions ToProto(this LeaseOptions options) =>
-        new()
-        {
-            Routes =
-            {
-                options.Routes.Select(r => new Schema.LeaseRoute
-                {
-                    Destination = r.Destination.ToProto(),
-                    Via = r.Via.ToBytes(),
-                }),
-            },
-            Mtu = (uint)(options.Mtu ?? 0),
-            DnsServers = { options.DnsServers.Select(a => a.ToBytes()) },
-            SearchDomains = { options.SearchDomains },
-        };
+    [MapperIgnoreSource("Gateway")]
+    public static partial Schema.LeaseOptions ToProto(this LeaseOptions options);
 
     public static LeaseOptions ToDomain(this Schema.LeaseOptions p) =>
         new(
@@ -52,15 +34,10 @@ internal static class LeasesMapping
             [.. p.SearchDomains]
         );
 
-    public static Schema.LeaseTerm ToProto(this LeaseTerm term) =>
-        new()
-        {
-            Server = term.Server.ToBytes(),
-            ServerMac = term.ServerMac,
-            RenewUnixMs = term.RenewAt.ToUnixTimeMilliseconds(),
-            RebindUnixMs = term.RebindAt.ToUnixTimeMilliseconds(),
-            ExpiresUnixMs = term.ExpiresAt.ToUnixTimeMilliseconds(),
-        };
+    [MapProperty("RenewAt", "RenewUnixMs")]
+    [MapProperty("RebindAt", "RebindUnixMs")]
+    [MapProperty("ExpiresAt", "ExpiresUnixMs")]
+    public static partial Schema.LeaseTerm ToProto(this LeaseTerm term);
 
     public static LeaseTerm ToDomain(this Schema.LeaseTerm p) =>
         new(
@@ -70,4 +47,8 @@ internal static class LeasesMapping
             DateTimeOffset.FromUnixTimeMilliseconds(p.RebindUnixMs),
             DateTimeOffset.FromUnixTimeMilliseconds(p.ExpiresUnixMs)
         );
+
+    /// <summary>Writes only the destination and the gateway, because DHCP provides nothing else.</summary>
+    [MapperRequiredMapping(RequiredMappingStrategy.Target)]
+    private static partial Schema.LeaseRoute ToProto(GivenRoute route);
 }

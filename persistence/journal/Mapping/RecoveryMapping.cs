@@ -2,40 +2,30 @@ using Google.Protobuf;
 
 namespace IpvlanActors.Journal.Mapping;
 
-internal static class RecoveryMapping
+[Mapper]
+[UseStaticMapper(typeof(ValuesMapping))]
+[UseStaticMapper(typeof(SpecMapping))]
+internal static partial class RecoveryMapping
 {
     public static Schema.Tombstone ToProto(this Tombstone tombstone) =>
         tombstone switch
         {
-            RemovedNetwork t => new()
-            {
-                RemovedNetwork = new()
-                {
-                    Network = t.Network.ToBytes(),
-                    Name = t.Name,
-                    Spec = t.Spec?.ToProto(),
-                    AtUnixMs = t.At.ToUnixTimeMilliseconds(),
-                },
-            },
-            ReplacedNetwork t => new()
-            {
-                ReplacedNetwork = new() { Network = t.Network.ToBytes(), By = t.By.ToBytes() },
-            },
-            RemovedHost t => new()
-            {
-                RemovedHost = new()
-                {
-                    Host = t.Host.ToBytes(),
-                    Count = t.Count,
-                    IsRetired = t.IsRetired,
-                },
-            },
-            LiftedRevocation t => new()
-            {
-                LiftedRevocation = new() { Holder = t.Holder, RevokedUnixMs = t.RevokedAt.ToUnixTimeMilliseconds() },
-            },
+            RemovedNetwork t => new() { RemovedNetwork = Write(t) },
+            ReplacedNetwork t => new() { ReplacedNetwork = Write(t) },
+            RemovedHost t => new() { RemovedHost = Write(t) },
+            LiftedRevocation t => new() { LiftedRevocation = Write(t) },
             _ => new() { MergedCluster = ((MergedCluster)tombstone).Cluster.ToBytes() },
         };
+
+    [MapProperty("At", "AtUnixMs")]
+    private static partial Schema.RemovedNetwork Write(RemovedNetwork tombstone);
+
+    private static partial Schema.ReplacedNetwork Write(ReplacedNetwork tombstone);
+
+    private static partial Schema.RemovedHost Write(RemovedHost tombstone);
+
+    [MapProperty("RevokedAt", "RevokedUnixMs")]
+    private static partial Schema.LiftedRevocation Write(LiftedRevocation tombstone);
 
     /// <summary>
     /// Converts a removal record (tombstone), or returns null if this version does not know its kind.
@@ -67,16 +57,8 @@ internal static class RecoveryMapping
     public static Tombstones ToDomain(this IEnumerable<Schema.Tombstone> p) =>
         Tombstones.Create(p.Select(ToDomain).OfType<Tombstone>());
 
-    public static Schema.Conflict ToProto(this Conflict c) =>
-        new()
-        {
-            Kind = (int)c.Kind,
-            Network = c.Network.ToBytes(),
-            Prefixes = { c.Prefixes.Select(p => p.ToProto()) },
-            Hosts = { c.Hosts.Select(h => h.ToBytes()) },
-            Text = c.Text,
-            Advice = c.Advice,
-        };
+    [MapperIgnoreSource("IsTemporary")]
+    public static partial Schema.Conflict ToProto(this Conflict c);
 
     public static Conflict ToDomain(this Schema.Conflict p) =>
         new(
@@ -88,20 +70,7 @@ internal static class RecoveryMapping
             p.Advice
         );
 
-    public static Schema.Contest ToProto(this Contest contest, Prefix block) =>
-        new()
-        {
-            Block = block.ToProto(),
-            Claims =
-            {
-                contest.Claims.Select(c => new Schema.HostClaim
-                {
-                    Block = c.Block.ToProto(),
-                    Host = c.Host.ToBytes(),
-                    Epoch = c.Epoch,
-                }),
-            },
-        };
+    public static partial Schema.Contest ToProto(this Contest contest, Prefix block);
 
     public static KeyValuePair<Prefix, Contest> ToDomain(this Schema.Contest p) =>
         new(

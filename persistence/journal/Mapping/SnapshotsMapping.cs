@@ -1,8 +1,13 @@
 using System.Collections.Immutable;
+using Google.Protobuf.Collections;
 
 namespace IpvlanActors.Journal.Mapping;
 
-internal static class SnapshotsMapping
+[Mapper]
+[UseStaticMapper(typeof(ValuesMapping))]
+[UseStaticMapper(typeof(SpecMapping))]
+[UseStaticMapper(typeof(RecoveryMapping))]
+internal static partial class SnapshotsMapping
 {
     public static Schema.Catalogue ToProto(this Catalogue catalogue) =>
         new()
@@ -18,7 +23,9 @@ internal static class SnapshotsMapping
             Conflicts = { catalogue.Conflicts.Select(c => c.ToProto()) },
             Credentials =
             {
-                catalogue.Credentials.OrderBy(c => c.Key, StringComparer.Ordinal).Select(c => c.Value.ToProto()),
+                catalogue
+                    .Credentials.OrderBy(c => c.Key, StringComparer.Ordinal)
+                    .Select(c => CredentialsMapping.ToProto(c.Value)),
             },
             Revoked =
             {
@@ -26,31 +33,21 @@ internal static class SnapshotsMapping
                     .Revoked.OrderBy(r => r.Key, StringComparer.Ordinal)
                     .Select(r => new Schema.Revocation { Holder = r.Key, Stamp = r.Value.ToProto() }),
             },
-            Hosts =
-            {
-                catalogue.Hosts.Select(h => new Schema.KnownHost
-                {
-                    Id = h.Key.ToBytes(),
-                    Name = h.Value.Name,
-                    Incarnation = h.Value.Incarnation,
-                    Machine = h.Value.Machine,
-                }),
-            },
-            Networks =
-            {
-                catalogue.Networks.Select(n => new Schema.CatalogueEntry
-                {
-                    Network = n.Key.ToBytes(),
-                    Spec = n.Value.Spec.ToProto(),
-                    CreatedUnixMs = n.Value.Created.ToUnixTimeMilliseconds(),
-                    LastEpoch = n.Value.LastEpoch,
-                    Granted = n.Value.Granted?.ToProto(),
-                    Contested = { n.Value.Contested.Select(c => c.Value.ToProto(c.Key)) },
-                    Cooldowns = { n.Value.Cooldowns.ToProto() },
-                    Blocks = { n.Value.Blocks.ToProto() },
-                }),
-            },
+            Hosts = { catalogue.Hosts.Select(h => Write(h.Value, h.Key)) },
+            Networks = { catalogue.Networks.Select(n => Write(n.Value, n.Key)) },
         };
+
+    private static partial Schema.KnownHost Write(KnownHost host, HostId id);
+
+    [MapProperty("Created", "CreatedUnixMs")]
+    private static partial Schema.CatalogueEntry Write(CatalogueEntry entry, NetworkId network);
+
+    private static void Add(PrefixMap<BlockOwner> all, RepeatedField<Schema.OwnedBlock?> to) => to.Add(all.ToProto());
+
+    private static void Add(PrefixMap<BlockCooldown> all, RepeatedField<Schema.Cooldown?> to) => to.Add(all.ToProto());
+
+    private static void Add(PrefixMap<Contest> all, RepeatedField<Schema.Contest?> to) =>
+        to.Add(all.Select(c => c.Value.ToProto(c.Key)));
 
     public static Catalogue ToDomain(this Schema.Catalogue proto) =>
         new(
@@ -86,27 +83,20 @@ internal static class SnapshotsMapping
         };
 
     public static IEnumerable<Schema.OwnedBlock> ToProto(this PrefixMap<BlockOwner> blocks) =>
-        blocks.Select(b => new Schema.OwnedBlock
-        {
-            Block = b.Key.ToProto(),
-            Owner = b.Value.Host.ToBytes(),
-            Epoch = b.Value.Epoch,
-            Offered = b.Value.IsOffered,
-        });
+        blocks.Select(b => Write(b.Value, b.Key));
+
+    [MapProperty("Host", "Owner")]
+    [MapProperty("IsOffered", "Offered")]
+    private static partial Schema.OwnedBlock Write(BlockOwner owner, Prefix block);
 
     public static PrefixMap<BlockOwner> ToDomain(this IEnumerable<Schema.OwnedBlock> blocks) =>
         blocks.ToPrefixMap(b => b.Block.ToDomain("block"), b => new BlockOwner(b.Owner.ToHostId(), b.Epoch, b.Offered));
 
-    public static IEnumerable<Schema.Cooldown> ToProto(
-        this IEnumerable<KeyValuePair<Prefix, BlockCooldown>> cooldowns
-    ) =>
-        cooldowns.Select(c => new Schema.Cooldown
-        {
-            Block = c.Key.ToProto(),
-            Last = c.Value.Last.ToBytes(),
-            SinceUnixMs = c.Value.Since.ToUnixTimeMilliseconds(),
-            ByForce = c.Value.ByForce,
-        });
+    public static IEnumerable<Schema.Cooldown> ToProto(this IEnumerable<KeyValuePair<Prefix, BlockCooldown>> all) =>
+        all.Select(c => Write(c.Value, c.Key));
+
+    [MapProperty("Since", "SinceUnixMs")]
+    private static partial Schema.Cooldown Write(BlockCooldown cooldown, Prefix block);
 
     public static PrefixMap<BlockCooldown> ToDomain(this IEnumerable<Schema.Cooldown> cooldowns) =>
         cooldowns.ToPrefixMap(

@@ -6,7 +6,9 @@ using static IpvlanActors.Journal.Mapping.ValuesMapping;
 namespace IpvlanActors.Journal.Mapping;
 
 /// <summary>Maps network specifications and parent links to and from protobuf.</summary>
-internal static class SpecMapping
+[Mapper]
+[UseStaticMapper(typeof(ValuesMapping))]
+internal static partial class SpecMapping
 {
     public static Schema.NetworkSpec ToProto(this NetworkSpec spec) =>
         new()
@@ -52,14 +54,7 @@ internal static class SpecMapping
         };
     }
 
-    public static Schema.ParentLink ToProto(this ParentLink link) =>
-        new()
-        {
-            Name = link.Name.Value,
-            Made = (Schema.ParentKind)link.Made,
-            Base = link.Base?.Value ?? "",
-            Vlan = link.Vlan?.Value ?? 0u,
-        };
+    public static partial Schema.ParentLink ToProto(this ParentLink link);
 
     public static ParentLink ToDomain(this Schema.ParentLink? proto)
     {
@@ -71,6 +66,8 @@ internal static class SpecMapping
             link.Vlan == 0 ? null : ToVlan(link.Vlan)
         );
     }
+
+    private static uint ToNumber(VlanId vlan) => vlan.Value;
 
     private static VlanId ToVlan(uint number) =>
         number <= VlanId.Max && VlanId.TryCreate((int)number, out var id)
@@ -106,17 +103,7 @@ internal static class SpecMapping
             proto.IsDefault
         );
 
-    private static Schema.NetworkSettings ToProto(NetworkSettings settings)
-    {
-        var proto = new Schema.NetworkSettings { OriginateAlways = settings.OriginateAlways };
-        if (settings.Mtu is { } mtu)
-            proto.Mtu = (uint)mtu;
-        if (settings.BlockLength4 is { } length4)
-            proto.BlockLength4 = (uint)length4;
-        if (settings.BlockLength6 is { } length6)
-            proto.BlockLength6 = (uint)length6;
-        return proto;
-    }
+    private static partial Schema.NetworkSettings ToProto(NetworkSettings settings);
 
     private static NetworkSettings ToDomain(Schema.NetworkSettings proto) =>
         new(

@@ -1,23 +1,24 @@
 using Google.Protobuf;
 
+// A null value leaves its field unset. Enums are cast, and reading checks their values.
+[assembly: MapperDefaults(
+    AllowNullPropertyAssignment = false,
+    RequiredEnumMappingStrategy = RequiredMappingStrategy.None
+)]
+
 namespace IpvlanActors.Journal.Mapping;
 
 /// <summary>
 /// Maps addresses, IDs, event metadata and enums. Parsing rejects any value that no version writes, because the result
 /// determines the kernel's configuration.
 /// </summary>
-internal static class ValuesMapping
+[Mapper]
+internal static partial class ValuesMapping
 {
     private const int IdBytes = 16;
 
-    public static Schema.Stamp ToProto(this Stamp stamp) =>
-        new()
-        {
-            UnixMs = stamp.At.ToUnixTimeMilliseconds(),
-            Host = stamp.Host.ToBytes(),
-            Asker = stamp.Asker,
-            RequestId = stamp.RequestId,
-        };
+    [MapProperty("At", "UnixMs")]
+    public static partial Schema.Stamp ToProto(this Stamp stamp);
 
     public static Stamp ToDomain(this Schema.Stamp? proto)
     {
@@ -28,6 +29,8 @@ internal static class ValuesMapping
             RequestId = stamp.RequestId,
         };
     }
+
+    public static long ToMilliseconds(DateTimeOffset time) => time.ToUnixTimeMilliseconds();
 
     public static ByteString ToBytes(this Ip ip)
     {
