@@ -1,9 +1,6 @@
 namespace IpvlanActors.Journal.Inspection;
 
-/// <summary>
-/// Records the periods that this host's clock has shown twice. They are in a file next to the journal, because an
-/// older version refuses a journal with a new type of event.
-/// </summary>
+/// <summary>Records the periods that this host's clock has shown twice, in a file next to the journal.</summary>
 public static class RepeatedTimes
 {
     public static void Add(string journal, TimeRange period) =>

@@ -8,7 +8,7 @@ namespace IpvlanActors.Journal.Retention;
 /// <param name="bootPosition">The journal position of the daemon's first start since the last reboot.</param>
 internal sealed class CompactionPlanner(SqliteDatabase database, long bootPosition)
 {
-    /// <summary>Earlier versions report a gap in the host's stream as damage, so a short one stays whole.</summary>
+    /// <summary>The start of the host's stream stays whole, so that a gap in it is recognized as damage.</summary>
     private const int KeptHostEvents = 200;
 
     private static readonly string RemovedManifest = JournalEvents.Manifest(new EndpointRemoved(default));

@@ -26,7 +26,7 @@ public sealed class JournalCompactor(SqliteDatabase database)
     /// <summary>The registry's steps are longer, because each rewrites its whole state.</summary>
     private const int RegistryStepFactor = 10;
 
-    /// <summary>Whether to compact the registry's streams too, which version 1.0 then cannot read.</summary>
+    /// <summary>Whether to compact the registry's streams too.</summary>
     public bool IncludesRegistry { get; init; }
 
     /// <summary>The most data that may be copied while writes wait. See <see cref="SqliteSpace.Reclaim"/>.</summary>

@@ -14,7 +14,7 @@ public static class RegistryStreams
     public static Task<bool> IsCompacted(SqliteDatabase database) =>
         new SqliteStreams(database, All).Read(view => view.ReadMarks().Cut > 0);
 
-    /// <summary>Returns whether the event is a stored state, which version 1.0 and older cannot read.</summary>
+    /// <summary>Returns whether the event is the stored state of the registry or of a network.</summary>
     public static bool IsBaseline(string manifest) => manifest is nameof(RegistryBaseline) or nameof(OwnershipBaseline);
 
     /// <summary>

@@ -24,7 +24,7 @@ public sealed record ExportedEvent(string PersistenceId, long SequenceNr, string
     }
 
     /// <summary>
-    /// Compares two events after reserializing them, because an older version may have written different bytes.
+    /// Compares two events after reserializing them, because an older journal format may encode them differently.
     /// </summary>
     public bool IsEquivalentTo(ExportedEvent other) =>
         (PersistenceId, SequenceNr) == (other.PersistenceId, other.SequenceNr)

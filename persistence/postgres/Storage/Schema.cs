@@ -1,9 +1,8 @@
 namespace IpvlanActors.Postgres.Storage;
 
 /// <summary>
-/// The exact schema of Akka.Persistence.Sql, which earlier versions used, so that old and new hosts can share a
-/// database. As in that plugin, a deletion keeps its last row marked as deleted to preserve the highest sequence
-/// number.
+/// The exact schema of Akka.Persistence.Sql, so that a database created by that plugin still opens. As in that plugin,
+/// a deletion keeps its last row marked as deleted to preserve the highest sequence number.
 /// </summary>
 internal static class Schema
 {
@@ -14,8 +13,8 @@ internal static class Schema
 
     /// <summary>
     /// Creates the schema in one transaction. IF NOT EXISTS can fail when hosts run it concurrently, so an advisory
-    /// lock (with an arbitrary key) serializes them. The unique index has its own statement, because an earlier version
-    /// may have created the table without it.
+    /// lock (with an arbitrary key) serializes them. The unique index has its own statement, because an existing table
+    /// may lack it.
     /// </summary>
     public const string Create = """
         SELECT pg_advisory_xact_lock(7206149358);

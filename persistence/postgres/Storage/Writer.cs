@@ -21,9 +21,7 @@ internal sealed class Writer(Database database, string host, PostgresMonitor mon
     private readonly ConcurrentQueue<PendingAppend> _pending = [];
     private readonly SemaphoreSlim _writeLock = new(1);
 
-    /// <summary>
-    /// The leadership term that locks out other writers, or null when writing without that lock, like older releases.
-    /// </summary>
+    /// <summary>The leadership term that locks out other writers, or null when writing without that lock.</summary>
     private Term? _term;
 
     private bool _termStarted;
