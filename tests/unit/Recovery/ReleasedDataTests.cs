@@ -1,4 +1,5 @@
 using System.IO.Compression;
+using IpvlanActors.Daemon.Cli;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Reconciling;
@@ -30,6 +31,7 @@ public sealed class ReleasedDataTests : IDisposable
     [InlineData("89b80de", 2, true)]
     [InlineData("83c0ccb", 2, true)]
     [InlineData("d3dc6df", 2, true)]
+    [InlineData("849d3a2", 2, true)]
     public void Registry_recovery_rebuilds_every_network_and_block_owner(
         string release,
         int registryHost,
@@ -64,6 +66,8 @@ public sealed class ReleasedDataTests : IDisposable
 
     /// <summary>The expected values are those that the release itself reported for these journals.</summary>
     [Theory]
+    [InlineData("463c514-h1.db", 6436, "@host k1 k10 k12 k12b k8 k9")]
+    [InlineData("6b6c329-h1.db", 6437, "@host k1 k10 k12 k12b k8 k9")]
     [InlineData("89b80de-h1.db", 6442, "@host k1 k10 k12 k12b k15 k8 k9")]
     [InlineData("89b80de-h2.db", 114, "k11 k16 k2 k4 k5")]
     [InlineData("83c0ccb-h1.db", 6474, "@host k1 k10 k12 k12b k15 k17 k8 k9")]
@@ -72,6 +76,9 @@ public sealed class ReleasedDataTests : IDisposable
     [InlineData("d3dc6df-h1.db", 6449, "@host k1 k10 k12 k12b k15 k17 k21 k22 k8 k9")]
     [InlineData("d3dc6df-h2.db", 109, "k11 k16 k18 k2 k4 k5")]
     [InlineData("d3dc6df-h3.db", 174, "k14 k20 k3 k6 k7")]
+    [InlineData("849d3a2-h1.db", 6457, "@host k1 k10 k12 k12b k15 k17 k21 k22 k25 k8 k9")]
+    [InlineData("849d3a2-h2.db", 121, "k11 k16 k18 k2 k23 k4 k5")]
+    [InlineData("849d3a2-h3.db", 188, "k14 k20 k24 k3 k6 k7")]
     public void Every_event_is_readable_and_every_endpoint_is_restored(string name, int events, string endpoints)
     {
         var journal = Unpack(name);
@@ -80,6 +87,23 @@ public sealed class ReleasedDataTests : IDisposable
         Assert.Empty(JournalCheck.Run(journal).Checks.SelectMany(c => c.Problems));
         var names = HostJournal.LoadView(journal).Endpoints.Values.Select(e => e.Name);
         Assert.Equal(endpoints, string.Join(' ', names.Order(StringComparer.Ordinal)));
+    }
+
+    [Fact]
+    public void Backup_of_a_whole_host_restores_its_journal_and_its_enrolment()
+    {
+        var data = Path.Combine(_folder, "data");
+        using var error = new StringWriter();
+
+        var code = JournalCommand.Run(["restore", Unpack("849d3a2-h3.tar"), "--data", data], TextWriter.Null, error);
+
+        Assert.True(code == 0, error.ToString());
+        var names = HostJournal.LoadView(Path.Combine(data, "journal.db")).Endpoints.Values.Select(e => e.Name);
+        Assert.Equal(["k14", "k20", "k24", "k3", "k6", "k7"], names.Order(StringComparer.Ordinal));
+        Assert.Equal(
+            ["ca.key", "ca.pem", "enrolment.json", "host.key", "host.pem"],
+            Directory.GetFiles(Path.Combine(data, "cluster")).Select(Path.GetFileName).Order(StringComparer.Ordinal)
+        );
     }
 
     [Fact]

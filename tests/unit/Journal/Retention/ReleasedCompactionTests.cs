@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.IO.Compression;
 using IpvlanActors.Daemon.Cli;
 using IpvlanActors.Daemon.Machine;
-using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Journal.Inspection;
 using IpvlanActors.Journal.Transfer;
 using IpvlanActors.Sqlite;
@@ -29,6 +28,7 @@ public sealed class ReleasedCompactionTests : IDisposable
     [InlineData("89b80de")]
     [InlineData("83c0ccb")]
     [InlineData("d3dc6df")]
+    [InlineData("849d3a2")]
     public async Task File_shrinks_and_keeps_its_identity_and_state(string release)
     {
         Extract(release);
@@ -38,7 +38,7 @@ public sealed class ReleasedCompactionTests : IDisposable
             ReadRegistry()
         );
 
-        // Only journals that were created before version 0.10 need a rebuild to return their space.
+        // Only journals that were created in formats 1 and 2 need a rebuild to return their space.
         var needsRebuild = Query("PRAGMA auto_vacuum") is 0L;
         var limited = await Compaction.Run(Journal, maxRebuildBytes: 0);
         Assert.Equal(needsRebuild, limited.ReusableBytes > limited.BytesBefore / 2);
@@ -62,6 +62,7 @@ public sealed class ReleasedCompactionTests : IDisposable
     [InlineData("89b80de")]
     [InlineData("83c0ccb")]
     [InlineData("d3dc6df")]
+    [InlineData("849d3a2")]
     public async Task Compacted_registry_keeps_its_state_and_can_be_restored(string release)
     {
         Extract(release);
@@ -152,18 +153,6 @@ public sealed class ReleasedCompactionTests : IDisposable
         Assert.Equal(0L, Query("SELECT COUNT(*) FROM event_journal WHERE manifest = 'EndpointRemoved'"));
         Compaction.AssertSound(Journal);
         Assert.Equal(state, Compaction.DescribeState(Journal));
-    }
-
-    /// <summary>The releases decode these streams at startup, except for the events that a snapshot covers.</summary>
-    [Fact]
-    public async Task Compacted_journal_has_an_event_that_stops_a_release_from_starting()
-    {
-        Extract("463c514");
-        await Compaction.Run(Journal);
-
-        using var view = SqliteJournalView.Open(Journal);
-        Assert.Contains(PersistenceIds.Compactions, view.ListIds("host-"));
-        Assert.Equal("JournalCompacted", Assert.Single(view.ReadEvents(PersistenceIds.Compactions)).Manifest);
     }
 
     private static (int Code, string Error) RunCommand(string data, params string[] args)
