@@ -7,19 +7,11 @@ namespace IpvlanActors.Domain.Kernel;
 /// <param name="Mtu">The MTU, or 0 to remove it.</param>
 public sealed record LimitRoutes(NetworkId Network, EndpointId Endpoint, Sandbox Sandbox, int Mtu) : KernelOp
 {
-    /// <summary>The MTU that the link gets first, or null to keep the current one.</summary>
-    public int? LinkMtu { get; init; }
-
     public string Alias => Ownership.SlaveAlias(Network, Endpoint);
 
     /// <summary>Returns what a link needs to reach this state, or null if it needs nothing.</summary>
-    /// <param name="linkMtu">The MTU that a new link would get, or null if that is unknown.</param>
-    public LimitRoutes? For(ObservedSlave actual, int? linkMtu)
+    public LimitRoutes? For(ObservedSlave actual)
     {
-        // Earlier versions lowered the link's MTU instead.
-        if (actual.Link.Mtu == Mtu && linkMtu > Mtu && actual.RouteMtus.SequenceEqual([0]))
-            return this with { LinkMtu = linkMtu };
-
         // The container may have given the link a lower MTU.
         var mtu = Mtu <= actual.Link.Mtu ? Mtu : 0;
         return actual.RouteMtus.All(limit => limit == mtu) ? null : this with { Mtu = mtu };

@@ -26,10 +26,7 @@ public sealed record SlaveDelta(Slave Slave, KernelOp? Op, ImmutableArray<string
 
         // Any other operation may add routes.
         var addsRoutes = delta.Op is not null && slave.RouteMtu != 0;
-        return delta with
-        {
-            Limit = (actual is null ? null : limit.For(actual, parentMtu)) ?? (addsRoutes ? limit : null),
-        };
+        return delta with { Limit = (actual is null ? null : limit.For(actual)) ?? (addsRoutes ? limit : null) };
     }
 
     private static SlaveDelta Compare(

@@ -54,7 +54,7 @@ internal sealed class RuntimeLinkMonitor(NodeContext node, NetlinkWorkerPool net
             if (actual is not null)
             {
                 var limit = new LimitRoutes(endpoint.Network, id, sandbox!.Sandbox, routeMtu);
-                ops.AddRange(limit.For(actual, link.Mtu ?? observed.Link(parent)?.Mtu) is { } needed ? [needed] : []);
+                ops.AddRange(limit.For(actual) is { } needed ? [needed] : []);
             }
 
             // Docker configures a link just after moving it, so a link is repaired only some time later.

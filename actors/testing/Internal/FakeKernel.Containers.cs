@@ -39,7 +39,7 @@ public sealed partial class FakeKernel
     {
         if (FindAnywhere(op.Sandbox)?.Links.Find(l => l.Alias == op.Alias) is not { } link)
             return Errno.Fault(Errno.ENODEV, KernelText.Format(op));
-        (link.Mtu, link.RouteMtu) = (op.LinkMtu ?? link.Mtu, op.Mtu);
+        link.RouteMtu = op.Mtu;
         Change(0, KernelText.Format(op));
         return null;
     }

@@ -113,12 +113,7 @@ internal sealed class SlaveMaintainer(NetlinkConnection connection)
         using var socket = connection.OpenIn(netns);
         if (KernelTables.Links(socket).Find(l => l.Link.Alias == op.Alias)?.Link.Index is not { } index)
             return Errno.Fault(Errno.ENODEV, command, $"link {op.Alias} not found in {op.Sandbox.Path}");
-
-        // Raising a link's MTU also raises that of its IPv6 routes, so it comes first.
-        var failure = op.LinkMtu is { } mtu
-            ? socket.Execute((ref writer, sequence) => LinkRequests.Change(ref writer, sequence, index, new(Mtu: mtu)))
-            : null;
-        return failure?.ToFault(command) ?? Routes.RouteLimits.Apply(socket, index, op);
+        return Routes.RouteLimits.Apply(socket, index, op);
     }
 
     /// <summary>Deletes containers' ipvlan links in one batch per network namespace.</summary>

@@ -28,7 +28,7 @@ internal sealed class ParentFilterOps(NetlinkConnection connection, TunnelReques
         var existing = actual.Parents.GetValueOrDefault(parent) ?? new(null, []);
         if (existing.Marker is null && !TryAddMarker(name, parent, TryCreateQdisc(parent)))
             return [];
-        var (steered, isComplete) = (new HashSet<uint>(), true);
+        var steered = new HashSet<uint>();
         foreach (var host in hosts)
         {
             foreach (var (filter, target) in actual.GetRedirects(parent, host))
@@ -38,17 +38,12 @@ internal sealed class ParentFilterOps(NetlinkConnection connection, TunnelReques
                     || requests.TryExecute($"failed to add a tunnel filter on {name}", (ref writer, sequence) =>
                         ParentFilters.AddRedirect(ref writer, sequence, filter, target)
                     );
-                isComplete &= isInstalled;
-                if (target == actual.Link && (isInstalled || existing.Steers(parent, host, target)))
+                if (target == actual.Link && isInstalled)
                     steered.Add(host);
             }
         }
 
         SetUnfragmented(name, existing.Unfragmented, [.. actual.GetUnfragmented(parent, hosts)]);
-
-        // An older version's prefix filter carries the traffic until every host has a filter of its own.
-        if (existing is { Marker: not null, NeedsMarker: true } && isComplete)
-            TryAddMarker(name, parent, existing.OwnsClsact);
         return steered;
     }
 

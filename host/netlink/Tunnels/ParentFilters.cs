@@ -8,8 +8,7 @@ namespace IpvlanActors.Netlink.Tunnels;
 /// number as its handle, so frames for real machines are never captured.
 /// </summary>
 /// <param name="Marker">
-/// The filter whose handle records whether ipvland created the clsact qdisc, or null. It matches no traffic. In
-/// versions 0.9 and older, this filter redirects every frame for 4a:76:* instead.
+/// The filter whose handle records whether ipvland created the clsact qdisc, or null. It matches no traffic.
 /// </param>
 /// <param name="Redirects">Maps each host's filter to the index of the link that it redirects to.</param>
 internal sealed record ParentFilters(FilterReply? Marker, Dictionary<Filter, int> Redirects)
@@ -19,16 +18,10 @@ internal sealed record ParentFilters(FilterReply? Marker, Dictionary<Filter, int
     /// <summary>Precedes kernel-assigned priorities (49152 downwards) and is unlikely to be in use.</summary>
     private const ushort MarkerPriority = 213;
 
-    /// <summary>
-    /// The hosts' filters follow the marker. After a downgrade they remain, and may point to a deleted link, but the
-    /// older version's prefix filter then takes precedence.
-    /// </summary>
     private const ushort FragmentPriority = 214;
-
     private const ushort HostPriority = 216;
     private const uint ForeignQdiscHandle = 1;
     private const uint OwnedQdiscHandle = 2;
-    private const ulong OldMarkerMac = 0x4A76_0000_0000;
 
     /// <summary>An unassigned multicast prefix.</summary>
     private const ulong MarkerMac = 0xFFFE_0000_0000;
@@ -39,14 +32,11 @@ internal sealed record ParentFilters(FilterReply? Marker, Dictionary<Filter, int
 
     public bool OwnsClsact => Marker?.Filter.Handle == OwnedQdiscHandle;
 
-    /// <summary>Whether the marker is missing or is still the prefix filter of an older version.</summary>
-    public bool NeedsMarker => Marker is null || Marker.Mac == OldMarkerMac;
-
     /// <summary>Selects ipvland's filters from the egress filters of a link.</summary>
     public static ParentFilters From(List<FilterReply> egress) =>
         new(
             egress.Find(f =>
-                f is { Mac: OldMarkerMac or MarkerMac, Filter: { Chain: 0, Priority: MarkerPriority } }
+                f is { Mac: MarkerMac, Filter: { Chain: 0, Priority: MarkerPriority } }
                 && f.Filter.Handle is ForeignQdiscHandle or OwnedQdiscHandle
             ),
             egress
@@ -68,14 +58,11 @@ internal sealed record ParentFilters(FilterReply? Marker, Dictionary<Filter, int
     public static Filter ToFragmenter(int parent, uint host) =>
         new(parent, Filter.Egress, 0, FragmentPriority, ETH_P_IP, host);
 
-    /// <summary>Whether frames for a host reach the tunnel link, through a filter of any version.</summary>
+    /// <summary>Whether frames for a host reach the tunnel link.</summary>
     public bool Steers(int parent, uint host, int tunnel) =>
-        Marker?.Target == tunnel || Redirects.GetValueOrDefault(ToTunnel(parent, host)) == tunnel;
+        Redirects.GetValueOrDefault(ToTunnel(parent, host)) == tunnel;
 
-    /// <summary>
-    /// Adds the marker, or atomically replaces an older version's prefix filter with it. It keeps that filter's mask,
-    /// because the kernel cannot change a mask.
-    /// </summary>
+    /// <summary>Adds the marker. Its mask is fixed, because the kernel cannot change a filter's mask.</summary>
     public static void AddMarker(ref NetlinkWriter writer, uint sequence, in Filter filter)
     {
         var options = FilterMessages.Begin(ref writer, sequence, filter, "flower");

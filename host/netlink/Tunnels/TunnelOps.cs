@@ -107,20 +107,10 @@ internal sealed class TunnelOps(NetlinkConnection connection, HostLinks links)
             );
         }
 
-        var isComplete = true;
-        foreach (
-            var host in hosts.Where(h => actual.IsOutdated || !actual.Receivers.Contains(TunnelHop.GetHostNumber(h)))
-        )
+        foreach (var host in hosts.Where(h => !actual.Receivers.Contains(TunnelHop.GetHostNumber(h))))
         {
-            isComplete &= _requests.TryExecute($"failed to create the tunnel to {host}", (ref writer, sequence) =>
+            _requests.TryExecute($"failed to create the tunnel to {host}", (ref writer, sequence) =>
                 TunnelFilters.AddToHost(ref writer, sequence, actual.Link, self, host)
-            );
-        }
-
-        if (actual.IsOutdated && isComplete)
-        {
-            _requests.TryExecute("failed to update the alias of the tunnel link", (ref writer, sequence) =>
-                TunnelLink.Activate(ref writer, sequence, actual.Link, self)
             );
         }
     }

@@ -23,14 +23,8 @@ internal sealed record TunnelState(
     HashSet<TunnelNeighbour> Neighbours
 )
 {
-    /// <summary>
-    /// The last word of the tunnel link's alias. Versions 0.10 and older do not recognize such an alias, so after a
-    /// rollback they re-create the links, which removes the guards that they could not maintain.
-    /// </summary>
+    /// <summary>The last word of the tunnel link's alias. A link without it is re-created.</summary>
     private const string Guarded = "guarded";
-
-    /// <summary>Whether the link's egress filters are from version 0.10 or older, and bypass its guard.</summary>
-    public bool IsOutdated { get; private init; }
 
     /// <summary>The guards of the tunnel link and the fragmenter link, if these exist.</summary>
     public List<TunnelGuard> Guards { get; } = [];
@@ -62,7 +56,6 @@ internal sealed record TunnelState(
         {
             Fragmenter = Find(socket, Ownership.TunnelFragmenter),
             SupportsBpf = supportsBpf,
-            IsOutdated = link?.Alias.EndsWith(Guarded, StringComparison.Ordinal) == false,
             LacksInnerAddress =
                 bridge is { Up: true }
                 && !KernelTables.Addresses(socket, bridge.Index).Exists(a => a.Address.Address == self?.InnerAddress),
@@ -138,7 +131,6 @@ internal sealed record TunnelState(
             if (!qdisc.IsClsact)
                 IngressOnly.Add(qdisc.LinkIndex);
 
-            // Ingress qdiscs are read too, because versions 0.9 and older left their filter there.
             var egress = FilterReply.Read(socket, qdisc.LinkIndex, Filter.Egress);
             if (qdisc.LinkIndex == Link)
                 Receivers.UnionWith(egress.Where(f => TunnelFilters.IsToHost(f.Filter)).Select(f => f.Filter.Handle));
@@ -158,10 +150,9 @@ internal sealed record TunnelState(
         var unfragmented = Parents.Values.SelectMany(p => p.Unfragmented).ToHashSet();
         var destinations = Guards.SelectMany(g => g.Destinations).ToHashSet();
         return LacksInnerAddress
-            || IsOutdated
             || !Guards.TrueForAll(g => g.PermitsOnly(destinations))
             || (Self is { Address.IsV6: true } && Fragmenter is not { Up: true })
-            || Parents.Values.Any(p => p.NeedsMarker)
+            || Parents.Values.Any(p => p.Marker is null)
             || !redirects.SetEquals(Neighbours.SelectMany(n => GetRedirects(n.Link, n.Number)))
             || !unfragmented.SetEquals(
                 Neighbours.GroupBy(n => n.Link, n => n.Number).SelectMany(hosts => GetUnfragmented(hosts.Key, hosts))
@@ -177,7 +168,7 @@ internal sealed record TunnelState(
 
     private static TunnelEndpoint? ParseLocalEndpoint(ObservedLink? link) =>
         link is { Kind: "vxlan", Up: true }
-        && link.Alias.Split(' ') is [Ownership.TunnelAlias, var address, var port, .. [] or [Guarded]]
+        && link.Alias.Split(' ') is [Ownership.TunnelAlias, var address, var port, Guarded]
         && Ip.TryParse(address, out var ip)
         && ushort.TryParse(port, CultureInfo.InvariantCulture, out var number)
             ? new(ip, number)

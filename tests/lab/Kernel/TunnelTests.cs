@@ -7,10 +7,6 @@ namespace IpvlanActors.Tests.Lab.Kernel;
 [Collection("kernel")]
 public sealed class TunnelTests : IDisposable
 {
-    /// <summary>The filter that versions 0.9 and older add to a parent.</summary>
-    private const string OldFilter =
-        "flower skip_hw dst_mac 4a:76:00:00:00:00/16 action mirred egress redirect dev ipvland-tunnel";
-
     private static readonly TunnelEndpoint Self = new(Ip.Parse("10.0.0.1"), 4055);
     private static readonly Prefix Subnet4 = Prefix.Parse("10.61.0.0/16");
     private static readonly Prefix Subnet6 = Prefix.Parse("fd61::/48");
@@ -61,46 +57,6 @@ public sealed class TunnelTests : IDisposable
     }
 
     [KernelFact(Needs.Tunnels)]
-    public void Prefix_filter_of_an_older_version_is_replaced_without_interrupting_the_tunnel()
-    {
-        var desired = CreateTunnels("10.2.0.3");
-        _host.ApplyChecked(new SetTunnels(desired));
-        _host.Tc("filter del dev eth0 egress");
-        _host.Tc($"filter add dev eth0 egress pref 213 handle 2 {OldFilter}");
-        var old = _host.Kernel.Observe([]).Tunnels;
-        Assert.Equal(desired with { NeedsRepair = true }, old); // the hops remain, so their routes are kept
-
-        var link = _host.Kernel.Find(Ownership.TunnelLink)!.Index;
-        _host.ApplyChecked(new SetTunnels(desired));
-        Assert.Equal(desired, _host.Kernel.Observe([]).Tunnels);
-        Assert.Equal(link, _host.Kernel.Find(Ownership.TunnelLink)!.Index);
-        Assert.DoesNotContain("4a:76:00", _host.Tc("filter show dev eth0 egress"), StringComparison.Ordinal);
-        _host.ApplyChecked(new SetTunnels(null));
-        Assert.DoesNotContain("clsact", DumpState(), StringComparison.Ordinal);
-    }
-
-    [KernelFact(Needs.Tunnels)]
-    public async Task Tunnel_link_of_an_older_version_gets_its_guard_without_being_re_created()
-    {
-        var desired = CreateTunnels("10.2.0.3");
-        _host.ApplyChecked(new SetTunnels(desired));
-        _host.Tc("filter del dev ipvland-tunnel egress");
-        _host.Tc(
-            "filter add dev ipvland-tunnel egress pref 1 handle 0x0a020003 flower skip_hw dst_mac 4a:76:0a:02:00:03 "
-                + "action tunnel_key set src_ip 10.0.0.1 dst_ip 10.2.0.3 id 213 dst_port 4055 nocsum pipe"
-        );
-        string[] setAlias = ["ip", "link", "set", "ipvland-tunnel", "alias", "ipvland:tunnel 10.0.0.1 4055"];
-        (await Support.Shell.Run("nsenter", [$"--net={_host.Path}", .. setAlias])).EnsureSuccess();
-        Assert.Equal(desired with { NeedsRepair = true, Destinations = [] }, _host.Kernel.Observe([]).Tunnels);
-
-        var link = _host.Kernel.Find(Ownership.TunnelLink)!.Index;
-        _host.ApplyChecked(new SetTunnels(desired));
-        Assert.Equal(desired, _host.Kernel.Observe([]).Tunnels);
-        Assert.Equal(link, _host.Kernel.Find(Ownership.TunnelLink)!.Index);
-        Assert.DoesNotContain("pipe", _host.Tc("filter show dev ipvland-tunnel egress"), StringComparison.Ordinal);
-    }
-
-    [KernelFact(Needs.Tunnels)]
     public void Real_machine_with_the_tunnel_MAC_prefix_keeps_its_frames_and_its_neighbour_entry()
     {
         _host.Ip("neigh add 10.0.0.50 lladdr 4a:76:12:34:56:78 dev eth0 nud permanent");
@@ -124,8 +80,6 @@ public sealed class TunnelTests : IDisposable
         _host.Tc("qdisc add dev eth0 ingress");
         var fault = _host.Apply(new SetTunnels(desired));
         Assert.Contains("eth0 has an ingress qdisc", fault!.Text, StringComparison.Ordinal);
-        _host.Tc($"filter add dev eth0 ingress pref 213 handle 1 {OldFilter}");
-        Assert.NotNull(_host.Apply(new SetTunnels(desired)));
         Assert.Equal("", _host.Tc("filter show dev eth0 ingress"));
 
         _host.Tc("qdisc del dev eth0 ingress");

@@ -75,12 +75,12 @@ public sealed class EncryptionTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Routes_have_the_lower_MTU_and_a_link_that_an_earlier_version_lowered_is_raised()
+    public async Task Routes_keep_the_lower_MTU_unless_the_link_has_an_even_lower_one()
     {
         var web = await Node.Join("shop", _api.Host.Container("web"));
         Assert.Equal((1500, 1408), ReadMtus());
 
-        _api.Host.Kernel.Apply([new LimitRoutes(web.Network, web.Endpoint, web.Sandbox!, 0) { LinkMtu = 1408 }]);
+        _api.Host.Kernel.Apply([new LimitRoutes(web.Network, web.Endpoint, web.Sandbox!, 0)]);
         await Node.Reconcile();
         Assert.Equal((1500, 1408), ReadMtus());
         Assert.Equal(0, (await Node.Reconcile()).Writes);
