@@ -208,7 +208,6 @@ spec:
             defaultMode: 0400
             sources:
               - configMap: { name: ipvland, optional: true }
-              - secret: { name: ipvland-join, optional: true }
         - name: credentials
           projected:
             defaultMode: 0400

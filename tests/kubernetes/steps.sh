@@ -124,26 +124,18 @@ expect_last_node() {
 
 has_taint() { kubectl get node "$1" --output 'jsonpath={.spec.taints[*].key}' | grep -w "node.kubernetes.io/$2"; }
 
-# Prints a directory with version 0.10, whose installation the manifest and the chart must take over.
-release_0_10() { env --unset IPVLAND_PREVIOUS IPVLAND_RELEASE=89b80de tests/upgrade/previous "$@"; }
+# Prints the directory with the previous release's manifest and chart.
+previous_installation() { echo "$(tests/upgrade/previous --source)/host/kubernetes"; }
 
-release_1_0() { IPVLAND_RELEASE=83c0ccb tests/upgrade/previous "$@"; }
-
-# add_previous_image [0.10 | 1.0]: adds ipvland:VERSION.0, which is the current image with that version's programs.
+# Adds the image that the previous release installs: the current one with that release's programs.
 add_previous_image() {
-  local programs root=$RIG/previous version=${1:-0.10}
-  programs=$("release_${version/./_}" --native)
+  local programs version root=$RIG/previous
+  programs=$(tests/upgrade/previous --native)
+  version=$("$programs/ipvland" --version)
   mkdir "$root"
   read_image "$(read_image manifest.json | jq -r '.[].Layers[]')" | tar -xz -C "$root"
   rm -rf "$root"/usr/share/dotnet "$root"/usr/lib/ipvland/*
   cp "$programs"/{ipvland,ipvlanctl,libe_sqlite3.so} "$root/usr/lib/ipvland/"
   cp "$programs/ipvland-cni" "$root/usr/lib/cni/ipvland"
-  add_image "ipvland:$version.0" "$root" '["ipvland"]'
-}
-
-# Defines a pod network as the manual of version 0.10 did.
-create_networks() {
-  system create configmap ipvland-networks --from-literal '10-pods.conflist={ "cniVersion": "1.0.0", "name": "pods",
-    "plugins": [{ "type": "ipvland", "mode": "l3s", "nat": true,
-      "ipam": { "type": "ipvland", "ranges": [[{ "subnet": "10.32.0.0/16" }]] } }] }' > /dev/null
+  add_image "ipvland:${version%+*}" "$root" '["ipvland"]'
 }

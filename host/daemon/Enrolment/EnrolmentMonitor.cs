@@ -68,7 +68,7 @@ internal sealed class EnrolmentMonitor(EnrolmentService enrolment)
         jobs.Start(CreateJob(HealthCodes.CaKey, "copy the CA key", CopyKey));
         jobs.Start(CreateJob(HealthCodes.CertificateRenewal, "renew the certificate", renewal.Check));
         jobs.Start(CreateJob(HealthCodes.MergeFailed, "follow a merge", new MergePreparation(enrolment).Check));
-        if (enrolment.Settings.Kubernetes is null) // A Kubernetes node decides itself whether the file applies.
+        if (enrolment.Settings.Kubernetes is null) // A Kubernetes node joins with its pod's token.
             jobs.Start(CreateJob(HealthCodes.JoinFailed, "join the cluster", JoinFromFile));
     }
 

@@ -10,7 +10,7 @@ imagePullSecrets: []
 namespaceOverride: ""
 
 podNetwork:
-  # auto: ipvland is the pod network, unless the installation was upgraded from version 0.10 or older.
+  # auto: ipvland is the pod network, unless its cluster was created with 'cluster init' or from files.
   # false: another plugin is, as with Multus. Configurations in the ConfigMap ipvland-networks take precedence.
   enabled: auto
   # Default: the subnets that the cluster publishes, and otherwise 10.244.0.0/16.

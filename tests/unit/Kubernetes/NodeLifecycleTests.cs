@@ -56,18 +56,11 @@ public sealed class NodeLifecycleTests
         Assert.Equal((Pin, hasFounded), (recorded.Authority, recorded.IsAutomatic));
     }
 
-    [Fact]
-    public void New_node_founds_nothing_while_a_join_secret_names_a_cluster() =>
-        Assert.IsType<JoinWithFile>((New(ClusterRecord.Empty, 5) with { JoinFileAuthority = Pin }).Decide());
-
     [Theory]
-    [InlineData(Pin, false, false, true)]
-    [InlineData("other", false, true, false)]
-    [InlineData(null, true, false, true)]
-    [InlineData(null, false, true, true)]
-    [InlineData(null, false, false, false)]
-    public void Data_of_an_earlier_version_is_recorded_only_with_evidence_that_it_belongs_here(
-        string? joinFile,
+    [InlineData(true, false, true)]
+    [InlineData(false, true, true)]
+    [InlineData(false, false, false)]
+    public void Data_that_names_no_Node_is_recorded_only_with_evidence_that_it_belongs_here(
         bool hasContainers,
         bool hasPeerNode,
         bool isRecorded
@@ -76,7 +69,6 @@ public sealed class NodeLifecycleTests
         var host = Member(ClusterRecord.Empty with { Founder = "uid5", IsAutomatic = true }, 1) with
         {
             AcceptedNode = null,
-            JoinFileAuthority = joinFile,
             HasContainers = hasContainers,
             HasPeerNode = hasPeerNode,
         };

@@ -12,7 +12,7 @@ internal sealed class CniFiles(string source, string target, ILoggingAdapter log
 
     /// <summary>
     /// A runtime with CNI 1.1 selects it from cniVersions. Older ones ignore that key. Bandwidth limits are optional,
-    /// because version 1.0 started every pod that requested one.
+    /// so that a pod that requests one also starts where it cannot be applied.
     /// </summary>
     private const string DefaultText = $$"""
         {

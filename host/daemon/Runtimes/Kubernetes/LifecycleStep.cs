@@ -15,9 +15,6 @@ internal abstract record LifecycleStep
 
     public sealed record Join(ImmutableArray<RecordedHost> Contacts) : LifecycleStep;
 
-    /// <summary>Joins with the Secret ipvland-join, because no host has been upgraded yet.</summary>
-    public sealed record JoinWithFile : LifecycleStep;
-
     /// <summary>Notes on disk that the data belongs to this Node, and allows address allocation.</summary>
     public sealed record Accept : LifecycleStep;
 

@@ -12,15 +12,6 @@ internal sealed class NodeEnrolment(EnrolmentService enrolment, KubernetesApi ap
     /// <inheritdoc cref="NodeLifecycle.FailedContacts"/>
     public ImmutableHashSet<Guid> FailedContacts { get; private set; } = [];
 
-    /// <summary>Returns the contents of the Secret ipvland-join, or null if it is missing or invalid.</summary>
-    public (string Address, JoinToken Token)? ReadJoinFile() =>
-        enrolment.Settings.JoinFile is { } file
-        && File.Exists(file)
-        && File.ReadAllText(file).Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries) is [var address, var text]
-        && JoinToken.Parse(text) is { Refused: null } token
-            ? (address, token.Value)
-            : null;
-
     public async Task<Result<Done>> Found(CancellationToken deadline) =>
         (
             EnrolmentChecks.CheckSettings(enrolment)
@@ -54,21 +45,7 @@ internal sealed class NodeEnrolment(EnrolmentService enrolment, KubernetesApi ap
         return failures.OrderBy(f => f.Code == RefusalCodes.HostUnreachable).First();
     }
 
-    public async Task<Result<Done>> JoinWithFile(CancellationToken deadline)
-    {
-        if (ReadJoinFile() is not var (address, token))
-            return Done.Instance;
-        var joined = await new JoinClusterCommand(enrolment, new(address, token.Text)).Join(deadline);
-        return joined.Refusal is { } refusal
-            ? new Refusal(
-                refusal.Code,
-                $"cannot join with the Secret ipvland-join: {refusal.Text} Upgrade an existing node by deleting its "
-                    + "ipvland pod, or delete the Secret if its cluster no longer exists."
-            )
-            : joined;
-    }
-
-    /// <summary>Finds hosts that have yet to record their cluster, such as those of an older version.</summary>
+    /// <summary>Finds hosts that have yet to record their cluster, as after the ConfigMap was deleted.</summary>
     private async Task<Refusal?> CheckNoClusterRuns(CancellationToken deadline)
     {
         var nodes = await api.Get($"{KubernetesApi.Nodes}?limit={MaxProbedNodes}", deadline);
@@ -90,7 +67,7 @@ internal sealed class NodeEnrolment(EnrolmentService enrolment, KubernetesApi ap
             return new(
                 RefusalCodes.AlreadyMember,
                 $"Node {name} listens on port {port}, so it has a cluster that it has not recorded yet. If this "
-                    + "persists, delete its ipvland pod to upgrade it, or check that pod's log."
+                    + "persists, check the log of its ipvland pod."
             );
         }
     }

@@ -21,9 +21,6 @@ internal sealed record NodeLifecycle(ClusterRecord Record, Guid Host, string Nam
     /// <summary>The SHA-256 of this host's CA certificate, or null if it has not enrolled.</summary>
     public string? Authority { get; init; }
 
-    /// <summary>The CA that the Secret ipvland-join names, or null without a valid one.</summary>
-    public string? JoinFileAuthority { get; init; }
-
     /// <summary>The UID of the Node for which the data was last accepted, or null if it never was.</summary>
     public string? AcceptedNode { get; init; }
 
@@ -41,7 +38,7 @@ internal sealed record NodeLifecycle(ClusterRecord Record, Guid Host, string Nam
     /// <summary>The other hosts that this host remembers.</summary>
     public ImmutableHashSet<Guid> Peers { get; init; } = [];
 
-    /// <summary>Whether a peer is named like a Node. Set only if <see cref="IsUpgrade"/>.</summary>
+    /// <summary>Whether a peer is named like a Node. Set only if <see cref="IsUnrecorded"/>.</summary>
     public bool HasPeerNode { get; init; }
 
     /// <summary>The addresses at which this host searches for its cluster.</summary>
@@ -72,8 +69,8 @@ internal sealed record NodeLifecycle(ClusterRecord Record, Guid Host, string Nam
     /// <summary>The UIDs of those <see cref="Suspects"/> whose Nodes the API server has reported as deleted.</summary>
     public ImmutableHashSet<string> DeletedNodes { get; init; } = [];
 
-    /// <summary>Whether the data comes from a version without a record, and no host has written one yet.</summary>
-    public bool IsUpgrade => Authority is not null && AcceptedNode is null && Record.Authority.Length == 0;
+    /// <summary>Whether the host is enrolled, but its data names no Node and the record names no cluster.</summary>
+    public bool IsUnrecorded => Authority is not null && AcceptedNode is null && Record.Authority.Length == 0;
 
     /// <summary>Whether this host must react to deletions. Otherwise the registry's host does.</summary>
     public bool IsResponsible => Authority == Record.Authority && (IsRegistryHere || RegistryOutage is not null);
@@ -121,8 +118,7 @@ internal sealed record NodeLifecycle(ClusterRecord Record, Guid Host, string Nam
     }
 
     private LifecycleStep ChooseFounder() =>
-        JoinFileAuthority is not null ? new JoinWithFile()
-        : Record.Founder == Node ? new Found()
+        Record.Founder == Node ? new Found()
         : Record.Founder.Length == 0
             ? new Update(Record with { Founder = Node, IsAutomatic = true }, "this node creates the cluster")
         : RecordAge >= FoundingTimeout
@@ -133,9 +129,8 @@ internal sealed record NodeLifecycle(ClusterRecord Record, Guid Host, string Nam
     private LifecycleStep RecordCluster()
     {
         var isUnused = Peers.IsEmpty && !HasNetworks;
-        var belongsHere =
-            AcceptedNode is not null ? AcceptedNode == Node || isUnused
-            : JoinFileAuthority is not null ? JoinFileAuthority == Authority
+        var belongsHere = AcceptedNode is not null
+            ? AcceptedNode == Node || isUnused
             : HasContainers || HasPeerNode || Peers.IsEmpty;
         if (!belongsHere)
             return SetAside();

@@ -101,7 +101,7 @@ internal sealed class NodeMembership(EnrolmentService enrolment, KubernetesApi a
                 facts = facts with { DeletedNodes = facts.DeletedNodes.Add(host.Node) };
         }
 
-        foreach (var peer in facts.IsUpgrade ? enrolment.OtherHosts : [])
+        foreach (var peer in facts.IsUnrecorded ? enrolment.OtherHosts : [])
         {
             if (await api.FindNodeUid(peer.Name, stop) is not null)
                 return facts with { HasPeerNode = true };
@@ -124,7 +124,6 @@ internal sealed class NodeMembership(EnrolmentService enrolment, KubernetesApi a
         {
             RecordAge = store.SinceChange,
             Authority = settings.Enrolment is null ? null : enrolment.GetPin(),
-            JoinFileAuthority = _enroller.ReadJoinFile()?.Token.Pin,
             AcceptedNode = settings.Identity.KubernetesNode,
             HasFounded = _hasFounded,
             MayAllocate = Models.Hold is null,
@@ -171,9 +170,6 @@ internal sealed class NodeMembership(EnrolmentService enrolment, KubernetesApi a
                 return true;
             case LifecycleStep.Join join:
                 await Change(deadline => _enroller.Join(facts.Record, join.Contacts, deadline), stop);
-                return true;
-            case LifecycleStep.JoinWithFile:
-                await Change(_enroller.JoinWithFile, stop);
                 return true;
             case LifecycleStep.Reconnect(var address):
                 await Change(new JoinClusterCommand(enrolment, new(address, null)).Join, stop);

@@ -1,19 +1,17 @@
 {{- /*
-'helm upgrade --reuse-values' replaces values.yaml with that of the installed chart. Every value that is newer than
-version 1.0 may therefore be missing, and has its default in the templates too.
+'helm upgrade --reuse-values' replaces values.yaml with that of the installed chart. A value that was added later may
+therefore be missing, so it has its default in the templates too.
 */}}
 
 {{- /*
 Returns the namespace of all objects. An installation never moves, because its namespace holds the cluster record and
-the CA key. The ClusterRoleBinding records that namespace. Version 0.10 has only a DaemonSet. Without access to
-the cluster, an installation of version 1.0 may exist, so the namespace stays kube-system.
+the CA key. The ClusterRoleBinding records that namespace. Without access to the cluster, the namespace is
+kube-system, so that the rendered output never moves an installation.
 */}}
 {{- define "ipvland.namespace" }}
 {{- $installed := "" }}
 {{- with (lookup "rbac.authorization.k8s.io/v1" "ClusterRoleBinding" "" "ipvland").subjects }}
 {{- $installed = (first .).namespace }}
-{{- else }}
-{{- $installed = ((lookup "apps/v1" "DaemonSet" "kube-system" "ipvland").metadata).namespace }}
 {{- end }}
 {{- $override := .Values.namespaceOverride }}
 {{- if and $installed $override (ne $installed $override) }}

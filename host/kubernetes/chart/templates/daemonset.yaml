@@ -3,12 +3,6 @@
 {{- $options = append $options (printf "%s=%s" $name (include "ipvland.text" $value)) }}
 {{- end }}
 {{- $webPort := include "ipvland.text" (.Values.env).IPVLAND_WEB_PORT | default "7440" }}
-{{- $resources := deepCopy (.Values.resources | default dict) }}
-{{- /* Version 1.0 requested 128Mi, so a release may have a limit below today's default request. */}}
-{{- $limit := ($resources.limits).memory | toString }}
-{{- if and (eq (($resources.requests).memory | toString) "192Mi") (regexMatch "^(1[0-9]{2}Mi?|20[01]M)$" $limit) }}
-{{- $_ := set $resources.requests "memory" $limit }}
-{{- end }}
 {{- $metricsPort := (.Values.metrics).port | default 7442 | int }}
 {{- $strategy := .Values.updateStrategy | default dict -}}
 apiVersion: apps/v1
@@ -100,7 +94,7 @@ spec:
             httpGet: { host: 127.0.0.1, port: {{ $webPort }}, path: /readyz }
             periodSeconds: 5
           {{- end }}
-          resources: {{- toYaml $resources | nindent 12 }}
+          resources: {{- toYaml (.Values.resources | default dict) | nindent 12 }}
           # See host/systemd/ipvland.service for why each capability is required.
           securityContext:
             readOnlyRootFilesystem: true
@@ -127,7 +121,9 @@ spec:
             defaultMode: 0400
             sources:
               - configMap: { name: ipvland, optional: true }
-              - secret: { name: {{ .Values.certificateSecret | default "ipvland-join" }}, optional: true }
+              {{- with .Values.certificateSecret }}
+              - secret: { name: {{ . }}, optional: true }
+              {{- end }}
         {{- include "ipvland.credentials" . | nindent 8 }}
         - name: networks
           configMap: { name: ipvland-networks, optional: true }
