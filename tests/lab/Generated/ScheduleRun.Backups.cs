@@ -76,7 +76,7 @@ internal sealed partial class ScheduleRun
     {
         var (host, present) = (Members[0], await ReadListing());
         var earlier = _checkpoints.FindAll(c => !c.Listing.SequenceEqual(present));
-        if (earlier.Count == 0 || _schedule.Has(Traits.Old))
+        if (earlier.Count == 0)
             return;
         var (at, expected) = earlier[_schedule.Rounds.Sum(round => round.Length) % earlier.Count];
         var export = await host.Ctl.Run($"network export --at {TimeArgument.Format(at)}");

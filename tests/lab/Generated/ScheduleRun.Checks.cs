@@ -191,9 +191,7 @@ internal sealed partial class ScheduleRun
             return false;
         await Task.WhenAll(members.Select(host => Require("lost", Bound.Review, () => FindLostContainer(host))));
         FindDuplicates().ToList().ForEach(Report);
-        // The previous release cannot replay, and has false alarms that have since been fixed.
-        var upgraded = members.FindAll(m => !_model.OldHosts.Contains(m.Name));
-        if (upgraded is [.., var last])
+        if (members is [.., var last])
             await Require("replay", Bound.Detection, () => FindReplayDifference(last));
         foreach (var host in adopters)
             await RemoveEndpoints(host, _ => true); // An adopted container lacks its names until it restarts.
@@ -207,7 +205,7 @@ internal sealed partial class ScheduleRun
             await Require("service", Bound.Change, CheckRedirects);
         _model.Ended.Clear();
         _model.Containers.ForEach(c => c.IsSettled = true);
-        await Task.WhenAll(upgraded.Select(host => Require(Bound.Review, () => FindFalseAlarms(host))));
+        await Task.WhenAll(members.Select(host => Require(Bound.Review, () => FindFalseAlarms(host))));
         await CheckOverview();
         await CheckHistory();
         await CheckRoutes();
@@ -307,12 +305,9 @@ internal sealed partial class ScheduleRun
     private async Task<string?> FindReplayDifference(FaultyHost asked)
     {
         var past = await Get<PastListing>(asked, "v1/history/state?at=0s");
-        // A leader of the previous release also causes a gap for the registry.
-        if (_model.OldHosts.Contains(_roles[0].Name) && past.Gaps.Any(gap => gap.Reason == "old-version"))
-            return null;
         if (past.Gaps.FirstOrDefault(gap => gap.Reason != "forgotten") is { } missing)
         {
-            var isExpected = missing.Reason == "old-version" || (missing.Reason == "clock" && HasRun(Act.StepClock));
+            var isExpected = missing.Reason == "clock" && HasRun(Act.StepClock);
             return isExpected ? null : $"the replay is incomplete: {missing.Text}";
         }
 
@@ -360,10 +355,9 @@ internal sealed partial class ScheduleRun
             .Select(text => new Violation("false alarm", text));
     }
 
-    /// <summary>A host keeps reporting that filters were missing during a firewall reload, or under 1.0.</summary>
+    /// <summary>A host keeps reporting that filters were missing during a firewall reload.</summary>
     private bool IsTrueFilterGap(string text) =>
-        text.StartsWith("policy-restored:", StringComparison.Ordinal)
-        && (HasRun(Act.Reload) || (HasRun(Act.Upgrade) && text.Contains("upgrade from 1.0", StringComparison.Ordinal)));
+        text.StartsWith("policy-restored:", StringComparison.Ordinal) && HasRun(Act.Reload);
 
     /// <summary>The lab's routers have no routes to containers.</summary>
     private bool IsTrueMissingReturnRoute(string text) =>

@@ -55,8 +55,6 @@ internal sealed partial class ScheduleRun
             var code = Regex.Match(result!.Err, @"\[([a-z-]+)\]$", RegexOptions.Multiline).Groups[1].Value;
             if (mayRefuse?.Invoke(code) == true || (mayHaveRun && RefusalsOfRepetitions.Contains(code)))
                 return null;
-            if (_model.OldHosts.Count > 0 && code is "configuration-invalid" or "option-invalid" or "option-unknown")
-                return null; // A feature may need the new version on every host.
 
             // 'network create' does not wait for the other hosts to learn of the network.
             var (refusal, isEarly) = ($"{host.Name} refused {Describe(result)}", code == "network-unknown");
@@ -92,7 +90,7 @@ internal sealed partial class ScheduleRun
     {
         var result = await RunCommand(host, command, doubt: doubt);
         var isRepeatable = !command.StartsWith("policy rm", StringComparison.Ordinal);
-        if (IsUndisturbed && _model.OldHosts.Count == 0 && isRepeatable && IsUnconfirmed())
+        if (IsUndisturbed && isRepeatable && IsUnconfirmed())
         {
             await Require("liveness", Bound.Change, async () =>
             {

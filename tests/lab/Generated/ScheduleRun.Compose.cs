@@ -56,7 +56,7 @@ internal sealed partial class ScheduleRun
     /// <summary>Compose does not retry, so it must succeed only in an undisturbed round.</summary>
     private void RequireSuccess(FaultyHost host, ShellResult result)
     {
-        if (result.ExitCode != 0 && IsUndisturbed && _model.OldHosts.Count == 0 && !_mayHaveLostChanges)
+        if (result.ExitCode != 0 && IsUndisturbed && !_mayHaveLostChanges)
             Report(new("refused", $"Compose on {host.Name} failed at {Describe(result)}"));
     }
 

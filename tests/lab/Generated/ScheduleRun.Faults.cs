@@ -78,8 +78,7 @@ internal sealed partial class ScheduleRun
             Act.Restart => Restart(host, isKilled: number % 2 == 0),
             _ when host.Faults.Contains(Act.Fill) => Impossible,
             Act.Upgrade => Restart(host, isKilled: false, Machine.BinDirectory),
-            // The tables of version 1.0 refer to links that do not exist at boot, so a saved copy does not load.
-            Act.Reboot => Reboot(host, savesFirewall: number % 2 == 1 && !_model.OldHosts.Contains(host.Name)),
+            Act.Reboot => Reboot(host, savesFirewall: number % 2 == 1),
             Act.Flap => Flap(host),
             Act.Fill when host.Disk is not null => Fill(host),
             Act.Snapshot when host.Disk is not null && IsCalm => host.Disk.TakeSnapshot(),
@@ -200,8 +199,6 @@ internal sealed partial class ScheduleRun
         await (isKilled ? host.Kill() : host.Stop());
         host.Daemon.Programs = programs ?? host.Daemon.Programs;
         await host.Launch();
-        if (programs is not null)
-            _model.OldHosts.Remove(host.Name);
         if (peers.Count > 0)
             await Reconcile(host);
         var lost = ping is null ? [] : await ping.Stop();

@@ -186,10 +186,6 @@ internal sealed partial class ScheduleRun
         host.IsMember = false;
         host.Daemon.MachineId = Guid.NewGuid();
         host.Daemon.Config = _cluster.GetConfig(host.Lab, _cluster.Options.Formation);
-
-        // The hosts share one kernel, in which version 1.0 would adopt another host's link for host_access.
-        if (_model.OldHosts.Remove(host.Name))
-            host.Daemon.Programs = Machine.BinDirectory;
     }
 
     private void Damage(FaultyHost host, Act act)

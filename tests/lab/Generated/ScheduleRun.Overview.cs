@@ -9,8 +9,6 @@ internal sealed partial class ScheduleRun
 {
     private async Task CheckOverview()
     {
-        if (_model.OldHosts.Count > 0)
-            return;
         var host = Members[Rounds % Members.Count];
         await Require("overview", Bound.Review, () => FindWrongHost(host));
         await Require("overview", Bound.Review, () => FindWrongBundle(host));

@@ -19,8 +19,6 @@ internal sealed partial class ScheduleRun
     /// <summary>Uses the step's number instead of a random one, so that a seed keeps its other choices.</summary>
     private void AddServices(NetworkPlan network, int number)
     {
-        if (_schedule.Has(Traits.Old))
-            return;
         if (number % 3 == 0)
             network.Options["discovery"] = "on";
         if (number % 2 == 1)

@@ -67,8 +67,7 @@ internal sealed partial class ScheduleRun
         if (_model.Networks.Count >= MaxNetworks)
             return Skipped;
         var network = Draw(random, ++_lastName % 100, HasTraffic, _modes);
-        if (!_schedule.Has(Traits.Old))
-            network.ChooseLink();
+        network.ChooseLink();
         AddServices(network, number);
         var result = await RunCommand(host, $"network create {network.Arguments}");
         (Acknowledge(host, result, AcknowledgedOperation.NetworkCreated) ? _model.Networks : _doubtfulNetworks).Add(
@@ -252,7 +251,7 @@ internal sealed partial class ScheduleRun
         var file = $"{host.Daemon.Data}.{name}";
         if (!IsCalm)
             return Skipped;
-        var onlyConnects = _lastName % 2 == 0 && _model.OldHosts.Count == 0;
+        var onlyConnects = _lastName % 2 == 0;
         var issue = $"access issue {name} --out {file}{(onlyConnects ? " --role connect" : "")}";
         var issued = await RunCommand(host, issue, code => code == "ca-key-missing");
         if (issued.ExitCode != Support.Ctl.Success)
@@ -266,8 +265,7 @@ internal sealed partial class ScheduleRun
         }
 
         var spelling = Pick(random, name, $"B{name[1..]}", $"{name}.ipvland");
-        // Version 1.0 accepts only the exact name.
-        var result = await RunCommand(host, $"access revoke {(_model.OldHosts.Contains(host.Name) ? name : spelling)}");
+        var result = await RunCommand(host, $"access revoke {spelling}");
         if (result is { ExitCode: Support.Ctl.Success, Err: "" } && await Works())
             Report(new("passed", $"{name} still works after {Describe(result)}"));
         return Describe(result);

@@ -176,8 +176,7 @@ internal sealed partial class ScheduleRun : IAsyncDisposable
     {
         await _cluster.Assemble();
         var mayUseDiscovery =
-            !_schedule.Has(Traits.Old)
-            && (_schedule.Has(Traits.Docker) || _schedule.Rounds.Any(round => round.Any(s => s.Act == Act.Create)));
+            _schedule.Has(Traits.Docker) || _schedule.Rounds.Any(round => round.Any(s => s.Act == Act.Create));
         foreach (var lab in _cluster.Machines)
         {
             var host = new FaultyHost(_cluster, lab, _history, _machines.Count)
@@ -190,10 +189,7 @@ internal sealed partial class ScheduleRun : IAsyncDisposable
             lab.Daemon.InjectedBugs = $"{lab.Daemon.InjectedBugs},{_options.Bugs(host.Name)}".Trim(',');
             lab.Daemon.Preload.SetClockOffset(TimeSpan.Zero);
             if (_schedule.Has(Traits.Old) && _cluster.Hosts.Contains(lab))
-            {
                 lab.Daemon.Programs = OldPrograms ?? throw new InvalidOperationException("IPVLAND_OLD_BIN is not set.");
-                _model.OldHosts.Add(host.Name);
-            }
 
             if (!HasTraffic)
                 await host.InstallDisk();

@@ -45,7 +45,7 @@ public sealed class PolicyRestartTests
 
         Assert.False(await docker.CanPing("db", Web, seconds: 1));
 
-        // Version 1.0 left no cache, and without a Docker container the journal lacks the name too.
+        // The cache may be lost, and without a Docker container the journal lacks the name too.
         await docker.RunChecked("rm -f web db");
         var network = (await host.Ctl.RunChecked("network ls --format {{.name}}")).Trim();
         await host.RunContainer($"{network} --alias db --address {Db}");

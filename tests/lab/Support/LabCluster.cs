@@ -186,11 +186,8 @@ public partial class LabCluster(ClusterOptions options) : IAsyncLifetime
             Require(cluster.Registry.Length > 0, "knows no registry");
             registries.Add(cluster.Registry);
             Require(registries.Count == 1, $"disagrees about the registry: {string.Join(" and ", registries)}");
-            // Version 1.0 falsely reports missing handshakes on a host that owns no encrypted block.
-            var isExempt = host.Daemon.Programs != Machine.BinDirectory && !await OwnsEncryptedBlock(host);
             var error = (await host.Ctl.Status()).Conditions.FirstOrDefault(c =>
                 c is { Severity: "error", Code: not "kernel" }
-                && !(isExempt && c.Text.StartsWith("no WireGuard handshake", StringComparison.Ordinal))
             );
             Require(error is null, $"reports {error?.Code}: {error?.Text}");
             if (hosts.Count < 3 || !CanHaveVoters)
@@ -205,14 +202,6 @@ public partial class LabCluster(ClusterOptions options) : IAsyncLifetime
 
             void Require(bool condition, string failure) => Assert.True(condition, $"{host.Name} {failure}");
         }
-    }
-
-    private static async Task<bool> OwnsEncryptedBlock(LabHost host)
-    {
-        var networks = await Task.WhenAll((await host.Ctl.Networks()).Select(n => host.Ctl.Network(n.Id)));
-        return networks.Any(n =>
-            n.Options.GetValueOrDefault("encrypted") is "on" or "true" && n.Blocks.Any(b => b.Host == host.Name)
-        );
     }
 
     /// <summary>

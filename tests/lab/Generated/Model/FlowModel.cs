@@ -62,10 +62,7 @@ internal sealed class FlowModel(ProductModel model, IConditions conditions)
                 if (!hasRoute && MayUseHostAccess(from, to) && IsAllowed(flow))
                     continue;
                 var isAllowed = hasRoute && IsAllowed(flow);
-                var isCertain = isAllowed
-                    ? ProductModel.MustKnow(from.Party, to.Party, conditions) && !ExceedsLocalMtu(flow)
-                    : IsContainer(to) || !model.OldHosts.Contains(to.Party.Name);
-                if (isCertain)
+                if (!isAllowed || (ProductModel.MustKnow(from.Party, to.Party, conditions) && !ExceedsLocalMtu(flow)))
                     predictions[flow] = isAllowed;
             }
         }
@@ -80,19 +77,12 @@ internal sealed class FlowModel(ProductModel model, IConditions conditions)
 
     /// <summary>
     /// ipvlan drops a packet that exceeds the receiver's MTU if it comes from the same host or through its NAT, as
-    /// doctor reports. Version 1.0 also lowers the MTU of the links of an encrypted network. The reply is as large as
-    /// the request, so both ends count.
+    /// doctor reports. The reply is as large as the request, so both ends count.
     /// </summary>
     private bool ExceedsLocalMtu(Flow flow) =>
         flow.Size > SmallSize
-        && (
-            GetMtu(flow.From) != GetMtu(flow.To)
-            || (flow.From.Network != flow.To.Network && (HasOldMtu(flow.To) || HasOldMtu(flow.From)))
-        )
+        && GetMtu(flow.From) != GetMtu(flow.To)
         && (flow.From.Party.Host == flow.To.Party.Host || !IsContainer(flow.From) || !IsContainer(flow.To));
-
-    private bool HasOldMtu(End end) =>
-        model.OldHosts.Contains(end.Party.Host) && model.Find(end.Network)?.IsOn("encrypted") == true;
 
     /// <summary>A service address is reached like its holder, with NAT through a published port.</summary>
     private IEnumerable<FlowPath> GetPaths(ServicePlan service, Party holder, List<FlowPath> paths) =>

@@ -85,9 +85,6 @@ internal sealed class ProductModel
     /// <summary>The hosts that a command reported as pending. They may not enforce its change.</summary>
     public HashSet<string> Outdated { get; } = [];
 
-    /// <summary>The hosts that still run version 1.0, which lets closed containers reach their host.</summary>
-    public HashSet<string> OldHosts { get; } = [];
-
     public NetworkPlan? Find(string network) => Networks.Find(n => n.Name == network);
 
     /// <summary>Whether what two parties know of each other must be complete.</summary>

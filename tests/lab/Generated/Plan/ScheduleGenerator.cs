@@ -42,7 +42,7 @@ public sealed partial class ScheduleGenerator
     private static readonly Move[] LongRunMoves =
     [
         .. Of(Kind.Fault, "Flicker X N", "Promote W"),
-        .. Unless(Traits.Old, Of(Kind.Fault, "Compact W", "Compact *")),
+        .. Of(Kind.Fault, "Compact W", "Compact *"),
         new(Kind.Fault, "Renumber W N", Without: Unenrolled),
         new(Kind.Damage, "Leave D", Without: Traits.Docker),
         .. Unless(Traits.Traffic, Of(Kind.Fault, "Backup *")),
@@ -61,7 +61,7 @@ public sealed partial class ScheduleGenerator
         _random = new(seed);
         (_hosts, _traits) = limits.HasTraffic ? DrawTrafficCluster() : DrawControlCluster();
         (_hosts, _traits) = (limits.Hosts ?? _hosts, _traits & ~limits.WithoutTraits);
-        if (limits is { HasTraffic: true, IsLong: true } && !_traits.HasFlag(Traits.Old))
+        if (limits is { HasTraffic: true, IsLong: true })
             _traits |= DrawProfile(new(seed), _traits.HasFlag(Traits.Docker));
         _waits = [.. new[] { 0, 0, 1, 3, 15, 15, 20, 40 }.Where(w => w <= limits.LongestWait)];
         var possible = Moves
