@@ -54,6 +54,7 @@ phase_nat() { ! can_emulate nat || run_nat "$@"; }
 phase_e2e() { run_suite e2e 1 single_test "${E2E[@]}"; }
 phase_upgrade() { run_suite upgrade 1 tests/upgrade/run --built "$@"; }
 phase_upgrade-slow() { run_suite upgrade-slow 1 tests/upgrade/run --built --full; }
+phase_upgrade-compose() { run_suite upgrade-compose 1 tests/upgrade/run --built compose; }
 phase_runtimes() { run_suite runtimes 1 tests/runtimes/run --built "$@"; }
 phase_control() { ! can_fail_hosts control || run_control control "${1:-}"; }
 phase_control-seeds() { ! can_fail_hosts control-seeds || run_control control-seeds $GENERATED_MINUTES; }
@@ -139,7 +140,6 @@ phase_missing-modules() {
 phase_compose() {
   need_lab_kernel
   if tests/lab/uml/install.sh --nat > /dev/null; then
-    IPVLAND_RELEASE=83c0ccb env --unset IPVLAND_PREVIOUS tests/upgrade/previous > /dev/null
     run_suite compose 1 single_test tests/package/hosts --built tests/package/compose
   else
     skip_suite compose "the lab kernel's NAT modules could not be built"
@@ -152,23 +152,6 @@ phase_docker-20() {
   else
     skip_suite docker-20 "Docker 20.10 is available only on Debian 12"
   fi
-}
-
-phase_upgrade-1.0() {
-  run_suite upgrade-1.0 1 env --unset IPVLAND_PREVIOUS IPVLAND_RELEASE=83c0ccb tests/upgrade/run --built --full
-}
-
-phase_upgrade-0.10() {
-  run_suite upgrade-0.10 1 env --unset IPVLAND_PREVIOUS IPVLAND_RELEASE=89b80de tests/upgrade/run --built --full
-}
-
-phase_upgrade-oldest() {
-  run_suite upgrade-oldest 1 env --unset IPVLAND_PREVIOUS IPVLAND_RELEASE=6b6c329 tests/upgrade/run --built --full
-}
-
-# The first build of 0.9 has no membership actor, so an upgraded host finds it only through LegacyMemberProbe.
-phase_upgrade-first() {
-  run_suite upgrade-first 1 env --unset IPVLAND_PREVIOUS IPVLAND_RELEASE=463c514 tests/upgrade/run --built rejoin
 }
 
 phase_load-soak() {
@@ -187,14 +170,7 @@ phase_kubernetes() {
 }
 
 phase_kubernetes-slow() {
-  local scenarios
-  mapfile -t scenarios < <(find tests/kubernetes/scenarios -type f ! -name 'upgrade*' -printf '%f\n' | sort)
-  ! can_run_kubernetes kubernetes-slow || run_suite kubernetes-slow 1 tests/kubernetes/run --built "${scenarios[@]}"
-}
-
-# These scenarios compile the native programs of version 0.10.
-phase_kubernetes-0.10() {
-  ! can_run_kubernetes kubernetes-0.10 || run_suite kubernetes-0.10 1 tests/kubernetes/run --built upgrade upgrade-files
+  ! can_run_kubernetes kubernetes-slow || run_suite kubernetes-slow 1 tests/kubernetes/run --built --full
 }
 
 phase_daemonset() {

@@ -7,8 +7,8 @@ CI_PHASES=({format,lint,analyzers,cluster,web,sample}:none
 NIGHTLY_PHASES=({lint-selftest,audit-selftest,unit-slow,unit-seeds,web-slow,guards}:none
   {native,lab-slow,profiles-slow,upgrade-slow,kubernetes-slow,control-seeds,traffic-seeds,mutations,runtimes}:faults)
 RELEASE_PHASES=(release:none
-  {docker-20,nat,upgrade-{1.0,0.10,oldest,first},kubernetes-0.10,load-soak,sample-cluster}:faults
-  {docker-long,package,power-cut,compose,image,daemonset,services,arm64}:shipped)
+  {docker-20,nat,load-soak,sample-cluster}:faults
+  {docker-long,package,power-cut,compose,upgrade-compose,image,daemonset,services,arm64}:shipped)
 
 ROOT_SUITES=(install lab nat e2e upgrade kubernetes runtimes control traffic mutations guards)
 

@@ -9,9 +9,9 @@ trap print_failure ERR
 TIMEOUT=180
 read -ra HOSTS <<< "$HOST_NAMES"
 DATA=/var/lib/upgrade
-PRELOAD=()                      # a prefix of the daemons' command
 declare -A DAEMON=() VERSION=() # by host
 declare -A ADDRESS=()           # by container, whose name starts with that of its host
+declare -A PRIVATE=()           # by host, the address of a container that other networks cannot reach
 
 inside() { nsenter --net="/run/netns/$1" "${@:2}"; }
 ctl() { "$NEW/ipvlanctl" --socket "/run/$1.sock" "${@:2}"; }
@@ -19,13 +19,22 @@ ctl() { "$NEW/ipvlanctl" --socket "/run/$1.sock" "${@:2}"; }
 create_standalone_hosts() {
   local host
   mkdir -p $DATA
-  ip link add switch up type bridge
   for host in "${HOSTS[@]}"; do
     ip netns add "$host"
-    ip link add "port-$host" up master switch type veth peer name eth0 netns "$host"
-    printf '%s\n' "link set "{lo,eth0}" up" "address add 10.0.0.${host#h}/24 dev eth0" | ip -n "$host" -batch -
+    ip -n "$host" link set lo up
     echo "ipvland { host.name = $host, docker.enabled = off }" > "$DATA/$host.conf"
     chmod 600 "$DATA/$host.conf"
+  done
+  add_segment 0
+}
+
+# add_segment N: connects all hosts to the subnet 10.0.N.0/24 with their link ethN.
+add_segment() {
+  local host
+  ip link add "switch$1" up type bridge
+  for host in "${HOSTS[@]}"; do
+    ip link add "port$1-$host" up master "switch$1" type veth peer name "eth$1" netns "$host"
+    printf '%s\n' "link set eth$1 up" "address add 10.0.$1.${host#h}/24 dev eth$1" | ip -n "$host" -batch -
   done
 }
 
@@ -45,32 +54,23 @@ create_hosts() {
   for host in "${HOSTS[@]:1}"; do configure_with_files "$host" "$LOGS/certs" false; done
 }
 
-# start HOST OLD|NEW: starts the daemon without waiting for it. VOTERS sets registry.voters, which 0.x does not know.
+# start HOST OLD|NEW: starts the daemon without waiting for it.
 start() {
   local version=$2_VERSION
-  sed -i '/registry.voters/d' "$DATA/$1.conf"
-  [[ ${!version} = 0.* || -z ${VOTERS:-} ]] || echo "ipvland.registry.voters = $VOTERS" >> "$DATA/$1.conf"
   step "Start ${!version} on $1" | tee -a "$LOGS/$1.log"
-  nsenter --net="/run/netns/$1" "${PRELOAD[@]}" "${!2}/ipvland" --config "$DATA/$1.conf" --data "$DATA/$1" \
+  nsenter --net="/run/netns/$1" "${!2}/ipvland" --config "$DATA/$1.conf" --data "$DATA/$1" \
     --socket "/run/$1.sock" >> "$LOGS/$1.log" 2>&1 &
   DAEMON[$1]=$! VERSION[$1]=${!version}
 }
 
-# Releases before 1.0 handle SIGTERM twice, and abort after their shutdown if the second handler runs late.
 stop() {
   kill "${DAEMON[$1]}"
-  wait "${DAEMON[$1]}" ||
-    [[ ${VERSION[$1]} = 0.* && $(tail -n 5 "$LOGS/$1.log") = *ProcessTerminationHandler.Cancel* ]]
+  wait "${DAEMON[$1]}"
 }
 
-has_members() { # HOST COUNT
-  query "$1" "[.members[] | select(.status == \"Up\" and .reachable)] | length == $2" cluster status
-}
-
-# Waits for a settled cluster whose hosts report the expected versions. Releases before 1.0 have no voters.
+# Waits for a settled cluster whose hosts report the expected versions.
 wait_for_hosts() {
-  local host MIN_VOTERS=${VOTERS:-}
-  [[ " ${VERSION[*]}" != *" 0."* ]] || MIN_VOTERS=0
+  local host
   wait_for_cluster "${HOSTS[@]}"
   for host in "${HOSTS[@]}"; do query "$host" ".ipvland.version == \"${VERSION[$host]}\"" version; done
 }
@@ -93,20 +93,8 @@ run_first_containers() {
   for host in "${HOSTS[@]}"; do run_container "$host-first" shared; done
 }
 
-# change HOST ARGUMENT...: runs an ipvlanctl command that needs other hosts. Version 0.9 rejoins the cluster up to three
-# times when a peer is slow, even after it is ready. The resulting refusals are retried while a host runs that version.
-change() {
-  local output retries=0
-  until output=$(ctl "$@" 2>&1); do
-    echo "$output" >&2
-    [[ ${VERSION[*]} = *0.9.0+* && $output =~ \[(registry|host)-unreachable\] ]] || return 1
-    ((retries++ < 3)) || return 1
-    wait_for_hosts
-  done
-}
-
 # create_network HOST NAME SUBNET [OPTION...]
-create_network() { change "$1" network create --subnet "$3" -o parent=eth0 -o ipvlan_mode=l3 "${@:4}" "$2"; }
+create_network() { ctl "$1" network create --subnet "$3" -o parent=eth0 -o ipvlan_mode=l3 "${@:4}" "$2"; }
 
 address_of() { ip -n "$1" -o -4 address show scope global | awk -F '[ /]+' '{ print $4 }'; }
 
@@ -114,7 +102,7 @@ address_of() { ip -n "$1" -o -4 address show scope global | awk -F '[ /]+' '{ pr
 run_container() {
   ip netns add "$1"
   eventually ctl "${1%%-*}" network inspect "$2"
-  change "${1%%-*}" endpoint join "$2" --netns "/run/netns/$1" --name "$1" "${@:3}"
+  ctl "${1%%-*}" endpoint join "$2" --netns "/run/netns/$1" --name "$1" "${@:3}"
   ADDRESS[$1]=$(address_of "$1")
 }
 
@@ -124,7 +112,7 @@ check_containers() {
   local host name own
   expect "Duplicate addresses" "" "$(printf '%s\n' "${ADDRESS[@]}" | sort | uniq -d)"
   for host in "${HOSTS[@]}"; do
-    own=()
+    read -ra own <<< "${PRIVATE[$host]:-}"
     for name in "${!ADDRESS[@]}"; do
       eventually inside "$host-first" ping -c 1 -W 1 "${ADDRESS[$name]}"
       [[ $name = $host-* ]] || continue

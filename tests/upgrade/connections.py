@@ -1,7 +1,7 @@
-"""Checks that a closed network keeps admitting port 80 and denying port 81.
+"""Checks that idle, busy and new TCP connections keep working.
 
-    connections.py            serve both ports
-    connections.py ADDRESS    use that server until SIGTERM, and exit with 1 at the first wrong result
+    connections.py serve PORT [DENIED]          echo on PORT, and listen on the port DENIED
+    connections.py use ADDRESS PORT [DENIED]    use that server until SIGTERM, and exit with 1 at the first wrong result
 """
 import signal
 import socket
@@ -9,9 +9,10 @@ import socketserver
 import struct
 import sys
 import threading
+import time
 
-ALLOWED, DENIED = 80, 81
 TIMEOUT = 30
+INTERVAL = 0.1
 TOTAL_RETRANSMISSIONS = struct.Struct("100xI")  # in struct tcp_info
 
 
@@ -21,13 +22,13 @@ class Echo(socketserver.BaseRequestHandler):
             self.request.sendall(data)
 
 
-def serve():
-    with socket.create_server(("", DENIED)), socketserver.ThreadingTCPServer(("", ALLOWED), Echo) as server:
+def serve(port, denied=0):
+    with socket.create_server(("", int(denied))), socketserver.ThreadingTCPServer(("", int(port)), Echo) as server:
         server.serve_forever()
 
 
-def connect(address):
-    connection = socket.create_connection((address, ALLOWED), TIMEOUT)
+def connect(server):
+    connection = socket.create_connection(server, TIMEOUT)
     info = connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, TOTAL_RETRANSMISSIONS.size)
     assert TOTAL_RETRANSMISSIONS.unpack(info) == (0,), "an allowed SYN was lost"
     return exchange(connection)
@@ -39,23 +40,23 @@ def exchange(connection):
     return connection
 
 
-def use(address):
-    stop = threading.Event()
+def use(address, port, denied=None):
+    stop, server = threading.Event(), (address, int(port))
     signal.signal(signal.SIGTERM, lambda *_: stop.set())
-    idle, busy, rounds = connect(address), connect(address), 0
+    idle, busy, rounds = connect(server), connect(server), 0
     print("connected", flush=True)
     while not stop.is_set():
         exchange(busy)
-        connect(address).close()
-        with socket.socket() as denied:
-            denied.settimeout(0.1)
-            assert denied.connect_ex((address, DENIED)) != 0, "a denied connection was admitted"
+        connect(server).close()
+        if denied:
+            with socket.socket() as probe:
+                probe.settimeout(INTERVAL)
+                assert probe.connect_ex((address, int(denied))) != 0, "a denied connection was admitted"
+        else:
+            time.sleep(INTERVAL)
         rounds += 1
     exchange(idle)
     print(f"{rounds} new connections")
 
 
-if len(sys.argv) > 1:
-    use(sys.argv[1])
-else:
-    serve()
+{"serve": serve, "use": use}[sys.argv[1]](*sys.argv[2:])

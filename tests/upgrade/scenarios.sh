@@ -3,15 +3,17 @@
 
 # shellcheck source=tests/upgrade/cluster.sh
 . tests/upgrade/cluster.sh
+# shellcheck source=tests/upgrade/connections.sh
+. tests/upgrade/connections.sh
 # shellcheck source=tests/upgrade/security.sh
 . tests/upgrade/security.sh
 
 NETWORKS=0
 
-# Forms the cluster with 'init' and 'join', unless WITH_FILES is set or the release lacks those commands.
+# Forms the cluster with 'init' and 'join', unless WITH_FILES is set.
 start_previous_release() {
   local host
-  if [[ -z ${WITH_FILES:-} && $OLD_VERSION != 0.9.* ]]; then
+  if [ -z "${WITH_FILES:-}" ]; then
     start_enrolled_cluster OLD
   else
     create_hosts
@@ -53,18 +55,38 @@ replace() { # HOST OLD|NEW
   wait_for_hosts
 }
 
+# Connects web on h2 to db on h1, and h1 to the published port of web, in a network with the options of the README's
+# Compose example. It needs another mode than the other networks, and so another parent.
+connect_shop() {
+  local name
+  add_segment 1
+  ctl h1 network create --subnet 10.102.0.0/16 -o parent=eth1 -o nat=only -o dns=on shop
+  eventually ctl h2 network inspect shop
+  for name in db web; do ip netns add $name; done
+  ctl h1 endpoint join shop --netns /run/netns/db --name db
+  ctl h2 endpoint join shop --netns /run/netns/web --name web --publish 8080:80
+  PRIVATE=([h1]=$(address_of db) [h2]=$(address_of web))
+  serve /run/netns/db 6379
+  serve /run/netns/web 80
+  open_connections db /run/netns/web "${PRIVATE[h1]}" 6379
+  open_connections published /run/netns/h1 10.0.1.2 8080
+}
+
 upgrade_in_order() {
   local host
   start_previous_release
+  [ -z "$NAT" ] || connect_shop
   for host; do
     replace "$host" NEW
-    [[ $host = "${!#}" || $OLD_VERSION != 0.* ]] || refuse_unenforced_options "$host"
     use_cluster
   done
+  close_connections
 }
 
-# Each host of a mixed cluster adds and removes a rule, and the others follow. A host that restarts after that looks for
-# its filters, so this scenario needs nftables.
+registry_first() { upgrade_in_order "${HOSTS[@]}"; }
+registry_last() { WITH_FILES=1 upgrade_in_order "${HOSTS[@]:1}" h1; }
+
+# Each host of a mixed cluster adds and removes a rule, and the others follow.
 mixed_rules() {
   local host other
   start_previous_release
@@ -81,100 +103,23 @@ mixed_rules() {
 
 # Each host has a client of the next host's server, with idle, busy and new connections.
 closed_network() {
-  local host server=${HOSTS[-1]} pid clients=() program=(/usr/bin/python3 tests/upgrade/connections.py)
+  local host server=${HOSTS[-1]}
   start_enrolled_cluster OLD
   create_network h1 closed 10.101.0.0/16 -o policy=closed
   ctl h1 policy allow closed/app closed/app 80/tcp
   for host in "${HOSTS[@]}"; do
     run_container "$host-app" closed --alias app
-    inside "$host-app" "${program[@]}" &
+    serve "/run/netns/$host-app" 80 81
   done
   for host in "${HOSTS[@]}"; do
-    eventually inside "$host-app" timeout 2 bash -c ": < /dev/tcp/${ADDRESS[$server-app]}/80"
-    nsenter --net="/run/netns/$host-app" "${program[@]}" "${ADDRESS[$server-app]}" > "$LOGS/$host.connections" &
-    clients+=($!) server=$host
-    eventually grep connected "$LOGS/$host.connections"
+    open_connections "$host" "/run/netns/$host-app" "${ADDRESS[$server-app]}" 80 81
+    server=$host
   done
   for host in "${HOSTS[@]}"; do replace "$host" NEW; done
-  for pid in "${clients[@]}"; do
-    kill "$pid"
-    wait "$pid"
-  done
+  close_connections
 }
 
-# A host before version 1.0 would ignore these options.
-refuse_unenforced_options() { # HOST
-  local option
-  for option in policy=closed encrypted=on; do
-    expect_failure '[Uu]pgrade' ctl "$1" network create --subnet 10.99.0.0/24 -o parent=eth0 -o ipvlan_mode=l3 \
-      -o "$option" n
-  done
-}
-
-registry_first() { upgrade_in_order "${HOSTS[@]}"; }
-registry_last() { WITH_FILES=1 upgrade_in_order "${HOSTS[@]:1}" h1; }
-
-# An upgraded host finds the registry's host of the previous release, first while searching and then from a cluster of
-# its own. Requires two hosts. Only the upgraded host runs containers, because 463c514 rejects this ipvlanctl's joins.
-rejoin() {
-  create_hosts
-  start h1 OLD
-  start h2 OLD
-  wait_for_hosts
-  replace h2 NEW
-  create_network h2 before 10.1.0.0/16
-  run_container h2-before before
-
-  step "Form a cluster on each side of a partition"
-  stop h2
-  stop h1
-  ip link set port-h1 down
-  start h1 OLD
-  start h2 NEW
-  eventually ctl h2 cluster form
-  eventually has_members h1 1
-  eventually has_members h2 1
-
-  step "End the partition"
-  ip link set port-h1 up
-  wait_for_hosts
-  create_network h2 after 10.2.0.0/16
-  run_container h2-after after
-}
-
-# A host of version 0.10 joins a cluster that already has a closed network.
-unenforced_policy() {
-  HOSTS=(h1 h2)
-  create_hosts
-  start h1 NEW
-  eventually has_members h1 1
-  eventually query h1 '.state == "ready"' status
-  create_network h1 closed 10.100.0.0/16 -o policy=closed
-  ctl h1 policy allow closed closed 80
-
-  start h2 OLD
-  eventually has_members h2 2
-  eventually query h2 '.state == "ready"' status
-  run_container h2-first closed
-  run_container h2-second closed
-  eventually inside h2-first ping -c 1 -W 1 "${ADDRESS[h2-second]}"
-  eventually query h1 'any(.conditions[]; .code == "policy-unenforced" and (.text | contains("on h2")))' status
-}
-
-# A host of the previous release joins a cluster that already has a service address.
-ignored_option() {
-  HOSTS=(h1 h2)
-  create_hosts
-  start h1 NEW
-  eventually has_members h1 1
-  eventually query h1 '.state == "ready"' status
-  create_network h1 web 10.100.0.0/16 -o service_address=10.100.0.80@web
-
-  start h2 OLD
-  eventually query h1 'any(.conditions[]; .code == "option-ignored" and (.text | contains("on h2")))' status
-}
-
-# Rolls an enrolled cluster back to its backups, after events that version 0.10 cannot read.
+# Follows the section "Roll back" in host/manual/upgrade.md, after the upgraded cluster has been in use.
 restore() {
   local host
   start_enrolled_cluster OLD
@@ -186,86 +131,7 @@ restore() {
   ctl h1 policy allow shared shared 80
   use_cluster
   for host in "${HOSTS[@]}"; do stop "$host"; done
-  expect_failure "CredentialIssued.*PolicyChanged" "$OLD/ipvland" journal verify --data "$DATA/h1"
   roll_back_to_backups
-}
-
-# Does the same after a service address and a compaction of the registry, which version 1.0 cannot read.
-restore_compacted() {
-  local host
-  cc -shared -fPIC -o /run/preload.so tests/faults/preload.c
-  head -c 16 /dev/zero > /run/preload
-  PRELOAD=(env LD_PRELOAD=/run/preload.so IPVLAND_PRELOAD_FILE=/run/preload)
-  start_enrolled_cluster OLD
-  check_containers
-  start_pings
-  for host in "${HOSTS[@]}"; do ctl "$host" journal backup "$DATA/$host.db"; done
-  for host in "${HOSTS[@]}"; do replace "$host" NEW; done
-  ctl h1 network update -o service_address=10.100.200.80@h2-first shared
-  eventually inside h1-first ping -c 1 -W 1 10.100.200.80
-  ctl h1 network update --opt-rm service_address shared
-  eventually prints "${ADDRESS[h2-first]}" address_of h2-first
-
-  step "Advance all clocks by 8,192 s, and compact"
-  printf '\x20' | dd of=/run/preload bs=1 seek=9 conv=notrunc status=none
-  use_cluster
-  ctl h1 journal compact --keep 1h
-  for host in "${HOSTS[@]}"; do stop "$host"; done
-  expect_failure 'registry: [^:]* missing' "$OLD/ipvland" journal verify --data "$DATA/h1"
-  expect_failure ServiceAddressTaken "$OLD/ipvland" journal verify --data "$DATA/h2"
-  roll_back_to_backups
-}
-
-# Checks the sections "Roll back" in host/manual/upgrade.md.
-rollback() {
-  local host VOTERS=""
-  [[ $OLD_VERSION != 0.9.* ]] || VOTERS=1
-  WITH_FILES=1 start_previous_release
-  for host in "${HOSTS[@]}"; do ctl "$host" journal backup "$DATA/$host.db"; done
-  roll_back_after_ordinary_use
-  [[ $OLD_VERSION = 0.9.* ]] || return 0
-  fail_to_roll_back_after_promotion
-  roll_back_to_backups
-}
-
-roll_back_after_ordinary_use() {
-  local host
-  for host in "${HOSTS[@]}"; do replace "$host" NEW; done
-  use_cluster
-  [[ $OLD_VERSION != 0.10.* ]] || return_to_one_voter
-  for host in "${HOSTS[@]:1}" h1; do
-    stop "$host"
-    "$OLD/ipvland" journal verify --data "$DATA/$host"
-    start "$host" OLD
-    wait_for_hosts
-  done
-  use_cluster
-}
-
-return_to_one_voter() {
-  local host
-  step "Version 0.10 is refused until the cluster has returned to one voter"
-  replace h2 NEW
-  stop h3
-  start h3 OLD
-  eventually query h3 'any(.problems[]; test("protocol version|requires ipvland [0-9]"))' status
-  VOTERS=1
-  replace h3 NEW
-  for host in h1 h2; do replace "$host" NEW; done
-  for host in "${HOSTS[@]}"; do eventually query "$host" '.voters | length == 1' cluster status; done
-  wait_for_hosts
-}
-
-fail_to_roll_back_after_promotion() {
-  local host verified=0 started=0
-  for host in "${HOSTS[@]}"; do replace "$host" NEW; done
-  ctl h2 cluster promote
-  for host in "${HOSTS[@]}"; do stop "$host"; done
-  "$OLD/ipvland" journal verify --data "$DATA/h2" || verified=$?
-  start h2 OLD
-  eventually grep "cannot start: .*'RegistryPromoted' cannot be read" "$LOGS/h2.log"
-  wait "${DAEMON[h2]}" || started=$?
-  expect "Exit codes of 'journal verify' and the daemon" "1 1" "$verified $started"
 }
 
 # Containers in networks that the backups lack keep their links but lose their routes. All others are adopted.
@@ -283,6 +149,7 @@ roll_back_to_backups() {
   done
   wait_for_hosts
   query h1 'map(.name) == ["shared"]' network ls
+  query h1 'length == 0' policy ls
   use_cluster
 }
 

@@ -59,30 +59,19 @@ public sealed class LegacyPluginCompatibilityTests(TestPostgres postgres)
         );
     }
 
-    [PostgresTheory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task Old_and_new_plugins_can_write_alternately(bool currentFirst)
+    [PostgresFact]
+    public async Task New_plugin_continues_the_streams_of_the_old_one()
     {
         var database = postgres.CreateDatabase();
-        Plugin[] plugins = [new LegacyPostgresPlugin(database), new PostgresPlugin(database)];
-        await using var first = await PluginDriver.Start(plugins[currentFirst ? 1 : 0]);
-        await first.WriteSampleData("a");
-        await using var second = await PluginDriver.Start(plugins[currentFirst ? 0 : 1]);
+        await using (var legacy = await PluginDriver.Start(new LegacyPostgresPlugin(database)))
+            await legacy.WriteSampleData("a");
+        await using var current = await PluginDriver.Start(new PostgresPlugin(database));
 
-        await first.AssertRecovers("a", [4, 5], 5);
-        await second.AssertRecovers("a", [4, 5], 5);
-        await second.AppendAndSnapshot("a", 6);
-        await first.AssertRecovers("a", [4, 5, 6], 6);
-        await first.AssertWriteFails("a", 6);
-        await second.AssertWriteFails("a", 3); // a deleted sequence number cannot be reused
-
-        await first.DeleteAllEvents("a");
-        await second.AssertRecovers("a", [], 6);
-        await second.AppendAndSnapshot("a", 7);
-        await first.AssertRecovers("a", [7], 7);
-        await second.DeleteAllEvents("a");
-        await first.AssertRecovers("a", [], 7);
+        await current.AssertRecovers("a", [4, 5], 5);
+        await current.AppendAndSnapshot("a", 6);
+        await current.AssertWriteFails("a", 3); // a deleted sequence number cannot be reused
+        await current.DeleteAllEvents("a");
+        await current.AssertRecovers("a", [], 6);
     }
 
     /// <summary>Sends a persistence plugin the requests that a persistent actor would send.</summary>
