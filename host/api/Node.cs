@@ -52,11 +52,6 @@ public sealed record NodeStatus(
     double ReadySeconds
 )
 {
-    /// <summary>
-    /// Hosts with legacy certificates that have no role. Such certificates grant full host access. Renew them.
-    /// </summary>
-    public IReadOnlyList<string> HostsWithoutRole { get; init; } = [];
-
     /// <summary>The number of routes and route messages rejected since startup, by reason.</summary>
     public IReadOnlyDictionary<string, long> Rejected { get; init; } = new Dictionary<string, long>();
 

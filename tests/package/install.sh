@@ -56,26 +56,84 @@ test_archive_installs_and_is_removed() {
   [ -e /var/lib/ipvland/journal.db ]
 }
 
-test_archive_upgrades_earlier_installations_and_keeps_the_configuration() {
-  local release program
+# Runs the previous release's installer, with stand-ins for its programs.
+install_previous() {
+  local program
+  cp -r $FILES/previous .
+  for program in ipvland ipvlanctl libe_sqlite3.so cni/ipvland netavark/ipvland; do
+    install -D /bin/true "previous/out/bin/$program"
+  done
+  previous/host/install --built
+}
+
+test_archive_upgrades_the_previous_release_and_keeps_the_configuration() {
+  local program
   unpack
-  for release in 0.9 previous; do
-    cp -r $FILES/$release .
-    for program in ipvland ipvlanctl libe_sqlite3.so cni/ipvland netavark/ipvland; do
-      install -D /bin/true "$release/out/bin/$program"
-    done
-    rm -rf /usr/local/{lib,libexec}/ipvland /etc/ipvland
-    $release/host/install --built
-    echo 'ipvland.log.level = INFO' >> $CONFIG
-    cp $CONFIG edited
-    "$ARCHIVE/install"
-    cmp edited $CONFIG
-    for program in /usr/local/{bin,lib/ipvland}/{ipvland,ipvlanctl}; do
-      cmp "$program" "$ARCHIVE/bin/${program##*/}"
-    done
-    [ ! -e /usr/local/lib/ipvland/libe_sqlite3.so ]
+  install_previous
+  echo 'ipvland.log.level = INFO' >> $CONFIG
+  cp $CONFIG edited
+  "$ARCHIVE/install"
+  cmp edited $CONFIG
+  for program in /usr/local/{bin,lib/ipvland}/{ipvland,ipvlanctl}; do
+    cmp "$program" "$ARCHIVE/bin/${program##*/}"
   done
   expect_working_daemon /etc/systemd/system/ipvland.service
+}
+
+# Configures host h1 with a certificate for another name and without a role. Its CA is in the directory 'ca'.
+configure_certificate_without_a_role() {
+  ipvland certs --out ca unused > /dev/null
+  openssl req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=old -keyout /etc/ipvland/host.key |
+    openssl x509 -req -CA ca/ca.pem -CAkey ca/ca.key -out /etc/ipvland/host.pem \
+      -extfile <(echo extendedKeyUsage=serverAuth,clientAuth)
+  rm "$(command -v openssl)" # hosts need not have it
+  echo 'ipvland { host.name = h1
+    security.tls { ca = /tmp/ca/ca.pem, certificate = /etc/ipvland/host.pem, key = /etc/ipvland/host.key } }' > $CONFIG
+}
+
+# expect_upgrade_to_need_roles DIRECTORY COMMAND...: puts the previous daemon into the directory of the installed
+# programs. The command must then change nothing until the printed command has renewed the certificate.
+expect_upgrade_to_need_roles() {
+  local programs=$1
+  shift
+  cp -r $FILES/previous/daemon/. "$programs"
+  configure_certificate_without_a_role
+  ipvland check-config > /dev/null
+  service_calls
+
+  # This is the line of a running daemon's status if other hosts have no role.
+  mock status 'echo "Certificates:  2 without a role (h2, h3). Run ipvlanctl doctor"'
+  cp /run/mocks/status "$programs/ipvlanctl"
+  expect_failure 'ipvland certs --out \. --renew --role host h2 h3' "$@"
+
+  cp /bin/false "$programs/ipvlanctl"
+  if "$@" 2> stopped; then false; fi
+  prints '' service_calls
+  cmp $FILES/previous/daemon/ipvland "$programs/ipvland"
+  (cd ca && grep '^ *ipvland certs' ../stopped | sh -e)
+  cp ca/h1.pem /etc/ipvland/host.pem
+  cp ca/h1.key /etc/ipvland/host.key
+  "$@"
+  contains 'restart ipvland' service_calls
+  ipvland check-config > /dev/null
+}
+
+test_archive_stops_while_a_certificate_has_no_role() {
+  unpack
+  install_previous
+  expect_upgrade_to_need_roles /usr/local/libexec/ipvland "$ARCHIVE/install"
+}
+
+test_debian_package_stops_while_a_certificate_has_no_role() {
+  local dpkg=(dpkg --install --no-triggers '--force-confmiss,confold,downgrade,unsafe-io' "$FILES/ipvland.deb")
+  "${dpkg[@]}"
+  expect_upgrade_to_need_roles /usr/libexec/ipvland "${dpkg[@]}"
+}
+
+test_rpm_stops_while_a_certificate_has_no_role() {
+  local rpm=(rpm --dbpath /tmp/rpmdb --nodeps --define "_install_script_path $PATH")
+  "${rpm[@]}" --install $FILES/ipvland.rpm
+  expect_upgrade_to_need_roles /usr/libexec/ipvland "${rpm[@]}" --reinstall $FILES/ipvland.rpm
 }
 
 test_archive_refuses_an_unsuitable_machine_without_changing_it() {

@@ -9,7 +9,7 @@ namespace IpvlanActors.Client.Security;
 /// <summary>What the holder of a certificate may do in a cluster.</summary>
 public enum CertificateRole : byte
 {
-    /// <summary>No role, as in certificates issued before roles existed. Grants host permissions.</summary>
+    /// <summary>No role. Such a certificate has no rights.</summary>
     None,
 
     /// <summary>Join the cluster as the host named in the certificate.</summary>
@@ -24,10 +24,10 @@ public enum CertificateRole : byte
     /// <summary>Use the whole API, including cluster administration. Cannot join the cluster as a host.</summary>
     Admin,
 
-    /// <summary>Read, and manage the endpoints of existing networks. Version 1.0 and older reject this role.</summary>
+    /// <summary>Read, and manage the endpoints of existing networks.</summary>
     Attach,
 
-    /// <summary>Like <see cref="Attach"/>, without published ports or routes. Requires version 1.2.</summary>
+    /// <summary>Like <see cref="Attach"/>, without published ports or routes.</summary>
     Connect,
 }
 
@@ -51,11 +51,11 @@ public sealed record PeerCertificate(string Name, CertificateRole Role, Immutabl
     public string Fingerprint { get; init; } = "";
 
     /// <summary>Whether the role allows the holder to be a cluster member, and not only an API caller.</summary>
-    public bool MayBeHost => Role is CertificateRole.None or CertificateRole.Host;
+    public bool MayBeHost => Role == CertificateRole.Host;
 
     /// <summary>
-    /// The email address by which earlier releases named a certificate without a common name, or null.
-    /// Existing revocations and host names may refer to it.
+    /// The simple name of a certificate without a common name, such as its email address, or null if that equals
+    /// <see cref="Name"/>. Stored revocations and host names may refer to it.
     /// </summary>
     internal string? LegacyName { get; init; }
 
@@ -63,6 +63,13 @@ public sealed record PeerCertificate(string Name, CertificateRole Role, Immutabl
     internal string KeyHash { get; init; } = "";
 
     internal string RoleName => Role.ToString().ToLowerInvariant();
+
+    /// <summary>Why a certificate without a role is rejected, or null if it has a role.</summary>
+    internal string? MissingRole =>
+        Role == CertificateRole.None
+            ? $"certificate {Name} has no role, so it has no rights. Reissue it with 'ipvland certs --renew --role "
+                + $"ROLE', or have your own CA add the URI {Scheme}ROLE to its subject alternative names."
+            : null;
 
     internal DateTimeOffset NotAfter { get; init; } = DateTimeOffset.MaxValue;
 
@@ -96,7 +103,7 @@ public sealed record PeerCertificate(string Name, CertificateRole Role, Immutabl
         };
     }
 
-    /// <summary>Encodes the right to renew as a subject alternative name URI, which older versions ignore.</summary>
+    /// <summary>Encodes the right to renew as a subject alternative name URI.</summary>
     internal static Uri RenewalUri(int days) => new(RenewalScheme + days.ToString(CultureInfo.InvariantCulture));
 
     /// <summary>Returns whether the holder may renew the certificate, and a third of its lifetime has passed.</summary>
@@ -122,8 +129,7 @@ public sealed record PeerCertificate(string Name, CertificateRole Role, Immutabl
     /// and vice versa.
     /// </summary>
     public bool IsOfHost(string host) =>
-        Role == CertificateRole.None
-        || (LegacyName is not null && new PeerCertificate(LegacyName, Role, Networks).IsOfHost(host))
+        (LegacyName is not null && new PeerCertificate(LegacyName, Role, Networks).IsOfHost(host))
         || Name.Equals(host, StringComparison.OrdinalIgnoreCase)
         || (
             Name.Contains('.', StringComparison.Ordinal) != host.Contains('.', StringComparison.Ordinal)

@@ -349,9 +349,6 @@ public sealed record ClusterMember(
     string? OlderDuplicate = null
 )
 {
-    /// <summary>Whether the member's certificate was issued before roles were introduced.</summary>
-    public bool HasNoRole { get; init; }
-
     /// <summary>Whether the host is attached to the cluster without being an Akka.Cluster member.</summary>
     public bool IsAgent { get; init; }
 

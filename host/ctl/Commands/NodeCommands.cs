@@ -70,7 +70,6 @@ internal static class NodeCommands
             .Add("Endpoints", $"{node.Endpoints}")
             .Add("Routes", $"{node.Routes}{FormatPathCounts(node.Paths)}")
             .Add("Journal", $"{node.JournalEvents} events in {node.DataDirectory}")
-            .Add("Certificates", FormatHostsWithoutRole(node.HostsWithoutRole))
             .Add("Started", node.Started)
             .Add("Ready", FormattableString.Invariant($"after {node.ReadySeconds:0.###} s"))
             .Write(page);
@@ -105,14 +104,6 @@ internal static class NodeCommands
         var counts = paths.OrderBy(p => p.Key, StringComparer.Ordinal).Select(p => $"{p.Value} {p.Key}");
         return $" ({string.Join(", ", counts)})";
     }
-
-    /// <param name="hosts">
-    /// The hosts whose certificates have no role, or null if the daemon is too old to report them.
-    /// </param>
-    private static string FormatHostsWithoutRole(IReadOnlyList<string>? hosts) =>
-        hosts is { Count: > 0 }
-            ? $"{hosts.Count} without a role ({string.Join(", ", hosts)}). Run 'ipvlanctl doctor'"
-            : "";
 
     /// <summary>
     /// Runs the checks. If the node is unreachable, the daemon binary checks the machine instead, which may reveal the

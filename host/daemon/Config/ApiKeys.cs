@@ -87,7 +87,7 @@ internal static class ApiKeys
             defaultText: "",
             """
             PEM file of CAs trusted to sign client certificates. A certificate's role (`ipvland certs --role`) sets
-            its permissions. A certificate without a role has full access.
+            its permissions. A certificate without a role is rejected.
             """,
             isReloadable: true
         );

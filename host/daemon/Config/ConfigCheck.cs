@@ -42,20 +42,19 @@ internal static class ConfigCheck
     public static int Run(string? file, IDictionary environment, TextWriter output, TextWriter error)
     {
         var problems = FindProblems(file, environment);
+        var config = problems.Count == 0 ? HoconFiles.Load(file, environment) : null;
         List<string> all = [.. problems, .. FindAcceptedMistakes(file, environment, problems)];
+        var unusable = config is null ? null : FindCertificateProblem(config);
+        if (unusable is not null)
+            all.Add(unusable);
         all.ForEach(error.WriteLine);
-        if (all.Count > 0)
+        if (config is null || all.Count > 0)
         {
-            var outcome = problems.Count > 0 ? "not start" : "start, but use such values as written";
+            var outcome =
+                config is null ? "not start"
+                : unusable is not null ? "not connect to its cluster"
+                : "start, but use such values as written";
             error.WriteLine($"{all.Count} {(all.Count == 1 ? "error" : "errors")}: ipvland would {outcome}.");
-            return InvalidConfigExitCode;
-        }
-
-        var config = HoconFiles.Load(file, environment);
-        if (FindCertificateProblem(config) is { } unusable)
-        {
-            error.WriteLine(unusable);
-            error.WriteLine("1 error: ipvland would not connect to its cluster.");
             return InvalidConfigExitCode;
         }
 

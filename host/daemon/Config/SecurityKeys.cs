@@ -41,11 +41,7 @@ internal static class SecurityKeys
             "security.tls.require-role",
             SettingTypes.Boolean,
             defaultText: "false",
-            """
-            Whether to reject legacy certificates that have no role. A role (`ipvland certs --role`) limits a
-            certificate to host, API or read-only access; without one it grants full host access. `ipvlanctl doctor`
-            lists the hosts that still use such certificates.
-            """,
+            "Has no effect. A certificate without a role is always rejected.",
             isReloadable: true
         );
 

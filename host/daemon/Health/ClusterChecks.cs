@@ -112,28 +112,6 @@ internal static class ClusterChecks
         }
     }
 
-    /// <summary>Returns the names of the hosts whose certificates have no role.</summary>
-    public static IReadOnlyList<string> GetHostsWithoutRole(IClusterModels models) =>
-        [
-            .. models
-                .Cluster.Current.Members.Where(m => m.HasNoRole)
-                .Select(m => NodeProblems.GetMemberName(m, models))
-                .Order(StringComparer.Ordinal),
-        ];
-
-    public static IEnumerable<HealthCondition> CheckRoles(IClusterModels models)
-    {
-        if (GetHostsWithoutRole(models) is not { Count: > 0 } hosts)
-            yield break;
-        yield return CheckResult.Warning(
-            "tls",
-            $"{hosts.Count} of {models.Cluster.Current.Members.Length} hosts ({string.Join(", ", hosts)}) have "
-                + "certificates without a role. Any such certificate, even a client's, grants full host privileges",
-            $"Run 'ipvland certs --renew --out DIR {string.Join(' ', hosts)}', copy each certificate to its host, and "
-                + "run 'ipvlanctl reload' there. Then set ipvland.security.tls.require-role = true on every host."
-        );
-    }
-
     /// <summary>
     /// Checks clock skew. Cluster decisions do not depend on it, but certificate validation and log correlation do.
     /// </summary>

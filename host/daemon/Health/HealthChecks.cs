@@ -27,11 +27,7 @@ internal static class HealthChecks
             ),
             .. Record(models, "links", () => CheckWorkingParents(models)),
             .. Record(models, "members", () =>
-                [
-                    .. ClusterChecks.CheckHostNames(models),
-                    .. ClusterChecks.CheckRoles(models),
-                    .. ClusterChecks.CheckClockSkew(models),
-                ]
+                [.. ClusterChecks.CheckHostNames(models), .. ClusterChecks.CheckClockSkew(models)]
             ),
         ];
     }

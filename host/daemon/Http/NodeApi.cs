@@ -172,7 +172,6 @@ internal static class NodeApi
             Conditions = nodeView.Conditions,
             Rejected = models.Routes.Current.Rejected,
             Paths = routes.Where(r => r.Path != "-").CountBy(r => r.Path).ToDictionary(),
-            HostsWithoutRole = ClusterChecks.GetHostsWithoutRole(models),
             Version = GetVersion().Version,
             Cluster = GetOutline(daemon, models),
         };

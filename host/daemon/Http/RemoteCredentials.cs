@@ -69,6 +69,8 @@ internal sealed class RemoteCredentials(DaemonContext daemon)
 
         if (!IsSigned(certificate, authorities))
             return new(null, $"the CA of {peer.Name} is no longer trusted. Use a certificate from the current CA.");
+        if (peer.MissingRole is { } reason)
+            return new(null, reason);
         return Node.ReadModels.IsRevoked(peer)
             ? Revoked("certificate", peer.Name)
             : new(new($"certificate {peer.Name}") { Role = ToCallerRole(peer.Role), Networks = peer.Networks });
@@ -84,11 +86,10 @@ internal sealed class RemoteCredentials(DaemonContext daemon)
         return true;
     }
 
-    private CallerRole ToCallerRole(CertificateRole role) =>
+    private static CallerRole ToCallerRole(CertificateRole role) =>
         role switch
         {
-            CertificateRole.None when daemon.Settings.Tls is { RequiresRole: true } => CallerRole.Client,
-            CertificateRole.None or CertificateRole.Host or CertificateRole.Admin => CallerRole.Admin,
+            CertificateRole.Host or CertificateRole.Admin => CallerRole.Admin,
             CertificateRole.Client => CallerRole.Client,
             CertificateRole.Attach => CallerRole.Attach,
             CertificateRole.Connect => CallerRole.Connect,

@@ -30,7 +30,7 @@ public static class CertificateFactory
     }
 
     /// <summary>Creates a host or client certificate with its key, valid for TLS server and client use.</summary>
-    /// <param name="role">The role, or null for a legacy certificate without one.</param>
+    /// <param name="role">The role, or null for a certificate without rights.</param>
     public static X509Certificate2 Issue(
         X509Certificate2 authority,
         string name,

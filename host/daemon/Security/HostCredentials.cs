@@ -9,21 +9,21 @@ namespace IpvlanActors.Daemon.Security;
 /// <param name="Authorities">The CAs whose certificates belong to this cluster.</param>
 public sealed record HostCredentials(X509Certificate2 Certificate, X509Certificate2Collection Authorities)
 {
-    /// <inheritdoc cref="MeshCredentials.RequiresRole"/>
-    public bool RequiresRole { get; init; }
-
     /// <summary>The certificates between the host certificate and a trusted CA.</summary>
     public X509Certificate2Collection Intermediates { get; init; } = [];
 
-    public MeshCredentials Mesh =>
-        new(Certificate, Authorities) { RequiresRole = RequiresRole, Intermediates = Intermediates };
+    public MeshCredentials Mesh => new(Certificate, Authorities) { Intermediates = Intermediates };
 
     /// <summary>Loads the files and validates the certificate as peers will.</summary>
     /// <exception cref="CredentialsException">A file cannot be read, or peers would reject this host.</exception>
     public static HostCredentials Load(TlsFiles files)
     {
-        var loaded = MeshCredentials.Load(files.Authorities, files.Certificate, files.Key);
+        var loaded = MeshCredentials.Read(files.Authorities, files.Certificate, files.Key);
         var own = PeerCertificate.Of(loaded.Certificate);
+        if (own.Role == CertificateRole.None)
+            throw new CredentialsException(DescribeMissingRole(files, files.Host.Length > 0 ? files.Host : own.Name));
+
+        loaded.RequireValid(files.Certificate);
         if (!own.MayBeHost)
         {
             throw new CredentialsException(
@@ -40,14 +40,7 @@ public sealed record HostCredentials(X509Certificate2 Certificate, X509Certifica
             );
         }
 
-        var credentials = new HostCredentials(loaded.Certificate, loaded.Authorities)
-        {
-            RequiresRole = files.RequiresRole,
-            Intermediates = loaded.Intermediates,
-        };
-        return credentials.Validate(loaded.Certificate) is { } reason
-            ? throw new CredentialsException($"other hosts would reject {files.Certificate}: {reason}")
-            : credentials;
+        return new(loaded.Certificate, loaded.Authorities) { Intermediates = loaded.Intermediates };
     }
 
     /// <returns>The credentials, or null if they are not configured or unusable.</returns>
@@ -65,7 +58,6 @@ public sealed record HostCredentials(X509Certificate2 Certificate, X509Certifica
 
     public bool IsSameAs(HostCredentials? other) =>
         other is not null
-        && RequiresRole == other.RequiresRole
         && Certificate.Equals(other.Certificate)
         && Intermediates.Select(a => a.Thumbprint).SequenceEqual(other.Intermediates.Select(a => a.Thumbprint))
         && Authorities.Select(a => a.Thumbprint).SequenceEqual(other.Authorities.Select(a => a.Thumbprint));
@@ -75,4 +67,11 @@ public sealed record HostCredentials(X509Certificate2 Certificate, X509Certifica
 
     /// <inheritdoc cref="MeshCredentials.Judge"/>
     public string? Validate(X509Certificate2? certificate) => Mesh.Judge(certificate);
+
+    /// <remarks>host/package/preinst looks for the text "has no role".</remarks>
+    private static string DescribeMissingRole(TlsFiles files, string host) =>
+        $"{files.Certificate} has no role, so it has no rights. In the directory that holds the cluster's ca.key, run "
+        + $"'ipvland certs --out . --renew --role host {host}', or have your own CA issue a certificate for {host} "
+        + $"with the URI ipvland:host. Copy {host}.pem to {files.Certificate} and {host}.key to {files.Key}, then run "
+        + "'ipvlanctl reload'.";
 }

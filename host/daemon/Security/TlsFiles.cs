@@ -6,15 +6,12 @@ public sealed record TlsFiles(string Authorities, string Certificate, string Key
     /// <summary>The host name that the certificate must contain, or empty to skip the check.</summary>
     public string Host { get; init; } = "";
 
-    /// <inheritdoc cref="Client.Security.MeshCredentials.RequiresRole"/>
-    public bool RequiresRole { get; init; }
-
     /// <param name="host">This host's name.</param>
     /// <returns>The paths, or null if none is set and cluster traffic is unencrypted.</returns>
     /// <exception cref="ConfigException">Only some paths are set, or a file is missing.</exception>
     public static TlsFiles? Read(SettingValues config, string host)
     {
-        var requiresRole = config.Get(SecurityKeys.RequireRole);
+        _ = config.Get(SecurityKeys.RequireRole); // It has no effect, but an invalid value is still an error.
         Setting<string>[] keys = [SecurityKeys.Ca, SecurityKeys.Certificate, SecurityKeys.Key];
         var paths = keys.Select(config.Get).ToArray();
         if (paths.All(p => p.Length == 0))
@@ -36,10 +33,6 @@ public sealed record TlsFiles(string Authorities, string Certificate, string Key
             }
         }
 
-        return new(Path.GetFullPath(paths[0]), Path.GetFullPath(paths[1]), Path.GetFullPath(paths[2]))
-        {
-            Host = host,
-            RequiresRole = requiresRole,
-        };
+        return new(Path.GetFullPath(paths[0]), Path.GetFullPath(paths[1]), Path.GetFullPath(paths[2])) { Host = host };
     }
 }

@@ -36,6 +36,7 @@ public sealed class ClientTlsTests
         await AssertRejected(port, null, "TLS handshake failed");
         var foreign = new MeshCredentials(UntrustedCa.Host("service").Certificate, [TrustedCa.Certificate]);
         await AssertRejected(port, foreign, "rejected the certificate");
+        await AssertRejected(port, TrustedCa.WithoutRole("printer").Mesh, "certificate printer has no role");
 
         Assert.Equal("web", (await good.CreateNetwork(new("web") { Subnets = ["10.1.0.0/24"] })).Name);
     }
@@ -80,9 +81,9 @@ public sealed class ClientTlsTests
         };
         await host.Start();
         Assert.True(await host.ReadModels.RevocationList.Wait(TimeSpan.FromMinutes(1), CancellationToken.None));
-        var (client, roleless) = (TrustedCa.IssueForRole(CertificateRole.Client, "ci"), TrustedCa.Host("old"));
+        var client = TrustedCa.IssueForRole(CertificateRole.Client, "ci");
 
-        await WithRemoting(roleless, port, select => WaitForActor(select("/user/client")));
+        await WithRemoting(TrustedCa.Host("h2"), port, select => WaitForActor(select("/user/client")));
         await WithRemoting(client, port, async select =>
         {
             var receptionist = select("/system/receptionist");

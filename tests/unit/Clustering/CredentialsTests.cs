@@ -105,15 +105,13 @@ public sealed class CredentialsTests : IDisposable
     }
 
     [Fact]
-    public void Certificate_without_a_role_is_accepted_as_a_host_unless_roles_are_required()
+    public void Renewal_gives_the_host_role_to_a_certificate_without_one()
     {
-        var old = new TestAuthority("our CA").Host("old");
-        Assert.Null(old.Validate(old.Certificate));
-        Assert.Contains(
-            "old has no role, but ipvland.security.tls.require-role is set",
-            (old with { RequiresRole = true }).Validate(old.Certificate),
-            StringComparison.Ordinal
-        );
+        RunCerts("h1");
+        var old = new TestAuthority("our CA").WithoutRole("h1");
+        File.WriteAllText(Files("h1").Certificate, old.Certificate.ExportCertificatePem());
+        Assert.Equal(0, RunCerts("--renew", "h1").Code);
+        Assert.Equal(("h1", CertificateRole.Host, ""), ReadRole("h1"));
     }
 
     [Theory]

@@ -44,10 +44,11 @@ public sealed class TlsTests : IAsyncLifetime
         await AssertConnectionRejected(one, Theirs.Host());
         await AssertConnectionRejected(one, Ours.Expired());
         await AssertConnectionRejected(one, Ours.NotYetValid());
+        await AssertConnectionRejected(one, Ours.WithoutRole("printer"));
         await AssertConnectionRejected(one, credentials: null);
 
-        await Eventually.True(() => one.Refusals >= 3, "the host records the rejections");
-        Assert.Equal(3, one.Refusals); // a client without a certificate is not counted
+        await Eventually.True(() => one.Refusals >= 4, "the host records the rejections");
+        Assert.Equal(4, one.Refusals); // a client without a certificate is not counted
         Assert.Equal((1, 1), (one.Starts, two.Starts));
         await WaitForCluster(one, two);
     }
@@ -56,12 +57,14 @@ public sealed class TlsTests : IAsyncLifetime
     [InlineData("expired")]
     [InlineData("foreign")]
     [InlineData("client")]
+    [InlineData("no role")]
     public async Task Host_rejects_an_invalid_seed_certificate_and_joins_after_renewal_without_restarting(string defect)
     {
         var bad = Host(0, seed: 0, () => defect switch
             {
                 "expired" => Ours.Expired(),
                 "client" => Ours.IssueForRole(CertificateRole.Client, "ci"),
+                "no role" => Ours.WithoutRole("printer"),
                 _ => Theirs.Host(),
             });
         await Eventually.True(() => bad.IsUpWith(1), "the untrusted host forms its own cluster", seconds: 60);

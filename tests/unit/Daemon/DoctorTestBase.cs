@@ -60,7 +60,7 @@ public abstract class DoctorTestBase : IDisposable
     {
         var now = DateTimeOffset.UtcNow;
         using var ca = CertificateFactory.CreateAuthority("ca", now.AddDays(-1), now.AddYears(1));
-        using var host = CertificateFactory.Issue(ca, "h1", role: null, now.AddDays(-1), now.AddDays(100));
+        using var host = CertificateFactory.Issue(ca, "h1", new("ipvland:host"), now.AddDays(-1), now.AddDays(100));
         var files = new TlsFiles(Root + "/ca.pem", Root + "/h1.pem", Root + "/h1.key");
         File.WriteAllText(files.Authorities, ca.ExportCertificatePem());
         File.WriteAllText(files.Certificate, host.ExportCertificatePem());

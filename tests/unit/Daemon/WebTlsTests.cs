@@ -48,7 +48,7 @@ public sealed class WebTlsTests : IDisposable
                 HttpStatusCode.OK,
                 await GetStatus(page, ours.IssueForRole(CertificateRole.Reader, "eve").Certificate)
             );
-            Assert.Equal(HttpStatusCode.OK, await GetStatus(page, ours.Host("old").Certificate));
+            await AssertRefused(page, ours.WithoutRole("printer").Certificate);
             await AssertRefused(page, null);
             await AssertRefused(page, theirs.IssueForRole(CertificateRole.Host, "h1").Certificate);
             await AssertRefused(page, ours.Expired("eve").Certificate);

@@ -18,7 +18,7 @@ internal sealed class CertificateChainFixture
     {
         var root = Authority("root", null);
         var intermediate = Authority("between", root);
-        Leaf = CertificateFactory.Issue(intermediate, "h1", role: null, From, To);
+        Leaf = CertificateFactory.Issue(intermediate, "h1", new("ipvland:host"), From, To);
         foreach (var (name, certificate) in new[] { ("root", root), ("between", intermediate), ("h1", Leaf) })
             File.WriteAllText(Path.Combine(folder, name + ".pem"), certificate.ExportCertificatePem() + "\n");
         File.WriteAllText(Path.Combine(folder, "h1.key"), Leaf.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem());

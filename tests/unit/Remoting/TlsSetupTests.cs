@@ -45,7 +45,14 @@ public sealed class TlsSetupTests
         );
 
         Assert.Equal("127.0.0.1 h2", await Read(Ca.Host("h2"), enrol: true));
-        HostCredentials?[] invalid = [null, Ca.Expired(), Ca.Host("revoked"), new TestAuthority("other").Host()];
+        HostCredentials?[] invalid =
+        [
+            null,
+            Ca.Expired(),
+            Ca.Host("revoked"),
+            Ca.WithoutRole("printer"),
+            new TestAuthority("other").Host(),
+        ];
         foreach (var credentials in invalid)
         {
             Assert.Equal("127.0.0.1 none", await Read(credentials, enrol: true));

@@ -104,6 +104,7 @@ public sealed class ExternalCaTests : IDisposable
     [InlineData("has expired")]
     [InlineData("is signed by middle")]
     [InlineData("is for host h2")]
+    [InlineData("run 'ipvland certs --out . --renew --role host h1'")]
     [InlineData("key type: Ed25519")]
     [InlineData("key type: RSA with 1024 bits")]
     public void Check_config_reports_an_unusable_certificate(string problem)
@@ -117,6 +118,7 @@ public sealed class ExternalCaTests : IDisposable
                 "has expired" => Issue(Root, "CN=h1", Host, days: -1),
                 "is signed by middle" => Issue(Middle, "CN=h1", Host),
                 "is for host h2" => Issue(Root, "CN=h2", Host),
+                "run 'ipvland certs --out . --renew --role host h1'" => Issue(Root, "CN=printer", "urn:printer"),
                 "key type: Ed25519" => Issue(
                     Root,
                     "CN=h1",
@@ -131,6 +133,7 @@ public sealed class ExternalCaTests : IDisposable
             config,
             $"""
             ipvland.host.name = h1
+            ipvland.security.tls.require-role = false
             ipvland.security.tls.ca = "{files.Authorities}"
             ipvland.security.tls.certificate = "{files.Certificate}"
             ipvland.security.tls.key = "{files.Key}"

@@ -115,7 +115,6 @@ public sealed class RoleAuthorizationTests : IAsyncLifetime
         (CertificateRole.Admin, ["*"], Client),
         (CertificateRole.Admin, [], Admin),
         (CertificateRole.Host, [], Admin),
-        (CertificateRole.None, [], Admin),
     ];
 
     private static readonly (Token Token, CallerRole Granted)[] Tokens =
@@ -188,7 +187,10 @@ public sealed class RoleAuthorizationTests : IAsyncLifetime
     public async Task Each_HTTP_route_is_allowed_only_with_its_required_role_or_a_higher_one()
     {
         Assert.Empty(Enum.GetValues<TokenRole>().Except(Tokens.Select(t => t.Token.Role)));
-        Assert.Empty(Enum.GetValues<CertificateRole>().Except(Certificates.Select(c => c.Role)));
+        Assert.Equal(
+            [CertificateRole.None],
+            Enum.GetValues<CertificateRole>().Except(Certificates.Select(c => c.Role))
+        );
         foreach (var (token, granted) in Tokens)
         {
             using var http = _host.Http(token);
@@ -200,10 +202,20 @@ public sealed class RoleAuthorizationTests : IAsyncLifetime
             using var http = _host.Http(Certificate(role, networks));
             await CheckRoutes(http, $"{role} certificate", granted);
         }
+    }
 
-        _host.Context.Settings = _host.Context.Settings with { Tls = new("ca", "pem", "key") { RequiresRole = true } };
-        using var roleless = _host.Http(Certificate(CertificateRole.None, []));
-        await CheckRoutes(roleless, "certificate without the required role", Client);
+    [Fact]
+    public async Task Certificate_without_a_role_can_neither_read_nor_change_over_HTTP()
+    {
+        using var http = _host.Http(SecuredHost.Authority.WithoutRole("printer").Certificate);
+        foreach (var (method, path) in new[] { ("GET", "/v1/networks"), ("DELETE", $"/v1/networks/{Name}") })
+        {
+            using var request = new HttpRequestMessage(new(method), path);
+            using var response = await http.SendAsync(request);
+            Assert.Equal(HttpStatusCode.Unauthorized, response.StatusCode);
+            var body = await response.Content.ReadAsStringAsync();
+            Assert.Contains("certificate printer has no role", body, StringComparison.Ordinal);
+        }
     }
 
     [Fact]
@@ -295,9 +307,7 @@ public sealed class RoleAuthorizationTests : IAsyncLifetime
     }
 
     private static X509Certificate2 Certificate(CertificateRole role, string[] networks) =>
-        role == CertificateRole.None
-            ? SecuredHost.Authority.Host("caller").Certificate
-            : SecuredHost.Authority.IssueForRole(role, "caller", networks).Certificate;
+        SecuredHost.Authority.IssueForRole(role, "caller", networks).Certificate;
 
     private sealed record Row(CallerRole Required, string? Route, INodeCommand? Command = null, Ask Request = Ask.None);
 }

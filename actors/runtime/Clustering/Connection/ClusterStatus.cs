@@ -1,6 +1,5 @@
 using Akka.Cluster;
 using IpvlanActors.Client.Remoting;
-using IpvlanActors.Client.Security;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering.Connection;
@@ -82,9 +81,6 @@ internal sealed class ClusterStatus(NodeContext node, ILoggingAdapter log)
                 Rejection = certificates.Find(m.Address)?.Rejection,
                 Capabilities = m.Capabilities,
                 Version = m.Host is null ? "" : m.Version,
-                HasNoRole =
-                    (m.Id == cluster.SelfUniqueAddress ? certificates.Local : certificates.FindHost(m.Address))?.Role
-                    == CertificateRole.None,
             })
             .ToImmutableArray();
         (_roster, _hosts) = (roster, node.ReadModels.Catalogue.Current.Hosts);

@@ -355,7 +355,7 @@ internal sealed partial class RegistryActor
         JoinTokenList ListTokens() => new(State.Enrolment.GetValidTokens(stamp.At));
     }
 
-    /// <summary>Refuses a revocation that could not be undone, or that would miss the host that it names.</summary>
+    /// <summary>Refuses a revocation that could not be undone.</summary>
     private Refusal? CheckRevocable(string holder)
     {
         if (
@@ -375,18 +375,6 @@ internal sealed partial class RegistryActor
                 $"cannot revoke {holder} yet: it is a voter, and the registry would lose its majority. Check the "
                     + "voters with 'ipvlanctl cluster status'. Start or forget the missing one, then retry."
             );
-        }
-
-        foreach (var (id, host) in State.Hosts.Where(h => HostNames.Match(holder, h.Value.Name)))
-        {
-            if (hosts.GetCertificate(id) is { Role: CertificateRole.None } used && !Revocations.Covers(holder, used))
-            {
-                return new(
-                    RefusalCodes.RequestInvalid,
-                    $"revoking {holder} would not disconnect host {host.Name}, which uses a certificate issued to "
-                        + $"{used.Name}. Run 'ipvlanctl access revoke {used.Fingerprint}' to revoke that certificate."
-                );
-            }
         }
 
         return null;
