@@ -24,8 +24,8 @@ public sealed record ConfigMistake(SettingValue Value, string Problem, string Fi
 
 /// <summary>Finds values written in the syntax of another format, such as a shell script or an INI file.</summary>
 /// <remarks>
-/// Many of them are valid HOCON, and earlier releases accepted them. The daemon still uses them as written, because a
-/// corrected data directory would have no journal. It raises a health condition, and <c>check-config</c> fails.
+/// Many of them are valid HOCON. The daemon uses them as written, because a corrected data directory would have no
+/// journal. It raises a health condition, and <c>check-config</c> fails.
 /// </remarks>
 internal static partial class ConfigMistakes
 {

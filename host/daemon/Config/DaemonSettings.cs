@@ -132,8 +132,8 @@ public sealed record DaemonSettings(
             config.Get(ClusterKeys.Port),
             config.Get(ClusterKeys.Seeds),
             config.Get(ClusterKeys.Registry) ?? IsRegistrySeed(config, journal),
-            config.Get(NetworkKeys.LegacyCooldown) ?? config.Get(NetworkKeys.Cooldown),
-            config.Get(NetworkKeys.LegacyBlockCooldown) ?? config.Get(NetworkKeys.BlockCooldown),
+            config.Get(NetworkKeys.Cooldown),
+            config.Get(NetworkKeys.BlockCooldown),
             config.Get(HostKeys.LogLevel),
             TlsFiles.Read(config, host),
             journal

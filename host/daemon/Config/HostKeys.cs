@@ -35,7 +35,7 @@ internal static class HostKeys
             defaultText: "forever",
             """
             How long the journal keeps the history of endpoints, their addresses and a SQLite registry. Older history is
-            deleted at startup and every hour. Current state is never deleted. Compaction can prevent a rollback.
+            deleted at startup and every hour. Current state is never deleted.
             """
         );
 

@@ -5,13 +5,6 @@ namespace IpvlanActors.Daemon.Config;
 /// <summary>Declares the settings for address allocation and routing.</summary>
 internal static class NetworkKeys
 {
-    private static readonly SettingType<TimeSpan?> OptionalDuration = new("duration, or empty", value =>
-        value.AsText().Length == 0 ? null : SettingTypes.Duration.Parse(value)
-    )
-    {
-        FindMistake = SettingTypes.Duration.FindMistake,
-    };
-
     public static SettingGroup Group { get; } = new("Addresses and routing");
 
     public static Setting<TimeSpan> Cooldown { get; } =
@@ -32,22 +25,6 @@ internal static class NetworkKeys
             unless the block was reclaimed by `ipvlanctl cluster forget`; then it always applies and is at least 30
             s. Only the value on the registry host is used.
             """
-        );
-
-    public static Setting<TimeSpan?> LegacyCooldown { get; } =
-        Group.Add(
-            "addresses.rest",
-            OptionalDuration,
-            defaultText: "",
-            "Former name of `addresses.cooldown`. If set, it takes precedence."
-        );
-
-    public static Setting<TimeSpan?> LegacyBlockCooldown { get; } =
-        Group.Add(
-            "addresses.block-rest",
-            OptionalDuration,
-            defaultText: "",
-            "Former name of `addresses.block-cooldown`. If set, it takes precedence."
         );
 
     public static Setting<ImmutableArray<SubnetPool>> Pools { get; } =

@@ -5,7 +5,7 @@ namespace IpvlanActors.Tests.Lab.Crash;
 
 /// <summary>Two hosts with a short cooldown for released addresses and blocks.</summary>
 public abstract class ShortCooldownCluster(Formation formation)
-    : LabCluster(new(2) { Formation = formation, Settings = "addresses { rest = 1s, block-rest = 1s }" })
+    : LabCluster(new(2) { Formation = formation, Settings = "addresses { cooldown = 1s, block-cooldown = 1s }" })
 {
     public sealed class Enrolled() : ShortCooldownCluster(Formation.Enrolled);
 

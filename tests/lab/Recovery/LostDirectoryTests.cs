@@ -15,7 +15,7 @@ public sealed class LostDirectoryTests : OwnClusterTestBase
     /// Makes a released address block reusable after one second. Blocks hold only four addresses, so a host that starts
     /// containers soon takes every free block.
     /// </summary>
-    private const string Settings = "addresses { rest = 0s, block-rest = 1s }";
+    private const string Settings = "addresses { cooldown = 0s, block-cooldown = 1s }";
 
     [LabFact]
     public Task Address_of_a_running_container_is_not_reallocated_to_another_host() => Lose(Formation.Enrolled);

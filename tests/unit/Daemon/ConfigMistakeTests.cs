@@ -30,7 +30,7 @@ public sealed class ConfigMistakeTests : IDisposable
     [InlineData("host.name", "‘h1’", "‘h1’", "Write ipvland.host.name = \"h1\" instead.")]
     [InlineData("docker.api", "''", "''", "Write ipvland.docker.api = \"\" instead.")]
     [InlineData("addresses.block-cooldown", "120", "120", "cooldown = \"120s\" for seconds, or 120ms to keep it.")]
-    [InlineData("addresses.rest", "\"1.5\"", "1.5", "= \"1.5s\" for seconds")]
+    [InlineData("addresses.cooldown", "\"1.5\"", "1.5", "= \"1.5s\" for seconds")]
     [InlineData("cluster.probe.interval", "200", "200", "200ms to keep it")]
     [InlineData("cluster.bind", "127.0.0.010", "127.0.0.010", "is read as 127.0.0.8")]
     [InlineData("web.bind", "\"[::1]:80\"", "[::1]:80", "is read as ::1")]

@@ -35,7 +35,7 @@ public sealed class ConfigurationTests : IDisposable
     [InlineData("ipvland.cluster.seeds = [\"10.0.0.1:4053\",", "opened on line 1")]
     [InlineData("ipvland.host.name = \"h1", "opened on line 1")]
     [InlineData("include \"/nope.conf\"", "'include' is not supported")]
-    [InlineData("ipvland.addresses.rest = 5 bananas", "ipvland.addresses.rest = 5 bananas must be a duration")]
+    [InlineData("ipvland.addresses.cooldown = 5 bananas", "ipvland.addresses.cooldown = 5 bananas must be a duration")]
     [InlineData("ipvland.cluster.registry = maybe", "ipvland.cluster.registry = maybe must be auto, true or false")]
     [InlineData("ipvland.docker.auto-create = maybe", "ipvland.docker.auto-create = maybe must be true or false")]
     [InlineData("ipvland.host.name = [h1]", "ipvland.host.name must be a single value")]
@@ -102,12 +102,10 @@ public sealed class ConfigurationTests : IDisposable
         );
     }
 
-    [Theory]
-    [InlineData("cooldown = 5s, block-cooldown = 2m")]
-    [InlineData("rest = 5s, block-rest = 2m")]
-    public void Legacy_setting_names_still_work(string settings)
+    [Fact]
+    public void Cooldowns_of_addresses_and_blocks_are_read()
     {
-        File.WriteAllText(_file, $"ipvland.addresses {{ {settings} }}");
+        File.WriteAllText(_file, "ipvland.addresses { cooldown = 5s, block-cooldown = 2m }");
         var read = Read([]);
         Assert.Equal((5, 120), (read.AddressCooldown.TotalSeconds, read.BlockCooldown.TotalSeconds));
     }
