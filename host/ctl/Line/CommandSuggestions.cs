@@ -1,3 +1,5 @@
+using F23.StringSimilarity;
+
 namespace IpvlanActors.Ctl.Line;
 
 /// <summary>Suggests corrections for a misspelled command or flag, or a missing parent command.</summary>
@@ -39,37 +41,10 @@ internal static class CommandSuggestions
     private static IReadOnlyList<string> FindClosest(string input, IEnumerable<string> known) =>
         [
             .. known
-                .Select(k => (Word: k, Distance: Distance(input, k)))
+                .Select(k => (Word: k, Distance: new OptimalStringAlignment().Distance(input, k)))
                 .Where(k => k.Distance <= Math.Min(2, k.Word.TrimStart('-').Length / 3))
                 .OrderBy(k => k.Distance)
                 .Take(1)
                 .Select(k => k.Word),
         ];
-
-    /// <summary>Returns the edit distance, counting insertions, deletions, substitutions and transpositions.</summary>
-    private static int Distance(string a, string b)
-    {
-        var cost = new int[a.Length + 1, b.Length + 1];
-        for (var i = 0; i <= a.Length; i++)
-        {
-            for (var j = 0; j <= b.Length; j++)
-            {
-                if (i == 0 || j == 0)
-                {
-                    cost[i, j] = i + j;
-                    continue;
-                }
-
-                var isSame = a[i - 1] == b[j - 1];
-                cost[i, j] = Math.Min(
-                    Math.Min(cost[i - 1, j], cost[i, j - 1]) + 1,
-                    cost[i - 1, j - 1] + (isSame ? 0 : 1)
-                );
-                if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1])
-                    cost[i, j] = Math.Min(cost[i, j], cost[i - 2, j - 2] + 1);
-            }
-        }
-
-        return cost[a.Length, b.Length];
-    }
 }
