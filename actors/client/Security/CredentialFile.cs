@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace IpvlanActors.Client.Security;
 
 /// <summary>Reads profiles, keys, tokens and certificate requests, which are small and may come from Windows.</summary>
@@ -26,16 +24,10 @@ internal static class CredentialFile
         return Read(stream) is { } bytes ? Decode(bytes) : null;
     }
 
-    /// <summary>Decodes UTF-8 or UTF-16, with or without a byte order mark.</summary>
+    /// <summary>Decodes UTF-8, or the encoding that a byte order mark specifies.</summary>
     public static string Decode(byte[] bytes)
     {
-        var encoding = bytes switch
-        {
-            [not 0, 0, ..] => Encoding.Unicode,
-            [0, not 0, ..] => Encoding.BigEndianUnicode,
-            _ => Encoding.UTF8,
-        };
-        using var reader = new StreamReader(new MemoryStream(bytes), encoding, detectEncodingFromByteOrderMarks: true);
+        using var reader = new StreamReader(new MemoryStream(bytes));
         return reader.ReadToEnd();
     }
 }

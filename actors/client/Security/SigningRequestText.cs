@@ -14,7 +14,7 @@ internal static class SigningRequestText
     /// <returns>The request in PEM format, or null if the text contains none.</returns>
     public static string? Find(string text)
     {
-        for (var rest = text.AsSpan().TrimStart('\uFEFF'); PemEncoding.TryFind(rest, out var pem); )
+        for (var rest = text.AsSpan(); PemEncoding.TryFind(rest, out var pem); )
         {
             if (rest[pem.Label] is Label or "NEW " + Label)
                 return PemEncoding.WriteString(Label, Convert.FromBase64String(rest[pem.Base64Data].ToString()));

@@ -17,9 +17,7 @@ internal sealed class ComposeValues(List<FileError> errors)
         var entries = ReadMapping(parent).Where(e => !e.Key.StartsWith("x-", StringComparison.Ordinal)).ToList();
         foreach (var entry in entries.Where(e => !known.Contains(e.Key)))
         {
-            var fix = entry.Key.Contains('\u00A0', StringComparison.Ordinal)
-                ? "It contains a no-break space. Indent with ordinary spaces."
-                : $"Check its indentation, or use one of {string.Join(", ", known)}.";
+            var fix = $"Check its indentation, or use one of {string.Join(", ", known)}.";
             AddError(entry.Line, $"unknown key '{entry.Key}' in {parent!.Key}. {fix}");
         }
 

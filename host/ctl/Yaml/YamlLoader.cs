@@ -36,7 +36,9 @@ internal sealed class YamlLoader
         }
         catch (YamlException e)
         {
-            errors.Add(DescribeSyntaxError(e, text));
+            // The message starts with the positions: "(Lin: 1, Col: 2, Chr: 9) - (Lin: 1, Col: 2, Chr: 9): cause".
+            var cause = e.Message.Split("): ", 2)[^1].TrimEnd('.');
+            errors.Add(new(e.Start.Line + 1, $"invalid YAML: {cause}. Check the indentation and the quotes."));
             return null;
         }
         catch (Exception e) when (e is ArgumentException or InvalidOperationException or OverflowException)
@@ -45,23 +47,6 @@ internal sealed class YamlLoader
             errors.Add(new((loader._parser.Current?.End.Line ?? 0) + 1, "invalid YAML at or after this line."));
             return null;
         }
-    }
-
-    private static FileError DescribeSyntaxError(YamlException e, string text)
-    {
-        // The message starts with the positions: "(Lin: 1, Col: 2, Chr: 9) - (Lin: 1, Col: 2, Chr: 9): cause".
-        var start = e.Message.IndexOf("): ", StringComparison.Ordinal);
-        var cause = e.Message[(start < 0 ? 0 : start + 3)..].TrimEnd('.');
-        var lines = text.ReplaceLineEndings("\n").Split('\n');
-        for (var i = Math.Max(0, e.Start.Line - 1); i <= e.End.Line + 1 && i < lines.Length; i++)
-        {
-            if (lines[i].TrimStart(' ') is ['\t' or '\u00A0', ..])
-                return new(i + 1, "invalid YAML: the line is indented with a tab or a no-break space. Use spaces.");
-            if (lines[i].Contains(":\u00A0", StringComparison.Ordinal))
-                return new(i + 1, "invalid YAML: a no-break space follows the colon. Use an ordinary space.");
-        }
-
-        return new(e.Start.Line + 1, $"invalid YAML: {cause}. Check the indentation and the quotes.");
     }
 
     private YamlNode? ReadStream()

@@ -37,7 +37,7 @@ internal sealed partial class HoconReader
     private int _position;
     private int _line = 1;
 
-    private HoconReader(string text) => _text = text.TrimStart('\uFEFF').ReplaceLineEndings("\n");
+    private HoconReader(string text) => _text = text.ReplaceLineEndings("\n");
 
     /// <returns>The settings. If a name is repeated, the last value wins.</returns>
     /// <exception cref="HoconException">The text is invalid or uses unsupported syntax.</exception>

@@ -265,7 +265,6 @@ public sealed class ProfileTests : IAsyncLifetime
             Encoding.ASCII.GetBytes(windows),
             Encoding.UTF8.GetBytes('\uFEFF' + pem),
             Encoding.Unicode.GetBytes('\uFEFF' + windows),
-            Encoding.Unicode.GetBytes(windows),
             Encoding.BigEndianUnicode.GetBytes('\uFEFF' + pem),
             Encoding.ASCII.GetBytes($"{key.ExportPkcs8PrivateKeyPem()}\n{new string('#', 20_000)}\n{pem}"),
             Convert.FromBase64String(pem[PemEncoding.Find(pem).Base64Data]),
