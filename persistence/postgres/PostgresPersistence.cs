@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Net.Sockets;
+using System.Text.Json;
 using Akka.Configuration;
 using IpvlanActors.Postgres.Storage;
 using Npgsql;
@@ -25,13 +26,13 @@ public static class PostgresPersistence
     [DynamicDependency(DynamicallyAccessedMemberTypes.PublicConstructors, typeof(PostgresSnapshotStore))]
     public static Config ConfigFor(string connectionString, string termPersistenceId = "", string host = "")
     {
-        var escaped = Escape(connectionString);
+        var escaped = JsonEncodedText.Encode(connectionString);
         return ConfigurationFactory
             .ParseString(
                 $$"""
                 akka.persistence.journal.postgresql.connection-string = "{{escaped}}"
-                akka.persistence.journal.postgresql.term-of = "{{Escape(termPersistenceId)}}"
-                akka.persistence.journal.postgresql.host = "{{Escape(host)}}"
+                akka.persistence.journal.postgresql.term-of = "{{JsonEncodedText.Encode(termPersistenceId)}}"
+                akka.persistence.journal.postgresql.host = "{{JsonEncodedText.Encode(host)}}"
                 akka.persistence.snapshot-store.postgresql.connection-string = "{{escaped}}"
                 """
             )
@@ -117,7 +118,4 @@ public static class PostgresPersistence
                 .Split('\'', '"', ' ', '(', ')', '.')
                 .Any(w => w.Length > 0 && connectionString.IndexOf(w, from, StringComparison.OrdinalIgnoreCase) >= 0);
     }
-
-    private static string Escape(string text) =>
-        text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal);
 }

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Akka.Actor;
 using Akka.Configuration;
 
@@ -14,20 +15,16 @@ public static class SqlitePersistence
         ConfigurationFactory.FromResource("IpvlanActors.Sqlite.reference.conf", typeof(SqlitePersistence).Assembly);
 
     /// <summary>Returns a configuration that stores the journal and snapshots in one file.</summary>
-    public static Config ConfigFor(string path)
-    {
-        var quoted = path.Replace("\\", "\\\\", StringComparison.Ordinal)
-            .Replace("\"", "\\\"", StringComparison.Ordinal);
-        return ConfigurationFactory
+    public static Config ConfigFor(string path) =>
+        ConfigurationFactory
             .ParseString(
                 $$"""
                 akka.persistence.journal.plugin = "{{JournalPlugin}}"
                 akka.persistence.snapshot-store.plugin = "{{SnapshotPlugin}}"
-                {{JournalPlugin}}.path = "{{quoted}}"
+                {{JournalPlugin}}.path = "{{JsonEncodedText.Encode(path)}}"
                 """
             )
             .WithFallback(DefaultConfig);
-    }
 }
 
 /// <summary>Resolves a plugin's database path. The snapshot store defaults to the journal's file.</summary>

@@ -41,9 +41,5 @@ public sealed record DhcpIdentity(string ClientId, string HostName)
         string.Concat(name.Take(MaxLabelLength).Select(c => char.IsAsciiLetterOrDigit(c) ? c : '-')).Trim('-');
 
     /// <summary>Compares two MAC addresses in hexadecimal, with or without colons.</summary>
-    public static bool IsSameMac(string a, string b) => ParseHex(a).SequenceEqual(ParseHex(b));
-
-    /// <summary>Converts hexadecimal text, with or without colons, to bytes.</summary>
-    internal static byte[] ParseHex(string text) =>
-        Convert.FromHexString(text.Replace(":", "", StringComparison.Ordinal));
+    public static bool IsSameMac(string a, string b) => MacAddresses.ToBytes(a).SequenceEqual(MacAddresses.ToBytes(b));
 }

@@ -68,7 +68,7 @@ public sealed class DhcpReply
         Transaction == transaction
         && (
             GetOption(DhcpOption.ClientId).IsEmpty
-            || GetOption(DhcpOption.ClientId).SequenceEqual(DhcpIdentity.ParseHex(client.ClientId))
+            || GetOption(DhcpOption.ClientId).SequenceEqual(MacAddresses.ToBytes(client.ClientId))
         );
 
     private static ReadOnlySpan<byte> GetUdpPayload(ReadOnlySpan<byte> frame)

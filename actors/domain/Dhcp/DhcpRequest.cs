@@ -85,11 +85,11 @@ public sealed record DhcpRequest(DhcpMessageType Type, uint Transaction, DhcpIde
     {
         byte[] frame = [.. new byte[EthernetLength + IpLength + UdpLength], .. ToDatagram(mac)];
         var ip = frame.AsSpan(EthernetLength);
-        (Recipient is null ? [255, 255, 255, 255, 255, 255] : DhcpIdentity.ParseHex(Recipient.ServerMac)).CopyTo(
+        (Recipient is null ? [255, 255, 255, 255, 255, 255] : MacAddresses.ToBytes(Recipient.ServerMac)).CopyTo(
             frame,
             0
         );
-        DhcpIdentity.ParseHex(mac).CopyTo(frame, 6);
+        MacAddresses.ToBytes(mac).CopyTo(frame, 6);
         WriteUInt16BigEndian(frame.AsSpan(12), EtherTypeIp);
         WriteHeaders(ip, ip[IpLength..]);
         return frame;
@@ -99,8 +99,8 @@ public sealed record DhcpRequest(DhcpMessageType Type, uint Transaction, DhcpIde
 
     private byte[] GetHardwareAddress(string mac) =>
         Sender == DhcpSender.OtherHardwareAddress
-            ? [0x02, .. SHA256.HashData(DhcpIdentity.ParseHex(Client.ClientId))[..5]]
-            : DhcpIdentity.ParseHex(mac);
+            ? [0x02, .. SHA256.HashData(MacAddresses.ToBytes(Client.ClientId))[..5]]
+            : MacAddresses.ToBytes(mac);
 
     private void WriteHeaders(Span<byte> ip, Span<byte> udp)
     {
@@ -123,7 +123,7 @@ public sealed record DhcpRequest(DhcpMessageType Type, uint Transaction, DhcpIde
         var options = new List<byte>();
         Add(DhcpOption.MessageType, [(byte)Type]);
         if (Sender != DhcpSender.Anonymous)
-            Add(DhcpOption.ClientId, DhcpIdentity.ParseHex(Client.ClientId));
+            Add(DhcpOption.ClientId, MacAddresses.ToBytes(Client.ClientId));
         AddAddress(DhcpOption.RequestedAddress, RequestedAddress);
         AddAddress(DhcpOption.ServerId, Server);
         if (ExpectsReply)

@@ -49,7 +49,7 @@ public sealed record HostNeighbour(NetworkId Network, int LinkIndex, Ip Address,
         var target = message[TargetOffset..OptionsOffset];
         if (Ip.FromNetworkBytes(target) != Address)
             return null;
-        var mac = Convert.FromHexString(Mac.Replace(":", "", StringComparison.Ordinal));
+        var mac = MacAddresses.ToBytes(Mac);
         return [AdvertisementType, 0, 0, 0, SolicitedAndOverride, 0, 0, 0, .. target, TargetLinkLayerOption, 1, .. mac];
     }
 }

@@ -43,7 +43,7 @@ public sealed class AddressAnnouncer : IDisposable
         try
         {
             foreach (var address in addresses)
-                socket.Send(ProbeFrames.Claim(ProbeFrames.MacOf(mac), address));
+                socket.Send(ProbeFrames.Claim(MacAddresses.ToBytes(mac), address));
         }
         finally
         {

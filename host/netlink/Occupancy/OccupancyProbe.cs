@@ -42,7 +42,7 @@ internal sealed class OccupancyProbe(NetlinkConnection connection)
             throw new IOException($"{link} is missing, down or has no carrier");
         }
         var family = addresses[0].Family;
-        var mac = ProbeFrames.MacOf(parent.Mac);
+        var mac = MacAddresses.ToBytes(parent.Mac);
         var source = KernelTables
             .Addresses(connection.Host, parent.Index)
             .Where(a => !a.Tentative)

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Globalization;
 using IpvlanActors.Netlink.Icmp;
 
 namespace IpvlanActors.Netlink.Occupancy;
@@ -171,13 +170,13 @@ internal static class ProbeFrames
     {
         if (frame.Length < EthernetHeader)
             return null;
-        var mac = MacOf(frame.Slice(MacBytes, MacBytes));
+        var mac = MacAddresses.Format(frame.Slice(MacBytes, MacBytes).ToArray());
         var body = frame[EthernetHeader..];
         return BinaryPrimitives.ReadUInt16BigEndian(frame[(2 * MacBytes)..]) switch
         {
             Packets.ETH_P_ARP when body.Length >= 28 => (
                 Ip.FromNetworkBytes(body.Slice(14, 4)),
-                MacOf(body.Slice(8, MacBytes))
+                MacAddresses.Format(body.Slice(8, MacBytes).ToArray())
             ),
             Packets.ETH_P_IP
                 when body.Length > Ipv4Header
@@ -212,17 +211,10 @@ internal static class ProbeFrames
                 || BinaryPrimitives.ReadUInt16BigEndian(body[4..]) == LengthWithoutOptions;
     }
 
-    /// <summary>Parses a MAC address in <c>ip link</c> format.</summary>
-    public static byte[] MacOf(string text) =>
-        [.. text.Split(':').Select(p => byte.Parse(p, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture))];
-
     /// <summary>The MAC address of the multicast group ff02::1.</summary>
     public static ReadOnlySpan<byte> AllNodes => [0x33, 0x33, 0, 0, 0, 1];
 
     private static ReadOnlySpan<byte> Broadcast => [0xff, 0xff, 0xff, 0xff, 0xff, 0xff];
-
-    private static string MacOf(ReadOnlySpan<byte> bytes) =>
-        string.Join(':', bytes.ToArray().Select(b => b.ToString("x2", CultureInfo.InvariantCulture)));
 
     private static byte[] CreateFrame(int length, ReadOnlySpan<byte> from, ReadOnlySpan<byte> to, ushort etherType)
     {

@@ -68,12 +68,12 @@ public sealed class ServiceProbe(LinkName parent, IpFamily family) : IServicePro
     public void Confirm(Ip address, string mac, bool isMember) =>
         UseParent(link =>
         {
-            var own = ProbeFrames.MacOf(link.Mac);
+            var own = MacAddresses.ToBytes(link.Mac);
             var frame =
                 address.IsV4 ? ProbeFrames.Arp(own, address)
                 : isMember ? ProbeFrames.Resolve6(own, address, isUnicast: true)
                 : ProbeFrames.Solicit(own, address);
-            ProbeFrames.MacOf(mac).CopyTo(frame, 0);
+            MacAddresses.ToBytes(mac).CopyTo(frame, 0);
             GetSocket(link, address.Family).Send(frame);
         });
 
@@ -119,8 +119,8 @@ public sealed class ServiceProbe(LinkName parent, IpFamily family) : IServicePro
             using var opened = netns is null ? null : _connection.OpenIn(netns);
             if (ServiceOps.FindLink(opened ?? _connection.Host, binding) is not { Running: true } link)
                 return;
-            var frame = ProbeFrames.Claim(ProbeFrames.MacOf(mac ?? link.Mac), binding.Address);
-            ProbeFrames.MacOf(link.Mac).CopyTo(frame, MacBytes); // Switches learn from the frame's source.
+            var frame = ProbeFrames.Claim(MacAddresses.ToBytes(mac ?? link.Mac), binding.Address);
+            MacAddresses.ToBytes(link.Mac).CopyTo(frame, MacBytes); // Switches learn from the frame's source.
             var open = () => PacketSocket.Open(link.Index, etherType: 0);
             var socket = netns is null ? _connection.RunInHost(open) : _connection.RunIn(netns, open);
             try
@@ -235,7 +235,7 @@ public sealed class ServiceProbe(LinkName parent, IpFamily family) : IServicePro
 
     private void SendFrame(ObservedLink link, ProbeTarget target)
     {
-        var (address, mac) = (target.Address, ProbeFrames.MacOf(link.Mac));
+        var (address, mac) = (target.Address, MacAddresses.ToBytes(link.Mac));
         var socket = GetSocket(link, address.Family);
 
         // A machine that is configuring the address would take a probe without a source for a duplicate.
@@ -249,7 +249,7 @@ public sealed class ServiceProbe(LinkName parent, IpFamily family) : IServicePro
             : own is { } source ? ProbeFrames.Resolve(mac, source, address)
             : ProbeFrames.Arp(mac, address);
         if (address.IsV4 && target.Mac is { Length: > 0 } known)
-            ProbeFrames.MacOf(known).CopyTo(frame, 0);
+            MacAddresses.ToBytes(known).CopyTo(frame, 0);
         socket.Send(frame);
     }
 
@@ -270,7 +270,7 @@ public sealed class ServiceProbe(LinkName parent, IpFamily family) : IServicePro
             }
 
             _containerSockets.Add(_connection.RunIn(netns, () => OpenSocket(link.Index, IpFamily.V4)));
-            _containerSockets[^1].Send(ProbeFrames.Resolve(ProbeFrames.MacOf(link.Mac), source, target));
+            _containerSockets[^1].Send(ProbeFrames.Resolve(MacAddresses.ToBytes(link.Mac), source, target));
             return true;
         }
         catch (NetlinkException e) when (e.Fault.Class == FaultClass.NotFound || IsLinkDown(e))

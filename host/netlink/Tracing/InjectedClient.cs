@@ -36,10 +36,7 @@ internal static class InjectedClient
         ];
         using var replies = PacketSocket.OpenFiltered(parent.Index, ETH_P_ALL, filter);
         using var sender = PacketSocket.OpenFiltered(natLink, GetEtherType(client.Address), [Bpf.Return(0)]);
-        var (mac, reply) = (
-            Convert.FromHexString(parent.Mac.Replace(":", "", StringComparison.Ordinal)),
-            new byte[tcp + TcpLength]
-        );
+        var (mac, reply) = (MacAddresses.ToBytes(parent.Mac), new byte[tcp + TcpLength]);
         sender.Send(CreateFrame(mac, client, server, Syn));
         for (var start = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(start) < TcpProbe.ConnectTimeout; )
         {

@@ -72,7 +72,7 @@ public static class ParentIpv4Probe
 
     private static byte[] CreateFrame(ProbePath path, ushort id)
     {
-        var frame = ProbeFrames.Echo(ProbeFrames.MacOf(path.Parent.Mac), path.Source, path.Destination, id);
+        var frame = ProbeFrames.Echo(MacAddresses.ToBytes(path.Parent.Mac), path.Source, path.Destination, id);
         TunnelMac.ForHost(path.Host).CopyTo(frame, 0);
         return frame;
     }

@@ -60,7 +60,7 @@ public static class ParentPathProbe
     private static byte[] CreateFrame(TunnelEndpoint self, ObservedLink link, Ip host, ushort id)
     {
         var target = TunnelHop.ToInnerAddress(host).Gateway;
-        var frame = ProbeFrames.Echo(ProbeFrames.MacOf(link.Mac), self.InnerAddress, target, id);
+        var frame = ProbeFrames.Echo(MacAddresses.ToBytes(link.Mac), self.InnerAddress, target, id);
         TunnelMac.ForHost(host).CopyTo(frame, 0);
         return frame;
     }

@@ -11,6 +11,13 @@ namespace IpvlanActors.Tests.Unit.Journal;
 public class SqliteDatabaseTests : SqliteTestBase
 {
     [Fact]
+    public void Configuration_preserves_any_path()
+    {
+        const string Odd = "/a \"b\" \\n ${c} #d +&'<é日\U0001F600>\n.db";
+        Assert.Equal(Odd, SqlitePersistence.ConfigFor(Odd).GetString($"{SqlitePersistence.JournalPlugin}.path"));
+    }
+
+    [Fact]
     public async Task File_locked_by_another_process_is_refused_until_the_lock_is_released()
     {
         using var database = SqliteDatabase.Open(

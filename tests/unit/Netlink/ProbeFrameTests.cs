@@ -6,7 +6,7 @@ namespace IpvlanActors.Tests.Unit.Netlink;
 
 public class ProbeFrameTests
 {
-    private static readonly byte[] Mac = ProbeFrames.MacOf("02:00:00:00:00:01");
+    private static readonly byte[] Mac = MacAddresses.ToBytes("02:00:00:00:00:01");
 
     [Fact]
     public void Arp_probe_has_a_zero_sender_address() =>
