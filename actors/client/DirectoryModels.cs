@@ -40,8 +40,8 @@ public sealed record ClusterEndpoints : IIpvlanMessage
     public IReadOnlyList<ClusterEndpoint> Endpoints { get; init; } = [];
 
     /// <summary>
-    /// One sentence for each host whose endpoints are outdated or missing, such as one that is unreachable or runs
-    /// version 0.9. Empty if the list is complete and current.
+    /// One sentence for each host whose endpoints are outdated or missing, such as one that is unreachable. Empty
+    /// if the list is complete and current.
     /// </summary>
     public IReadOnlyList<string> Warnings { get; init; } = [];
 }

@@ -53,7 +53,7 @@ public sealed partial class IpvlanClient
         );
 
     /// <summary>Streams the state of the whole cluster and then its changes, until cancelled.</summary>
-    /// <exception cref="IpvlanRefusedException">The host runs version 1.0 or older, or rejects the client.</exception>
+    /// <exception cref="IpvlanRefusedException">The host rejects the client.</exception>
     public IAsyncEnumerable<ClusterChange> WatchCluster(CancellationToken cancel = default) =>
         ReadUntilClosed(_session.Requester.Informer.Watch(cancel), cancel);
 

@@ -34,7 +34,7 @@ public sealed partial class IpvlanClient
     /// hosts are unreachable.
     /// </summary>
     /// <param name="network">The network to filter by, or empty for all networks.</param>
-    /// <exception cref="IpvlanRefusedException">The network does not exist, or the host runs version 0.9.</exception>
+    /// <exception cref="IpvlanRefusedException">The network does not exist.</exception>
     public Task<ClusterEndpoints> AllEndpoints(string network = "", CancellationToken cancel = default) =>
         Ask(new ListAllEndpoints(network), cancel);
 
@@ -68,7 +68,7 @@ public sealed partial class IpvlanClient
     /// Returns the client's local view of the whole cluster. Only the first call waits for a host. During an outage,
     /// the view keeps its items and has a warning.
     /// </summary>
-    /// <exception cref="IpvlanRefusedException">The host runs version 1.0 or older, or rejects the client.</exception>
+    /// <exception cref="IpvlanRefusedException">The host rejects the client.</exception>
     public Task<ClusterState> GetClusterState(CancellationToken cancel = default) => Ask(new GetClusterState(), cancel);
 
     /// <summary>Returns the responding host's view of the cluster.</summary>

@@ -15,7 +15,7 @@ public enum ItemKind
 
 /// <summary>
 /// An item reported by a host. Items use properties instead of constructor parameters so that later versions can add
-/// fields. Older hosts leave new fields empty.
+/// fields. A field that the host does not know is empty.
 /// </summary>
 public abstract record ItemInfo : IIpvlanMessage
 {
@@ -143,7 +143,7 @@ public sealed record EndpointInfo() : ItemInfo(ItemKind.Endpoint)
 
     public string Network { get; init; } = "";
 
-    /// <summary>The name of the endpoint's host. Empty if that host runs version 1.0 or older.</summary>
+    /// <summary>The name of the endpoint's host.</summary>
     public string Host { get; init; } = "";
 
     public string HostId { get; init; } = "";

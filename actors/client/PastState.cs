@@ -55,7 +55,7 @@ public sealed record PastState : IIpvlanMessage
 
 /// <summary>A host or a period that a replay lacks.</summary>
 /// <param name="Reason">
-/// <c>unreachable</c>, <c>old-version</c>, <c>failed</c>, <c>forgotten</c>, <c>compacted</c>, <c>restored</c>,
+/// <c>unreachable</c>, <c>failed</c>, <c>forgotten</c>, <c>compacted</c>, <c>restored</c>,
 /// <c>unreadable</c>, <c>recovered</c> or <c>clock</c>.
 /// </param>
 /// <param name="Hosts">The names of the affected hosts. Empty if the registry is affected.</param>

@@ -184,8 +184,7 @@ public sealed record Whois(string AddressOrName) : IpvlanRequest, IRequest<Whois
             whois.UntilMs = end.ToUnixTimeMilliseconds();
         if (Limit is { } max)
             whois.Limit = max;
-        var request = new Wire.Request { Whois = whois, Needs = Until is null ? 0 : ClientProtocol.ClusterStateLevel };
-        return FromWire.Whois(r.Require((await r.SendSlowQuery(request)).Whois));
+        return FromWire.Whois(r.Require((await r.SendSlowQuery(new() { Whois = whois })).Whois));
     }
 }
 

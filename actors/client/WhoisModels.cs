@@ -62,7 +62,7 @@ public sealed record WhoisEntry : IIpvlanMessage
 
 /// <summary>A reason why a search may have missed endpoints.</summary>
 /// <param name="Reason">
-/// <c>unreachable</c>, <c>old-version</c>, <c>failed</c>, <c>forgotten</c>, <c>compacted</c>, <c>restored</c>,
+/// <c>unreachable</c>, <c>failed</c>, <c>forgotten</c>, <c>compacted</c>, <c>restored</c>,
 /// <c>unreadable</c>, <c>clock</c> or <c>limit</c>.
 /// </param>
 /// <param name="Hosts">The names of the affected hosts.</param>

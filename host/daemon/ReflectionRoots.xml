@@ -272,7 +272,6 @@
   </assembly>
   <assembly fullname="IpvlanActors.Runtime">
     <type fullname="IpvlanActors.Runtime.Clients.ClientApiActor"><method name=".ctor" /></type>
-    <type fullname="IpvlanActors.Runtime.Clients.ReleaseProbeActor"><method name=".ctor" /></type>
     <type fullname="IpvlanActors.Runtime.Clustering.Connection.ClientReferralActor"><method name=".ctor" /></type>
     <type fullname="IpvlanActors.Runtime.Clustering.Connection.ClusterNodeActor"><method name=".ctor" /></type>
     <type fullname="IpvlanActors.Runtime.Clustering.Connection.ClusterSupervisor"><method name=".ctor" /></type>

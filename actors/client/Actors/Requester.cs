@@ -121,6 +121,7 @@ internal sealed record Requester(IConnection Connection, TimeSpan Timeout, Infor
     {
         request.Host = Host;
         request.Traceparent = Traceparent;
+        request.Needs = Math.Max(request.Needs, ClientProtocol.MinNeeds);
         var (size, limit) = (request.CalculateSize(), ClientSerializer.GetMaxBytes(request));
         if (size > limit)
         {

@@ -56,11 +56,9 @@ internal sealed class OutageDiagnosis(
                     + "NAME'. Otherwise set ipvland.client.enabled = true there.";
         }
 
-        var (stream, admission) = await ContactDialer.Dial(contact, tls.Credentials, cancel).ConfigureAwait(false);
+        var (stream, _) = await ContactDialer.Dial(contact, tls.Credentials, cancel).ConfigureAwait(false);
         await stream.DisposeAsync().ConfigureAwait(false);
-        return admission == Admission.Unknown
-            ? "does not reply, and its version does not report why. See its log and 'ipvlanctl access ls'."
-            : "accepts the certificate but has not replied. Run 'ipvlanctl status' there, and check that this is the "
-                + "address in 'ipvlanctl cluster status'.";
+        return "accepts the certificate but has not replied. Run 'ipvlanctl status' there, and check that this is the "
+            + "address in 'ipvlanctl cluster status'.";
     }
 }

@@ -1,4 +1,3 @@
-using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
@@ -149,8 +148,6 @@ internal sealed class ProfileRenewer(
         var request = new JsonObject { ["signingRequest"] = CreateSigningRequest(credentials.Certificate) };
         using var body = new StringContent(request.ToJsonString(), Encoding.UTF8, "application/json");
         using var response = await http.PostAsync(new Uri("http://localhost/v1/access/renewal"), body, cancel);
-        if (response.StatusCode is HttpStatusCode.NotFound or HttpStatusCode.MethodNotAllowed)
-            throw new IOException("the host's version does not renew profiles. Upgrade it.");
         var reply = JsonNode.Parse(await response.Content.ReadAsStringAsync(cancel));
         return (string?)reply?["certificate"] ?? throw new IOException((string?)reply?["detail"] ?? "invalid reply.");
     }

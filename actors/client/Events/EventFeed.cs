@@ -151,7 +151,7 @@ internal sealed class EventFeed
     private async Task Follow(string source, SourcePosition position)
     {
         var poller = new LongPoller(poll => Send(_requester, source, poll), Cancel);
-        var (hasReplied, hasWarned, isRejected) = (false, false, false);
+        var (hasWarned, isRejected) = (false, false);
         while (true)
         {
             Cancel.ThrowIfCancellationRequested();
@@ -159,7 +159,7 @@ internal sealed class EventFeed
             try
             {
                 if (await poller.Poll(ToRequest(source, position)) is { } news)
-                    (batch, hasReplied) = (ToBatch(source, position, news), true);
+                    batch = ToBatch(source, position, news);
             }
             catch (IpvlanRefusedException e) when (e.Code == "history-compacted")
             {
@@ -171,10 +171,6 @@ internal sealed class EventFeed
                     await poller.BackOff(e); // A host that has left can join again.
                 else
                     batch = new(source, new(), position with { HasLeft = true }, e.Reasons[0]);
-            }
-            catch (IpvlanRefusedException e) when (e.Code == ClientProtocol.RequestUnknown && hasReplied)
-            {
-                await poller.BackOff(e); // The client has failed over to a host that is not upgraded yet.
             }
 
             isRejected = await ReportAccess(source, poller.Rejection, isRejected);

@@ -54,7 +54,6 @@ public sealed record LeaseLost : HostEvent
 }
 
 /// <summary>A change of an endpoint, with the endpoint's properties after it.</summary>
-/// <remarks>Hosts of version 1.0 and older supply only the name and addresses of a created endpoint.</remarks>
 public record EndpointEvent : HostEvent
 {
     public string Name { get; init; } = "";

@@ -70,28 +70,7 @@ internal static partial class ToWire
         };
     }
 
-    public static Wire.Request Convert(JoinEndpoint endpoint)
-    {
-        var request = new Wire.Request
-        {
-            JoinEndpoint = CopyFields(endpoint),
-            Needs = endpoint.Addresses.Count > 0 ? ClientProtocol.AddressesLevel : 0,
-        };
-        if (endpoint.DefaultRoute is not null)
-            request.Needs = ClientProtocol.DefaultRouteLevel;
-        if ((endpoint.IngressRate, endpoint.IngressBurst, endpoint.EgressRate, endpoint.EgressBurst) != (0, 0, 0, 0))
-            request.Needs = ClientProtocol.BandwidthLevel;
-        if (endpoint.Aliases.Count > 0)
-            request.Needs = ClientProtocol.AliasesLevel;
-        if (endpoint.Publish.Count > 0)
-            request.Needs = ClientProtocol.PublishLevel;
-        if (endpoint.Labels.Count > 0)
-            request.Needs = ClientProtocol.LabelsLevel;
-        if (endpoint.MacAddress.Length > 0)
-            request.Needs = ClientProtocol.MacAddressLevel;
-
-        return request;
-    }
+    public static Wire.Request Convert(JoinEndpoint endpoint) => new() { JoinEndpoint = CopyFields(endpoint) };
 
     public static Wire.Request Convert(FollowFrom from, TimeSpan wait)
     {
@@ -113,14 +92,7 @@ internal static partial class ToWire
             follow.SinceMs = since.ToUnixTimeMilliseconds();
         if (from.Until is { } until)
             follow.UntilMs = until.ToUnixTimeMilliseconds();
-        return new()
-        {
-            Follow = follow,
-            Needs =
-                follow.Registry ? ClientProtocol.RegistryEventsLevel
-                : follow.HasSinceMs || follow.HasUntilMs ? ClientProtocol.TimeRangeLevel
-                : 0,
-        };
+        return new() { Follow = follow };
     }
 
     public static string GetOrCreateKey(string key) => key.Length > 0 ? key : Guid.NewGuid().ToString("N");

@@ -6,8 +6,8 @@ using IpvlanActors.Client.Security;
 namespace IpvlanActors.Client.Remoting;
 
 /// <summary>
-/// Restricts a client to API requests, to discovering the receptionist (Akka's gateway actor for external clients), and
-/// to answering a probe for its release. Adds the name and permissions from its certificate to each request.
+/// Restricts a client to API requests and to discovering the receptionist (Akka's gateway actor for external clients).
+/// Adds the name and permissions from its certificate to each request.
 /// </summary>
 internal sealed class ClientGuard(PeerCertificate peer)
 {
@@ -18,8 +18,6 @@ internal sealed class ClientGuard(PeerCertificate peer)
     private const int PubSubSerializerId = 9;
     private const string SendManifest = "C";
     private const int SelectionSerializerId = 6;
-    private const int MiscSerializerId = 16;
-    private const string IdentityManifest = "AID";
     private static readonly (int Serializer, string Manifest)[] DiscoveryMessages = [(15, "B"), (15, "C"), (16, "ID")];
 
     private static readonly MessageParser<Wire.Request> RequestParser = Wire.Request.Parser.WithDiscardUnknownFields(
@@ -44,7 +42,7 @@ internal sealed class ClientGuard(PeerCertificate peer)
             return frame.ToByteString();
         }
 
-        return peer.MayBeHost || IsDiscovery(envelope) || IsProbeReply(envelope) ? bytes : null;
+        return peer.MayBeHost || IsDiscovery(envelope) ? bytes : null;
     }
 
     /// <summary>The certificate's identity and permissions in wire format.</summary>
@@ -77,18 +75,6 @@ internal sealed class ClientGuard(PeerCertificate peer)
             ? send
             : null;
     }
-
-    /// <summary>A probe has a random name, so only the client that it has asked can reply.</summary>
-    private static bool IsProbeReply(Envelope envelope) =>
-        Matches(envelope.Message, MiscSerializerId, IdentityManifest)
-        && Akka.Actor.ActorPath.TryParse(envelope.Recipient?.Path ?? "", out var recipient)
-        && recipient.Elements is ["user", ClientProtocol.ActorName, .., var name]
-        && name.StartsWith(ClientProtocol.ProbePrefix, StringComparison.Ordinal)
-        && Matches(
-            Identity.Parser.ParseFrom(envelope.Message.Message).Correlation,
-            ClientSerializer.Id,
-            ClientSerializer.RequestManifest
-        );
 
     private static bool IsDiscovery(Envelope envelope)
     {

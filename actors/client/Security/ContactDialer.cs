@@ -8,11 +8,8 @@ namespace IpvlanActors.Client.Security;
 /// <summary>The first byte from a host on a connection with the protocol <see cref="ContactDialer.Api"/>.</summary>
 internal enum Admission : byte
 {
-    /// <summary>Not sent. The host's version does not report whether it accepts the caller.</summary>
-    Unknown,
-
     /// <summary>The host accepts the caller, and serves the HTTP API on this connection.</summary>
-    ServesHttp,
+    ServesHttp = 1,
 
     /// <summary>The host accepts the caller only through the client package.</summary>
     Accepted,
@@ -112,9 +109,7 @@ internal static class ContactDialer
         var options = new SslClientAuthenticationOptions
         {
             TargetHost = "",
-
-            // An enrolled host of version 0.10 aborts the handshake unless it knows one of the protocols.
-            ApplicationProtocols = [Api, Enrolment],
+            ApplicationProtocols = [Api],
             AllowTlsResume = false,
             ClientCertificateContext = credentials.CreateContext(),
             CertificateChainPolicy = credentials.CreateChainPolicy(),
@@ -129,8 +124,7 @@ internal static class ContactDialer
         {
             await stream.AuthenticateAsClientAsync(options, timeout.Token).ConfigureAwait(false);
             var answer = new byte[1];
-            if (stream.NegotiatedApplicationProtocol == Api)
-                await stream.ReadExactlyAsync(answer, timeout.Token).ConfigureAwait(false);
+            await stream.ReadExactlyAsync(answer, timeout.Token).ConfigureAwait(false);
             return (Admission)answer[0];
         }
         catch (Exception e) when (e is IOException or AuthenticationException or OperationCanceledException)
@@ -169,9 +163,8 @@ internal static class ContactDialer
         var name = GetName(own, ofIssuer: false);
         return admission switch
         {
-            Admission.Unknown or Admission.Expired when TimeProvider.System.GetUtcNow() > own.NotAfter =>
-                ClientProfile.DescribeExpiry(own),
-            Admission.Unknown or Admission.ServesHttp or Admission.Accepted => null,
+            Admission.Expired when TimeProvider.System.GetUtcNow() > own.NotAfter => ClientProfile.DescribeExpiry(own),
+            Admission.ServesHttp or Admission.Accepted => null,
             Admission.Expired =>
                 $"certificate {name} has expired or is not yet valid by the host's clock. Check both clocks, or renew "
                     + $"it with 'ipvlanctl access renew {name}' on a cluster host.",

@@ -107,7 +107,6 @@ internal sealed class Informer(Func<Requester> getRequester, Action<string> warn
     {
         var request = new Wire.Request
         {
-            Needs = ClientProtocol.ClusterStateLevel,
             Follow = new()
             {
                 State = mark,

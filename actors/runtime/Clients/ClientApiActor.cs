@@ -27,9 +27,6 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands, Regis
             case Wire.Request request:
                 OnRequest(request);
                 break;
-            case ReleaseProbeActor.Probed probed:
-                RouteInScope(probed.Request, probed.Scope);
-                break;
             case Located located:
                 Route(located.Request, located.Host);
                 break;
@@ -47,49 +44,27 @@ internal sealed class ClientApiActor(NodeContext node, IActorRef commands, Regis
     {
         request.Asker ??= IdentifyAnonymousClient();
         var host = ResolveHost(request);
-        if (host.Refusal is not null || EndpointLocator.Create(request, node, Context.System) is null)
-        {
+        if (host.Refusal is not null || EndpointLocator.Create(request, node, Context.System) is not { } locator)
             Route(request, host);
-        }
-        else if (EndpointLocator.GetReference(request)!.AnyHost)
-        {
-            RouteInScope(request, EndpointScope.Cluster);
-        }
+        else if (EndpointLocator.GetReference(request) is { AnyHost: false } reference)
+            Route(request, RefuseUnscoped(reference));
         else
-        {
-            Context.ActorOf(
-                Props.Create<ReleaseProbeActor>(GetClientAddress(), request, Sender),
-                $"{ClientProtocol.ProbePrefix}{Guid.NewGuid():N}"
-            );
-        }
+            Locate(request, locator).PipeTo(Self, Sender);
     }
 
-    private void RouteInScope(Wire.Request request, EndpointScope scope)
-    {
-        if (scope != EndpointScope.Host && EndpointLocator.Create(request, node, Context.System) is { } locator)
-            Locate(request, locator, scope).PipeTo(Self, Sender);
-        else
-            Route(request, node.Host);
-    }
+    /// <summary>A client that omits <c>any_host</c> may mean only this host, so a search is unsafe.</summary>
+    private static Refusal RefuseUnscoped(Wire.EndpointRef reference) =>
+        new(
+            RefusalCodes.RequestInvalid,
+            $"the request for endpoint '{reference.Endpoint}' specifies no host. Specify the host, or upgrade "
+                + "IpvlanActors.Client to 1.2 or later."
+        );
 
-    /// <summary>A request with an unknown scope runs only if both scopes lead to this host.</summary>
-    private async Task<Located> Locate(Wire.Request request, EndpointLocator locator, EndpointScope scope)
+    private async Task<Located> Locate(Wire.Request request, EndpointLocator locator)
     {
         try
         {
-            var host = await locator.Locate();
-            if (scope == EndpointScope.Unknown && host.Refusal is null && host.Value != node.Host)
-            {
-                host = new Refusal(
-                    RefusalCodes.ReferenceAmbiguous,
-                    $"'{EndpointLocator.GetReference(request)!.Endpoint}' is on host "
-                        + $"{KnownMembers.GetName(host.Value, node.ReadModels)}, but a client before version 1.0 means "
-                        + $"only {node.HostName}, and this client did not report its version. Specify the host, or "
-                        + "upgrade the client package."
-                );
-            }
-
-            return new(request, host);
+            return new(request, await locator.Locate());
         }
         catch (Exception e)
         {

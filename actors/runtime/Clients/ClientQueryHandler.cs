@@ -34,8 +34,7 @@ internal static class ClientQueryHandler
             },
             _ => new Refusal(
                 RefusalCodes.RequestUnknown,
-                $"host {node.HostName} does not support this request because its ipvland is older than the client. "
-                    + "Upgrade ipvland on that host."
+                $"host {node.HostName} does not support this request. Upgrade ipvland on that host."
             ),
         };
 
@@ -46,8 +45,7 @@ internal static class ClientQueryHandler
         {
             return new Refusal(
                 RefusalCodes.RequestUnknown,
-                $"host {node.HostName} does not support list kind {list.Kind} because its ipvland is older than "
-                    + "the client. Upgrade ipvland on that host."
+                $"host {node.HostName} does not support list kind {list.Kind}. Upgrade ipvland on that host."
             );
         }
 

@@ -16,7 +16,7 @@ internal static class ClientReplies
 
     private const int MaxPendingHosts = 100;
 
-    /// <summary>Maps Busy to NotReady, the only code on which older clients retry.</summary>
+    /// <summary>Maps Busy to NotReady, on which the client retries.</summary>
     private static string ToClientCode(Refusal reason) =>
         reason.Code == RefusalCodes.Busy ? RefusalCodes.NotReady : reason.Code;
 

@@ -124,7 +124,6 @@ internal sealed class EndpointLocator(Wire.Request request, string reference, No
         return replies;
     }
 
-    /// <summary>Uses the client protocol, which hosts of every release serve.</summary>
     private async Task<Presence> Ask(HostId host, bool isListed, CancellationToken deadline)
     {
         if (

@@ -71,7 +71,7 @@ public class SimulatedHost(string name, string address, int port, params int[] s
     /// <summary>The seed ports for the next start.</summary>
     public int[] Seeds { get; set; } = seeds;
 
-    /// <summary>The machine ID reported to the registry. Empty simulates an older version.</summary>
+    /// <summary>The machine ID reported to the registry. Empty simulates a machine without one.</summary>
     public string Machine { get; set; } = "";
 
     /// <inheritdoc cref="ClusterOptions.WrapClientApi"/>

@@ -49,10 +49,8 @@ internal sealed class ProfileConnector(string path, string? contact, Action<stri
             return stream;
         await stream.DisposeAsync();
         throw new ContactException(
-            admission == Admission.Unknown
-                ? "the host runs ipvland 0.10 or older, which does not serve ipvlanctl on its cluster port. Upgrade it."
-                : "the host does not serve ipvlanctl to this certificate. That requires a cluster from 'ipvlanctl "
-                    + "cluster init', and a profile from 'ipvlanctl access issue'."
+            "the host does not serve ipvlanctl to this certificate. That requires a cluster from 'ipvlanctl "
+                + "cluster init', and a profile from 'ipvlanctl access issue'."
         );
     }
 }

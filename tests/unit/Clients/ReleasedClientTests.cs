@@ -7,11 +7,13 @@ using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Clients;
 
-/// <summary>Builds a program against each released client, which it takes from the git history.</summary>
+/// <summary>Builds a program against 1.2's client, which it takes from the git history.</summary>
 [Trait("run", "full")]
 [Trait("run", "ci")]
 public sealed class ReleasedClientTests : IDisposable
 {
+    private const string Commit = "849d3a2b";
+
     private const string Build = """
         set -euo pipefail
         mkdir release program
@@ -81,21 +83,14 @@ public sealed class ReleasedClientTests : IDisposable
         }
         """;
 
-    /// <summary>The releases in which a request without a host applied only to the connected host.</summary>
-    private static readonly string[] BeforeSearch = ["463c514", "6b6c329", "89b80de"];
-
     private readonly string _folder = Directory.CreateTempSubdirectory("ipvland-released-").FullName;
-
-    public static TheoryData<string> Releases =>
-        [.. File.ReadAllLines(Path.Combine(Repository.Root, "tests/upgrade/releases"))];
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    [Theory]
-    [MemberData(nameof(Releases))]
-    public async Task Program_runs_with_its_released_client_and_with_the_current_one(string commit)
+    [Fact]
+    public async Task Program_runs_with_its_released_client_and_with_the_current_one()
     {
-        await Run("bash", "-c", Build, Repository.Root, commit, AppContext.BaseDirectory, Program);
+        await Run("bash", "-c", Build, Repository.Root, Commit, AppContext.BaseDirectory, Program);
         await using var cluster = await IpvlanTestCluster.Start(hosts: 2);
 
         foreach (var (client, subnet) in new[] { ("old", "10.1.0.0/16"), ("new", "10.2.0.0/16") })
@@ -105,11 +100,11 @@ public sealed class ReleasedClientTests : IDisposable
             Assert.Equal("joined network-unknown 2", output);
         }
 
-        await AssertEndpointNamesKeepTheirMeaning(cluster, searchesCluster: !BeforeSearch.Contains(commit[..7]));
+        await AssertEndpointNamesKeepTheirMeaning(cluster);
     }
 
     /// <summary>The program removes a name that both hosts use, and one that only the other host uses.</summary>
-    private async Task AssertEndpointNamesKeepTheirMeaning(IpvlanTestCluster cluster, bool searchesCluster)
+    private async Task AssertEndpointNamesKeepTheirMeaning(IpvlanTestCluster cluster)
     {
         await using var client = IpvlanClient.Connect(new() { Contacts = cluster.Contacts });
         (string Host, string Name)[] all = [("h1", "only-h1"), ("h1", "web"), ("h2", "only-h2"), ("h2", "web")];
@@ -126,14 +121,11 @@ public sealed class ReleasedClientTests : IDisposable
         var output = await Run("dotnet", "old/Program.dll", cluster["h1"].Contact, "remove");
 
         var (self, other) = output.StartsWith("h1", StringComparison.Ordinal) ? ("h1", "h2") : ("h2", "h1");
-        Assert.Equal(
-            $"{self} {(searchesCluster ? "reference-ambiguous removed" : "removed endpoint-unknown")}",
-            output
-        );
+        Assert.Equal($"{self} reference-ambiguous removed", output);
         List<(string, string)> left = [];
         foreach (var host in cluster.Hosts)
             left.AddRange((await client.On(host.Name).Endpoints("old")).Select(e => (host.Name, e.Name)));
-        Assert.Equal(all.Except([searchesCluster ? (other, $"only-{other}") : (self, "web")]), left.Order());
+        Assert.Equal(all.Except([(other, $"only-{other}")]), left.Order());
     }
 
     private async Task<string> Run(string program, params string[] arguments)

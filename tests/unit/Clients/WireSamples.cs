@@ -278,16 +278,19 @@ internal static partial class WireSamples
             Traceparent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01",
             RemoveEndpoint = new() { Endpoint = "c1" },
         },
-        ToWire.Convert(new JoinEndpoint("web", "c1") { Addresses = ["10.1.0.2", "10.2.0.0/16", "::/0"] }),
-        ToWire.Convert(new JoinEndpoint("web", "c1") { DefaultRoute = false }),
-        ToWire.Convert(
-            new JoinEndpoint("web", "c1")
-            {
-                IngressRate = 100_000_000,
-                IngressBurst = 10_000_000,
-                EgressRate = 1_000_000_000,
-                EgressBurst = 100_000_000,
-            }
+        WithNeeds(2, ToWire.Convert(new JoinEndpoint("web", "c1") { Addresses = ["10.1.0.2", "10.2.0.0/16", "::/0"] })),
+        WithNeeds(3, ToWire.Convert(new JoinEndpoint("web", "c1") { DefaultRoute = false })),
+        WithNeeds(
+            4,
+            ToWire.Convert(
+                new JoinEndpoint("web", "c1")
+                {
+                    IngressRate = 100_000_000,
+                    IngressBurst = 10_000_000,
+                    EgressRate = 1_000_000_000,
+                    EgressBurst = 100_000_000,
+                }
+            )
         ),
         new Wire.Request
         {
@@ -355,15 +358,18 @@ internal static partial class WireSamples
                 },
             },
         },
-        ToWire.Convert(
-            new FollowFrom
-            {
-                Events = "0",
-                State = null,
-                Since = DateTimeOffset.UnixEpoch,
-                Until = DateTimeOffset.UnixEpoch,
-            },
-            default
+        WithNeeds(
+            5,
+            ToWire.Convert(
+                new FollowFrom
+                {
+                    Events = "0",
+                    State = null,
+                    Since = DateTimeOffset.UnixEpoch,
+                    Until = DateTimeOffset.UnixEpoch,
+                },
+                default
+            )
         ),
         .. Tracing.TraceSamples.ClientMessages,
         new Wire.Request
@@ -513,6 +519,8 @@ internal static partial class WireSamples
     ];
 
     private static Dictionary<string, string> Map(string key, string value) => new() { [key] = value };
+
+    private static Wire.Request WithNeeds(uint level, Wire.Request request) => new(request) { Needs = level };
 
     private static Wire.Request ToRequest(CreateNetwork network) => new() { CreateNetwork = ToWire.Convert(network) };
 }
