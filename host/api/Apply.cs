@@ -30,8 +30,8 @@ public sealed record ApplyReply(
     IReadOnlyList<string> Warnings
 )
 {
-    /// <summary>The hosts that have not confirmed the definitions. Absent before version 1.1.</summary>
-    public IReadOnlyList<PendingHost>? PendingHosts { get; init; }
+    /// <summary>The hosts that have not confirmed the definitions.</summary>
+    public IReadOnlyList<PendingHost> PendingHosts { get; init; } = [];
 }
 
 /// <param name="Id">The network's ID, or null if a dry run would create it.</param>

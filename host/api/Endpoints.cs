@@ -56,7 +56,7 @@ public sealed record JoinEndpointRequest(
     public bool? DefaultRoute { get; init; }
 
     /// <summary>The container's bandwidth limits. Unlimited if omitted.</summary>
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] // Older daemons reject unknown fields.
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public EndpointBandwidth? Bandwidth { get; init; }
 
     /// <summary>

@@ -53,8 +53,8 @@ public sealed record NetworkUpdateResult(
     IReadOnlyList<string> Warnings
 )
 {
-    /// <summary>The hosts that have not confirmed the definition. Absent before version 1.1.</summary>
-    public IReadOnlyList<PendingHost>? PendingHosts { get; init; }
+    /// <summary>The hosts that have not confirmed the definition.</summary>
+    public IReadOnlyList<PendingHost> PendingHosts { get; init; } = [];
 }
 
 /// <param name="Before">The previous value, or null if it was not set.</param>

@@ -16,12 +16,4 @@ public sealed record Problem(string Title, int Status, IReadOnlyList<ProblemReas
 
 /// <param name="Code">A stable, machine-readable error code.</param>
 /// <param name="Text">A message that explains what failed, why, and how to fix it.</param>
-public sealed record ProblemReason(string Code, string Text)
-{
-    /// <summary>Returns the request field that the daemon does not know, or null if this is another error.</summary>
-    /// <remarks>Versions 0.10 and 1.0 have no code for this error, so its text must not change.</remarks>
-    internal string? FindUnknownField() =>
-        Code == "request-invalid" && Text.Split('\'') is ["invalid request: unknown field ", var name, ..]
-            ? name
-            : null;
-}
+public sealed record ProblemReason(string Code, string Text);

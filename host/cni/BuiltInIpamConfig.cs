@@ -121,10 +121,7 @@ internal sealed record BuiltInIpamConfig(
             );
     }
 
-    /// <summary>
-    /// Formats a range as a prefix if possible, because version 0.9 accepts nothing else. A missing bound is that of
-    /// the subnet.
-    /// </summary>
+    /// <summary>Formats a range, as a prefix if possible. A missing bound is that of the subnet.</summary>
     private static string FormatRange(string start, string end, string subnet)
     {
         if (IPNetwork.TryParse(new CniIpamAddress(subnet, "").Subnet, out var network))

@@ -13,8 +13,8 @@ internal sealed record ExpectedNetwork(
 )
 {
     /// <summary>
-    /// The configured host-local ranges. host-local moves to the next subnet when one is full. Version 0.9 cannot
-    /// add subnets later, so the network is created with all of them.
+    /// The configured host-local ranges. host-local moves to the next subnet when one is full. The network is
+    /// created with all of them, so that it reserves them in the cluster from the start.
     /// </summary>
     private IReadOnlyList<CniIpamAddress> HostLocalRanges { get; init; } = [];
 

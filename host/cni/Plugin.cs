@@ -234,7 +234,7 @@ internal sealed class Plugin
                 && request.Wish?.Like.Options?.ContainsKey("nat") != true
             )
         {
-            // Version 0.9 started such pods without their ports, so only a configuration that sets "nat" fails.
+            // The pod starts without its ports, unless the configuration has asked for them by setting "nat".
             Warn($"portMappings has no effect: {e.Message}");
             return Join(request with { Publish = null });
         }

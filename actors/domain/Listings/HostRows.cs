@@ -36,7 +36,7 @@ public sealed record MemberDetail(
     /// </summary>
     public string Role { get; init; } = "";
 
-    /// <summary>The version of ipvland, without a patch number before 1.1. Empty for an absent host.</summary>
+    /// <summary>The version of ipvland. Empty for an absent host.</summary>
     public string Version { get; init; } = "";
 
     /// <summary>The table of 'ipvlanctl cluster ls' and 'cluster status'.</summary>

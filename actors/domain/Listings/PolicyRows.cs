@@ -81,6 +81,6 @@ public sealed record DenialReport(IReadOnlyList<DenialDetail> Denials, IReadOnly
 /// <summary>The result of a change to the policy.</summary>
 public sealed record RuleChanges(IReadOnlyList<RuleDetail> Added, IReadOnlyList<RuleDetail> Removed)
 {
-    /// <summary>The hosts that have not confirmed the rules. Absent before version 1.1.</summary>
-    public IReadOnlyList<PendingHost>? PendingHosts { get; init; }
+    /// <summary>The hosts that have not confirmed the rules.</summary>
+    public IReadOnlyList<PendingHost> PendingHosts { get; init; } = [];
 }

@@ -89,7 +89,7 @@ public sealed record ChangePolicyCommand(ImmutableArray<RuleRequest> Allow, Immu
                     {
                         Added = changes.Added.Count,
                         Removed = changes.Removed.Count,
-                        PendingHosts = { ClientReplies.ToProto(changes.PendingHosts ?? []) },
+                        PendingHosts = { ClientReplies.ToProto(changes.PendingHosts) },
                     },
                 }
         );

@@ -3,10 +3,8 @@ using System.Net.Http.Headers;
 using System.Net.ServerSentEvents;
 using System.Net.Sockets;
 using System.Text.Json;
-using System.Text.Json.Serialization.Metadata;
 using IpvlanActors.Api.Docker;
 using IpvlanActors.Domain.Deciding;
-using IpvlanActors.Domain.Networks;
 
 namespace IpvlanActors.Api.Node;
 
@@ -71,13 +69,7 @@ internal sealed class NodeClient : IDisposable
                     return new NodeCallSuccess(bytes);
                 // Retry-After means that the request was not executed, so it is safe to retry.
                 if (response.Headers.RetryAfter?.Delta is not { } delay || (remaining -= delay) < TimeSpan.Zero)
-                {
-                    return await Explain(
-                        ReadReasons(bytes, $"{method} /{path}", (int)response.StatusCode),
-                        path,
-                        cancel
-                    );
-                }
+                    return new NodeCallError(ReadReasons(bytes, $"{method} /{path}", (int)response.StatusCode));
 
                 IsWaitingToRetry = true;
                 await Task.Delay(delay, cancel);
@@ -116,7 +108,7 @@ internal sealed class NodeClient : IDisposable
                     $"GET /{path.Split('?')[0]}",
                     (int)response.StatusCode
                 );
-                return await Explain(reasons, path, cancel) with
+                return new NodeCallError(reasons)
                 {
                     IsTransient = response.StatusCode >= HttpStatusCode.InternalServerError,
                 };
@@ -142,57 +134,6 @@ internal sealed class NodeClient : IDisposable
             return DescribeFailure(error.InnerException);
         }
     }
-
-    /// <summary>Replaces the API's error for an unknown field, option or route of an older daemon.</summary>
-    private async Task<NodeCallError> Explain(
-        IReadOnlyList<ProblemReason> reasons,
-        string path,
-        CancellationToken cancel
-    )
-    {
-        const string VersionPath = "v1/version";
-        if (reasons is [var only] && only.Text.StartsWith("invalid role 'attach'", StringComparison.Ordinal))
-            return new([only with { Text = "the role 'attach' requires ipvland 1.1 or later. Upgrade all hosts" }]);
-        return
-            reasons.Any(r => DescribeUnsupported(r) is not null)
-            && path != VersionPath
-            && await Send(HttpMethod.Get, VersionPath, null, cancel) is NodeCallSuccess(var body)
-            && Read(body, ContractJson.Default.VersionReply)?.Version is { } version
-            ? new([
-                .. reasons.Select(r =>
-                    DescribeUnsupported(r) is { } text
-                        ? r with
-                        {
-                            Text = $"ipvland {version} does not support {text}",
-                        }
-                        : r
-                ),
-            ])
-            : new(reasons);
-    }
-
-    /// <returns>The feature that the daemon lacks and the fix, or null if the error has another cause.</returns>
-    private static string? DescribeUnsupported(ProblemReason reason) =>
-        (reason.Code, reason.Text.Split('\'')) switch
-        {
-            _ when reason.FindUnknownField() is { } field =>
-                $"the option for '{field}'. Upgrade that host, or omit the option",
-            (RefusalCodes.OptionUnknown, ["unknown network option ", var name, ..])
-                when NetworkOptions.Find(name) is not null =>
-                $"the network option '{name}'. Upgrade that host, or omit the option",
-            (RefusalCodes.RuleInvalid, [_, var value, var advice]) when IsNewerRuleValue(value, advice) =>
-                $"'{value}' in rules. Upgrade all hosts",
-            (RefusalCodes.RequestUnknown, [var start, ..])
-                when start.StartsWith("API route ", StringComparison.Ordinal) => "this command. Upgrade that host",
-            _ => null,
-        };
-
-    /// <summary>Recognises version 1.0 by the forms that its advice lists.</summary>
-    private static bool IsNewerRuleValue(string value, string advice) =>
-        advice.EndsWith("sctp, icmp, all.", StringComparison.Ordinal)
-            ? Domain.Kernel.PortRange.Parse(value) is not null
-            : advice.EndsWith("LABEL=VALUE, an address, a CIDR prefix or any.", StringComparison.Ordinal)
-                && Domain.Policy.Selector.Parse(value).Selector is not null;
 
     private NodeCallUnreachable DescribeFailure(Exception? cause) =>
         new(_remote?.DescribeFailure(cause) ?? ConnectionErrorFormatter.Format(_socket, cause));
@@ -247,8 +188,7 @@ internal sealed class NodeClient : IDisposable
     /// </summary>
     private static IReadOnlyList<ProblemReason> ReadReasons(byte[] body, string request, int status)
     {
-        var problem = Read(body, ContractJson.Default.Problem);
-        return problem switch
+        return ReadProblem(body) switch
         {
             { Reasons: { Count: > 0 } reasons } => reasons,
             { Title: { Length: > 0 } title } => [new ProblemReason($"http-{status}", title)],
@@ -262,12 +202,11 @@ internal sealed class NodeClient : IDisposable
         };
     }
 
-    private static T? Read<T>(byte[] body, JsonTypeInfo<T> type)
-        where T : class
+    private static Problem? ReadProblem(byte[] body)
     {
         try
         {
-            return body.Length == 0 ? null : JsonSerializer.Deserialize(body, type);
+            return JsonSerializer.Deserialize(body, ContractJson.Default.Problem);
         }
         catch (JsonException)
         {

@@ -113,7 +113,7 @@ internal sealed class NetavarkPlugin
     {
         var options = new PodmanOptions(request);
         var createRequest = PodmanNetwork.Read(request, options);
-        var name = options.NamesNetwork ? null : CreateOrShare(createRequest, options.UsesDhcp);
+        var name = options.NamesNetwork ? null : CreateOrShare(createRequest);
         var isNew = name == createRequest.Name;
         try
         {
@@ -140,22 +140,15 @@ internal sealed class NetavarkPlugin
     /// <returns>
     /// The name of the new network or of an equivalent one, or null if a network with this name already exists.
     /// </returns>
-    private string? CreateOrShare(CreateNetworkRequest createRequest, bool usesDhcp)
+    private string? CreateOrShare(CreateNetworkRequest createRequest)
     {
-        // Version 0.9 rejects this field and may run during an upgrade, so it is sent only when needed. A DHCP network
-        // needs it immediately, because it has no subnet that could be reported as taken.
-        var sharing = createRequest with { SharedAs = GetUser(createRequest.Name) };
         try
         {
-            return _node.Create(usesDhcp ? sharing : createRequest);
+            return _node.Create(createRequest with { SharedAs = GetUser(createRequest.Name) });
         }
         catch (CniException e) when (e.Reason == "network-exists")
         {
             return null;
-        }
-        catch (CniException e) when (e.Reason == "subnet-taken" && !usesDhcp)
-        {
-            return _node.Create(sharing);
         }
     }
 

@@ -8,9 +8,7 @@ internal static class CniErrorMapper
     public static CniException ToError(int status, IReadOnlyList<ProblemReason> reasons) =>
         new(
             MapCode(status, reasons[0].Code),
-            reasons[0].FindUnknownField() is { } field
-                ? $"ipvland is older than this plugin and does not support '{field}'. Upgrade and restart ipvland"
-                : reasons[0].Text,
+            reasons[0].Text,
             string.Join("; ", reasons.Skip(1).Select(r => r.Text).Append(reasons[0].Code)).Trim()
         )
         {

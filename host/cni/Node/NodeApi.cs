@@ -17,30 +17,8 @@ internal sealed class NodeApi(NodeSocket socket)
     /// </summary>
     private const int MaxHoldMilliseconds = 60_000;
 
-    private const int BadRequest = 400;
-
-    /// <summary>
-    /// Joins a container. An older daemon, which may still be running during an upgrade, rejects the names that it does
-    /// not know, and 0.9 rejects all of them. An invalid request changes nothing, so it is repeated without them.
-    /// </summary>
-    public EndpointDetail Join(JoinEndpointRequest request)
-    {
-        var (status, body) = SendJoin(NodeJson.Write(request));
-        return status == BadRequest && request.Names is { } names && ReadReasons(status, body)[0].Code != "port-invalid"
-            ? Join(request with { Names = names.HostName is null ? null : names with { HostName = null } })
-            : Read(Body(status, body), NodeJson.ReadEndpoint);
-    }
-
-    private (int Status, byte[] Body) SendJoin(byte[] request)
-    {
-        var (status, body) = SendWithRetry("POST", "/v1/endpoints", request, holds: true);
-        return
-            status == BadRequest
-            && ReadReasons(status, body)[0].FindUnknownField() is { } field
-            && UnknownFields.RemoveName(request, field) is { } reduced
-            ? SendJoin(reduced)
-            : (status, body);
-    }
+    public EndpointDetail Join(JoinEndpointRequest request) =>
+        Read(Send("POST", "/v1/endpoints", NodeJson.Write(request), holds: true), NodeJson.ReadEndpoint);
 
     public EndpointDetail CheckEndpoint(string name, CheckRequest request) =>
         Read(Send("POST", $"/v1/endpoints/{name}/check", NodeJson.Write(request)), NodeJson.ReadEndpoint);

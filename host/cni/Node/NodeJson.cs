@@ -4,8 +4,8 @@ using IpvlanActors.Api;
 namespace IpvlanActors.Cni.Node;
 
 /// <summary>
-/// Reads and writes the API's JSON without JsonSerializer, whose per-process type initialization took a fifth of the
-/// time of an ADD.
+/// Reads and writes the API's JSON without JsonSerializer, which builds its type metadata in every process. README.md
+/// has the measurements.
 /// </summary>
 internal static class NodeJson
 {
@@ -25,11 +25,9 @@ internal static class NodeJson
             if (request.DefaultRoute is { } defaultRoute)
                 json.WriteBoolean("defaultRoute", defaultRoute);
             WriteNames(json, request.Names);
-            if (request.MacAddress is not null)
-                json.WriteString("macAddress", request.MacAddress);
-            if (request.Publish is not null)
-                WriteArray(json, "publish", request.Publish);
-            if (request.Bandwidth is not { } limits) // omitted if unset, because older nodes reject it
+            Text(json, "macAddress", request.MacAddress);
+            WriteArray(json, "publish", request.Publish);
+            if (request.Bandwidth is not { } limits)
                 return;
             json.WriteStartObject("bandwidth");
             json.WriteNumber("ingressRate", limits.IngressRate);
@@ -73,21 +71,20 @@ internal static class NodeJson
                     .EnumerateArray()
                     .Select(h => new EndpointRoute(Text(h, "destination"), Text(h, "via"))
                     {
-                        Metric = ReadUInt32(h, "metric"),
-                        Mtu = ReadUInt32(h, "mtu"),
-                        AdvMss = ReadUInt32(h, "advMss"),
-                        Table = ReadUInt32(h, "table"),
+                        Metric = h.GetProperty("metric").GetUInt32(),
+                        Mtu = h.GetProperty("mtu").GetUInt32(),
+                        AdvMss = h.GetProperty("advMss").GetUInt32(),
+                        Table = h.GetProperty("table").GetUInt32(),
                     }),
             ],
             Bandwidth = ReadBandwidth(e),
             Lease = e.TryGetProperty("lease", out var lease) ? ReadLease(lease) : null,
-            // Older nodes omit these fields.
-            ServiceAddresses = e.TryGetProperty("serviceAddresses", out _) ? ReadStrings(e, "serviceAddresses") : [],
-            Note = ReadOptionalText(e, "note"),
-            Differences = ReadOptionalText(e, "differences"),
-            DisplayName = ReadOptionalText(e, "displayName"),
-            NetworkDisplayName = ReadOptionalText(e, "networkDisplayName"),
-            Names = e.TryGetProperty("names", out var names) ? ReadNames(names) : new(),
+            ServiceAddresses = ReadStrings(e, "serviceAddresses"),
+            Note = Text(e, "note"),
+            Differences = Text(e, "differences"),
+            DisplayName = Text(e, "displayName"),
+            NetworkDisplayName = Text(e, "networkDisplayName"),
+            Names = ReadNames(e.GetProperty("names")),
         });
 
     /// <param name="network">
@@ -116,7 +113,7 @@ internal static class NodeJson
                 .ToList()
         );
 
-    /// <summary>Returns null if there are no limits, or if an older node omits the field.</summary>
+    /// <summary>Returns null if there are no limits.</summary>
     private static EndpointBandwidth? ReadBandwidth(JsonElement endpoint) =>
         endpoint.TryGetProperty("bandwidth", out var limits) && limits.ValueKind == JsonValueKind.Object
             ? new()
@@ -162,7 +159,7 @@ internal static class NodeJson
         WriteDictionary(json, "auxAddresses", network.AuxAddresses);
         json.WriteBoolean("internal", network.Internal);
         json.WriteBoolean("ipv4", network.Ipv4);
-        if (network.Ipv6) // older nodes reject unknown fields
+        if (network.Ipv6)
             json.WriteBoolean("ipv6", true);
         WriteDictionary(json, "options", network.Options);
         WriteDictionary(json, "labels", network.Labels);
@@ -250,19 +247,12 @@ internal static class NodeJson
             ContainerId = Text(names, "containerId"),
             Network = Text(names, "network"),
             Aliases = ReadStrings(names, "aliases"),
-            Labels = names.TryGetProperty("labels", out _) ? ReadStrings(names, "labels") : [],
+            Labels = ReadStrings(names, "labels"),
             Service = Text(names, "service"),
             Project = Text(names, "project"),
             Pod = Text(names, "pod"),
             Namespace = Text(names, "namespace"),
         };
-
-    private static string ReadOptionalText(JsonElement parent, string name) =>
-        parent.TryGetProperty(name, out var text) ? text.GetString() ?? "" : "";
-
-    /// <summary>Reads a number, or returns 0 if an older node omits the field.</summary>
-    private static uint ReadUInt32(JsonElement parent, string name) =>
-        parent.TryGetProperty(name, out var number) ? number.GetUInt32() : 0;
 
     private static string Text(JsonElement parent, string name) =>
         parent.GetProperty(name).GetString() ?? throw new KeyNotFoundException(name);

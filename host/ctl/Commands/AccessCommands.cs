@@ -115,8 +115,7 @@ internal static class AccessCommands
                 if (note is null)
                     return session.Print(session.Json ? "" : line);
 
-                // Before version 1.1, the response has no body.
-                rollout.Add(body.Length == 0 ? null : Session.Read(body, c => c.AccessResult).PendingHosts);
+                rollout.Add(Session.Read(body, c => c.AccessResult).PendingHosts);
                 session.WriteNote(note);
                 return session.Print(session.Json ? JsonText.Format(body) : line);
             });

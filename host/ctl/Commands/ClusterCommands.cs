@@ -197,7 +197,6 @@ internal static class ClusterCommands
         return copyOf.Length == 0 ? status : $"{status}, a copy of {copyOf}";
     }
 
-    /// <summary>Version 1.0 reports no role.</summary>
     private static string FormatRegistry(JsonElement row) =>
         GetText(row, "role") is ("voter" or "standby") and var role ? role
         : JsonFields.GetValue(row, "registry").ValueKind == JsonValueKind.True ? "yes"

@@ -80,15 +80,15 @@ internal static class EventCommands
                 }
 
                 var start = s.Get(from) ?? (s.Get(follow) && range.Since is null ? null : StartCursor);
-                return await Run(s, s.Get(follow), start, BuildQuery(s.Get(network), s.Get(endpoint), range), e =>
-                    IsInRange(e, range) && eventFilter.Matches(e)
+                return await Run(
+                    s,
+                    s.Get(follow),
+                    start,
+                    BuildQuery(s.Get(network), s.Get(endpoint), range),
+                    eventFilter.Matches
                 );
             });
     }
-
-    /// <summary>Repeats the node's check, because ipvland 0.9 ignores the time parameters.</summary>
-    private static bool IsInRange(JsonElement message, TimeRange range) =>
-        !range.IsBounded || range.Contains(Session.Read(message, c => c.JournalMessage).At);
 
     private static async Task<int> Run(
         Session session,

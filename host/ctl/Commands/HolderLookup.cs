@@ -145,10 +145,7 @@ internal sealed class HolderLookup(Session session, bool isRevoking)
         var response = Failure ?? await session.Send(HttpMethod.Get, path);
         if (response is NodeCallSuccess(var body))
             return Session.Read(body, type);
-
-        // Version 0.10 issues no profiles, and has no route that lists them.
-        if (response is not NodeCallError([{ Code: RefusalCodes.RequestUnknown }]))
-            Failure = response;
+        Failure = response;
         return null;
     }
 }

@@ -47,11 +47,11 @@ internal static class PolicyCommands
                 if (!request.DryRun)
                     rollout.Add(changes.PendingHosts);
 
-                // An older daemon has only the single note. The JSON output, if it is printed, includes the notes.
-                var notes = changes.Added.SelectMany(r => r.Notes is [_, ..] ? r.Notes : [r.Note]).Distinct();
+                // The JSON output, if it is printed, includes the notes.
                 if (session.Json && !isQuiet)
                     return ExitCode.Success;
-                foreach (var note in notes.Where(n => n.Length > 0 && isObsolete?.Invoke(n) != true))
+                var notes = changes.Added.SelectMany(r => r.Notes).Distinct();
+                foreach (var note in notes.Where(n => isObsolete?.Invoke(n) != true))
                     session.WriteNote(note);
                 return ExitCode.Success;
             }

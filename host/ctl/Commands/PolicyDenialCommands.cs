@@ -53,7 +53,7 @@ internal static class PolicyDenialCommands
         var chosen = all.FindAll(c => c.Verdict == "audited" || includesDenied);
         var safe = chosen.FindAll(c => !c.IsUnsafe);
         var rules = RuleWriter.Combine(safe.Select(c => c.Rule));
-        var widened = safe.Where(c => c.Note is { Length: > 0 })
+        var widened = safe.Where(c => c.Note.Length > 0)
             .ToLookup(c => (c.Rule.From, c.Rule.To, c.Rule.As), c => $"{c.Text}: {c.Note}");
         var omitted = chosen
             .Where(c => c.IsUnsafe)
@@ -79,12 +79,7 @@ internal static class PolicyDenialCommands
         report
             .Denials.Where(d => !d.Allowed)
             .Select(d => new Candidate(new(d.From, d.To, d.Port, ""), d.Verdict, d.Note, d.Unsafe))
-            .Concat(
-                GetSources(report).Select(d => new Candidate(new(d.From, "", "", d.As), d.Verdict, d.Note, d.Unsafe))
-            );
-
-    /// <summary>An older daemon omits the list.</summary>
-    private static IReadOnlyList<SourceDenialDetail> GetSources(DenialReport report) => report.Sources ?? [];
+            .Concat(report.Sources.Select(d => new Candidate(new(d.From, "", "", d.As), d.Verdict, d.Note, d.Unsafe)));
 
     private static IEnumerable<string> DescribeGaps(DenialReport report) =>
         report.Gaps.Select(gap => $"the result may be incomplete: {gap}");
@@ -98,7 +93,7 @@ internal static class PolicyDenialCommands
             table.Add(d.From, d.To, d.Port, verdict, Format(d.Packets), Format(d.Last), d.Source, d.Destination);
         }
 
-        foreach (var d in GetSources(report))
+        foreach (var d in report.Sources)
             table.Add(d.From, $"--as {d.As}", "", d.Verdict, Format(d.Packets), Format(d.Last), d.As, "");
         table.Write(page);
     }
@@ -107,8 +102,7 @@ internal static class PolicyDenialCommands
 
     private static string Format(DateTimeOffset time) => time.UtcDateTime.ToString("u", CultureInfo.InvariantCulture);
 
-    /// <param name="Note">Null if an older daemon omits it.</param>
-    private sealed record Candidate(RuleDetail Rule, string Verdict, string? Note, bool IsUnsafe)
+    private sealed record Candidate(RuleDetail Rule, string Verdict, string Note, bool IsUnsafe)
     {
         public string Text => Rule.As.Length > 0 ? $"{Rule.From} --as {Rule.As}" : $"{Rule.From} {Rule.To} {Rule.Port}";
     }

@@ -4,7 +4,6 @@ namespace IpvlanActors.Ctl.Commands;
 internal sealed class RolloutReport
 {
     private readonly List<PendingHost> _pending = [];
-    private bool _isUnreported;
 
     /// <summary>Gives a verb the flag, and an action that finally reports the hosts that it has added.</summary>
     public static Verb Attach(Verb verb, GlobalOptions globals, Func<Session, RolloutReport, Task<int>> run)
@@ -21,12 +20,7 @@ internal sealed class RolloutReport
             });
     }
 
-    /// <param name="hosts">The hosts in a response, or null if the daemon's version does not report them.</param>
-    public void Add(IReadOnlyList<PendingHost>? hosts)
-    {
-        _isUnreported |= hosts is null;
-        _pending.AddRange(hosts ?? []);
-    }
+    public void Add(IReadOnlyList<PendingHost> hosts) => _pending.AddRange(hosts);
 
     private int Write(Session session, bool requiresAll)
     {
@@ -39,8 +33,6 @@ internal sealed class RolloutReport
                 + (hosts.Key.State == PendingHost.Unknown ? "" : " 'ipvlanctl status' shows this until it is applied.")
             )
             .ToList();
-        if (requiresAll && _isUnreported)
-            lines.Add("the change is recorded, but this ipvland cannot tell where it is in force. Upgrade it.");
         foreach (var line in lines)
         {
             if (requiresAll)

@@ -30,35 +30,14 @@ internal static class WhoisCommand
         return verb.With(text, at, limit).WithAction(globals, s => Search(s, s.Get(text), s.Get(at), s.Get(limit)));
     }
 
-    private static async Task<int> Search(Session session, string text, string? at, string? limit)
+    private static Task<int> Search(Session session, string text, string? at, string? limit)
     {
         var path = $"v1/whois?query={Session.Escape(text)}" + (limit is null ? "" : $"&limit={limit}");
         var period = TimeFlags.ParsePeriod(at);
         TimeFlags.WriteNote(session, period ?? default);
-        var response = await Send(period is { } range ? $"&at={TimeArgument.Format(range)}" : "");
-
-        // Version 1.0 rejects prefixes and periods, and takes a date, an hour or a minute to mean its start.
-        var refusal = (response as NodeCallError)?.Reasons is [var only] ? only : null;
-        var rejectsPeriod = refusal?.Text.StartsWith("at:", StringComparison.Ordinal) == true;
-        if (rejectsPeriod && TimeFlags.Parse(at) is { } start)
-        {
-            session.WriteNote(
-                $"this version of ipvland checks only {TimeArgument.Format(start)}, not the whole period"
-            );
-            response = await Send(TimeFlags.ToParameter("at", start));
-        }
-        else if (
-            rejectsPeriod
-            || (refusal?.Code == RefusalCodes.AddressInvalid && new EndpointSearch(text).Prefix is not null)
-        )
-        {
-            const string Text = "prefixes and periods require ipvland 1.1 or later. Upgrade that host";
-            response = new NodeCallError([refusal! with { Text = Text }]);
-        }
-
-        return session.HandleResponse(response, body => Show(session, text, body));
-
-        Task<NodeCallResult> Send(string time) => session.SendWithProgress(HttpMethod.Get, path + time);
+        if (period is { } range)
+            path += $"&at={TimeArgument.Format(range)}";
+        return session.SendAndHandle(HttpMethod.Get, path, null, body => Show(session, text, body));
     }
 
     private static Option<string?> CreateLimitOption()
@@ -99,7 +78,7 @@ internal static class WhoisCommand
     private static void WriteTable(WhoisReport report, OutputTarget page)
     {
         string[] columns = ["NAME", "ADDRESSES", "HOST", "NETWORK", "STATE", "FROM", "UNTIL", "REQUESTED BY", "MAC"];
-        var count = columns.Length - (report.Entries.Any(e => e.Mac is { Length: > 0 }) ? 0 : 1);
+        var count = columns.Length - (report.Entries.Any(e => e.Mac.Length > 0) ? 0 : 1);
         var table = new Table(columns[..count]);
         foreach (var e in report.Entries)
         {
@@ -113,7 +92,7 @@ internal static class WhoisCommand
                 FormatTime(e.From),
                 e.Until is { } until ? FormatTime(until) : "-",
                 e.RequestedBy,
-                e.Mac ?? "",
+                e.Mac,
             ];
             table.Add(cells[..count]);
         }

@@ -27,7 +27,7 @@ internal sealed record MigrationPlan(
         return
             Parse(store.Labels?.GetValueOrDefault(Label) ?? "null")
                 is { BuiltIn.IPAM: not null, Ipvland.IPAM: not null, Containers: not null } plan
-            // Version 0.10 stored the pools as dockerd reported them.
+            // A stored plan may have the pools as dockerd reported them.
             ? plan with
             {
                 BuiltIn = plan.BuiltIn.Normalize(),

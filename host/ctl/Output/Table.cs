@@ -31,7 +31,7 @@ internal sealed class Table(params string[] headers)
     /// <summary>Shortens an ID for display. JSON and --quiet output use the full ID.</summary>
     public static string ShortenId(string id) => id.Length > ShortIdLength ? id[..ShortIdLength] : id;
 
-    /// <summary>Returns a display name, or the object's own name if an older node omits the former.</summary>
+    /// <summary>Returns a display name, or the object's own name if it has none.</summary>
     public static string Prefer(string? displayName, string name) =>
         string.IsNullOrEmpty(displayName) ? name : displayName;
 

@@ -45,7 +45,7 @@ internal static class AccessApi
             );
     }
 
-    /// <summary>Released clients expect 204, so a body is sent only on request (RFC 7240).</summary>
+    /// <summary>Responds with 204, unless the caller requests a body (RFC 7240).</summary>
     private static Task<IResult> Change(Node node, ChangeAccessCommand command, HttpContext http) =>
         http.Request.Headers.GetCommaSeparatedValues("Prefer").Contains("return=representation")
             ? node.Send(command).ToJson(reply => new AccessResult(reply.Holder, reply.PendingHosts))

@@ -144,8 +144,8 @@ internal sealed class ProblemMiddleware(RequestDelegate next, ILoggingAdapter lo
         {
             StatusCodes.Status404NotFound => Problems.From(
                 RefusalCodes.RequestUnknown,
-                $"API route {request.Method} {request.Path} not found. Run 'ipvlanctl version' to check "
-                    + "whether the daemon is older than the client. 'GET /v1/openapi.json' lists all routes."
+                $"API route {request.Method} {request.Path} not found. Run 'ipvlanctl version' to compare "
+                    + "the versions of the client and the daemon. 'GET /v1/openapi.json' lists all routes."
             ),
             StatusCodes.Status400BadRequest when RequestErrors.DescribeInvalidParameter(request) is { } reason =>
                 Problems.From(RefusalCodes.RequestInvalid, $"invalid request: {reason}"),

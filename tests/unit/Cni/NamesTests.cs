@@ -1,7 +1,5 @@
-using IpvlanActors.Api;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
-using IpvlanActors.Tests.Unit.Ctl;
 using IpvlanActors.Tests.Unit.Runtime;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
@@ -52,38 +50,6 @@ public sealed class NamesTests
         Domains.Refused(RefusalCodes.NotReady, await cni.Node.AssertRefused(join), "the API is down");
         cni.Node.Context.ReadModels.Policy.FindPodUid = _ => Task.FromResult<string?>(null);
         Domains.Refused(RefusalCodes.NotReady, await cni.Node.AssertRefused(join), "just deleted");
-    }
-
-    [Fact]
-    public async Task Join_keeps_the_pod_name_when_an_older_node_rejects_the_UID()
-    {
-        await using var old = await FakeNode.Start();
-        old.Refuse(
-            "POST /v1/endpoints",
-            400,
-            new ProblemReason("request-invalid", "invalid request: unknown field 'podUid' (line 1).")
-        );
-        await using var cni = await CniNode.Start();
-
-        (await cni.Add(cni.Conf(keys: ("socket", old.Socket)), "c1", Pod + ";K8S_POD_UID=1")).Error();
-
-        var joins = old.Requests.Where(r => r.Request == "POST /v1/endpoints").Select(r => r.Body).ToList();
-        Assert.Contains("podUid", joins[0], StringComparison.Ordinal);
-        Assert.DoesNotContain("podUid", joins[1], StringComparison.Ordinal);
-        Assert.Contains("web-0", joins[1], StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task Join_is_repeated_once_without_names_when_the_node_rejects_the_request()
-    {
-        await using var old = await FakeNode.Start();
-        old.Refuse("POST /v1/endpoints", 400, new ProblemReason("request-invalid", "unknown field 'names'."));
-        await using var cni = await CniNode.Start();
-
-        (await cni.Add(cni.Conf(keys: ("socket", old.Socket)), "c1")).Error();
-
-        var joins = old.Requests.Where(r => r.Request == "POST /v1/endpoints");
-        Assert.Equal([true, false], joins.Select(r => r.Body.Contains("\"names\"", StringComparison.Ordinal)));
     }
 
     private static async Task<CniNode> StartWithPolicies(Func<string> findUid)

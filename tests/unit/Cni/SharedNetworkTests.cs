@@ -128,10 +128,7 @@ public sealed class SharedNetworkTests : IAsyncLifetime
     [Theory]
     [InlineData("10.1.9.0/24", true)]
     [InlineData("10.1.0.0/16", false)]
-    public async Task Pod_starts_with_a_range_that_version_0_9_accepted_and_warns_if_outside_it(
-        string range,
-        bool warns
-    )
+    public async Task Pod_starts_with_a_range_that_its_network_lacks_and_warns_if_outside_it(string range, bool warns)
     {
         await _cni.Node.Create("pods", "10.1.0.0/16", ("parent", "eth0"));
         var ipam = JsonNode.Parse($$"""{"subnet":"10.1.0.0/16","ipRange":"{{range}}"}""");

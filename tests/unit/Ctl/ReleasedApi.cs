@@ -8,26 +8,17 @@ using Microsoft.AspNetCore.Http;
 namespace IpvlanActors.Tests.Unit.Ctl;
 
 /// <summary>
-/// Imitates a released daemon from its OpenAPI document. It rejects the routes and fields that the release lacks, and
-/// its replies have only the release's fields.
+/// Imitates a 1.2 daemon (commit 849d3a2b) from its OpenAPI document. It rejects the routes and fields that the release
+/// lacks, and its replies have only the release's fields.
 /// </summary>
-/// <param name="release">The start of the release's commit.</param>
-internal sealed class ReleasedApi(string release)
+internal sealed class ReleasedApi
 {
-    public const string Version = "0.0.1+released";
-
     private static readonly string Folder = Path.Combine(Repository.Root, "tests", "unit", "Ctl", "Released");
 
-    private readonly JsonNode _document = ReadDocument(release);
-
-    /// <summary>The releases since 0.10. Each one in tests/upgrade/releases needs its files here.</summary>
-    public static IEnumerable<string> Releases =>
-        File.ReadLines(Path.Combine(Repository.Root, "tests", "upgrade", "releases"))
-            .Select(commit => commit[..7])
-            .TakeWhile(commit => commit != "6b6c329");
+    private readonly JsonNode _document = ReadDocument();
 
     /// <summary>The examples in the release's command reference.</summary>
-    public IEnumerable<string> Examples => File.ReadLines(Path.Combine(Folder, $"{release}-examples.txt"));
+    public static IEnumerable<string> Examples => File.ReadLines(Path.Combine(Folder, "examples.txt"));
 
     /// <summary>The parts of requests that the release would have rejected or ignored.</summary>
     public ConcurrentQueue<string> Unsupported { get; } = new();
@@ -40,12 +31,12 @@ internal sealed class ReleasedApi(string release)
     {
         var node = await FakeNode.Start();
         node.Fallback = Serve;
-        return node.On("GET /v1/version", new VersionReply(Version, "6.12.1", ".NET 10"), c => c.VersionReply);
+        return node;
     }
 
-    private static JsonNode ReadDocument(string release)
+    private static JsonNode ReadDocument()
     {
-        var file = Path.Combine(Folder, $"{release}-openapi.json.gz");
+        var file = Path.Combine(Folder, "openapi.json.gz");
         using var stream = new GZipStream(File.OpenRead(file), CompressionMode.Decompress);
         return JsonNode.Parse(stream)!;
     }
@@ -61,6 +52,13 @@ internal sealed class ReleasedApi(string release)
         var json = body.Length == 0 ? null : JsonNode.Parse(body);
         if (FindUnknownFields(json, GetSchema(operation["requestBody"])).FirstOrDefault() is { } field)
             return Refuse(http, 400, "request-invalid", $"invalid request: unknown field '{field}' (line 1).");
+
+        // The document describes this body only in words.
+        if (
+            request.Path.StartsWithSegments("/v1/access/revoked")
+            && request.Headers["Prefer"] == "return=representation"
+        )
+            return http.Response.WriteAsync("""{"holder":"x","pendingHosts":[]}""");
 
         var (status, response) = operation["responses"]!.AsObject().First();
         http.Response.StatusCode = int.Parse(status, System.Globalization.CultureInfo.InvariantCulture);

@@ -69,7 +69,7 @@ internal sealed class DockerInspector(
 
     /// <summary>
     /// Catches up on the containers that connected or were renamed while no events were received, and on the names and
-    /// labels that an earlier version did not record.
+    /// labels that the journal lacks.
     /// </summary>
     public async Task InspectEndpointsOf(string network)
     {

@@ -12,7 +12,7 @@ internal sealed record PoolId(Prefix Subnet, Prefix? Range, string Network)
 {
     private const char Separator = '|';
 
-    /// <summary>Takes the place of the range. Version 0.10 reads it as no range.</summary>
+    /// <summary>Takes the place of the range in the pool IDs that dockerd stores.</summary>
     private const string DefaultMark = "default";
 
     /// <summary>
