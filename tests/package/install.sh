@@ -108,7 +108,7 @@ expect_upgrade_to_need_roles() {
 
   cp /bin/false "$programs/ipvlanctl"
   if "$@" 2> stopped; then false; fi
-  prints '' service_calls
+  not grep -E 'start|stop' /run/calls
   cmp $FILES/previous/daemon/ipvland "$programs/ipvland"
   (cd ca && grep '^ *ipvland certs' ../stopped | sh -e)
   cp ca/h1.pem /etc/ipvland/host.pem
