@@ -150,14 +150,17 @@ public sealed class LinuxKernel : IKernel
     public ImmutableArray<ObservedSandbox> ScanNamespaces(IReadOnlySet<ulong> excludedInodes) =>
         _scanner.Run(excludedInodes);
 
-    public ForeignLink? FindModeConflict(LinkName parent, IpvlanMode mode, IpvlanFlag flag) =>
-        !_asMacvlan && Find(parent) is { } link ? _guard.FindConflict(link.Index, mode, flag) : null;
+    public ForeignLink? FindModeConflict(LinkName parent, LinkType.Ipvlan type) =>
+        !_asMacvlan && Find(parent) is { } link ? _guard.FindConflict(link.Index, type) : null;
 
-    public ImmutableArray<ParentObstacle> FindObstacles(IReadOnlyCollection<LinkName> parents, bool isMacvlan = false)
+    public ImmutableArray<ParentObstacle> FindObstacles(IReadOnlyCollection<LinkName> parents, LinkType type)
     {
         // A parent that has an ipvlan link is usable, which saves the search.
-        var unproven = parents.Select(Find).OfType<ObservedLink>().Where(p => isMacvlan || !_guard.HasWitness(p.Index));
-        return _asMacvlan ? [] : [.. new ParentInspector(_connection).FindCompetingLinks(unproven, isMacvlan)];
+        var unproven = parents
+            .Select(Find)
+            .OfType<ObservedLink>()
+            .Where(p => type.SharedMode is null || !_guard.HasWitness(p.Index));
+        return _asMacvlan ? [] : [.. new ParentInspector(_connection).FindCompetingLinks(unproven, type)];
     }
 
     public ImmutableArray<LinkAddress> FindAddresses(AddressSearch search) => [.. _addresses.Find(search)];
@@ -212,7 +215,7 @@ public sealed class LinuxKernel : IKernel
             .OfType<T>()
             .Single();
 
-    public KernelFeatures Probe() => _asMacvlan ? KernelProbe.Run() with { Ipvlan = true } : KernelProbe.Run();
+    public KernelFeatures Probe() => _asMacvlan ? KernelProbe.Run() with { IpvlanProblem = null } : KernelProbe.Run();
 
     public IDisposable Watch(Action<KernelChanges> onChanged) => Watch(onChanged, MonitorBuffer);
 
@@ -250,13 +253,13 @@ public sealed class LinuxKernel : IKernel
     private static KernelOp ToMacvlan(KernelOp op) =>
         op switch
         {
-            PlugSlave { Slave.IsMacvlan: false } o => o with
+            PlugSlave { Slave.Type: LinkType.Ipvlan } o => o with
             {
-                Slave = o.Slave with { IsMacvlan = true, Flag = IpvlanFlag.Bridge },
+                Slave = o.Slave with { Type = new LinkType.Macvlan(MacvlanMode.Bridge) },
             },
-            CreateRuntimeLink { Slave.IsMacvlan: false } o => o with
+            CreateRuntimeLink { Slave.Type: LinkType.Ipvlan } o => o with
             {
-                Slave = o.Slave with { IsMacvlan = true, Flag = IpvlanFlag.Bridge },
+                Slave = o.Slave with { Type = new LinkType.Macvlan(MacvlanMode.Bridge) },
             },
             _ => op,
         };

@@ -120,7 +120,7 @@ internal sealed class NetlinkConnection : IDisposable
     public void SetIpv6(NetworkNamespace netns, LinkName link, Slave slave, bool hasIpv6)
     {
         var ignoresRouters = slave.Sandbox.IsHost && slave.HasIpv6; // the parent link already handles RAs
-        var announces = slave.HasNeighbours && slave.HasIpv6;
+        var announces = slave.Type.HasNeighbours && slave.HasIpv6;
         if (hasIpv6 == slave.HasIpv6 && !ignoresRouters && !announces)
             return;
         _thread.Run(netns, () =>

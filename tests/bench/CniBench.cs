@@ -188,7 +188,7 @@ internal static class CniBench
     private static bool HasIpvlan()
     {
         using var kernel = new LinuxKernel();
-        return kernel.Probe().Ipvlan;
+        return kernel.Probe().IpvlanProblem is null;
     }
 }
 

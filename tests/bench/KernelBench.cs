@@ -56,7 +56,7 @@ internal static class KernelBench
     private static void MeasureSlaves()
     {
         using var kernel = new LinuxKernel();
-        if (!kernel.Probe().Ipvlan)
+        if (kernel.Probe().IpvlanProblem is not null)
         {
             Console.Out.WriteLine("slaves: skipped, this kernel has no ipvlan");
             return;
@@ -90,8 +90,7 @@ internal static class KernelBench
             sandbox,
             Eth0,
             Eth0,
-            IpvlanMode.L3,
-            IpvlanFlag.Bridge,
+            new LinkType.Ipvlan(IpvlanMode.L3, IpvlanFlag.Bridge),
             null,
             [InterfaceAddress.Parse(string.Create(CultureInfo.InvariantCulture, $"10.1.0.{i + 2}/16"))],
             [Route.Default(IpFamily.V4, null, Eth0)]

@@ -116,13 +116,11 @@ internal sealed partial record NodeParts
             ProbeOptions options
         ) => kernel.ProbeAddresses(link, mode, addresses, options);
 
-        public ForeignLink? FindModeConflict(LinkName parent, IpvlanMode mode, IpvlanFlag flag) =>
-            kernel.FindModeConflict(parent, mode, flag);
+        public ForeignLink? FindModeConflict(LinkName parent, LinkType.Ipvlan type) =>
+            kernel.FindModeConflict(parent, type);
 
-        public ImmutableArray<ParentObstacle> FindObstacles(
-            IReadOnlyCollection<LinkName> parents,
-            bool isMacvlan = false
-        ) => kernel.FindObstacles(parents, isMacvlan);
+        public ImmutableArray<ParentObstacle> FindObstacles(IReadOnlyCollection<LinkName> parents, LinkType type) =>
+            kernel.FindObstacles(parents, type);
 
         public ImmutableArray<LinkAddress> FindAddresses(AddressSearch search) => kernel.FindAddresses(search);
 

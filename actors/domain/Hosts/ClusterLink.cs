@@ -3,10 +3,7 @@ namespace IpvlanActors.Domain.Hosts;
 /// <summary>Finds the link that has a host's cluster address.</summary>
 public static class ClusterLink
 {
-    /// <summary>
-    /// The label of a network whose <c>parent=auto</c> prefers that link to the default route's. It is not a new value
-    /// of the option, so that version 1.0 can still attach the network after a rollback.
-    /// </summary>
+    /// <summary>The label of a network whose <c>parent=auto</c> prefers that link to the default route's.</summary>
     public const string Label = "ipvland.prefer-cluster-link";
 
     /// <returns>
@@ -19,7 +16,7 @@ public static class ClusterLink
         {
             if (
                 kernel.Link(assigned.LinkIndex) is { Kind: not ("dummy" or "ipvlan") } link
-                && ParentObstacle.Find(link, kernel) is null
+                && ParentObstacle.Find(link, kernel, LinkType.Default) is null
             )
             {
                 return (link.Name, assigned.Address.Prefix);

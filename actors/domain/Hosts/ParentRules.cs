@@ -35,29 +35,25 @@ public static class ParentRules
                 : Refuse(RefusalCodes.ParentInvalid, $"parent {text} is not a valid interface name.");
         }
 
-        // Before selectors existed, a name such as auto.30 could only refer to a link.
+        // A name such as auto.30 refers to a link if that link or its base exists.
         if (ParentSelector.Parse(text) is not { } selector || (selector.Vlan.Length > 0 && IsLinkName(text, kernel)))
-            return ResolveByName(text, kernel, spec.IsMacvlan);
+            return ResolveByName(text, kernel, spec.LinkType);
         var (link, refusal) = Select(selector, text, defaultRouteLink, kernel);
         if (link is null)
             return (null, refusal);
         return selector.Vlan.Length == 0
-            ? ResolveExisting(link.Name, link, kernel, spec.IsMacvlan)
-            : ResolveByName($"{link.Name}{selector.Vlan}", kernel, spec.IsMacvlan);
+            ? ResolveExisting(link.Name, link, kernel, spec.LinkType)
+            : ResolveByName($"{link.Name}{selector.Vlan}", kernel, spec.LinkType);
     }
 
     /// <summary>Resolves a name to an existing link or to a VLAN to create.</summary>
-    public static (ParentLink? Link, Refusal? Refusal) ResolveByName(
-        string text,
-        ObservedKernel kernel,
-        bool isMacvlan = false
-    )
+    public static (ParentLink? Link, Refusal? Refusal) ResolveByName(string text, ObservedKernel kernel, LinkType type)
     {
         if (!LinkName.TryParse(text, out _))
             return Refuse(RefusalCodes.ParentInvalid, $"parent {text} is not a valid interface name.");
         return kernel.FindLinkByAnyName(text) is { } found
-            ? ResolveExisting(found.Name, found, kernel, isMacvlan)
-            : ResolveVlan(text, kernel, isMacvlan);
+            ? ResolveExisting(found.Name, found, kernel, type)
+            : ResolveVlan(text, kernel, type);
     }
 
     /// <summary>Resolves the parent link inside a container, for <c>parent_in=container</c>.</summary>
@@ -130,7 +126,7 @@ public static class ParentRules
                 )
             )
             .Select(e => view.Networks.GetValueOrDefault(e.Network)?.Spec)
-            .FirstOrDefault(s => s is not null && s.ParentMode != spec.ParentMode);
+            .FirstOrDefault(s => s is not null && s.LinkType.SharedMode != spec.LinkType.SharedMode);
 
     private static bool IsLinkName(string text, ObservedKernel kernel) =>
         (kernel.FindLinkByAnyName(text) ?? kernel.FindLinkByAnyName(text[..text.LastIndexOf('.')])) is not null;
@@ -183,10 +179,10 @@ public static class ParentRules
         LinkName name,
         ObservedLink found,
         ObservedKernel kernel,
-        bool isMacvlan
+        LinkType type
     )
     {
-        if (ParentObstacle.Find(found, kernel, isMacvlan) is { } obstacle)
+        if (ParentObstacle.Find(found, kernel, type) is { } obstacle)
             return (null, obstacle.ToRefusal());
         if (
             found.Kind == "vlan"
@@ -201,7 +197,7 @@ public static class ParentRules
         return (ParentLink.Given(name), null);
     }
 
-    private static (ParentLink? Link, Refusal? Refusal) ResolveVlan(string text, ObservedKernel kernel, bool isMacvlan)
+    private static (ParentLink? Link, Refusal? Refusal) ResolveVlan(string text, ObservedKernel kernel, LinkType type)
     {
         var dot = text.LastIndexOf('.');
         if (dot <= 0)
@@ -249,13 +245,13 @@ public static class ParentRules
         }
 
         if (baseLink.Name.Value != baseName) // Alternative names resolve to the same VLAN.
-            return ResolveByName($"{baseLink.Name}.{id}", kernel, isMacvlan);
+            return ResolveByName($"{baseLink.Name}.{id}", kernel, type);
         if (baseLink.IsLoopback || !baseLink.IsEthernet)
         {
-            var type = baseLink.IsLoopback ? "loopback" : "non-Ethernet";
+            var kind = baseLink.IsLoopback ? "loopback" : "non-Ethernet";
             return Refuse(
                 RefusalCodes.ParentInvalid,
-                $"parent {text}: cannot create a VLAN on {type} interface {baseName}. Use an Ethernet interface."
+                $"parent {text}: cannot create a VLAN on {kind} interface {baseName}. Use an Ethernet interface."
             );
         }
 

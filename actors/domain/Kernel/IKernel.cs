@@ -38,10 +38,10 @@ public interface IKernel : IDisposable
     /// Returns another program's ipvlan link on a host link, in any namespace, if it has a different mode or flag.
     /// <see cref="Apply"/> makes the same check before it creates a slave.
     /// </summary>
-    ForeignLink? FindModeConflict(LinkName parent, IpvlanMode mode, IpvlanFlag flag);
+    ForeignLink? FindModeConflict(LinkName parent, LinkType.Ipvlan type);
 
-    /// <summary>Searches all namespaces for links that keep these host links from being parents.</summary>
-    ImmutableArray<ParentObstacle> FindObstacles(IReadOnlyCollection<LinkName> parents, bool isMacvlan = false);
+    /// <summary>Searches all namespaces for links that keep these host links from being parents of a type.</summary>
+    ImmutableArray<ParentObstacle> FindObstacles(IReadOnlyCollection<LinkName> parents, LinkType type);
 
     /// <summary>Finds addresses that the kernel would refuse for another ipvlan link on the same parent.</summary>
     ImmutableArray<LinkAddress> FindAddresses(AddressSearch search);
@@ -122,35 +122,6 @@ public enum KernelChanges : byte
 }
 
 /// <summary>
-/// The link types that the kernel supports. <paramref name="Problems"/> describes each missing feature and how to fix
-/// it.
-/// </summary>
-public sealed record KernelFeatures(bool Ipvlan, bool Vlan, bool Dummy, ImmutableArray<string> Problems)
-{
-    /// <summary>Why the socket for <see cref="IKernel.ProbeAddresses"/> cannot be opened, or null if it can.</summary>
-    public string? PacketSocketFailure { get; init; }
-
-    /// <summary>Why macvlan links cannot be created, or null. It is not among the <see cref="Problems"/>.</summary>
-    public string? MacvlanProblem { get; init; }
-
-    /// <summary>Returns why no container can get a link of this type, or null.</summary>
-    public string? GetLinkProblem(bool isMacvlan) =>
-        isMacvlan ? MacvlanProblem
-        : Ipvlan ? null
-        : Problems.FirstOrDefault();
-
-    /// <summary>Returns the problems that concern a host. With only macvlan networks, it needs nothing else.</summary>
-    public IEnumerable<string> GetProblems(IEnumerable<NetworkSpec> networks)
-    {
-        if (Problems.IsEmpty && MacvlanProblem is null)
-            return [];
-        var types = networks.Select(n => n.IsMacvlan).ToHashSet();
-        IEnumerable<string> own = types.Contains(true) && MacvlanProblem is { } missing ? [missing] : [];
-        return types.SetEquals([true]) ? own : Problems.Union(own);
-    }
-}
-
-/// <summary>
 /// A search for addresses on a parent's ipvlan links. It always covers the namespaces into which a link was moved from
 /// the host, such as those of Docker's containers.
 /// </summary>
@@ -174,22 +145,22 @@ public sealed record AddressSearchResult(ImmutableArray<LinkAddress> Addresses, 
 /// all existing links, so a link with other values would cut this one off.
 /// </summary>
 /// <param name="Namespace">The path of the link's network namespace, or null if the link is on the host.</param>
-public sealed record ForeignLink(LinkName Name, string? Namespace, IpvlanMode Mode, IpvlanFlag Flag)
+public sealed record ForeignLink(LinkName Name, string? Namespace, LinkType.Ipvlan Type)
 {
     /// <summary>Explains why a link with the requested mode and flag cannot be created on the parent.</summary>
-    public string DescribeConflict(LinkName parent, IpvlanMode mode, IpvlanFlag flag)
+    public string DescribeConflict(LinkName parent, LinkType.Ipvlan type)
     {
         var location = Namespace is null ? "on the host" : $"in {Namespace}";
+        var (mode, flag) = (Format(Type.Mode), Format(Type.Flag));
         return $"parent {parent} is in use by another program's ipvlan link {Name} {location} in mode "
-            + $"{Format(Mode)}/{Format(Flag)}, but the network requires {Format(mode)}/{Format(flag)}. The kernel "
+            + $"{mode}/{flag}, but the network requires {Format(type.Mode)}/{Format(type.Flag)}. The kernel "
             + "allows only one mode and flag per parent, so that link would be switched too. Use '-o "
-            + $"ipvlan_mode={Format(Mode)} -o ipvlan_flag={Format(Flag)}', use a different parent, or remove that "
-            + "link.";
+            + $"ipvlan_mode={mode} -o ipvlan_flag={flag}', use a different parent, or remove that link.";
     }
 
     /// <summary>Returns the fault for a link that was not created. It has no errno: no request was sent.</summary>
-    public KernelFault ToFault(LinkName parent, IpvlanMode mode, IpvlanFlag flag) =>
-        new(FaultClass.Busy, 0, DescribeConflict(parent, mode, flag));
+    public KernelFault ToFault(LinkName parent, LinkType.Ipvlan type) =>
+        new(FaultClass.Busy, 0, DescribeConflict(parent, type));
 
     private static string Format(Enum value) => value.ToString().ToLowerInvariant();
 }

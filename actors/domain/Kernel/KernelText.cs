@@ -48,9 +48,9 @@ public static class KernelText
     public static string AddSlave(Slave slave) =>
         slave.IsParentInSandbox
             ? $"ip{NetnsOption(slave.Sandbox)} link add link {slave.Parent} name {slave.TemporaryName} "
-                + FormatType(slave.IsMacvlan, slave.Mode, slave.Flag, slave.Spec.Mac)
+                + slave.Type.Format(slave.Spec.Mac)
             : $"ip link add link {slave.Parent} name {slave.TemporaryName} netns {GetNamespaceName(slave.Sandbox)} "
-                + FormatType(slave.IsMacvlan, slave.Mode, slave.Flag, slave.Spec.Mac);
+                + slave.Type.Format(slave.Spec.Mac);
 
     public static string ParentNotFound(Slave slave) =>
         slave.IsParentInSandbox
@@ -58,15 +58,7 @@ public static class KernelText
             : $"link {slave.Parent} not found";
 
     public static string AddRuntimeLink(RuntimeLink slave) =>
-        $"ip link add link {slave.Parent} name {slave.Name} "
-        + FormatType(slave.IsMacvlan, slave.Mode, slave.Flag, slave.Mac);
-
-    public static string GetKind(bool isMacvlan) => isMacvlan ? "macvlan" : "ipvlan";
-
-    private static string FormatType(bool isMacvlan, IpvlanMode mode, IpvlanFlag flag, string? mac) =>
-        isMacvlan
-            ? $"{(mac is null ? "" : $"address {mac} ")}type macvlan mode {Format(flag)}"
-            : $"type ipvlan mode {Format(mode)} {Format(flag)}";
+        $"ip link add link {slave.Parent} name {slave.Name} {slave.Type.Format(slave.Mac)}";
 
     public static string MarkSlave(Slave slave) =>
         $"ip{NetnsOption(slave.Sandbox)} link set {slave.TemporaryName} name {slave.Name} alias "
@@ -123,22 +115,6 @@ public static class KernelText
 
     public static string DeleteRoute(Route route, Sandbox? sandbox = null) =>
         $"ip{NetnsOption(sandbox)}{FamilyOption(route)} route del {route}";
-
-    public static string Format(IpvlanMode mode) =>
-        mode switch
-        {
-            IpvlanMode.L2 => "l2",
-            IpvlanMode.L3 => "l3",
-            _ => "l3s",
-        };
-
-    public static string Format(IpvlanFlag flag) =>
-        flag switch
-        {
-            IpvlanFlag.Bridge => "bridge",
-            IpvlanFlag.Private => "private",
-            _ => "vepa",
-        };
 
     /// <summary>Returns the namespace's <c>ip netns</c> name, or its path if it has none.</summary>
     public static string GetNamespaceName(Sandbox sandbox)

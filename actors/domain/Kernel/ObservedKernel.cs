@@ -85,6 +85,9 @@ public sealed record ObservedLink(
     /// <summary>Whether this is a Wi-Fi interface. Known only for the host's links.</summary>
     public bool IsWireless { get; init; }
 
+    /// <summary>The mode and flag that an ipvlan link shares with its siblings, or null for any other link.</summary>
+    public LinkType.Ipvlan? SharedMode => Mode is { } mode ? new(mode, Flag ?? IpvlanFlag.Bridge) : null;
+
     public bool IsIpvlan => Kind is "ipvlan" or "ipvtap";
 
     public bool IsMacvlan => Kind is "macvlan" or "macvtap";

@@ -11,15 +11,15 @@ public sealed record ParentObstacle(LinkName Parent, string Code, string Cause, 
     public Refusal ToRefusal() => new(Code, $"parent {Parent} {Cause}. {Fix}");
 
     /// <summary>Returns the obstacle that is visible in the parent's own namespace, or null.</summary>
-    public static ParentObstacle? Find(ObservedLink parent, ObservedKernel kernel, bool isMacvlan = false)
+    public static ParentObstacle? Find(ObservedLink parent, ObservedKernel kernel, LinkType type)
     {
         if (parent.IsLoopback || !parent.IsEthernet)
         {
-            var type = parent.IsLoopback ? "is a loopback interface" : "is not an Ethernet interface";
+            var cause = parent.IsLoopback ? "is a loopback interface" : "is not an Ethernet interface";
             return new(
                 parent.Name,
                 RefusalCodes.ParentInvalid,
-                $"{type}, which is not a valid {KernelText.GetKind(isMacvlan)} parent link",
+                $"{cause}, which is not a valid {type.Kind} parent link",
                 "Use an Ethernet interface."
             );
         }
@@ -38,7 +38,7 @@ public sealed record ParentObstacle(LinkName Parent, string Code, string Cause, 
             );
         }
 
-        if (isMacvlan && (parent.IsWireless || parent.Kind == "ipvlan"))
+        if (!type.SharesParentMac && (parent.IsWireless || parent.Kind == "ipvlan"))
         {
             return new(
                 parent.Name,
@@ -50,36 +50,33 @@ public sealed record ParentObstacle(LinkName Parent, string Code, string Cause, 
 
         // A macvlan parent's own parent is in another namespace, where it can have the same index.
         return
-            kernel.Links.FirstOrDefault(l => l.ParentIndex == parent.Index && l != parent && Excludes(l, isMacvlan))
+            kernel.Links.FirstOrDefault(l => l.ParentIndex == parent.Index && l != parent && Excludes(l, type))
                 is { } link
-            ? UsedBy(parent.Name, link, null, isMacvlan)
+            ? UsedBy(parent.Name, link, null, type)
             : null;
     }
 
     /// <summary>Returns whether a link is another program's and takes the receive handler of its parent.</summary>
-    /// <param name="isMacvlan">Whether the handler is needed for macvlan, and not for ipvlan.</param>
-    public static bool Excludes(ObservedLink link, bool isMacvlan) =>
-        (link.Kind is "macsec" or "virt_wifi" || (isMacvlan ? link.IsIpvlan : link.IsMacvlan))
-        && !Ownership.IsOurAlias(link.Alias);
+    public static bool Excludes(ObservedLink link, LinkType type) =>
+        type.IsExcludedBy(link) && !Ownership.IsOurAlias(link.Alias);
 
     /// <param name="netns">The path of the link's namespace, or null if it is the parent's.</param>
-    public static ParentObstacle UsedBy(LinkName parent, ObservedLink link, string? netns, bool isMacvlan = false) =>
+    public static ParentObstacle UsedBy(LinkName parent, ObservedLink link, string? netns, LinkType type) =>
         new(
             parent,
             RefusalCodes.ParentInUse,
             $"is in use by {link.Kind} interface {link.Name}{(netns is null ? "" : $" in {netns}")}, and a parent "
-                + $"cannot have both {link.Kind} and {KernelText.GetKind(isMacvlan)} links",
+                + $"cannot have both {link.Kind} and {type.Kind} links",
             $"Use a different parent, or a VLAN on this one, or remove all {link.Kind} interfaces from it."
                 + (link.IsMacvlan ? " A network with '-o link=macvlan' can share the parent." : "")
         );
 
     /// <summary>Explains an EBUSY from the kernel for which no obstacle was found.</summary>
-    public static ParentObstacle Unidentified(LinkName parent, bool isMacvlan = false) =>
+    public static ParentObstacle Unidentified(LinkName parent, LinkType type) =>
         new(
             parent,
             RefusalCodes.ParentInUse,
-            $"is in use by another driver, such as {(isMacvlan ? "an ipvlan" : "a macvlan")} interface in a namespace "
-                + "that ipvland cannot see",
+            $"is in use by another driver, such as {type.Rival} interface in a namespace that ipvland cannot see",
             "Use a different parent, or a VLAN on this one, or stop the containers and virtual machines that use it."
         );
 }

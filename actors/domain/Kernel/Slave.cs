@@ -14,8 +14,7 @@ public sealed record Slave(
     Sandbox Sandbox,
     LinkName Name,
     LinkName Parent,
-    IpvlanMode Mode,
-    IpvlanFlag Flag,
+    LinkType Type,
     int? Mtu,
     ImmutableArray<InterfaceAddress> Addresses,
     ImmutableArray<Route> Routes
@@ -32,9 +31,6 @@ public sealed record Slave(
     /// <summary>The MTU of the link's routes, or 0 to use the link's. See <see cref="LimitRoutes"/>.</summary>
     public int RouteMtu { get; init; }
 
-    /// <summary>Whether this is a macvlan link, whose mode is <see cref="Flag"/>.</summary>
-    public bool IsMacvlan { get; init; }
-
     /// <summary>The parent is a link of the sandbox itself.</summary>
     public bool IsParentInSandbox { get; init; }
 
@@ -42,12 +38,6 @@ public sealed record Slave(
     /// The options given when the container was connected. <see cref="Routes"/> already reflects them.
     /// </summary>
     public EndpointSpec Spec { get; init; } = EndpointSpec.Default;
-
-    /// <summary>
-    /// Whether neighbours resolve the link with ARP and NDP (L2 only), and so must be notified when its addresses move
-    /// from another host.
-    /// </summary>
-    public bool HasNeighbours => Mode == IpvlanMode.L2;
 
     public string Alias => Ownership.SlaveAlias(Network, Endpoint);
 
@@ -84,18 +74,8 @@ public sealed record Sandbox(string Path, ulong Inode, string BootId)
 /// </summary>
 /// <param name="Parent">A link of the host's own namespace.</param>
 /// <param name="Mtu">The MTU, or null to inherit the parent's.</param>
-public sealed record RuntimeLink(
-    NetworkId Network,
-    EndpointId Endpoint,
-    LinkName Parent,
-    IpvlanMode Mode,
-    IpvlanFlag Flag,
-    int? Mtu
-)
+public sealed record RuntimeLink(NetworkId Network, EndpointId Endpoint, LinkName Parent, LinkType Type, int? Mtu)
 {
-    /// <inheritdoc cref="Slave.IsMacvlan"/>
-    public bool IsMacvlan { get; init; }
-
     /// <inheritdoc cref="EndpointSpec.Mac"/>
     public string? Mac { get; init; }
 

@@ -72,7 +72,7 @@ public static class MacRules
     /// <param name="parent">The parent link on this host, or null if it is unknown.</param>
     public static Refusal? Check(string text, NetworkSpec network, ObservedLink? parent)
     {
-        if (!network.IsMacvlan)
+        if (!network.HasOwnMacs)
         {
             return new(
                 RefusalCodes.OptionInvalid,

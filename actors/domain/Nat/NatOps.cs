@@ -49,9 +49,8 @@ public sealed record CreateNatLink(LinkName Parent) : KernelOp
     /// <summary>Whether the parent has a <see cref="Hairpin"/>, which determines its mode and flag.</summary>
     public bool HasHairpin { get; init; }
 
-    public IpvlanMode Mode => HasHairpin ? IpvlanMode.L3 : IpvlanMode.L3S;
-
-    public IpvlanFlag Flag => HasHairpin ? IpvlanFlag.Vepa : IpvlanFlag.Bridge;
+    public LinkType.Ipvlan Type =>
+        HasHairpin ? new(IpvlanMode.L3, IpvlanFlag.Vepa) : new(IpvlanMode.L3S, IpvlanFlag.Bridge);
 
     /// <summary>Derives the name from the FNV-1a hash of the parent's name, which may itself have 15 bytes.</summary>
     public static LinkName GetName(LinkName parent)
@@ -64,6 +63,5 @@ public sealed record CreateNatLink(LinkName Parent) : KernelOp
 
     public override bool Creates(LinkName link) => link == Name;
 
-    public override string ToString() =>
-        $"ip link add link {Parent} name {Name} type ipvlan mode {(HasHairpin ? "l3 vepa" : "l3s bridge")}";
+    public override string ToString() => $"ip link add link {Parent} name {Name} {Type}";
 }

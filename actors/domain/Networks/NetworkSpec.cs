@@ -34,19 +34,19 @@ public sealed record NetworkSpec(
     public long Revision { get; init; }
 
     /// <summary>
-    /// The term of the registry that accepted this revision, or 0 if it is unknown. Equality ignores it, because hosts
-    /// of version 0.10 drop it.
+    /// The term of the registry that accepted this revision, or 0 if it is unknown. Equality ignores it, because a
+    /// stored copy of the same revision can lack it.
     /// </summary>
     [JsonIgnore]
     public long Term { get; init; }
 
-    /// <summary>Whether each container has a macvlan link, and therefore its own MAC address.</summary>
+    /// <summary>Whether each container has its own MAC address on the LAN, as <c>link=macvlan</c> requests.</summary>
     [JsonIgnore]
-    public bool IsMacvlan => MacvlanOptions.IsUsed(Options);
+    public bool HasOwnMacs => MacvlanOptions.IsUsed(Options);
 
-    /// <summary>What all links of a parent must agree on. Null for macvlan, where each link has its own mode.</summary>
+    /// <summary>The type of the containers' links in the kernel.</summary>
     [JsonIgnore]
-    public (IpvlanMode Mode, IpvlanFlag Flag)? ParentMode => IsMacvlan ? null : (Mode, Flag);
+    public LinkType LinkType => GetLinkType(Options, Mode, Flag);
 
     /// <summary>Whether containers on the network get a DNS server for the names of containers.</summary>
     [JsonIgnore]
@@ -184,6 +184,12 @@ public sealed record NetworkSpec(
         );
 
     public override int GetHashCode() => Name.GetHashCode(StringComparison.Ordinal);
+
+    internal static LinkType GetLinkType(
+        ImmutableSortedDictionary<string, string> options,
+        IpvlanMode mode,
+        IpvlanFlag flag
+    ) => MacvlanOptions.IsUsed(options) ? new LinkType.Macvlan((MacvlanMode)flag) : new LinkType.Ipvlan(mode, flag);
 }
 
 /// <summary>

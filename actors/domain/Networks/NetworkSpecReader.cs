@@ -54,8 +54,8 @@ public static class NetworkSpecReader
         return (
             new NetworkSpec(
                 request.Name,
-                Enum.Parse<IpvlanMode>(NetworkOptions.Mode.GetValue(request.Options), ignoreCase: true),
-                Enum.Parse<IpvlanFlag>(NetworkOptions.Flag.GetValue(request.Options), ignoreCase: true),
+                ReadMode(request.Options),
+                ReadFlag(request.Options),
                 request.Internal,
                 parents,
                 ServiceAddressOption.Reserve(subnets, request.Options),
@@ -71,6 +71,16 @@ public static class NetworkSpecReader
             []
         );
     }
+
+    /// <summary>Returns the link type that options select. An invalid value counts as the default.</summary>
+    public static LinkType ReadLinkType(ImmutableSortedDictionary<string, string> options) =>
+        NetworkSpec.GetLinkType(options, ReadMode(options), ReadFlag(options));
+
+    private static IpvlanMode ReadMode(ImmutableSortedDictionary<string, string> options) =>
+        Enum.TryParse(NetworkOptions.Mode.GetValue(options), true, out IpvlanMode mode) ? mode : IpvlanMode.L2;
+
+    private static IpvlanFlag ReadFlag(ImmutableSortedDictionary<string, string> options) =>
+        Enum.TryParse(NetworkOptions.Flag.GetValue(options), true, out IpvlanFlag flag) ? flag : IpvlanFlag.Bridge;
 
     private static ParentChoice ReadParents(ImmutableSortedDictionary<string, string> options) =>
         new(

@@ -9,9 +9,11 @@ namespace IpvlanActors.Domain.Networks;
 /// </summary>
 public sealed class ParentUsageIndex
 {
-    private static readonly ImmutableArray<(IpvlanMode Mode, IpvlanFlag Flag)?> ParentModes =
+    private static readonly ImmutableArray<LinkType.Ipvlan?> SharedModes =
     [
-        .. from mode in Enum.GetValues<IpvlanMode>() from flag in Enum.GetValues<IpvlanFlag>() select (mode, flag),
+        .. from mode in Enum.GetValues<IpvlanMode>()
+        from flag in Enum.GetValues<IpvlanFlag>()
+        select new LinkType.Ipvlan(mode, flag),
         null,
     ];
 
@@ -36,7 +38,7 @@ public sealed class ParentUsageIndex
     /// </summary>
     public NetworkSpec? FindConflict(string parent, NetworkId network, NetworkSpec spec)
     {
-        foreach (var mode in ParentModes.Remove(spec.ParentMode))
+        foreach (var mode in SharedModes.Remove(spec.LinkType.SharedMode))
         {
             foreach (var (other, otherSpec) in GetNetworks(new(parent, mode)))
             {
@@ -58,7 +60,7 @@ public sealed class ParentUsageIndex
         // Docker does not pass the name of a network that it creates.
         var subject = DockerOrigin.IsGenerated(spec.Name) ? "this network" : $"network {spec.Name}";
         var vlan = parent.Contains('.', StringComparison.Ordinal) ? "a different VLAN" : $"a VLAN such as {parent}.10";
-        if (spec.IsMacvlan || other.IsMacvlan)
+        if (spec.LinkType.Kind != other.LinkType.Kind)
         {
             return $"parent {parent} is in use by network {other.Name} with "
                 + $"{MacvlanOptions.Link.Format(other.Options)}, but {subject} requires "
@@ -96,8 +98,8 @@ public sealed class ParentUsageIndex
     private SortedMap<NetworkId, NetworkSpec> GetNetworks(Use use) =>
         _uses.GetValueOrDefault(use, SortedMap<NetworkId, NetworkSpec>.Empty);
 
-    private readonly record struct Use(string Parent, (IpvlanMode, IpvlanFlag)? Mode)
+    private readonly record struct Use(string Parent, LinkType.Ipvlan? Mode)
     {
-        public static Use Create(string parent, NetworkSpec spec) => new(parent, spec.ParentMode);
+        public static Use Create(string parent, NetworkSpec spec) => new(parent, spec.LinkType.SharedMode);
     }
 }

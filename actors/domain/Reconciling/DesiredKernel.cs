@@ -86,14 +86,12 @@ public sealed record DesiredKernel(
                 sandbox,
                 endpoint.Interface,
                 endpoint.Parent ?? parent.Name,
-                spec.Mode,
-                spec.Flag,
+                spec.LinkType,
                 leased.GetMtu(spec),
                 sandbox.IsHost ? HostEndpoint.WithHostPrefixLength(leased.Addresses) : leased.Addresses,
                 sandbox.IsHost ? [] : ContainerRoutes.ForEndpoint(leased, spec)
             )
             {
-                IsMacvlan = spec.IsMacvlan,
                 IsParentInSandbox = endpoint.Parent is not null,
                 Spec = endpoint.Spec,
                 Slaac = SlaacRules.GetSettings(endpoint, spec),
@@ -111,12 +109,10 @@ public sealed record DesiredKernel(
                 endpoint.Network,
                 endpoint.Endpoint,
                 parent.Name,
-                spec.Mode,
-                spec.Flag,
+                spec.LinkType,
                 spec.Settings.Mtu ?? endpoint.Lease?.Mtu
             )
             {
-                IsMacvlan = spec.IsMacvlan,
                 Mac = endpoint.Spec.Mac,
             }
             : null;

@@ -266,13 +266,12 @@ public sealed record KernelDelta(
         slave = AddInheritedRoutes(slave, sandbox);
         if (sandbox.Slaves.FirstOrDefault(s => MatchesSlave(s, slave)) is not { } actual)
             return [new PlugSlave(slave)];
-        // Only ipvlan links share their mode.
-        if (actual.Link.Mode is not null && (actual.Link.Mode != slave.Mode || actual.Link.Flag != slave.Flag))
+        if (slave.Type.SharedMode is { } wanted && actual.Link.SharedMode is { } found && found != wanted)
         {
             problems.Add(
                 new(
                     [slave.Network],
-                    $"parent {slave.Parent} was switched to mode {actual.Link.Mode} {actual.Link.Flag} by another "
+                    $"parent {slave.Parent} was switched to mode {found.Mode} {found.Flag} by another "
                         + $"program's ipvlan link, which also affects endpoint {slave.Endpoint.Short}. "
                         + "Remove that link."
                 )

@@ -33,7 +33,7 @@ public static class LinkDifferences
 
     /// <summary>Matches the routes that <see cref="ContainerRoutes.ForRuntimeWithGateways"/> changes.</summary>
     private static bool MayHaveAnyNextHop(Route route, Slave slave) =>
-        slave.Mode != IpvlanMode.L2 && slave.InheritedRoutes.Any(r => r.Key == route.Key);
+        !slave.Type.HasNeighbours && slave.InheritedRoutes.Any(r => r.Key == route.Key);
 
     /// <summary>
     /// Returns the sandbox without the changes that CNI CHECK must allow later plugins to make: routes that were moved

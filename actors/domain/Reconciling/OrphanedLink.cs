@@ -56,7 +56,7 @@ public sealed record OrphanedLink(
         LeaseOptions? lease = null
     )
     {
-        var mac = spec.IsMacvlan ? Slave.Link.Mac : null;
+        var mac = spec.HasOwnMacs ? Slave.Link.Mac : null;
         if (IsRuntimeManaged)
         {
             var hasDefault = Slave.Routes.Any(r => r.IsDefault);

@@ -65,7 +65,7 @@ public static class SlaacRules
                 endpoint.Spec.BringsDefault ?? network.WantsDefaultRoute
             )
             {
-                UsesMac = network.IsMacvlan,
+                UsesMac = network.HasOwnMacs,
             }
             : null;
 

@@ -40,7 +40,8 @@ internal static class EndChecks
             ),
             { Link: { } link } => Verdict.Ok(
                 $"{link.Name} in {end.Name} is up with {end.Address} "
-                    + $"({(state.IsMacvlan ? "macvlan" : $"ipvlan {state.Mode}")} on {parent} {place})"
+                    + $"({state.Type.Kind}{(state.Type.SharedMode is { } shared ? $" {shared.Mode}" : "")} "
+                    + $"on {parent} {place})"
             ),
         };
     }
@@ -56,7 +57,7 @@ internal static class EndChecks
         state.NatUplink is { } uplink
             ? $"{end.Host} must forward them from {uplink}, because the parent is {state.ParentName}. Run 'ipvlanctl "
                 + "doctor' there to check IP forwarding and the firewall's forward chain."
-        : state.Mode == IpvlanMode.L3S
+        : state.Type.UsesHostHooks
             ? $"On {end.Host}, check the host's prerouting and input rules ('nft list ruleset', 'iptables-save'), "
                 + $"which apply to containers in L3S mode, and 'tc filter show dev {state.ParentName} ingress'."
         : $"On {end.Host}, check 'tc filter show dev {state.ParentName} ingress', the netdev tables in 'nft list "

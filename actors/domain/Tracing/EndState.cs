@@ -8,13 +8,8 @@ public sealed record EndState
     /// <summary>The path of the container's namespace, or empty if the endpoint is not joined to one.</summary>
     public string Netns { get; init; } = "";
 
-    /// <summary>The mode of the container's link, or of its network if the link is missing.</summary>
-    public IpvlanMode Mode { get; init; } = IpvlanMode.L2;
-
-    public IpvlanFlag Flag { get; init; } = IpvlanFlag.Bridge;
-
-    /// <inheritdoc cref="NetworkSpec.IsMacvlan"/>
-    public bool IsMacvlan { get; init; }
+    /// <summary>The type of the container's link, or of its network's links if the link is missing.</summary>
+    public LinkType Type { get; init; } = LinkType.Default;
 
     /// <inheritdoc cref="NetworkSpec.IsIsolated"/>
     public bool IsIsolated { get; init; }
@@ -75,12 +70,11 @@ public sealed record EndState
     public ProbeResult? Probe { get; init; }
 
     /// <summary>Whether the container's packets to the other end pass through the host's routing table.</summary>
-    public bool IsRoutedByHost => Mode != IpvlanMode.L2 && !IsParentInContainer;
+    public bool IsRoutedByHost => !Type.HasNeighbours && !IsParentInContainer;
 
     /// <summary>Whether the container's packets return to the parent through a <see cref="Hairpin"/>.</summary>
     public bool UsesHairpin =>
-        Flag == IpvlanFlag.Vepa
-        && HostRoute?.Device.StartsWith(CreateNatLink.NamePrefix, StringComparison.Ordinal) == true;
+        Type.IsVepa && HostRoute?.Device.StartsWith(CreateNatLink.NamePrefix, StringComparison.Ordinal) == true;
 
     /// <summary>The link other than the parent by which translated packets leave the host, or null.</summary>
     public string? NatUplink =>

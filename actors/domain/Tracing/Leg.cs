@@ -10,7 +10,7 @@ internal sealed class Leg(TraceEnd from, EndState state, TraceEnd to, bool isRet
 
     private string PeerHost => to.IsContainer ? to.Host : $"the host of {to.Address}";
 
-    private string Kind => KernelText.GetKind(state.IsMacvlan);
+    private string Kind => state.Type.Kind;
 
     /// <summary>Whether both containers use the same link of one host as their parent.</summary>
     private bool SharesParent =>
@@ -21,8 +21,8 @@ internal sealed class Leg(TraceEnd from, EndState state, TraceEnd to, bool isRet
     /// <summary>Whether the packets stay in the host. In L2 mode, they do not if they go to a gateway.</summary>
     private bool IsDirect =>
         SharesParent
-        && (state.Flag != IpvlanFlag.Vepa || state.UsesHairpin)
-        && (state.Mode != IpvlanMode.L2 || state.ContainerRoute?.Gateway is null);
+        && (!state.Type.IsVepa || state.UsesHairpin)
+        && (!state.Type.HasNeighbours || state.ContainerRoute?.Gateway is null);
 
     /// <summary>The route that selects the next hop on the wire.</summary>
     private RouteInfo? LastRoute => state.IsRoutedByHost ? state.HostRoute : state.ContainerRoute;
@@ -58,7 +58,7 @@ internal sealed class Leg(TraceEnd from, EndState state, TraceEnd to, bool isRet
         var run = $"{EndChecks.Enter(state)} ip route";
         var add =
             $"Restart the container, or run '{run} add {to.Address} dev {state.Link?.Name}' on {from.Host}"
-            + (state.Mode == IpvlanMode.L2 ? ", with 'via GATEWAY' if the address is on another segment." : ".");
+            + (state.Type.HasNeighbours ? ", with 'via GATEWAY' if the address is on another segment." : ".");
         return state.ContainerRoute switch
         {
             null => Verdict.Broken($"{from.Name} has no route to {to.Address}", add),
@@ -118,7 +118,8 @@ internal sealed class Leg(TraceEnd from, EndState state, TraceEnd to, bool isRet
             ),
             _ => Verdict.Broken(
                 $"{from.Host} has no route to {to.Address} through {state.ParentName}",
-                $"In {state.Mode} mode, containers use the host's routes through the parent link. On {from.Host}, "
+                $"In {state.Type.SharedMode?.Mode} mode, containers use the host's routes through the parent link. "
+                    + $"On {from.Host}, "
                     + $"check 'ipvlanctl route ls' and 'ip rule', or run 'ip route add {to.Address} via ROUTER dev "
                     + $"{state.ParentName}'."
             ),
@@ -129,11 +130,13 @@ internal sealed class Leg(TraceEnd from, EndState state, TraceEnd to, bool isRet
     {
         if (IsDirect)
         {
-            var option = state.IsMacvlan ? "macvlan_mode" : "ipvlan_flag";
-            return state.Flag == IpvlanFlag.Private
+            var (option, place) = state.Type.SharedMode is null
+                ? ("macvlan_mode", "")
+                : ("ipvlan_flag", " on another parent link");
+            return state.Type.IsPrivate
                 ? Verdict.Broken(
                     $"{option}=private on {state.ParentName} blocks traffic between containers on {from.Host}",
-                    $"Use a network with {option}=bridge{(state.IsMacvlan ? "" : " on another parent link")}."
+                    $"Use a network with {option}=bridge{place}."
                 )
                 : Verdict.Ok($"{Kind} delivers the packets within {from.Host}");
         }
@@ -182,7 +185,7 @@ internal sealed class Leg(TraceEnd from, EndState state, TraceEnd to, bool isRet
             return null;
         if (IsDirect)
         {
-            return state.Flag == IpvlanFlag.Private || state.ContainerRoute is not { Discards: false }
+            return state.Type.IsPrivate || state.ContainerRoute is not { Discards: false }
                 ? null
                 : Verdict.Broken(
                     $"the {Packets} do not reach {to.Name}: a firewall in one of the containers "
@@ -247,9 +250,9 @@ internal sealed class Leg(TraceEnd from, EndState state, TraceEnd to, bool isRet
     {
         if (state.NatUplink is { } uplink)
             return $"Check that {uplink} on {from.Host} is connected to the right segment.";
-        if (SharesParent && state.Flag == IpvlanFlag.Vepa)
+        if (SharesParent && state.Type.IsVepa)
             return $"In vepa mode, the switch must send packets back to {state.ParentName}. Enable hairpin mode there.";
-        return state.IsMacvlan
+        return !state.Type.SharesParentMac
             ? $"{DescribeSwitches()} Run 'ipvlanctl doctor' on {from.Host} to check for a MAC address filter."
             : DescribeSwitches();
     }

@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Macvlan;
-
 namespace IpvlanActors.Runtime.Commands;
 
 /// <summary>
@@ -30,8 +28,9 @@ public sealed record CheckNetworkCommand(string Network, ExpectedNetwork? Expect
         var (addresses, refusals) = EndpointRequestReader.ReadAddresses(Addresses);
         if (!refusals.IsEmpty)
             return new Refused(refusals);
-        var options = context.ExpectedNetworks.Find(Network)?.Options ?? Expected?.Definition.Options;
-        if (await CheckHost(options is not null && MacvlanOptions.IsUsed(options), context) is { } unfit)
+        var type = context.ExpectedNetworks.Find(Network)?.LinkType
+            ?? (Expected is null ? LinkType.Default : NetworkSpecReader.ReadLinkType(Expected.Definition.Options));
+        if (await CheckHost(type, context) is { } unfit)
             return unfit;
 
         if (context.ExpectedNetworks.Find(Network) is not { } spec)
@@ -52,17 +51,13 @@ public sealed record CheckNetworkCommand(string Network, ExpectedNetwork? Expect
         NetworkRequest definition,
         CommandContext context
     ) =>
-        await CheckHost(MacvlanOptions.IsUsed(definition.Options), context) is { } refused
+        await CheckHost(NetworkSpecReader.ReadLinkType(definition.Options), context) is { } refused
             ? refused
             : await context.NetworkCreation.Check(definition);
 
-    private static async Task<Refusal?> CheckHost(bool isMacvlan, CommandContext context) =>
+    private static async Task<Refusal?> CheckHost(LinkType type, CommandContext context) =>
         context.Models.AllocationRefusal
-        ?? (
-            (await context.Kernel.Probe()).GetLinkProblem(isMacvlan) is { } problem
-                ? new(RefusalCodes.KernelLacks, problem)
-                : null
-        );
+        ?? (await context.Kernel.FindLinkProblem(type) is { } problem ? new(RefusalCodes.KernelLacks, problem) : null);
 
     private static Result<NetworkReply> CheckAttached(
         NetworkId id,

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using IpvlanActors.Domain.Macvlan;
 using IpvlanActors.Domain.Policy;
 using IpvlanActors.Runtime.Clients;
 using IpvlanActors.Runtime.Clustering.Protocol;
@@ -284,9 +283,8 @@ internal sealed class CreateNetworkHandler(CommandContext context)
         {
             return []; // No named parent, or option validation has already rejected it.
         }
-        return ParentRules.ResolveByName(parent, kernel, MacvlanOptions.IsUsed(request.Options)) is (_, { } refusal)
-            ? [refusal]
-            : [];
+        var type = NetworkSpecReader.ReadLinkType(request.Options);
+        return ParentRules.ResolveByName(parent, kernel, type) is (_, { } refusal) ? [refusal] : [];
     }
 
     private NetworkId? FindNetwork(IdempotencyKey key)

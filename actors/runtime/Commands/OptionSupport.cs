@@ -14,8 +14,8 @@ internal static class OptionSupport
         if (next.IsEncrypted && current?.IsEncrypted != true && CheckEncryption(current, models) is { } refusal)
             return refusal;
         if (
-            next.IsMacvlan
-            && current?.IsMacvlan != true
+            next.HasOwnMacs
+            && current?.HasOwnMacs != true
             && KnownMembers.GetNamesLacking(Capability.Macvlan, models) is [_, ..] limited
         )
         {

@@ -10,8 +10,8 @@ internal static class ParentCheck
     {
         if (parent.Made is not (ParentKind.Given or ParentKind.Vlan))
             return null;
-        return !spec.IsMacvlan && await netlink.FindModeConflict(parent.Name, spec.Mode, spec.Flag) is { } foreign
-            ? new(RefusalCodes.ParentInUse, foreign.DescribeConflict(parent.Name, spec.Mode, spec.Flag))
-            : (await netlink.FindObstacle(parent.Name, spec.IsMacvlan))?.ToRefusal();
+        return spec.LinkType.SharedMode is { } mode && await netlink.FindModeConflict(parent.Name, mode) is { } foreign
+            ? new(RefusalCodes.ParentInUse, foreign.DescribeConflict(parent.Name, mode))
+            : (await netlink.FindObstacle(parent.Name, spec.LinkType))?.ToRefusal();
     }
 }

@@ -36,7 +36,10 @@ public sealed record RepairEndpointCommand(string Endpoint) : AttachCommand<Endp
             new Reconcile(WithSandboxes: true) { Repairs = [endpoint.Endpoint] },
             NetworkServices.KernelTimeout
         );
-        return GetFailure(endpoint, report) is { } failure ? failure : await context.AddLinkDetails(new(endpoint));
+        var type = context.Models.GetSpec(endpoint.Network)?.LinkType;
+        return GetFailure(endpoint, type, report) is { } failure
+            ? failure
+            : await context.AddLinkDetails(new(endpoint));
     }
 
     [ModuleInitializer]
@@ -47,7 +50,7 @@ public sealed record RepairEndpointCommand(string Endpoint) : AttachCommand<Endp
             (reply, _, models) => ClientReplies.ToProto(reply, models)
         );
 
-    private static Refusal? GetFailure(EndpointState endpoint, KernelReport report)
+    private static Refusal? GetFailure(EndpointState endpoint, LinkType? type, KernelReport report)
     {
         var prefix = $"cannot repair endpoint {endpoint.Name}";
         if (report.Failure is { } cause)
@@ -56,7 +59,7 @@ public sealed record RepairEndpointCommand(string Endpoint) : AttachCommand<Endp
             return NamespaceGone(endpoint);
         if (report.RepairFaults.TryGetValue(endpoint.Endpoint, out var fault))
         {
-            var refusal = KernelRefusal.FromFault(fault);
+            var refusal = KernelRefusal.FromFault(fault, type);
             return refusal with { Text = $"{prefix}: {refusal.Text}" };
         }
 

@@ -196,7 +196,8 @@ internal sealed class UpdateNetworkHandler(CommandContext context)
         var auto = context.Services.GetAutoParent(next, context.Node.HostName, context.Node.Fabric, kernel);
         var (parent, refusal) = AttachRules.Check(id, next, context.Node.HostName, auto, view, kernel);
         var changesUse =
-            current.ParentMode != next.ParentMode || UpdateImpact.ChangesParent(current, next, context.Node.HostName);
+            current.LinkType.SharedMode != next.LinkType.SharedMode
+            || UpdateImpact.ChangesParent(current, next, context.Node.HostName);
         return parent is not null && changesUse ? await ParentCheck.Run(context.Kernel, parent, next) : refusal;
     }
 

@@ -246,7 +246,7 @@ internal sealed class EndpointActor(NodeContext node, EndpointId endpoint, IActo
                 is { Class: not FaultClass.NotFound } fault
         )
         {
-            return new(KernelRefusal.FromFault(fault));
+            return new(ToRefusal(fault));
         }
 
         return new(await Execute(new ReaddressEndpoint(node.Now(), lease)));
@@ -308,7 +308,7 @@ internal sealed class EndpointActor(NodeContext node, EndpointId endpoint, IActo
         node.CrashPoint("endpoint-join.plugged");
         if (fault is { Class: FaultClass.Transient } && isFresh) // The link may exist anyway.
             await Unplug();
-        return fault is null ? null : KernelRefusal.FromFault(fault, slave.IsMacvlan);
+        return fault is null ? null : KernelRefusal.FromFault(fault, slave.Type);
     }
 
     private async ActorTask<Refusal?> CreateLinkForRuntime(bool isFresh, bool onlyPorts = false)
@@ -319,7 +319,7 @@ internal sealed class EndpointActor(NodeContext node, EndpointId endpoint, IActo
             new PrepareRuntimeLink(runtimeLink, State.Sandbox!, isFresh) { OnlyPorts = onlyPorts }
         );
         node.CrashPoint("endpoint-handover.made");
-        return fault is null ? null : KernelRefusal.FromFault(fault);
+        return fault is null ? null : KernelRefusal.FromFault(fault, runtimeLink.Type);
     }
 
     private async ActorTask<Refusal?> DeleteLink()
@@ -328,8 +328,11 @@ internal sealed class EndpointActor(NodeContext node, EndpointId endpoint, IActo
             return null;
         var fault = await Unplug();
         node.CrashPoint("endpoint-leave.unplugged");
-        return fault is null or { Class: FaultClass.NotFound } ? null : KernelRefusal.FromFault(fault);
+        return fault is null or { Class: FaultClass.NotFound } ? null : ToRefusal(fault);
     }
+
+    private Refusal ToRefusal(KernelFault fault) =>
+        KernelRefusal.FromFault(fault, node.ReadModels.GetSpec(State.Network)?.LinkType);
 
     private Outcome RestoreLinkIfJoined(Refusal? refusal)
     {

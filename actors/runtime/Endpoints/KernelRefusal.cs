@@ -3,13 +3,15 @@ namespace IpvlanActors.Runtime.Endpoints;
 /// <summary>Maps a kernel error on an endpoint's link to an error for the caller.</summary>
 internal static class KernelRefusal
 {
-    public static Refusal FromFault(KernelFault fault, bool isMacvlan = false) =>
+    /// <param name="type">The type of the link, or null if its network is no longer attached.</param>
+    public static Refusal FromFault(KernelFault fault, LinkType? type) =>
         fault.Class switch
         {
-            FaultClass.Exists when fault.Errno == Errno.EADDRINUSE && isMacvlan => new AddressTaken(
-                $"MAC address already in use: {fault.Text.TrimEnd('.')}. Another program's macvlan link on the parent "
-                    + "has it. Remove that link, or use a different MAC address."
-            ),
+            FaultClass.Exists when fault.Errno == Errno.EADDRINUSE && type is { SharesParentMac: false } =>
+                new AddressTaken(
+                    $"MAC address already in use: {fault.Text.TrimEnd('.')}. Another program's macvlan link on the "
+                        + "parent has it. Remove that link, or use a different MAC address."
+                ),
             FaultClass.Exists when fault.Errno == Errno.EADDRINUSE => new AddressTaken(
                 $"Address already in use: {fault.Text.TrimEnd('.')}. Another ipvlan link on the parent has it, such as "
                     + "that of a container that added the address itself. Remove it there, or use a different address."

@@ -11,7 +11,7 @@ internal static class OptionConditions
         ("discovery=on", Capability.Services, spec => spec.HasDiscovery),
         ("nat=full", Capability.FullNat, spec => spec is { HasFullNat: true, HasOnlyNat: false }),
         ("nat=only", Capability.OnlyNat, spec => spec.HasOnlyNat),
-        ("link=macvlan", Capability.Macvlan, spec => spec.IsMacvlan),
+        ("link=macvlan", Capability.Macvlan, spec => spec.HasOwnMacs),
     ];
 
     public static IEnumerable<HealthCondition> Evaluate(IClusterModels models) =>

@@ -14,7 +14,7 @@ public sealed class NetlinkWorkerPool(IActorRef requestWorker, ImmutableArray<IA
     /// <summary>Shorter than a join's timeout, because a join proceeds if its probe fails.</summary>
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(10);
     private int _next;
-    private KernelFeatures? _capabilities;
+    private KernelFeatures? _features;
     private SandboxIdentified? _host;
 
     public async Task<ObservedKernel> Observe(ImmutableArray<Sandbox> sandboxes)
@@ -39,12 +39,12 @@ public sealed class NetlinkWorkerPool(IActorRef requestWorker, ImmutableArray<IA
     public Task<ObservedLink?> Find(LinkName link) => ReadAfterOps(requestWorker, kernel => kernel.Find(link));
 
     /// <summary>Finds a conflicting link. This may search all namespaces, so it runs on a deletion worker.</summary>
-    public Task<ForeignLink?> FindModeConflict(LinkName parent, IpvlanMode mode, IpvlanFlag flag) =>
-        Read(deleteWorkers[0], kernel => kernel.FindModeConflict(parent, mode, flag));
+    public Task<ForeignLink?> FindModeConflict(LinkName parent, LinkType.Ipvlan type) =>
+        Read(deleteWorkers[0], kernel => kernel.FindModeConflict(parent, type));
 
     /// <summary>Uses the worker of <see cref="FindModeConflict"/>, which may already know that there is none.</summary>
-    public Task<ParentObstacle?> FindObstacle(LinkName parent, bool isMacvlan) =>
-        Read(deleteWorkers[0], kernel => kernel.FindObstacles([parent], isMacvlan).FirstOrDefault());
+    public Task<ParentObstacle?> FindObstacle(LinkName parent, LinkType type) =>
+        Read(deleteWorkers[0], kernel => kernel.FindObstacles([parent], type).FirstOrDefault());
 
     public Task<ImmutableArray<string>> ListTables() => ReadAfterOps(requestWorker, kernel => kernel.ListTables());
 
@@ -90,14 +90,15 @@ public sealed class NetlinkWorkerPool(IActorRef requestWorker, ImmutableArray<IA
     }
 
     /// <summary>
-    /// Probes the kernel's capabilities. Probing creates links, so the result is cached if ipvlan is supported.
+    /// Returns why the kernel cannot create links of a type, or null. Probing creates links, so it is repeated only
+    /// while that type is missing.
     /// </summary>
-    public async Task<KernelFeatures> Probe()
+    public async Task<string?> FindLinkProblem(LinkType type)
     {
-        if (_capabilities is { } cached)
-            return cached;
-        var found = await deleteWorkers[0].Ask<KernelFeatures>(new ProbeKernel(), RequestTimeout);
-        return found.Ipvlan ? _capabilities = found : found;
+        if (_features is { } cached && cached.GetLinkProblem(type) is null)
+            return null;
+        var found = _features = await deleteWorkers[0].Ask<KernelFeatures>(new ProbeKernel(), RequestTimeout);
+        return found.GetLinkProblem(type);
     }
 
     public Task<OpsApplied> Apply(ImmutableArray<KernelOp> ops) =>

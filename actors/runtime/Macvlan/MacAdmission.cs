@@ -49,7 +49,7 @@ internal sealed class MacAdmission
     public async Task<Result<T>> Run<T>(Join join, Func<Join, Task<Result<T>>> work)
         where T : notnull
     {
-        if (join.Spec.Mac is null && Models.GetSpec(join.Network) is not { IsMacvlan: true })
+        if (join.Spec.Mac is null && Models.GetSpec(join.Network) is not { HasOwnMacs: true })
             return await work(join);
         var existing = Models.View.Current.Networks.GetValueOrDefault(join.Network)?.FindHolderByName(join.Name);
         if (join.MustBeNew && existing is { } namesake)
@@ -74,7 +74,7 @@ internal sealed class MacAdmission
             request = request with { Fixed = MacAddresses.Normalize(text) };
         }
 
-        if (!spec.IsMacvlan)
+        if (!spec.HasOwnMacs)
             return new MacReservation(Mac: null);
         if (_context.FindEndpoint(request.Endpoint) is not { Spec.Mac: { } kept } endpoint)
             return await Choose(request, network);

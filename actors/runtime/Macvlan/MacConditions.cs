@@ -7,7 +7,7 @@ public static class MacConditions
 {
     public static IEnumerable<HealthCondition> Evaluate(ReadModels models) =>
         from network in models.View.Current.Networks.Values
-        where network.Spec is { IsMacvlan: true }
+        where network.Spec is { HasOwnMacs: true }
         from own in models.View.Current.GetEndpoints(network.Network)
         where own is { IsJoined: true, Spec.Mac: not null }
         from other in models.Directory.Current.FindByMac(own.Spec.Mac!)

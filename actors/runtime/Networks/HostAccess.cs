@@ -145,7 +145,7 @@ internal sealed class HostAccess(HostNetworkActor network, NodeContext node, Net
 
     private async Task<Result<EndpointState>> Join(IActorRef self, ImmutableArray<Prefix> addresses)
     {
-        var mac = network.PendingState.Spec is { IsMacvlan: true } spec ? MacRules.ForHost(node.Host, spec) : null;
+        var mac = network.PendingState.Spec is { HasOwnMacs: true } spec ? MacRules.ForHost(node.Host, spec) : null;
         var host = await services.Netlink.IdentifyHost();
         if (host.Sandbox is null)
             return new Refusal(RefusalCodes.KernelRefused, host.Fault!.Text);

@@ -112,7 +112,7 @@ internal sealed class NetworkLifecycle(
         return report.FindFault(network.State) switch
         {
             null => null,
-            { Class: FaultClass.Unsupported } fault => KernelRefusal.FromFault(fault),
+            { Class: FaultClass.Unsupported } fault => KernelRefusal.FromFault(fault, network.State.Spec?.LinkType),
             var fault => new(RefusalCodes.KernelRefused, fault.Text),
         };
     }

@@ -61,7 +61,7 @@ public sealed class ReadModelWriters
     public Latest<CommitLoss?> RecordedLoss { get; } = new(null);
 
     // Services of the daemon.
-    public Latest<KernelFeatures> Features { get; } = new(new(true, true, true, []));
+    public Latest<KernelFeatures> Features { get; } = new(KernelFeatures.Complete);
     public Latest<Fabric> Fabric { get; } = new(Domain.Kernel.Fabric.None);
     public Latest<long> Election { get; } = new(0);
     public Latest<ImmutableDictionary<HostId, long>> VoterLag { get; } = new([]);

@@ -51,9 +51,7 @@ public sealed class TraceCollector(NodeContext node, IPathInspector inspector)
         var parentName = state.Parent ?? parent.Name;
         var known = GetRouteStatus(end.Peer) with
         {
-            Mode = spec.Mode,
-            Flag = spec.Flag,
-            IsMacvlan = spec.IsMacvlan,
+            Type = spec.LinkType,
             IsIsolated = spec.IsIsolated,
             ParentName = parentName.Value,
             IsParentInContainer = state.Parent is not null,

@@ -132,7 +132,7 @@ public static class StateItems
     {
         if (models.AttachFailures.Current.TryGetValue(id, out var reason))
             return ("degraded", reason.Text);
-        if (models.Features.Current.GetLinkProblem(models.GetSpec(id) is { IsMacvlan: true }) is { } missing)
+        if (models.Features.Current.GetLinkProblem(models.GetSpec(id)?.LinkType ?? LinkType.Default) is { } missing)
             return ("degraded", missing);
         if (models.UnsupportedFilters.Current.TryGetValue(id, out var unsupported))
             return ("degraded", unsupported);

@@ -13,8 +13,7 @@ public sealed partial class FakeKernel
                     {
                         Kind = "ipvlan",
                         ParentIndex = GetLink(parent).Index,
-                        Mode = mode,
-                        Flag = IpvlanFlag.Bridge,
+                        SharedMode = new(mode, IpvlanFlag.Bridge),
                     }
                 )
         );
@@ -22,16 +21,16 @@ public sealed partial class FakeKernel
     public void SetSandboxMtu(string path, string name, int mtu) =>
         ApplyExternalChange(() => _sandboxes[path].Links.Single(l => l.Name.Value == name).Mtu = mtu);
 
-    public ForeignLink? FindModeConflict(LinkName parent, IpvlanMode mode, IpvlanFlag flag)
+    public ForeignLink? FindModeConflict(LinkName parent, LinkType.Ipvlan type)
     {
         lock (_lock)
         {
             var index = Find(parent)?.Index;
             return _sandboxes
                 .SelectMany(s => s.Value.Links, (s, link) => (Path: s.Key, Link: link))
-                .Where(s => IsUnmanaged(s.Link) && s.Link.Mode is not null && s.Link.ParentIndex == index)
-                .Select(s => new ForeignLink(s.Link.Name, s.Path, s.Link.Mode!.Value, s.Link.Flag!.Value))
-                .FirstOrDefault(l => (l.Mode, l.Flag) != (mode, flag));
+                .Where(s => IsUnmanaged(s.Link) && s.Link.SharedMode is not null && s.Link.ParentIndex == index)
+                .Select(s => new ForeignLink(s.Link.Name, s.Path, s.Link.SharedMode!))
+                .FirstOrDefault(l => l.Type != type);
         }
     }
 

@@ -77,8 +77,7 @@ public sealed partial class FakeKernel
                 Alias = CreateNatLink.Alias,
                 ParentIndex = parent.Index,
                 Mtu = parent.Mtu,
-                Mode = op.Mode,
-                Flag = op.Flag,
+                SharedMode = op.Type,
                 Up = true,
             }
         );

@@ -58,10 +58,7 @@ public sealed partial class FakeKernel
 
     public ObservedSandbox ObserveSandbox(Sandbox sandbox) => Observe([sandbox]).Sandboxes[0];
 
-    public ImmutableArray<ParentObstacle> FindObstacles(
-        IReadOnlyCollection<LinkName> parents,
-        bool isMacvlan = false
-    ) => [];
+    public ImmutableArray<ParentObstacle> FindObstacles(IReadOnlyCollection<LinkName> parents, LinkType type) => [];
 
     public ImmutableArray<ShadowedRoute> FindShadowedRoutes(ImmutableArray<Route> ownRoutes) => [];
 

@@ -64,13 +64,12 @@ public sealed partial class FakeKernel
         _links.Add(
             new(_nextIndex++, op.Slave.Name.Value)
             {
-                Kind = KernelText.GetKind(op.Slave.IsMacvlan),
+                Kind = op.Slave.Type.Kind,
                 Mac = op.Slave.Mac ?? "",
                 Alias = op.Slave.Alias,
                 ParentIndex = parent.Index,
                 Mtu = op.Slave.Mtu ?? parent.Mtu,
-                Mode = op.Slave.IsMacvlan ? null : op.Slave.Mode,
-                Flag = op.Slave.Flag,
+                SharedMode = op.Slave.Type.SharedMode,
             }
         );
         Change(KernelChanges.Links, KernelText.Format(op));

@@ -18,7 +18,9 @@ public sealed partial class FakeKernel
             return Errno.Fault(Errno.ENODEV, operation, KernelText.ParentNotFound(slave));
         }
 
-        if (parent.IsLoopback && ParentObstacle.Find(parent.Observed(), new([], [], [], [])) is { } obstacle)
+        if (
+            parent.IsLoopback && ParentObstacle.Find(parent.Observed(), new([], [], [], []), slave.Type) is { } obstacle
+        )
             return Errno.Fault(Errno.EINVAL, operation) with { Text = obstacle.ToRefusal().Text };
         if (sandbox.Links.Exists(l => l.Name == slave.TemporaryName))
             return Errno.Fault(Errno.EEXIST, operation);
@@ -33,7 +35,7 @@ public sealed partial class FakeKernel
 
         var link = new FakeLink(_nextIndex++, slave.Name.Value)
         {
-            Kind = KernelText.GetKind(slave.IsMacvlan),
+            Kind = slave.Type.Kind,
             Mac = slave.Spec.Mac ?? "",
             ParentIndex = parent.Index,
             Alias = slave.Alias,
@@ -50,7 +52,7 @@ public sealed partial class FakeKernel
 
         // Mode and flag belong to the parent's port, so the last values written apply to all its slaves.
         foreach (var sibling in GetSlaves(parent.Index))
-            (sibling.Mode, sibling.Flag) = (slave.Mode, slave.Flag);
+            sibling.SharedMode = slave.Type.SharedMode;
         Record(lines);
         Change(KernelChanges.Slaves);
         return null;

@@ -49,8 +49,8 @@ public sealed partial class FakeKernel
             text.Append(CultureInfo.InvariantCulture, $" type {link.Kind}");
         if (link.Vlan is { } id)
             text.Append(CultureInfo.InvariantCulture, $" id {id}");
-        if (link is { Mode: { } mode, Flag: { } flag })
-            text.Append(CultureInfo.InvariantCulture, $" mode {KernelText.Format(mode)} {KernelText.Format(flag)}");
+        if (link.SharedMode is var (mode, flag))
+            text.Append($" mode {mode} {flag}".ToLowerInvariant());
         text.Append('\n');
         if (link.Bandwidth is { } limits)
             text.Append(CultureInfo.InvariantCulture, $"tc{into} dev {link.Name} {limits}\n");

@@ -82,7 +82,7 @@ public sealed partial class FakeKernel : IKernel, INatKernel, IEncryptionKernel,
     public bool IsDisposed { get; private set; }
 
     /// <summary>The result of <see cref="Probe"/>.</summary>
-    public KernelFeatures Features { get; set; } = new(true, true, true, []);
+    public KernelFeatures Features { get; set; } = KernelFeatures.Complete;
 
     /// <summary>Fails the next matching operation without applying it. Several faults can be queued.</summary>
     public void FailNext(Func<KernelOp, bool> predicate, KernelFault fault)

@@ -33,16 +33,14 @@ internal sealed class FakeLink(int index, string name)
 
     public VlanId? Vlan { get; init; }
 
-    public IpvlanMode? Mode { get; set; }
-
-    public IpvlanFlag? Flag { get; set; }
+    public LinkType.Ipvlan? SharedMode { get; set; }
 
     public Bandwidth? Bandwidth { get; set; }
 
     public List<InterfaceAddress> Addresses { get; } = [];
 
     public ObservedLink Observed() =>
-        new(Index, Name, Kind, Alias, ParentIndex, Mtu, Up, Up && Running, Vlan, Mode, Flag)
+        new(Index, Name, Kind, Alias, ParentIndex, Mtu, Up, Up && Running, Vlan, SharedMode?.Mode, SharedMode?.Flag)
         {
             IsLoopback = IsLoopback,
             Mac = Mac,

@@ -29,15 +29,13 @@ internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<Doc
 
     public List<string> Notes { get; } = [];
 
-    private bool IsMacvlan =>
-        IsBuiltIn(network.Driver)
-            ? network.Driver == MacvlanOptions.Macvlan
-            : MacvlanOptions.IsUsed(ToRequest(network, "").Options);
+    private string BuiltInDriver =>
+        IsBuiltIn(network.Driver) ? network.Driver : MacvlanOptions.Link.GetValue(ToRequest(network, "").Options);
 
-    private string BuiltInDriver => KernelText.GetKind(IsMacvlan);
+    private bool HasOwnMacs => BuiltInDriver == MacvlanOptions.Macvlan;
 
     private string[] BuiltInOptions =>
-        IsMacvlan
+        HasOwnMacs
             ? [NetworkOptions.Parent.Key, MacvlanOptions.Mode.Key]
             : [NetworkOptions.Parent.Key, NetworkOptions.Mode.Key, NetworkOptions.Flag.Key];
 
@@ -102,7 +100,7 @@ internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<Doc
         }
 
         var options = source.Options!.Where(o => KeepOption(o.Key, o.Value)).ToDictionary();
-        if (IsMacvlan)
+        if (HasOwnMacs)
             options[MacvlanOptions.Link.Key] = MacvlanOptions.Macvlan;
         var pools = source.IPAM.Config!;
         if (options.GetValueOrDefault(NetworkOptions.Mode.Key, "") is "" or "l2" && parent.Length > 0)
@@ -220,7 +218,7 @@ internal sealed class NetworkTranslator(DockerNetwork network, IReadOnlyList<Doc
         if (endpoint.DriverOpts?.ContainsKey(InterfaceNameOption) == true)
             Notes.Add($"container {name} sets {InterfaceNameOption}, which only Docker's own drivers support");
         var settings = endpoint.ToSettings();
-        if (IsMacvlan && FindMac(endpoint, dockerVersion) is { } mac)
+        if (HasOwnMacs && FindMac(endpoint, dockerVersion) is { } mac)
         {
             if (!IsBuiltIn(network.Driver))
             {

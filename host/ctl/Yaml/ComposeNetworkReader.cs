@@ -1,3 +1,5 @@
+using IpvlanActors.Domain.Macvlan;
+
 namespace IpvlanActors.Ctl.Yaml;
 
 /// <summary>Reads one network of a Compose file and checks its structure. The daemon validates the values.</summary>
@@ -46,7 +48,7 @@ internal sealed class ComposeNetworkReader
         var reason = values.ReadText(fields.GetValueOrDefault("driver")) switch
         {
             null when skipsDriverless && !fields.ContainsKey("driver") && !IsExternal() => "it has no driver",
-            null or "ipvland" or "ipvland:latest" or "ipvlan" => null,
+            null or "ipvland" or "ipvland:latest" or "ipvlan" or MacvlanOptions.Macvlan => null,
             var driver => $"it has the driver '{driver}'",
         };
         var name = values.ReadText(fields.GetValueOrDefault("name")) ?? entry.Key;
@@ -75,10 +77,15 @@ internal sealed class ComposeNetworkReader
         Mention($"'{name}'", Get("name"));
         Mention("--internal", Get("internal"));
         Mention("--ipv4=false", Get("enable_ipv4"));
-        CheckDriver(Get("driver"), "ipvlan");
+        var driver = ReadDriver(Get("driver"), "ipvlan", MacvlanOptions.Macvlan);
         if (_values.ReadBoolean(Get("attachable")) == false)
             _values.AddError(Get("attachable")!.Line, "every ipvland network is attachable. Remove 'attachable'.");
         var options = ReadOptions(Get("driver_opts"));
+        if (driver == MacvlanOptions.Macvlan && !options.TryAdd("link", driver) && options["link"] != driver)
+            _values.AddError(
+                Get("driver")!.Line,
+                $"driver macvlan conflicts with link: {options["link"]}. Remove one."
+            );
         ReadIpam(Get("ipam"), options.GetValueOrDefault("addresses") == "dhcp");
         var ipv6 = _values.ReadBoolean(Get("enable_ipv6"));
         if (ipv6 == false && _subnets.Find(s => s.Contains(':', StringComparison.Ordinal)) is { } subnet)
@@ -117,11 +124,13 @@ internal sealed class ComposeNetworkReader
         return new(entry.Line, new(name), []) { IsExternal = true };
     }
 
-    /// <param name="builtIn">The name of Docker's own driver that ipvland replaces.</param>
-    private void CheckDriver(YamlEntry? entry, string builtIn)
+    /// <param name="builtIn">The names of Docker's own drivers that ipvland replaces.</param>
+    private string? ReadDriver(YamlEntry? entry, params string[] builtIn)
     {
-        if (_values.ReadRequiredText(entry) is { } driver and not ("ipvland" or "ipvland:latest") && driver != builtIn)
+        var driver = _values.ReadRequiredText(entry);
+        if (driver is not (null or "ipvland" or "ipvland:latest") && !builtIn.Contains(driver))
             _values.AddError(entry!.Line, $"driver '{driver}' is not supported. Use ipvland, or remove the key.");
+        return driver;
     }
 
     /// <param name="usesDhcp">Whether the network leases its addresses, for which Docker needs its null driver.</param>
@@ -129,7 +138,7 @@ internal sealed class ComposeNetworkReader
     {
         var fields = _values.ReadFields(entry, "driver", "config", "options");
         if (!usesDhcp || fields.GetValueOrDefault("driver")?.Value is not YamlScalar { Text: "null" })
-            CheckDriver(fields.GetValueOrDefault("driver"), "default");
+            ReadDriver(fields.GetValueOrDefault("driver"), "default");
         foreach (var option in _values.ReadMapping(fields.GetValueOrDefault("options")))
             _values.AddError(option.Line, $"IPAM option '{option.Key}' is not supported. Remove it.");
         foreach (var item in _values.ReadList(fields.GetValueOrDefault("config")))

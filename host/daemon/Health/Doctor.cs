@@ -168,10 +168,10 @@ internal static class Doctor
         return kernel.Probe();
     }
 
-    private static ImmutableArray<ParentObstacle> FindObstacles(IReadOnlyCollection<LinkName> parents, bool isMacvlan)
+    private static ImmutableArray<ParentObstacle> FindObstacles(IReadOnlyCollection<LinkName> parents, LinkType type)
     {
         using var kernel = new LinuxKernel(asMacvlan: MacvlanOverride.IsEnabled);
-        return kernel.FindObstacles(parents, isMacvlan);
+        return kernel.FindObstacles(parents, type);
     }
 
     private static async Task<IEnumerable<HealthCondition>> CheckGateways(HostView view)

@@ -23,14 +23,14 @@ internal static class LinkChecks
         HostView view,
         ObservedKernel kernel,
         MachineFiles machine,
-        Func<IReadOnlyCollection<LinkName>, bool, ImmutableArray<ParentObstacle>>? findObstacles = null
+        Func<IReadOnlyCollection<LinkName>, LinkType, ImmutableArray<ParentObstacle>>? findObstacles = null
     )
     {
         var obstacles = view
             .Networks.Values.Where(n => n.Parent is { Made: not ParentKind.Container })
             .DistinctBy(n => n.Parent!.Name)
-            .GroupBy(n => n.Spec!.IsMacvlan, n => n.Parent!.Name)
-            .SelectMany(parents => findObstacles?.Invoke([.. parents], parents.Key) ?? []);
+            .GroupBy(n => n.Spec!.LinkType.Kind)
+            .SelectMany(g => findObstacles?.Invoke([.. g.Select(n => n.Parent!.Name)], g.First().Spec!.LinkType) ?? []);
         return Check(view.Networks.Values, kernel, machine, obstacles.ToDictionary(o => o.Parent));
     }
 
@@ -52,7 +52,7 @@ internal static class LinkChecks
                 ?
                 [
                     .. CheckUsable(
-                        ParentObstacle.Find(link, kernel, networks[0].Spec!.IsMacvlan)
+                        ParentObstacle.Find(link, kernel, networks[0].Spec!.LinkType)
                             ?? obstacles?.GetValueOrDefault(link.Name),
                         networks
                     ),

@@ -99,7 +99,7 @@ internal static class ReturnRouteChecks
         var hasReplyArrived = state.Seen?.HasFlag(Sightings.ReplyIn) == true;
 
         // Only in L3S mode do incoming packets pass the host's firewall. In L3 mode, the container dropped the reply.
-        if (probe.RoundTrip is not null || (hasReplyArrived && state.Mode != IpvlanMode.L3S))
+        if (probe.RoundTrip is not null || (hasReplyArrived && !state.Type.UsesHostHooks))
             return CheckResult.Passed(Check, $"router {router} has a route back to {address} in network {network}");
         if (hasReplyArrived)
         {

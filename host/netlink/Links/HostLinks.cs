@@ -46,7 +46,7 @@ internal sealed class HostLinks(NetlinkConnection connection, ParentModeGuard gu
         var parent = connection.IndexOf(slave.Parent);
         if (parent == 0)
             return Errno.Fault(Errno.ENODEV, command, $"link {slave.Parent} not found");
-        if (!slave.IsMacvlan && guard.Check(slave.Network, slave.Parent, slave.Mode, slave.Flag) is { } conflict)
+        if (guard.Check(slave.Network, slave.Parent, slave.Type) is { } conflict)
             return conflict;
         var failures = connection.Host.Batch(
             (ref writer, sequence) => LinkRequests.CreateRuntimeLink(ref writer, sequence, parent, slave),
@@ -55,7 +55,7 @@ internal sealed class HostLinks(NetlinkConnection connection, ParentModeGuard gu
         if (failures[0] is { Errno: Errno.EEXIST } && failures[1] is null)
             return null; // the link already existed and now has our alias
         return failures[0] is { } failure
-            ? new ParentInspector(connection).Explain(failure.ToFault(command), slave.Parent, slave.IsMacvlan)
+            ? new ParentInspector(connection).Explain(failure.ToFault(command), slave.Parent, slave.Type)
             : failures[1]?.ToFault(command);
     }
 

@@ -83,10 +83,7 @@ internal static class LinkRequests
         BeginCreate(ref writer, sequence, 0, slave.TemporaryName);
         writer.U32(IfLink.IFLA_LINK, (uint)parentIndex);
         writer.U32(IfLink.IFLA_NET_NS_FD, (uint)namespaceFd);
-        if (slave.IsMacvlan)
-            EndMacvlan(ref writer, slave.Flag, slave.Spec.Mac);
-        else
-            EndSlave(ref writer, slave.Mode, slave.Flag);
+        EndSlave(ref writer, slave.Type, slave.Spec.Mac);
     }
 
     /// <summary>Creates a slave in the host namespace and leaves it down.</summary>
@@ -96,10 +93,7 @@ internal static class LinkRequests
         writer.U32(IfLink.IFLA_LINK, (uint)parentIndex);
         if (slave.Mtu is { } mtu)
             writer.U32(IfLink.IFLA_MTU, (uint)mtu);
-        if (slave.IsMacvlan)
-            EndMacvlan(ref writer, slave.Flag, slave.Mac);
-        else
-            EndSlave(ref writer, slave.Mode, slave.Flag);
+        EndSlave(ref writer, slave.Type, slave.Mac);
     }
 
     public static void CreateNatLink(
@@ -112,7 +106,7 @@ internal static class LinkRequests
     {
         BeginCreate(ref writer, sequence, index, op.Name);
         writer.U32(IfLink.IFLA_LINK, (uint)parentIndex);
-        EndSlave(ref writer, op.Mode, op.Flag);
+        EndSlave(ref writer, op.Type, mac: null);
     }
 
     /// <summary>Lets the host route packets from 127.0.0.0/8 through a link.</summary>
@@ -135,25 +129,6 @@ internal static class LinkRequests
         Begin(ref writer, Rtnetlink.RTM_SETLINK, 0, sequence, Header(0));
         writer.Text(IfLink.IFLA_IFNAME, name.Value);
         writer.Text(IfLink.IFLA_IFALIAS, alias);
-        writer.End();
-    }
-
-    private static void EndMacvlan(ref NetlinkWriter writer, IpvlanFlag flag, string? mac)
-    {
-        if (mac is not null)
-            writer.Bytes(IfLink.IFLA_ADDRESS, MacAddresses.ToBytes(mac));
-        var mode = flag switch
-        {
-            IpvlanFlag.Private => IfLink.MACVLAN_MODE_PRIVATE,
-            IpvlanFlag.Vepa => IfLink.MACVLAN_MODE_VEPA,
-            _ => IfLink.MACVLAN_MODE_BRIDGE,
-        };
-        var info = writer.Open(IfLink.IFLA_LINKINFO);
-        writer.Bytes(IfLink.IFLA_INFO_KIND, "macvlan"u8);
-        var data = writer.Open(IfLink.IFLA_INFO_DATA);
-        writer.U32(IfLink.IFLA_MACVLAN_MODE, mode);
-        writer.Close(data);
-        writer.Close(info);
         writer.End();
     }
 
@@ -249,17 +224,37 @@ internal static class LinkRequests
         writer.Close(families);
     }
 
-    private static void EndSlave(ref NetlinkWriter writer, IpvlanMode mode, IpvlanFlag flag)
+    /// <param name="mac">The link's own MAC address, or null.</param>
+    private static void EndSlave(ref NetlinkWriter writer, LinkType type, string? mac)
     {
+        if (mac is not null && !type.SharesParentMac)
+            writer.Bytes(IfLink.IFLA_ADDRESS, MacAddresses.ToBytes(mac));
         var info = writer.Open(IfLink.IFLA_LINKINFO);
-        writer.Bytes(IfLink.IFLA_INFO_KIND, "ipvlan"u8);
+        writer.Bytes(IfLink.IFLA_INFO_KIND, type is LinkType.Macvlan ? "macvlan"u8 : "ipvlan"u8);
         var data = writer.Open(IfLink.IFLA_INFO_DATA);
-        writer.U16(IfLink.IFLA_IPVLAN_MODE, EncodeMode(mode));
-        writer.U16(IfLink.IFLA_IPVLAN_FLAGS, EncodeFlag(flag));
+        switch (type)
+        {
+            case LinkType.Ipvlan(var mode, var flag):
+                writer.U16(IfLink.IFLA_IPVLAN_MODE, EncodeMode(mode));
+                writer.U16(IfLink.IFLA_IPVLAN_FLAGS, EncodeFlag(flag));
+                break;
+            case LinkType.Macvlan(var mode):
+                writer.U32(IfLink.IFLA_MACVLAN_MODE, EncodeMode(mode));
+                break;
+        }
+
         writer.Close(data);
         writer.Close(info);
         writer.End();
     }
+
+    private static uint EncodeMode(MacvlanMode mode) =>
+        mode switch
+        {
+            MacvlanMode.Private => IfLink.MACVLAN_MODE_PRIVATE,
+            MacvlanMode.Vepa => IfLink.MACVLAN_MODE_VEPA,
+            _ => IfLink.MACVLAN_MODE_BRIDGE,
+        };
 
     private static ushort EncodeMode(IpvlanMode mode) =>
         mode switch

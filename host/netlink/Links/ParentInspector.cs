@@ -7,7 +7,7 @@ internal sealed class ParentInspector(NetlinkConnection connection)
     private readonly Dictionary<LinkName, ParentObstacle?> _obstacles = [];
 
     /// <summary>Returns one link per host parent that excludes ours. Searches the namespaces once.</summary>
-    public List<ParentObstacle> FindCompetingLinks(IEnumerable<ObservedLink> parents, bool isMacvlan)
+    public List<ParentObstacle> FindCompetingLinks(IEnumerable<ObservedLink> parents, LinkType type)
     {
         var names = parents.DistinctBy(p => p.Index).ToDictionary(p => p.Index, p => p.Name);
         if (names.Count == 0)
@@ -15,8 +15,8 @@ internal sealed class ParentInspector(NetlinkConnection connection)
         return
         [
             .. new UpperLinks(connection)
-                .Find(l => names.ContainsKey(l.ParentIndex) && ParentObstacle.Excludes(l, isMacvlan))
-                .Select(l => ParentObstacle.UsedBy(names[l.Link.ParentIndex], l.Link, l.Namespace?.Path, isMacvlan))
+                .Find(l => names.ContainsKey(l.ParentIndex) && ParentObstacle.Excludes(l, type))
+                .Select(l => ParentObstacle.UsedBy(names[l.Link.ParentIndex], l.Link, l.Namespace?.Path, type))
                 .DistinctBy(o => o.Parent)
                 .Take(names.Count),
         ];
@@ -24,23 +24,18 @@ internal sealed class ParentInspector(NetlinkConnection connection)
 
     /// <summary>Replaces the fault of a failed link creation with its cause, if the parent is the cause.</summary>
     /// <param name="sandbox">A socket in the container that has the parent, or null if the host has it.</param>
-    public KernelFault Explain(
-        KernelFault fault,
-        LinkName parent,
-        bool isMacvlan = false,
-        NetlinkSocket? sandbox = null
-    )
+    public KernelFault Explain(KernelFault fault, LinkName parent, LinkType type, NetlinkSocket? sandbox = null)
     {
         if (fault.Errno is not (Errno.EBUSY or Errno.EINVAL))
             return fault;
         if (!_obstacles.TryGetValue(parent, out var obstacle))
-            _obstacles[parent] = obstacle = FindObstacle(parent, isMacvlan, sandbox);
+            _obstacles[parent] = obstacle = FindObstacle(parent, type, sandbox);
         if (fault.Errno == Errno.EBUSY)
-            obstacle ??= ParentObstacle.Unidentified(parent, isMacvlan);
+            obstacle ??= ParentObstacle.Unidentified(parent, type);
         return obstacle is null ? fault : fault with { Text = obstacle.ToRefusal().Text };
     }
 
-    private ParentObstacle? FindObstacle(LinkName name, bool isMacvlan, NetlinkSocket? sandbox)
+    private ParentObstacle? FindObstacle(LinkName name, LinkType type, NetlinkSocket? sandbox)
     {
         try
         {
@@ -48,8 +43,8 @@ internal sealed class ParentInspector(NetlinkConnection connection)
             if (links.Find(l => l.Link.Name == name)?.Link is not { } parent)
                 return null;
             var local = links.Where(l => l.ParentNamespace is null).Select(l => l.Link);
-            return ParentObstacle.Find(parent, new([.. local], [], [], []), isMacvlan)
-                ?? (sandbox is null ? FindCompetingLinks([parent], isMacvlan).FirstOrDefault() : null);
+            return ParentObstacle.Find(parent, new([.. local], [], [], []), type)
+                ?? (sandbox is null ? FindCompetingLinks([parent], type).FirstOrDefault() : null);
         }
         catch (IOException)
         {

@@ -1,4 +1,3 @@
-using IpvlanActors.Domain.Networks;
 using IpvlanActors.Netlink.Namespaces;
 
 namespace IpvlanActors.Netlink.Links;
@@ -23,15 +22,15 @@ internal sealed class ParentModeGuard(NetlinkConnection connection)
     /// Returns why a network's link must not be created on a host link, or null if it may. An isolated network's own
     /// dummy link is not checked.
     /// </summary>
-    public KernelFault? Check(NetworkId network, LinkName parent, IpvlanMode mode, IpvlanFlag flag) =>
-        parent == Ownership.DummyName(network)
+    public KernelFault? Check(NetworkId network, LinkName parent, LinkType type) =>
+        type.SharedMode is not { } mode || parent == Ownership.DummyName(network)
             ? null
-            : FindConflict(connection.IndexOf(parent), mode, flag)?.ToFault(parent, mode, flag);
+            : FindConflict(connection.IndexOf(parent), mode)?.ToFault(parent, mode);
 
     /// <summary>Returns a conflicting link on a parent in the host's namespace, or null if there is none.</summary>
-    public ForeignLink? FindConflict(int parentIndex, IpvlanMode mode, IpvlanFlag flag)
+    public ForeignLink? FindConflict(int parentIndex, LinkType.Ipvlan mode)
     {
-        if (ReadWitness(parentIndex) is { } known && (known.Mode, known.Flag) == (mode, flag))
+        if (ReadWitness(parentIndex)?.SharedMode == mode)
             return null;
         Searches++;
         _witnesses.Remove(parentIndex);
@@ -39,7 +38,7 @@ internal sealed class ParentModeGuard(NetlinkConnection connection)
             _witnesses.Clear();
         foreach (var (link, netns) in FindLinks([parentIndex]))
         {
-            if ((link.Mode, link.Flag) == (mode, flag))
+            if (link.SharedMode == mode)
             {
                 Remember(link, netns);
                 return null;
@@ -58,11 +57,12 @@ internal sealed class ParentModeGuard(NetlinkConnection connection)
 
     /// <summary>Checks a parent inside a container. Only that container is searched.</summary>
     public static KernelFault? CheckInSandbox(NetlinkSocket socket, int parentIndex, Slave slave) =>
-        GetLinks(socket, [parentIndex])
-            .Where(l => l.ParentNamespace is null && IsForeign(l.Link))
-            .Where(l => (l.Link.Mode, l.Link.Flag) != (slave.Mode, slave.Flag))
-            .Select(l => ToForeignLink(l.Link, slave.Sandbox.Path).ToFault(slave.Parent, slave.Mode, slave.Flag))
-            .FirstOrDefault();
+        slave.Type.SharedMode is not { } mode
+            ? null
+            : GetLinks(socket, [parentIndex])
+                .Where(l => l.ParentNamespace is null && IsForeign(l.Link) && l.Link.SharedMode != mode)
+                .Select(l => ToForeignLink(l.Link, slave.Sandbox.Path).ToFault(slave.Parent, mode))
+                .FirstOrDefault();
 
     /// <summary>Returns whether an ipvlan link that an earlier check found on the parent still exists.</summary>
     public bool HasWitness(int parentIndex) => ReadWitness(parentIndex) is { Mode: not null };
@@ -98,8 +98,7 @@ internal sealed class ParentModeGuard(NetlinkConnection connection)
     private static bool IsForeign(ObservedLink link) =>
         !Ownership.IsOurAlias(link.Alias) && !Ownership.IsTemporaryName(link.Name.Value);
 
-    private static ForeignLink ToForeignLink(ObservedLink link, string? path) =>
-        new(link.Name, path, link.Mode!.Value, link.Flag ?? IpvlanFlag.Bridge);
+    private static ForeignLink ToForeignLink(ObservedLink link, string? path) => new(link.Name, path, link.SharedMode!);
 
     /// <param name="Nsid">The ID of the link's namespace, or null if the link is on the host.</param>
     private sealed record Witness(int? Nsid, int Index, string Alias)

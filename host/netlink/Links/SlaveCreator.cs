@@ -94,13 +94,11 @@ internal sealed class SlaveCreator(NetlinkConnection connection, ParentModeGuard
     /// <param name="accepted">The links of this batch that have passed. Each parent is checked once.</param>
     private KernelFault? CheckMode(Slave slave, int parent, NetlinkSocket socket, List<PendingSlave> accepted)
     {
-        if (slave.IsMacvlan)
-            return null;
         if (slave.IsParentInSandbox)
             return ParentModeGuard.CheckInSandbox(socket, parent, slave);
         return accepted.Exists(c => c.ParentIndex == parent && !c.Slave.IsParentInSandbox)
             ? null
-            : guard.Check(slave.Network, slave.Parent, slave.Mode, slave.Flag);
+            : guard.Check(slave.Network, slave.Parent, slave.Type);
     }
 
     private static void Create(ref Wire.NetlinkWriter writer, uint sequence, in PendingSlave creation) =>
@@ -119,7 +117,7 @@ internal sealed class SlaveCreator(NetlinkConnection connection, ParentModeGuard
         }
 
         var fault = createFailure?.ToFault(KernelText.AddSlave(slave));
-        if (fault is { Errno: Errno.EOPNOTSUPP } && !slave.IsMacvlan)
+        if (fault is { Errno: Errno.EOPNOTSUPP } && slave.Type is LinkType.Ipvlan)
         {
             return fault with { SuggestedFix = "Run 'modprobe ipvlan', or use an L2 network with '-o link=macvlan'." };
         }
@@ -127,7 +125,7 @@ internal sealed class SlaveCreator(NetlinkConnection connection, ParentModeGuard
         if (createFailure is { IsReplyLost: false })
         {
             var socket = slave.IsParentInSandbox ? creation.Socket : null;
-            return inspector.Explain(fault!, slave.Parent, slave.IsMacvlan, socket);
+            return inspector.Explain(fault!, slave.Parent, slave.Type, socket);
         }
 
         fault ??= Configure(creation);

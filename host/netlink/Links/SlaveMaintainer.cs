@@ -214,7 +214,7 @@ internal sealed class SlaveMaintainer(NetlinkConnection connection)
             link.Name == slave.Name ? null : slave.Name,
             link.Alias == slave.Alias ? null : slave.Alias,
             slave.Mtu is { } mtu && mtu != link.Mtu ? mtu : null,
-            ArpNotify: link.Alias != slave.Alias && slave.HasNeighbours,
+            ArpNotify: link.Alias != slave.Alias && slave.Type.HasNeighbours,
             Mac: link.Mac == slave.Spec.Mac ? null : slave.Spec.Mac
         ); // A missing alias means that the link's creation was interrupted.
         if (change == default)

@@ -16,8 +16,9 @@ internal sealed class SlaveSteps(Slave slave, int index, NetlinkSocket socket)
     /// <param name="addresses">The addresses that the link does not have yet.</param>
     public void ConfigureNewLink(IEnumerable<InterfaceAddress> addresses)
     {
-        var change = new LinkChange(slave.Name, slave.Alias, slave.Mtu, ArpNotify: slave.HasNeighbours);
-        Change(change with { ArpFilter = slave.IsMacvlan && slave.Sandbox.IsHost }, KernelText.MarkSlave(slave));
+        var change = new LinkChange(slave.Name, slave.Alias, slave.Mtu, ArpNotify: slave.Type.HasNeighbours);
+        var needsArpFilter = slave.Sandbox.IsHost && !slave.Type.SharesParentMac;
+        Change(change with { ArpFilter = needsArpFilter }, KernelText.MarkSlave(slave));
         LoopbackUp();
         ApplyBandwidthLimits();
         AddDiscardRoutes();

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Netlink.Links;
 using IpvlanActors.Netlink.Occupancy;
@@ -7,8 +6,8 @@ using static Tmds.Linux.LibC;
 namespace IpvlanActors.Netlink.Namespaces;
 
 /// <summary>
-/// Detects supported link types. A dedicated thread creates a dummy, a VLAN and an ipvlan link in a private namespace,
-/// which is destroyed when the thread exits.
+/// Detects supported link types. A dedicated thread creates a link of each type in a private namespace, which is
+/// destroyed when the thread exits.
 /// </summary>
 internal static class KernelProbe
 {
@@ -18,11 +17,10 @@ internal static class KernelProbe
 
     private static readonly LinkName Dummy = LinkName.Parse("probe0");
     private static readonly NetworkId Network = NetworkId.Parse(new string('0', 32));
-    private static readonly EndpointId Endpoint = EndpointId.Parse(new string('0', 32));
 
     public static KernelFeatures Run()
     {
-        KernelFeatures features = new(false, false, false, []);
+        var features = KernelFeatures.Complete;
         var thread = new Thread(() => features = ProbeInNewNamespace()) { IsBackground = true, Name = "netlink-probe" };
         thread.Start();
         thread.Join();
@@ -46,13 +44,12 @@ internal static class KernelProbe
                     ? " Run as root, or with CAP_NET_ADMIN and CAP_SYS_ADMIN."
                     : "";
             var problem = $"Failed to detect kernel features: {e.Fault.Text}.{hint}";
-            return new(false, false, false, [problem]) { MacvlanProblem = problem };
+            return new(problem, problem, problem, problem);
         }
     }
 
     private static KernelFeatures ProbeLinkTypes(NetworkNamespace netns, NetlinkSocket socket)
     {
-        var problems = ImmutableArray.CreateBuilder<string>();
         var dummy = socket.Execute((ref writer, sequence) => LinkRequests.CreateDummy(ref writer, sequence, 0, Dummy));
         // The dummy link is the parent of the VLAN and ipvlan test links. If it could not be created, use parent index
         // 0: the resulting errno still shows whether the kernel supports each link type.
@@ -62,83 +59,39 @@ internal static class KernelProbe
             (ref writer, sequence) =>
                 LinkRequests.CreateVlan(ref writer, sequence, 0, parent, (LinkName.Parse("probe0.1"), id))
         );
-        var slave = CreateProbeSlave(netns);
-        var ipvlan = socket.Execute(
-            (ref writer, sequence) => LinkRequests.CreateSlave(ref writer, sequence, parent, netns.Fd, slave)
-        );
-
-        // The dummy link cannot be the parent of both types.
-        var macvlan = socket.Execute(
-            (ref writer, sequence) =>
-                LinkRequests.CreateSlave(
-                    ref writer,
-                    sequence,
-                    0,
-                    netns.Fd,
-                    slave with
-                    {
-                        IsMacvlan = true,
-                        Endpoint = EndpointId.Parse(new string('1', 32)),
-                    }
-                )
-        );
-        var lacking = ImmutableArray.CreateBuilder<string>();
-        var consequence = CheckSupport(
-            macvlan,
-            0,
-            "macvlan",
-            "macvlan",
-            "networks with link=macvlan do not work",
-            lacking
-        )
+        var ipvlan = CreateSlave('0', new LinkType.Ipvlan(IpvlanMode.L3, IpvlanFlag.Bridge), parent);
+        var macvlan = CreateSlave('1', new LinkType.Macvlan(MacvlanMode.Bridge), 0); // The types cannot share a parent.
+        var macvlanProblem = GetProblem(macvlan, 0, "macvlan", "macvlan", "networks with link=macvlan do not work");
+        var consequence = macvlanProblem is null
             ? "containers can be connected only to networks with '-o link=macvlan'"
             : "containers cannot be connected";
         return new(
-            CheckSupport(ipvlan, parent, "ipvlan", "ipvlan", consequence, problems),
-            CheckSupport(vlan, parent, "802.1q", "8021q", "VLAN parents such as eth0.10 cannot be created", problems),
-            CheckSupport(dummy, 1, "dummy", "dummy", "internal and parentless networks cannot be created", problems),
-            problems.ToImmutable()
-        )
+            GetProblem(ipvlan, parent, "ipvlan", "ipvlan", consequence),
+            macvlanProblem,
+            GetProblem(vlan, parent, "802.1q", "8021q", "VLAN parents such as eth0.10 cannot be created"),
+            GetProblem(dummy, 1, "dummy", "dummy", "internal and parentless networks cannot be created")
+        );
+
+        NetlinkFailure? CreateSlave(char digit, LinkType type, int parentIndex)
         {
-            MacvlanProblem = lacking.FirstOrDefault(),
-        };
+            var endpoint = EndpointId.Parse(new string(digit, 32));
+            Slave slave = new(Network, endpoint, netns.Identity, LinkName.Parse("probe1"), Dummy, type, null, [], []);
+            return socket.Execute(
+                (ref writer, sequence) => LinkRequests.CreateSlave(ref writer, sequence, parentIndex, netns.Fd, slave)
+            );
+        }
     }
 
-    private static bool CheckSupport(
+    private static string? GetProblem(
         NetlinkFailure? failure,
         int parent,
         string kind,
         string module,
-        string consequence,
-        ImmutableArray<string>.Builder problems
-    )
-    {
-        if (
-            failure is not { } error
-            || (parent == 0 && Errno.Classify(error.Errno) is not (FaultClass.Unsupported or FaultClass.NotPermitted))
-        )
-        {
-            return true;
-        }
-
-        problems.Add(
-            $"This kernel has no {kind} support ({error.ToFault(module).Text}), so {consequence}. Run 'modprobe "
+        string consequence
+    ) =>
+        failure is { } error
+        && (parent != 0 || Errno.Classify(error.Errno) is FaultClass.Unsupported or FaultClass.NotPermitted)
+            ? $"This kernel has no {kind} support ({error.ToFault(module).Text}), so {consequence}. Run 'modprobe "
                 + $"{module}'. {CloudKernelHint}."
-        );
-        return false;
-    }
-
-    private static Slave CreateProbeSlave(NetworkNamespace netns) =>
-        new(
-            Network,
-            Endpoint,
-            netns.Identity,
-            LinkName.Parse("probe1"),
-            Dummy,
-            IpvlanMode.L3,
-            IpvlanFlag.Bridge,
-            null,
-            [],
-            []
-        );
+            : null;
 }

@@ -16,7 +16,7 @@ internal sealed class NatLink(NetlinkConnection connection, HostLinks links, Par
         var existing = KernelTables.FindLink(connection.Host, op.Name)?.Link;
         var index = existing?.Index ?? HostLinks.NewIndex();
         if (existing?.Alias != CreateNatLink.Alias && Add(op, parent, index) is { } fault)
-            return new ParentInspector(connection).Explain(fault, op.Parent);
+            return new ParentInspector(connection).Explain(fault, op.Parent, op.Type);
 
         // The link needs IPv6 for its routes. Errors are ignored, because the kernel may lack IPv6.
         connection.Host.Execute(
@@ -31,8 +31,8 @@ internal sealed class NatLink(NetlinkConnection connection, HostLinks links, Par
 
     private KernelFault? Add(CreateNatLink op, int parent, int index)
     {
-        if (guard.FindConflict(parent, op.Mode, op.Flag) is { } conflict)
-            return conflict.ToFault(op.Parent, op.Mode, op.Flag);
+        if (guard.FindConflict(parent, op.Type) is { } conflict)
+            return conflict.ToFault(op.Parent, op.Type);
         if (connection.IndexOf(op.Name) != 0)
             return Errno.Fault(Errno.EEXIST, op.ToString(), "another program owns a link with this name");
         return links.Create(

@@ -118,8 +118,7 @@ public sealed class PathInspector : IPathInspector
         return known with
         {
             Netns = container.Namespace.Path,
-            Mode = link.Mode ?? known.Mode,
-            Flag = link.Flag ?? known.Flag,
+            Type = link.SharedMode ?? known.Type,
             Link = ToLinkInfo(link),
             HasAddress = hasAddress,
             Parent = ToLinkInfo(parent),

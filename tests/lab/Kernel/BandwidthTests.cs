@@ -121,7 +121,7 @@ public sealed class BandwidthTests : IDisposable
         var sandbox = _host.AddSandbox(endpoint.ToString());
         var slave = KernelHost.Slave(endpoint, sandbox, address) with
         {
-            Mode = mode,
+            Type = new LinkType.Ipvlan(mode, IpvlanFlag.Bridge),
             Spec = new() { Bandwidth = limits },
         };
         _host.ApplyChecked(new PlugSlave(mode == IpvlanMode.L2 ? slave with { Routes = [] } : slave));

@@ -19,7 +19,7 @@ public sealed class ForeignLinkTests : IDisposable
     {
         var (other, web) = (_host.AddSandbox("other"), _host.AddSandbox("web"));
         var slave = KernelHost.Slave('b', web, "10.1.0.2/16");
-        var forDocker = new RuntimeLink(slave.Network, slave.Endpoint, slave.Parent, slave.Mode, slave.Flag, null);
+        var forDocker = new RuntimeLink(slave.Network, slave.Endpoint, slave.Parent, slave.Type, null);
         foreach (var mode in new[] { "l2 bridge", "l3 private" })
         {
             AddForeignLink("eth0", other, mode);
@@ -62,7 +62,7 @@ public sealed class ForeignLinkTests : IDisposable
         AddForeignLink("spare", _host.AddSandbox("other"), "l2");
         _host.Ip("link add link eth0 name local type ipvlan mode l3");
         _host.ApplyChecked(Plug('b', 2));
-        var conflict = _host.Kernel.FindModeConflict(KernelHost.Eth0, IpvlanMode.L2, IpvlanFlag.Bridge);
+        var conflict = _host.Kernel.FindModeConflict(KernelHost.Eth0, new(IpvlanMode.L2, IpvlanFlag.Bridge));
         Assert.Equal(("local", null), (conflict?.Name.Value, conflict?.Namespace));
     }
 
@@ -83,7 +83,8 @@ public sealed class ForeignLinkTests : IDisposable
         Assert.Null(Check());
         Assert.Equal(2, guard.Searches);
 
-        KernelFault? Check() => guard.Check(KernelHost.Network, KernelHost.Eth0, IpvlanMode.L3, IpvlanFlag.Bridge);
+        KernelFault? Check() =>
+            guard.Check(KernelHost.Network, KernelHost.Eth0, new LinkType.Ipvlan(IpvlanMode.L3, IpvlanFlag.Bridge));
     }
 
     [KernelFact(Needs.Ipvlan | Needs.Vlan)]
@@ -110,14 +111,14 @@ public sealed class ForeignLinkTests : IDisposable
     {
         var (other, plug) = (_host.AddSandbox("other"), Plug('b', 2));
         var slave = plug.Slave;
-        var forDocker = new RuntimeLink(slave.Network, slave.Endpoint, slave.Parent, slave.Mode, slave.Flag, null);
+        var forDocker = new RuntimeLink(slave.Network, slave.Endpoint, slave.Parent, slave.Type, null);
         _host.Ip($"link add mv0 link eth0 netns {KernelText.GetNamespaceName(other)} type macvlan");
         _host.Ip("tuntap add tun0 mode tun");
 
         AssertCause(new CreateRuntimeLink(forDocker), $"macvlan interface mv0 in {other.Path}");
         AssertCause(new PlugSlave(slave with { Parent = LinkName.Parse("tun0") }), "not an Ethernet interface");
         using var substitute = KernelHost.RunInNamespace(_host.Path, () => new LinuxKernel(asMacvlan: true));
-        Assert.Empty(substitute.FindObstacles([KernelHost.Eth0]));
+        Assert.Empty(substitute.FindObstacles([KernelHost.Eth0], LinkType.Default));
         Assert.Null(substitute.Apply([plug])[0]);
 
         // The search skips macvlan links that have ipvland's alias, as it does those in invisible namespaces.

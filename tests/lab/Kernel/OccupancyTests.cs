@@ -42,7 +42,10 @@ public sealed class OccupancyTests
         using var localKernel = KernelHost.RunInNamespace(underlay.Hosts[0].Path, () => new LinuxKernel());
         using var remoteKernel = KernelHost.RunInNamespace(underlay.Hosts[1].Path, () => new LinuxKernel());
         var sandbox = remoteKernel.ResolveSandbox(container.Path).Sandbox!;
-        var slave = KernelHost.Slave('b', sandbox, "10.1.0.2/16", "2001:db8::2/64") with { Mode = mode };
+        var slave = KernelHost.Slave('b', sandbox, "10.1.0.2/16", "2001:db8::2/64") with
+        {
+            Type = new LinkType.Ipvlan(mode, IpvlanFlag.Bridge),
+        };
         if (mode == IpvlanMode.L2)
             slave = slave with { Routes = [] };
         Assert.Null(remoteKernel.Apply([new PlugSlave(slave)])[0]?.Text);

@@ -1,6 +1,5 @@
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Kernel;
-using IpvlanActors.Domain.Networks;
 using Xunit;
 
 namespace IpvlanActors.Tests.Lab.Kernel;
@@ -50,7 +49,7 @@ public sealed class RepairTests : IDisposable
     public void Repair_enables_address_announcements_on_a_partially_created_slave()
     {
         var web = _host.AddSandbox("web");
-        var slave = KernelHost.Slave('b', web, "10.1.0.2/16", "2001:db8:1::2/64") with { Mode = IpvlanMode.L2 };
+        var slave = KernelHost.Slave('b', web, "10.1.0.2/16", "2001:db8:1::2/64") with { Type = LinkType.Default };
         _host.Ip(
             $"link add link eth0 name {slave.TemporaryName} netns {KernelText.GetNamespaceName(web)} "
                 + "type ipvlan mode l2"

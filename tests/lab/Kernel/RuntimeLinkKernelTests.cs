@@ -22,8 +22,7 @@ public sealed class RuntimeLinkKernelTests : IDisposable
             KernelHost.Network,
             EndpointId.Parse(new('e', 32)),
             KernelHost.Eth0,
-            IpvlanMode.L3,
-            IpvlanFlag.Bridge,
+            new LinkType.Ipvlan(IpvlanMode.L3, IpvlanFlag.Bridge),
             1400
         );
         _host.ApplyChecked(new CreateRuntimeLink(slave));
@@ -50,8 +49,7 @@ public sealed class RuntimeLinkKernelTests : IDisposable
             KernelHost.Network,
             EndpointId.Parse(new('e', 32)),
             LinkName.Parse("nope"),
-            IpvlanMode.L2,
-            IpvlanFlag.Bridge,
+            new LinkType.Ipvlan(IpvlanMode.L2, IpvlanFlag.Bridge),
             null
         );
         Assert.Equal(FaultClass.NotFound, _host.Apply(new CreateRuntimeLink(slave))!.Class);

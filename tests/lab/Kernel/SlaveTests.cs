@@ -46,14 +46,17 @@ public sealed class SlaveTests : IDisposable
     public void Observed_slave_matches_the_requested_configuration()
     {
         var web = _host.AddSandbox("web");
-        var slave = KernelHost.Slave('b', web, V4, V6) with { Mode = IpvlanMode.L3S, Flag = IpvlanFlag.Private };
+        var slave = KernelHost.Slave('b', web, V4, V6) with
+        {
+            Type = new LinkType.Ipvlan(IpvlanMode.L3S, IpvlanFlag.Private),
+        };
         _host.ApplyChecked(new PlugSlave(slave));
         var observed = Assert.Single(Assert.Single(_host.Kernel.Observe([web]).Sandboxes).Slaves);
         Assert.Equal(
             (slave.Name, "ipvlan", slave.Alias, true),
             (observed.Link.Name, observed.Link.Kind, observed.Link.Alias, observed.Link.Up)
         );
-        Assert.Equal((slave.Mode, slave.Flag, true), (observed.Link.Mode, observed.Link.Flag, observed.Ipv6));
+        Assert.Equal((slave.Type.SharedMode, true), (observed.Link.SharedMode, observed.Ipv6));
         Assert.Equal(_host.Kernel.Observe([]).Link(KernelHost.Eth0)!.Index, observed.Link.ParentIndex);
         Assert.Equal(slave.Addresses.Order(AddressComparer), observed.Addresses.Order(AddressComparer));
         Assert.Equal(slave.Routes.Select(r => r.ToString()).Order(), observed.Routes.Select(r => r.ToString()).Order());
@@ -114,12 +117,12 @@ public sealed class SlaveTests : IDisposable
         var (web, other) = (_host.AddSandbox("web"), _host.AddSandbox("one"));
         var slave = KernelHost.Slave('b', web, V4) with
         {
-            Mode = IpvlanMode.L2,
+            Type = LinkType.Default,
             Routes = [Route.Default(IpFamily.V4, Ip.Parse("10.1.0.1"), KernelHost.Eth0)],
         };
         _host.ApplyChecked(
             new PlugSlave(slave),
-            new PlugSlave(KernelHost.Slave('c', other, "10.1.0.8/31") with { Mode = IpvlanMode.L2, Routes = [] })
+            new PlugSlave(KernelHost.Slave('c', other, "10.1.0.8/31") with { Type = LinkType.Default, Routes = [] })
         );
         Assert.Contains("default via 10.1.0.1 dev eth0", _host.Ip("route show", web), StringComparison.Ordinal);
         Assert.DoesNotContain("brd 10.", _host.Ip("-4 addr show dev eth0", other), StringComparison.Ordinal);
@@ -131,7 +134,7 @@ public sealed class SlaveTests : IDisposable
         var web = _host.AddSandbox("web");
         var slave = KernelHost.Slave('b', web, "192.0.2.8/32", "2001:db8::2/64") with
         {
-            Mode = IpvlanMode.L2,
+            Type = LinkType.Default,
             Routes =
             [
                 Route.Default(IpFamily.V4, Ip.Parse("198.51.100.1"), KernelHost.Eth0) with
@@ -181,7 +184,7 @@ public sealed class SlaveTests : IDisposable
             _host.Ip($"neigh replace {address} lladdr {StaleMac} dev peer0 nud stale", lan);
 
         _host.ApplyChecked(
-            new PlugSlave(KernelHost.Slave('b', web, V4, V6) with { Mode = IpvlanMode.L2, Routes = [] })
+            new PlugSlave(KernelHost.Slave('b', web, V4, V6) with { Type = LinkType.Default, Routes = [] })
         );
         var mac = _host.Link("eth0").GetProperty("address").GetString();
         foreach (var address in addresses)

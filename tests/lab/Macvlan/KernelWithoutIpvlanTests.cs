@@ -33,7 +33,7 @@ public sealed class KernelWithoutIpvlanTests
         public OnlyMacvlanFactAttribute() =>
             Skip = Requires.GetSkipReason(Needs.Root)
                 ?? (
-                    KernelProbe.Run() is { Ipvlan: false, MacvlanProblem: null }
+                    KernelProbe.Run() is { IpvlanProblem: not null, MacvlanProblem: null }
                         ? null
                         : "needs a kernel with macvlan, but no ipvlan"
                 );

@@ -119,8 +119,7 @@ internal sealed class KernelHost : IDisposable
             sandbox,
             Eth0,
             Eth0,
-            IpvlanMode.L3,
-            IpvlanFlag.Bridge,
+            new LinkType.Ipvlan(IpvlanMode.L3, IpvlanFlag.Bridge),
             null,
             [.. parsed],
             [.. parsed.Select(a => Route.Default(a.Address.Family, null, Eth0))]

@@ -49,9 +49,9 @@ public static class Requires
             return "needs root";
         var (available, required) = (Features.Value, needs);
         var missing =
-            (required.HasFlag(Needs.Ipvlan) && !available.Ipvlan)
-            || (required.HasFlag(Needs.Vlan) && !available.Vlan)
-            || (required.HasFlag(Needs.Dummy) && !available.Dummy);
+            (required.HasFlag(Needs.Ipvlan) && available.IpvlanProblem is not null)
+            || (required.HasFlag(Needs.Vlan) && available.VlanProblem is not null)
+            || (required.HasFlag(Needs.Dummy) && available.DummyProblem is not null);
         return missing ? $"needs a kernel with {required}: {string.Join(" ", available.Problems)}"
             : required.HasFlag(Needs.Tunnels) && !CanTunnel.Value ? "needs a kernel with cls_flower and act_tunnel_key"
             : required.HasFlag(Needs.BpfFilters) && !HasBpfFilters.Value ? "needs a kernel with cls_bpf"

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Journal.Inspection;
 using Xunit;
 
@@ -161,17 +162,15 @@ public sealed class OperationTests : IAsyncLifetime
     [Fact]
     public async Task STATUS_fails_until_the_kernel_supports_ipvlan()
     {
-        _cni.Host.Kernel.Features = new(
-            Ipvlan: false,
-            Vlan: true,
-            Dummy: true,
-            ["This kernel has no ipvlan links: try `modprobe ipvlan`."]
-        );
+        _cni.Host.Kernel.Features = KernelFeatures.Complete with
+        {
+            IpvlanProblem = "This kernel has no ipvlan links: try `modprobe ipvlan`.",
+        };
         var (code, text) = (await _cni.Run("STATUS", _cni.Conf())).Error();
         Assert.Equal(50, code);
         Assert.Contains("modprobe ipvlan", text, StringComparison.Ordinal);
 
-        _cni.Host.Kernel.Features = new(true, true, true, []);
+        _cni.Host.Kernel.Features = KernelFeatures.Complete;
         Assert.Equal(Success, await _cni.Run("STATUS", _cni.Conf()));
     }
 

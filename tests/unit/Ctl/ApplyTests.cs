@@ -273,6 +273,18 @@ public sealed class ApplyTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Macvlan_driver_creates_a_macvlan_network_unless_an_option_contradicts_it()
+    {
+        const string Compose = "services: {web: }\nnetworks: {lan: {driver: macvlan, driver_opts: {parent: eth0}}}";
+        var refused = await Apply(Compose.Replace("eth0", "eth0, link: ipvlan", StringComparison.Ordinal));
+        Assert.Contains("driver macvlan conflicts with link: ipvlan", refused.Error, StringComparison.Ordinal);
+        Assert.Empty(Names);
+
+        Assert.Equal(0, (await Apply(Compose)).Code);
+        Assert.Equal("macvlan", Assert.Single(Node.View.Networks.Values).Spec!.LinkType.Kind);
+    }
+
+    [Fact]
     public async Task Skipped_network_is_not_pruned()
     {
         await Apply("networks: {a: , b: }");

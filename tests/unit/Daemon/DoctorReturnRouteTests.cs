@@ -1,6 +1,7 @@
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Endpoints;
+using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Reconciling;
 using IpvlanActors.Domain.Tracing;
@@ -60,8 +61,18 @@ public sealed class DoctorReturnRouteTests : DoctorTestBase
     public void Lost_reply_is_attributed_to_the_host_firewall_only_in_L3S_mode()
     {
         var lost = Unanswered with { Seen = Sightings.RequestOut | Sightings.ReplyIn };
-        AssertFinding(Evaluate(lost with { Mode = IpvlanMode.L3S }), "firewall", "warning", "input rules");
-        AssertFinding(Evaluate(lost with { Mode = IpvlanMode.L3 }), "return-route", "ok", "has a route back");
+        AssertFinding(
+            Evaluate(lost with { Type = new LinkType.Ipvlan(IpvlanMode.L3S, IpvlanFlag.Bridge) }),
+            "firewall",
+            "warning",
+            "input rules"
+        );
+        AssertFinding(
+            Evaluate(lost with { Type = new LinkType.Ipvlan(IpvlanMode.L3, IpvlanFlag.Bridge) }),
+            "return-route",
+            "ok",
+            "has a route back"
+        );
     }
 
     [Fact]

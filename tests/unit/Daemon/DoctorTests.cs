@@ -2,6 +2,7 @@ using IpvlanActors.Daemon.Cli;
 using IpvlanActors.Daemon.Health;
 using IpvlanActors.Daemon.Runtimes.Kubernetes;
 using IpvlanActors.Domain.Hosts;
+using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Runtime;
 using Microsoft.Data.Sqlite;
 using Xunit;
@@ -221,13 +222,13 @@ public sealed class DoctorTests : DoctorTestBase
     public void Missing_ipvlan_support_is_an_error_with_a_fix()
     {
         AssertFinding(
-            Doctor.CheckKernel(new(false, true, true, ["modprobe ipvlan"])),
+            Doctor.CheckKernel(KernelFeatures.Complete with { IpvlanProblem = "modprobe ipvlan" }),
             "kernel",
             "error",
             "kernel feature is missing",
             "modprobe ipvlan"
         );
-        AssertFinding(Doctor.CheckKernel(new(true, true, true, [])), "kernel", "ok", "802.1q");
+        AssertFinding(Doctor.CheckKernel(KernelFeatures.Complete), "kernel", "ok", "802.1q");
     }
 
     [Theory]

@@ -62,7 +62,7 @@ public sealed class HealthConditionTests : IAsyncLifetime
         await using var web = await WebServer.Start(_daemon, telemetry);
         using var http = new HttpClient { BaseAddress = new($"http://{_daemon.Settings.Web}") };
         await using var jobs = new JobRunner(_daemon.Node);
-        new HealthMonitor(_daemon, () => new(true, true, true, [])).Start(jobs, TimeSpan.FromMilliseconds(20));
+        new HealthMonitor(_daemon, () => KernelFeatures.Complete).Start(jobs, TimeSpan.FromMilliseconds(20));
 
         await Execute("PRAGMA max_page_count = 1");
         await Assert.ThrowsAsync<SqliteException>(() => Execute("CREATE TABLE large AS SELECT zeroblob(99999)"));
@@ -93,7 +93,7 @@ public sealed class HealthConditionTests : IAsyncLifetime
         var obstacle = System.IO.Directory.CreateDirectory(file);
         var pauses = new PauseClock();
         await using var jobs = new JobRunner(Models.Reported, _node.System.Log, pauses);
-        new HealthMonitor(_daemon, () => new(true, true, true, [])).Start(jobs, TimeSpan.FromMilliseconds(20));
+        new HealthMonitor(_daemon, () => KernelFeatures.Complete).Start(jobs, TimeSpan.FromMilliseconds(20));
 
         _clock.WallOffset = TimeSpan.FromMinutes(-1);
         await Eventually.True(() => pauses.HasRetried, "the write fails");
@@ -110,7 +110,7 @@ public sealed class HealthConditionTests : IAsyncLifetime
         await using var web = await WebServer.Start(_daemon, telemetry);
         using var http = new HttpClient { BaseAddress = new($"http://{_daemon.Settings.Web}") };
         await using var jobs = new JobRunner(_daemon.Node);
-        new HealthMonitor(_daemon, () => new(true, true, true, [])).Start(jobs, TimeSpan.FromMilliseconds(20));
+        new HealthMonitor(_daemon, () => KernelFeatures.Complete).Start(jobs, TimeSpan.FromMilliseconds(20));
 
         using (new Voting.DiskStall(_host.Journal))
         {
@@ -171,7 +171,7 @@ public sealed class HealthConditionTests : IAsyncLifetime
     public async Task Missing_kernel_feature_is_reported_until_it_becomes_available()
     {
         const string Problem = "no ipvlan: modprobe ipvlan";
-        var features = new KernelFeatures(false, true, true, [Problem]);
+        var features = KernelFeatures.Complete with { IpvlanProblem = Problem };
         await using var jobs = new JobRunner(_daemon.Node);
         new HealthMonitor(_daemon, () => Volatile.Read(ref features)).Start(jobs, TimeSpan.FromMilliseconds(10));
         await Eventually.True(() => NodeProblems.List(Models).Count(p => p == Problem) == 1, "it is reported");
@@ -181,7 +181,7 @@ public sealed class HealthConditionTests : IAsyncLifetime
         Assert.Equal([$"no container can join the network on host h1. {Problem}"], created.Warnings.ToList());
         Assert.Equal(("degraded", Problem), StateItems.GetNetworkState(created.Network, Models));
 
-        Volatile.Write(ref features, new(true, true, true, []));
+        Volatile.Write(ref features, KernelFeatures.Complete);
 
         await Eventually.True(() => !Codes.Contains(HealthCodes.Kernel), "the condition clears");
         Assert.Equal(("ready", ""), StateItems.GetNetworkState(created.Network, Models));
@@ -191,7 +191,10 @@ public sealed class HealthConditionTests : IAsyncLifetime
     public async Task Doctor_reports_an_error_when_packet_sockets_are_not_permitted()
     {
         await HealthChecks.RefreshKernel(_daemon, () =>
-            new(true, true, true, []) { PacketSocketFailure = "not permitted" }
+            KernelFeatures.Complete with
+            {
+                PacketSocketFailure = "not permitted",
+            }
         );
         Assert.Contains(Doctor.CreateReport([.. NodeHealth.Evaluate(Models)]).Findings, f =>
             f is { Code: HealthCodes.AddressProbeFailed, Level: "error" }

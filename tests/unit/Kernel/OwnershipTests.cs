@@ -162,8 +162,8 @@ public class OwnershipTests
         Assert.Equal([Network('3')], desired.ExternalParents[Link("eth1")].AsEnumerable());
         var slave = Assert.Single(desired.Slaves);
         Assert.Equal(
-            (Link("eth0.10"), IpvlanMode.L2, IpvlanFlag.Private, 1400, Link("eth1"), true),
-            (slave.Parent, slave.Mode, slave.Flag, slave.Mtu, slave.Name, slave.HasIpv6)
+            (Link("eth0.10"), new LinkType.Ipvlan(IpvlanMode.L2, IpvlanFlag.Private), 1400, Link("eth1"), true),
+            (slave.Parent, slave.Type, slave.Mtu, slave.Name, slave.HasIpv6)
         );
         scene.Leave('5');
         Assert.Empty(scene.Desired.Slaves);

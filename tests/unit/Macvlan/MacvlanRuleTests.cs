@@ -4,6 +4,8 @@ using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Macvlan;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Clustering.Protocol.Mapping;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Macvlan;
@@ -31,15 +33,16 @@ public sealed class MacvlanRuleTests
     };
 
     [Theory]
-    [InlineData("link=macvlan", IpvlanFlag.Bridge)]
-    [InlineData("macvlan_mode=", IpvlanFlag.Bridge)]
-    [InlineData("macvlan_mode=private ipvlan_mode=l2", IpvlanFlag.Private)]
-    [InlineData("link=macvlan macvlan_mode=vepa", IpvlanFlag.Vepa)]
-    public void Either_option_selects_macvlan(string options, IpvlanFlag mode)
+    [InlineData("link=macvlan", MacvlanMode.Bridge)]
+    [InlineData("macvlan_mode=", MacvlanMode.Bridge)]
+    [InlineData("macvlan_mode=private ipvlan_mode=l2", MacvlanMode.Private)]
+    [InlineData("link=macvlan macvlan_mode=vepa", MacvlanMode.Vepa)]
+    public void Either_option_selects_macvlan(string options, MacvlanMode mode)
     {
         var spec = Read(options).Spec!;
 
-        Assert.Equal((true, IpvlanMode.L2, mode), (spec.IsMacvlan, spec.Mode, spec.Flag));
+        Assert.Equal(new LinkType.Macvlan(mode), spec.LinkType);
+        Assert.Equal((true, IpvlanMode.L2, $"{mode}"), (spec.HasOwnMacs, spec.Mode, $"{spec.Flag}"));
     }
 
     [Theory]
@@ -68,10 +71,10 @@ public sealed class MacvlanRuleTests
 
         Assert.Contains(
             "Wi-Fi",
-            ParentObstacle.Find(wireless, ObservedKernel.Empty, isMacvlan: true)?.Cause,
+            ParentObstacle.Find(wireless, ObservedKernel.Empty, new LinkType.Macvlan(MacvlanMode.Bridge))?.Cause,
             StringComparison.Ordinal
         );
-        Assert.Null(ParentObstacle.Find(wireless, ObservedKernel.Empty));
+        Assert.Null(ParentObstacle.Find(wireless, ObservedKernel.Empty, LinkType.Default));
     }
 
     [Fact]
@@ -100,9 +103,20 @@ public sealed class MacvlanRuleTests
     }
 
     [Fact]
+    public void Trace_sends_a_macvlan_link_as_L2_with_its_mode_in_the_flag()
+    {
+        var reply = new TraceStateReply(new() { Type = new LinkType.Macvlan(MacvlanMode.Private) });
+
+        var proto = TraceMapping.ToProto(reply);
+
+        Assert.Equal((true, "L2 Private"), (proto.IsMacvlan, $"{proto.Mode} {proto.Flag}"));
+        Assert.Equal(reply.State.Type, TraceMapping.ToDomain(proto).State.Type);
+    }
+
+    [Fact]
     public void Missing_ipvlan_is_a_problem_unless_every_network_uses_macvlan()
     {
-        var features = new KernelFeatures(false, true, true, ["no ipvlan"]);
+        var features = KernelFeatures.Complete with { IpvlanProblem = "no ipvlan" };
         var (macvlan, ipvlan) = (Read("link=macvlan").Spec!, Read("link=ipvlan").Spec!);
 
         Assert.Equal(["no ipvlan"], features.GetProblems([]));

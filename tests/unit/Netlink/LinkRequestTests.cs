@@ -220,8 +220,7 @@ public class LinkRequestTests
             new("/run/netns/web", 1, "boot"),
             Eth0,
             Eth0,
-            mode,
-            flag,
+            new LinkType.Ipvlan(mode, flag),
             null,
             [],
             []

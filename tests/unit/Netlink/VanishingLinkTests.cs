@@ -52,8 +52,7 @@ public class VanishingLinkTests
                     sandbox,
                     LinkName.Parse($"gone{n}"),
                     LinkName.Parse("veth0"),
-                    IpvlanMode.L2,
-                    IpvlanFlag.Bridge,
+                    new LinkType.Ipvlan(IpvlanMode.L2, IpvlanFlag.Bridge),
                     null,
                     [InterfaceAddress.Parse($"10.1.0.{n}/24")],
                     []

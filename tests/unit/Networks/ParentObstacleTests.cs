@@ -26,7 +26,7 @@ public class ParentObstacleTests
     public void Macvlan_parent_is_usable_when_its_own_parent_has_the_same_index()
     {
         var parent = Eth0 with { Kind = "macvlan", ParentIndex = Eth0.Index };
-        Assert.Null(ParentObstacle.Find(parent, Observe(parent)));
+        Assert.Null(ParentObstacle.Find(parent, Observe(parent), LinkType.Default));
     }
 
     [Theory]
@@ -37,8 +37,8 @@ public class ParentObstacleTests
     {
         var link = Eth0 with { Index = 3, Kind = kind, ParentIndex = Eth0.Index };
         var own = link with { Alias = Ownership.SlaveAlias(Network('1'), Endpoint('a')) };
-        Assert.NotNull(ParentObstacle.Find(Eth0, Observe(Eth0, link)));
-        Assert.Null(ParentObstacle.Find(Eth0, Observe(Eth0, own)));
+        Assert.NotNull(ParentObstacle.Find(Eth0, Observe(Eth0, link), LinkType.Default));
+        Assert.Null(ParentObstacle.Find(Eth0, Observe(Eth0, own), LinkType.Default));
     }
 
     private static ObservedKernel Observe(params ObservedLink[] links) => new([.. links], [], [], []);

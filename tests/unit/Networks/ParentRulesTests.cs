@@ -297,11 +297,11 @@ public class ParentRulesTests
         var observed = Observe();
         var eth0 = observed.Link(Link("eth0"))!;
         observed = observed with { Links = observed.Links.Replace(eth0, eth0 with { AltNames = $"other {name}" }) };
-        Assert.Equal(ParentLink.Given(Link("eth0")), ParentRules.ResolveByName(name, observed).Link);
+        Assert.Equal(ParentLink.Given(Link("eth0")), ParentRules.ResolveByName(name, observed, LinkType.Default).Link);
         // The VLAN gets the same name whichever name of the base link is used.
         Assert.Equal(
             ParentLink.SubInterface(Link("eth0.10"), Link("eth0"), Vlan(10)),
-            ParentRules.ResolveByName($"{name}.10", observed).Link
+            ParentRules.ResolveByName($"{name}.10", observed, LinkType.Default).Link
         );
     }
 

@@ -74,10 +74,8 @@ internal sealed class KernelGate(FakeKernel kernel)
 
         public ObservedSandbox ObserveSandbox(Sandbox sandbox) => Observe([sandbox]).Sandboxes[0];
 
-        public ImmutableArray<ParentObstacle> FindObstacles(
-            IReadOnlyCollection<LinkName> parents,
-            bool isMacvlan = false
-        ) => kernel.FindObstacles(parents, isMacvlan);
+        public ImmutableArray<ParentObstacle> FindObstacles(IReadOnlyCollection<LinkName> parents, LinkType type) =>
+            kernel.FindObstacles(parents, type);
 
         public ImmutableArray<ShadowedRoute> FindShadowedRoutes(ImmutableArray<Route> ownRoutes) =>
             kernel.FindShadowedRoutes(ownRoutes);
@@ -108,8 +106,8 @@ internal sealed class KernelGate(FakeKernel kernel)
 
         public IDhcpChannel OpenDhcp(LinkName link) => new FakeDhcpChannel(kernel.Observe([]).Link(link)!, gate.Dhcp);
 
-        public ForeignLink? FindModeConflict(LinkName parent, IpvlanMode mode, IpvlanFlag flag) =>
-            kernel.FindModeConflict(parent, mode, flag);
+        public ForeignLink? FindModeConflict(LinkName parent, LinkType.Ipvlan type) =>
+            kernel.FindModeConflict(parent, type);
 
         public ImmutableArray<LinkAddress> FindAddresses(AddressSearch search) => kernel.FindAddresses(search);
 

@@ -102,8 +102,7 @@ public class FakeKernelTests
             sandbox,
             Eth0,
             Eth0,
-            IpvlanMode.L3,
-            IpvlanFlag.Bridge,
+            new LinkType.Ipvlan(IpvlanMode.L3, IpvlanFlag.Bridge),
             null,
             [InterfaceAddress.Parse(address)],
             [Route.Default(IpFamily.V4, null, Eth0)]

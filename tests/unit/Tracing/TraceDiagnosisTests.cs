@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Tracing;
 using Xunit;
@@ -110,10 +111,21 @@ public sealed class TraceDiagnosisTests
             "a route to 10.1.0.64/26 via 192.0.2.2"
         ),
         ["outbound firewall"] = (Trace(Stuck, Unreached), "next-hop", "do not leave h1.*output and postrouting"),
-        ["private siblings"] = (TraceSiblings(Stuck with { Flag = IpvlanFlag.Private }), "next-hop", "private"),
+        ["private siblings"] = (
+            TraceSiblings(Stuck with { Type = new LinkType.Ipvlan(IpvlanMode.L3, IpvlanFlag.Private) }),
+            "next-hop",
+            "private"
+        ),
         ["firewall between siblings"] = (TraceSiblings(Stuck), "remote-endpoint", "in one of the containers"),
         ["inbound firewall in L3S"] = (
-            Trace(Sent, Unreached with { Seen = Sightings.RequestIn, Mode = IpvlanMode.L3S }),
+            Trace(
+                Sent,
+                Unreached with
+                {
+                    Seen = Sightings.RequestIn,
+                    Type = new LinkType.Ipvlan(IpvlanMode.L3S, IpvlanFlag.Bridge),
+                }
+            ),
             "remote-endpoint",
             "On h2, check the host's prerouting and input rules"
         ),
@@ -126,7 +138,7 @@ public sealed class TraceDiagnosisTests
             Trace(
                 Stuck with
                 {
-                    Mode = IpvlanMode.L2,
+                    Type = LinkType.Default,
                     ContainerRoute = Stuck.ContainerRoute! with { IsResolved = false },
                 },
                 Unreached with

@@ -1,4 +1,5 @@
 using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Tracing;
 using IpvlanActors.Runtime.Clustering.Protocol;
@@ -55,8 +56,7 @@ internal static class TraceSamples
                 new()
                 {
                     Netns = "n",
-                    Mode = IpvlanMode.L3,
-                    Flag = IpvlanFlag.Vepa,
+                    Type = new LinkType.Ipvlan(IpvlanMode.L3, IpvlanFlag.Vepa),
                     IsIsolated = true,
                     Link = FullLink,
                     HasAddress = true,
@@ -128,7 +128,7 @@ internal static class TraceSamples
         new()
         {
             Netns = $"/run/netns/{name}",
-            Mode = IpvlanMode.L3,
+            Type = new LinkType.Ipvlan(IpvlanMode.L3, IpvlanFlag.Bridge),
             Link = new("eth0", true, true, 1500),
             HasAddress = true,
             ParentName = "eno1",

@@ -19,7 +19,7 @@ internal sealed class MacvlanFeature : Feature
     public override IEnumerable<HealthCondition> Diagnose(IContainerModels models, ObservedKernel kernel) =>
         models
             .View.Current.Networks.Values.Where(n =>
-                n.Spec is { IsMacvlan: true, IsIsolated: false, Parents.InContainer: false }
+                n.Spec is { HasOwnMacs: true, IsIsolated: false, Parents.InContainer: false }
             )
             .Select(network => CheckFilter(network, models.View.Current, kernel))
             .OfType<HealthCondition>();

@@ -46,7 +46,7 @@ internal sealed class DockerAnnouncer(INetworkModels models, ILoggingAdapter log
         Ip[] addresses = [.. endpoint.Addresses.Select(a => a.Address)];
         await Attempt(endpoint, (announcer, link) =>
         {
-            if (!link.IsMacvlan)
+            if (link.Type.SharesParentMac)
                 announcer.AnnounceFromParent(link.Parent, addresses);
             return true;
         });

@@ -30,7 +30,7 @@ internal static class DockerChecks
     public static IEnumerable<HealthCondition> CheckMacAddresses(HostView view) =>
         from endpoint in view.Endpoints.Values
         let spec = view.Networks.GetValueOrDefault(endpoint.Network)?.Spec
-        where endpoint.IsHandedOver && spec is { IsMacvlan: true } && MacRules.IsTemporary(endpoint, spec)
+        where endpoint.IsHandedOver && spec is { HasOwnMacs: true } && MacRules.IsTemporary(endpoint, spec)
         select CheckResult.Warning(
             "docker",
             $"container {endpoint.Names.GetDisplayName(endpoint.Name)} has the temporary MAC address "

@@ -216,9 +216,9 @@ internal sealed class IpamDriver(
             return null;
         }
 
-        var isMacvlan = state.Spec!.IsMacvlan;
+        var hasOwnMacs = state.Spec!.HasOwnMacs;
         if (
-            !isMacvlan
+            !hasOwnMacs
             && (requested is not null || !state.Remembered.NewestFirst.Any(r => ContainerIdentity.IsDocker(r.Identity)))
         )
         {
@@ -226,7 +226,7 @@ internal sealed class IpamDriver(
         }
 
         var container = await starting.Identify(binding.Key, FitsRequest, candidate =>
-            isMacvlan || IsRemembered(candidate)
+            hasOwnMacs || IsRemembered(candidate)
         );
         return container is null ? null : ContainerIdentity.OfDocker(container.Name);
 

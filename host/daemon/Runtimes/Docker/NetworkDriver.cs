@@ -353,7 +353,7 @@ internal sealed class NetworkDriver(
     )
     {
         requested = requested is "" ? null : requested;
-        if (requested is null && !network.Spec!.IsMacvlan)
+        if (requested is null && !network.Spec!.HasOwnMacs)
             return (new(Mac: null), null);
         var text = StripPrefixLength(call.Interface?.Address) ?? StripPrefixLength(call.Interface?.AddressIPv6);
         Ip? address = Ip.TryParse(text, out var ip) ? ip : null;

@@ -52,9 +52,7 @@ internal static partial class TraceMapping
             new EndState
             {
                 Netns = proto.Netns,
-                Mode = ValuesMapping.ToEnum<IpvlanMode>((int)proto.Mode),
-                Flag = ValuesMapping.ToEnum<IpvlanFlag>((int)proto.Flag),
-                IsMacvlan = proto.IsMacvlan,
+                Type = ReadLinkType(proto),
                 IsIsolated = proto.IsIsolated,
                 Link = Read(proto.Link),
                 HasAddress = proto.HasAddress,
@@ -78,7 +76,27 @@ internal static partial class TraceMapping
             }
         );
 
+    [MapProperty(nameof(EndState.Type), nameof(Wire.TraceStateReply.Mode))]
+    [MapProperty(nameof(EndState.Type), nameof(Wire.TraceStateReply.Flag))]
+    [MapProperty(nameof(EndState.Type), nameof(Wire.TraceStateReply.IsMacvlan), Use = nameof(IsMacvlan))]
     private static partial Wire.TraceStateReply Write(EndState state);
+
+    private static Wire.IpvlanMode WriteMode(LinkType type) =>
+        (Wire.IpvlanMode)(type.SharedMode?.Mode ?? IpvlanMode.L2);
+
+    private static Wire.IpvlanFlag WriteFlag(LinkType type) =>
+        type.IsPrivate ? Wire.IpvlanFlag.Private
+        : type.IsVepa ? Wire.IpvlanFlag.Vepa
+        : Wire.IpvlanFlag.Bridge;
+
+    private static bool IsMacvlan(LinkType type) => type is LinkType.Macvlan;
+
+    private static LinkType ReadLinkType(Wire.TraceStateReply proto)
+    {
+        var mode = ValuesMapping.ToEnum<IpvlanMode>((int)proto.Mode);
+        var flag = ValuesMapping.ToEnum<IpvlanFlag>((int)proto.Flag);
+        return proto.IsMacvlan ? new LinkType.Macvlan((MacvlanMode)flag) : new LinkType.Ipvlan(mode, flag);
+    }
 
     private static Wire.TracedEndpoint Write(TracedEndpoint end) =>
         new()
