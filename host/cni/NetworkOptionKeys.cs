@@ -93,7 +93,7 @@ internal static class NetworkOptionKeys
         mode is "bridge" or "private" or "vepa" or "passthru" ? "macvlan_mode" : "ipvlan_mode";
 
     /// <param name="find">Returns an option's value, or an empty string or null if it is not set.</param>
-    public static bool IsMacvlan(Func<string, string?> find) =>
+    public static bool HasOwnMacs(Func<string, string?> find) =>
         find("link") == "macvlan" || find("macvlan_mode") is { Length: > 0 };
 
     private static string ReadText(JsonElement root, string name, bool isYesNo = false) =>

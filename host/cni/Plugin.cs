@@ -112,7 +112,7 @@ internal sealed class Plugin
         var expected = ExpectedNetwork.Read(_configuration);
         var bandwidth = RequestedBandwidth.Read(_configuration);
         var ips = Ipam is null ? RequestedIps.Read(_configuration, _call.Args) : new RequestedIps([]);
-        var mac = RequestedMac.Read(_configuration, _call.Args, () => IsMacvlan(expected));
+        var mac = RequestedMac.Read(_configuration, _call.Args, () => HasOwnMacs(expected));
         if (_configuration.Root.Get("bcqueuelen") is not null)
             Warn("bcqueuelen has no effect. Links have the kernel's default queue for broadcasts");
         var ipam = Ipam;
@@ -131,9 +131,9 @@ internal sealed class Plugin
         }
     }
 
-    private bool IsMacvlan(ExpectedNetwork expected) =>
-        NetworkOptionKeys.IsMacvlan(expected.Options.GetValueOrDefault)
-        || (!_configuration.IsCreatedOnFirstUse && _node.GetNetwork(Network, Netavark.ClusterNetwork.Read).IsMacvlan);
+    private bool HasOwnMacs(ExpectedNetwork expected) =>
+        NetworkOptionKeys.HasOwnMacs(expected.Options.GetValueOrDefault)
+        || (!_configuration.IsCreatedOnFirstUse && _node.GetNetwork(Network, Netavark.ClusterNetwork.Read).HasOwnMacs);
 
     /// <summary>
     /// Runs the IPAM plugin's ADD, and DEL after a failure or an unusable result, since it may have allocated an

@@ -5,10 +5,10 @@ internal static class RequestedMac
 {
     private const string ArgumentPrefix = "MAC=";
 
-    /// <param name="isMacvlan">Returns whether the network has macvlan links. It may query the daemon.</param>
+    /// <param name="hasOwnMacs">Returns whether the network has <c>link=macvlan</c>. It may query the daemon.</param>
     /// <returns>The address, or null if none is requested or the network cannot have one.</returns>
     /// <exception cref="CniException">The runtime requests an address for an ipvlan link.</exception>
-    public static string? Read(Configuration configuration, string args, Func<bool> isMacvlan)
+    public static string? Read(Configuration configuration, string args, Func<bool> hasOwnMacs)
     {
         var root = configuration.Root;
         var argument = Array.FindLast(args.Split(';'), a => a.StartsWith(ArgumentPrefix, StringComparison.Ordinal));
@@ -21,7 +21,7 @@ internal static class RequestedMac
             root.ReadObject("args")?.ReadObject("cni")?.ReadString("mac"),
             root.ReadString("mac")
         );
-        if (mac is null || isMacvlan())
+        if (mac is null || hasOwnMacs())
             return mac;
 
         // Like the reference ipvlan plugin, ignore an address that may be meant for another plugin.

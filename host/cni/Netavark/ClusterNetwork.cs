@@ -19,7 +19,7 @@ internal sealed record ClusterNetwork(
 
     public bool UsesDhcp { get; private init; }
 
-    public bool IsMacvlan { get; private init; }
+    public bool HasOwnMacs { get; private init; }
 
     public static ClusterNetwork Read(byte[] body)
     {
@@ -46,7 +46,7 @@ internal sealed record ClusterNetwork(
         {
             HasNat = nat is CniConventions.FullNat or CniConventions.OnlyNat || BooleanText.Parse(nat) == true,
             HasDns = BooleanText.Parse(network.ReadObject("options")?.ReadString("dns") ?? "") == true,
-            IsMacvlan = NetworkOptionKeys.IsMacvlan(name => network.ReadObject("options")?.ReadString(name)),
+            HasOwnMacs = NetworkOptionKeys.HasOwnMacs(name => network.ReadObject("options")?.ReadString(name)),
             UsesDhcp = network.ReadObject("options")?.ReadString("addresses") == "dhcp",
         };
     }

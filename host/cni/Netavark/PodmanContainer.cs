@@ -90,7 +90,7 @@ internal sealed class PodmanContainer
                     .. GetAddressesOrWildcard(ip6, "::/0"),
                 ],
             MacAddress =
-                _options.ReadString("static_mac") is { Length: > 0 } mac && getNetwork().IsMacvlan ? mac : null,
+                _options.ReadString("static_mac") is { Length: > 0 } mac && getNetwork().HasOwnMacs ? mac : null,
             MustBeNew = true,
             Routes = routes,
             DefaultRoute = defaultRoute,
