@@ -25,7 +25,7 @@ internal static class YamlText
         {
             using var reader = new StreamReader(new MemoryStream(bytes), StrictUtf8);
             var text = reader.ReadToEnd();
-            if (!text.Contains('\0', StringComparison.Ordinal)) // SharpYaml would take it for the end of the file.
+            if (!text.Contains('\0', StringComparison.Ordinal)) // NUL is valid in UTF-8, but not in YAML.
                 return text;
         }
         catch (DecoderFallbackException) { }
