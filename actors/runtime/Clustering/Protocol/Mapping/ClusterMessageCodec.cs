@@ -1,5 +1,6 @@
 using System.Collections.Frozen;
 using Google.Protobuf;
+using Riok.Mapperly.Abstractions;
 
 namespace IpvlanActors.Runtime.Clustering.Protocol.Mapping;
 
@@ -112,19 +113,19 @@ internal sealed record ClusterMessageCodec(
 }
 
 /// <summary>Maps the messages of queries.proto.</summary>
-internal static class QueryMapping
+[Mapper(AllowNullPropertyAssignment = false)]
+[UseStaticMapper(typeof(ValuesMapping))]
+internal static partial class QueryMapping
 {
-    public static Wire.HostQueryRefused ToProto(HostQueryRefused m) => new() { Reason = m.Reason.ToProto() };
+    public static partial Wire.HostQueryRefused ToProto(HostQueryRefused m);
 
     public static HostQueryRefused ToDomain(Wire.HostQueryRefused p) => new(p.Reason.ToDomain());
 
-    public static Wire.MacQuery ToProto(MacQuery m) =>
-        m.Claimant is { } host ? new() { Mac = m.Mac, Claimant = host.ToBytes() } : new() { Mac = m.Mac };
+    public static partial Wire.MacQuery ToProto(MacQuery m);
 
     public static MacQuery ToDomain(Wire.MacQuery p) => new(p.Mac, p.Claimant.IsEmpty ? null : p.Claimant.ToHostId());
 
-    public static Wire.MacReply ToProto(MacReply m) =>
-        new() { Holder = m.Holder, Claimants = { m.Claimants.Select(h => h.ToBytes()) } };
+    public static partial Wire.MacReply ToProto(MacReply m);
 
     public static MacReply ToDomain(Wire.MacReply p) => new(p.Holder, [.. p.Claimants.Select(h => h.ToHostId())]);
 
@@ -132,8 +133,8 @@ internal static class QueryMapping
 
     public static CertificateQuery ToDomain(Wire.CertificateQuery _) => new();
 
-    public static Wire.CertificateReply ToProto(CertificateReply m) =>
-        m.Expires is { } expires ? new() { ExpiresUnixMs = expires.ToUnixTimeMilliseconds() } : new();
+    [MapProperty("Expires", "ExpiresUnixMs")]
+    public static partial Wire.CertificateReply ToProto(CertificateReply m);
 
     public static CertificateReply ToDomain(Wire.CertificateReply p) =>
         new(p.HasExpiresUnixMs ? DateTimeOffset.FromUnixTimeMilliseconds(p.ExpiresUnixMs) : null);

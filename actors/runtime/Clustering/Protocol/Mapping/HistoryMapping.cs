@@ -1,32 +1,32 @@
 using System.Runtime.Serialization;
-using Google.Protobuf;
+using Google.Protobuf.Collections;
 using IpvlanActors.Domain.History;
+using Riok.Mapperly.Abstractions;
 
 namespace IpvlanActors.Runtime.Clustering.Protocol.Mapping;
 
 /// <summary>Maps replays and event searches to and from protobuf.</summary>
-internal static class HistoryMapping
+[Mapper(AllowNullPropertyAssignment = false)]
+[UseStaticMapper(typeof(ValuesMapping))]
+[UseStaticMapper(typeof(SpecMapping))]
+[UseStaticMapper(typeof(PolicyMapping))]
+internal static partial class HistoryMapping
 {
-    public static Wire.PastEndpointsQuery ToProto(PastEndpointsQuery m) =>
-        new() { AtMs = m.At.ToUnixTimeMilliseconds() };
+    [MapProperty("At", "AtMs")]
+    public static partial Wire.PastEndpointsQuery ToProto(PastEndpointsQuery m);
 
     public static PastEndpointsQuery ToDomain(Wire.PastEndpointsQuery p) => new(p.AtMs.ToTime());
 
-    public static Wire.PastEndpointsReply ToProto(PastEndpointsReply m)
+    public static Wire.PastEndpointsReply ToProto(PastEndpointsReply m) => Write(m.State);
+
+    [MapProperty("CompactedUntil", "CompactedUntilMs")]
+    [MapProperty("RestoredAt", "RestoredMs")]
+    private static partial Wire.PastEndpointsReply Write(PastEndpoints state);
+
+    private static Wire.PastEndpoint ToProto(DirectoryEntry entry)
     {
-        var items = m.State.Endpoints.Select(DirectoryItems.Put);
-        var proto = new Wire.PastEndpointsReply
-        {
-            Endpoints =
-            {
-                items.Select(i => new Wire.PastEndpoint { Key = i.Key.ToBytes(), Value = i.Value!.Value.ToBytes() }),
-            },
-            HasUnreadable = m.State.HasUnreadable,
-            HasClockStep = m.State.HasClockStep,
-        };
-        SetTime(m.State.CompactedUntil, ms => proto.CompactedUntilMs = ms);
-        SetTime(m.State.RestoredAt, ms => proto.RestoredMs = ms);
-        return proto;
+        var item = DirectoryItems.Put(entry);
+        return new() { Key = item.Key.ToBytes(), Value = item.Value!.Value.ToBytes() };
     }
 
     public static PastEndpointsReply ToDomain(Wire.PastEndpointsReply p) =>
@@ -40,28 +40,22 @@ internal static class HistoryMapping
             }
         );
 
-    public static Wire.PastRegistryQuery ToProto(PastRegistryQuery m) => new() { AtMs = m.At.ToUnixTimeMilliseconds() };
+    [MapProperty("At", "AtMs")]
+    public static partial Wire.PastRegistryQuery ToProto(PastRegistryQuery m);
 
     public static PastRegistryQuery ToDomain(Wire.PastRegistryQuery p) => new(p.AtMs.ToTime());
 
-    public static Wire.PastRegistryReply ToProto(PastRegistryReply m)
-    {
-        var proto = new Wire.PastRegistryReply
-        {
-            Networks =
-            {
-                m.State.Networks.Select(n => new Wire.PastNetwork { Id = n.Key.ToBytes(), Spec = n.Value.ToProto() }),
-            },
-            Hosts = { m.State.Hosts.Select(h => new Wire.PastHost { Id = h.Key.ToBytes(), Name = h.Value }) },
-            Policy = PolicyMapping.ToProto(m.State.Policy),
-            HasLaterEvents = m.State.HasLaterEvents,
-            HasUnreadable = m.State.HasUnreadable,
-            HasClockStep = m.State.HasClockStep,
-        };
-        SetTime(m.State.CompactedUntil, ms => proto.CompactedUntilMs = ms);
-        SetTime(m.State.Recovered, ms => proto.RecoveredMs = ms);
-        return proto;
-    }
+    public static Wire.PastRegistryReply ToProto(PastRegistryReply m) => Write(m.State);
+
+    [MapProperty("CompactedUntil", "CompactedUntilMs")]
+    [MapProperty("Recovered", "RecoveredMs")]
+    private static partial Wire.PastRegistryReply Write(PastRegistry state);
+
+    private static void Add(SortedMap<NetworkId, NetworkSpec> networks, RepeatedField<Wire.PastNetwork?> to) =>
+        to.Add(networks.Select(n => new Wire.PastNetwork { Id = n.Key.ToBytes(), Spec = n.Value.ToProto() }));
+
+    private static void Add(SortedMap<HostId, string> hosts, RepeatedField<Wire.PastHost?> to) =>
+        to.Add(hosts.Select(h => new Wire.PastHost { Id = h.Key.ToBytes(), Name = h.Value }));
 
     public static PastRegistryReply ToDomain(Wire.PastRegistryReply p) =>
         new(
@@ -78,26 +72,17 @@ internal static class HistoryMapping
             }
         );
 
-    public static Wire.EventsQuery ToProto(EventsQuery m)
-    {
-        var proto = new Wire.EventsQuery
-        {
-            Registry = m.Search.IsRegistry,
-            Networks = { m.Search.Networks.Select(n => n.ToBytes()) },
-            Endpoint = m.Search.Endpoint,
-            After = m.Search.After,
-            Limit = m.Search.Limit,
-        };
-        SetTime(m.Search.Range.Since, ms => proto.SinceMs = ms);
-        SetTime(m.Search.Range.Until, ms => proto.UntilMs = ms);
-        return proto;
-    }
+    public static Wire.EventsQuery ToProto(EventsQuery m) => Write(m.Search);
+
+    [MapProperty("Range.Since", "SinceMs")]
+    [MapProperty("Range.Until", "UntilMs")]
+    private static partial Wire.EventsQuery Write(EventSearch search);
 
     public static EventsQuery ToDomain(Wire.EventsQuery p) =>
         new(
             new EventSearch(new(p.HasSinceMs ? p.SinceMs.ToTime() : null, p.HasUntilMs ? p.UntilMs.ToTime() : null))
             {
-                IsRegistry = p.Registry,
+                IsRegistry = p.IsRegistry,
                 Networks = [.. p.Networks.Select(n => n.ToNetworkId())],
                 Endpoint = p.Endpoint,
                 After = p.After,
@@ -105,18 +90,11 @@ internal static class HistoryMapping
             }
         );
 
-    public static Wire.EventsReply ToProto(EventsReply m)
-    {
-        var proto = new Wire.EventsReply
-        {
-            Events = { m.Page.Events.Select(ToProto) },
-            Position = m.Page.Position,
-            HasMore = m.Page.HasMore,
-        };
-        SetTime(m.Page.CompactedUntil, ms => proto.CompactedUntilMs = ms);
-        SetTime(m.Page.RestoredAt, ms => proto.RestoredMs = ms);
-        return proto;
-    }
+    public static Wire.EventsReply ToProto(EventsReply m) => Write(m.Page);
+
+    [MapProperty("CompactedUntil", "CompactedUntilMs")]
+    [MapProperty("RestoredAt", "RestoredMs")]
+    private static partial Wire.EventsReply Write(EventPage page);
 
     public static EventsReply ToDomain(Wire.EventsReply p) =>
         new(
@@ -131,22 +109,11 @@ internal static class HistoryMapping
         DirectoryItems.ReadEntry(default, new(p.Key.ToOctets(), p.Value.ToOctets()))
         ?? throw new SerializationException("invalid endpoint in a replay");
 
-    private static Wire.FoundEvent ToProto(JournalChange e) =>
-        new()
-        {
-            Cursor = e.Cursor,
-            AtMs = e.At.ToUnixTimeMilliseconds(),
-            By = e.By == default ? ByteString.Empty : e.By.ToBytes(),
-            PersistenceId = e.PersistenceId,
-            SequenceNr = e.SequenceNr,
-            Name = e.Name,
-            Text = e.Text,
-            Json = e.Json,
-            Network = e.Network?.ToBytes() ?? ByteString.Empty,
-            Endpoint = e.Endpoint?.Value ?? "",
-            Caller = e.Caller,
-            EndpointName = e.EndpointName,
-        };
+    [MapProperty("At", "AtMs")]
+    [MapProperty("By.Value", "By")]
+    [MapperIgnoreSource("Subject")]
+    [MapperIgnoreSource("Parts")]
+    private static partial Wire.FoundEvent ToProto(JournalChange e);
 
     private static JournalChange ToDomain(Wire.FoundEvent p) =>
         new(
@@ -165,10 +132,4 @@ internal static class HistoryMapping
             Caller = p.Caller,
             EndpointName = p.EndpointName,
         };
-
-    private static void SetTime(DateTimeOffset? time, Action<long> set)
-    {
-        if (time is { } value)
-            set(value.ToUnixTimeMilliseconds());
-    }
 }

@@ -1,18 +1,17 @@
 using Google.Protobuf;
+using Google.Protobuf.Collections;
 using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Domain.Recovery;
+using Riok.Mapperly.Abstractions;
 
 namespace IpvlanActors.Runtime.Clustering.Protocol.Mapping;
 
-internal static class RecoveryMapping
+[Mapper(AllowNullPropertyAssignment = false)]
+[UseStaticMapper(typeof(ValuesMapping))]
+[UseStaticMapper(typeof(SpecMapping))]
+internal static partial class RecoveryMapping
 {
-    public static Wire.RecoverNetworkRequest Write(RecoverNetworkRequest m) =>
-        new()
-        {
-            Stamp = m.Stamp.ToProto(),
-            Removed = m.Removed.ToBytes(),
-            Network = m.Network.ToBytes(),
-        };
+    public static partial Wire.RecoverNetworkRequest Write(RecoverNetworkRequest m);
 
     public static RecoverNetworkRequest Read(Wire.RecoverNetworkRequest p) =>
         new(p.Stamp.ToDomain(), p.Removed.ToNetworkId(), p.Network.ToNetworkId());
@@ -20,16 +19,8 @@ internal static class RecoveryMapping
     public static Wire.Holdings ToProto(this HostReport report) =>
         new()
         {
-            Networks = { report.Holdings.Select(h => ToProto(h.Key, h.Value)) },
-            Members =
-            {
-                report.Members.Select(m => new Wire.MemberAddress
-                {
-                    Host = m.Host.ToBytes(),
-                    Name = m.Name,
-                    Address = m.Address,
-                }),
-            },
+            Networks = { report.Holdings.Select(h => ToProto(h.Value, h.Key)) },
+            Members = { report.Members.Select(Write) },
             DockerNames =
             {
                 report.DockerNames.Select(n => new Wire.DockerName { Network = n.Key.ToBytes(), Name = n.Value }),
@@ -43,38 +34,27 @@ internal static class RecoveryMapping
             DockerNames = p.DockerNames.ToSortedMap(n => n.Network.ToNetworkId(), n => n.Name),
         };
 
+    private static partial Wire.MemberAddress Write(KnownMember member);
+
     public static Wire.Tombstone ToProto(this Tombstone tombstone) =>
         tombstone switch
         {
-            RemovedNetwork t => new()
-            {
-                RemovedNetwork = new()
-                {
-                    Network = t.Network.ToBytes(),
-                    Name = t.Name,
-                    Spec = t.Spec?.ToProto(),
-                    AtUnixMs = t.At.ToUnixTimeMilliseconds(),
-                },
-            },
-            ReplacedNetwork t => new()
-            {
-                ReplacedNetwork = new() { Network = t.Network.ToBytes(), By = t.By.ToBytes() },
-            },
-            RemovedHost t => new()
-            {
-                RemovedHost = new()
-                {
-                    Host = t.Host.ToBytes(),
-                    Count = t.Count,
-                    IsRetired = t.IsRetired,
-                },
-            },
-            LiftedRevocation t => new()
-            {
-                LiftedRevocation = new() { Holder = t.Holder, RevokedUnixMs = t.RevokedAt.ToUnixTimeMilliseconds() },
-            },
+            RemovedNetwork t => new() { RemovedNetwork = Write(t) },
+            ReplacedNetwork t => new() { ReplacedNetwork = Write(t) },
+            RemovedHost t => new() { RemovedHost = Write(t) },
+            LiftedRevocation t => new() { LiftedRevocation = Write(t) },
             _ => new() { MergedCluster = ((MergedCluster)tombstone).Cluster.ToBytes() },
         };
+
+    [MapProperty("At", "AtUnixMs")]
+    private static partial Wire.RemovedNetwork Write(RemovedNetwork tombstone);
+
+    private static partial Wire.ReplacedNetwork Write(ReplacedNetwork tombstone);
+
+    private static partial Wire.RemovedHost Write(RemovedHost tombstone);
+
+    [MapProperty("RevokedAt", "RevokedUnixMs")]
+    private static partial Wire.LiftedRevocation Write(LiftedRevocation tombstone);
 
     /// <summary>Returns null for a kind that this version does not know.</summary>
     public static Tombstone? ToDomain(this Wire.Tombstone? p) =>
@@ -101,16 +81,8 @@ internal static class RecoveryMapping
     public static Tombstones ToDomain(this IEnumerable<Wire.Tombstone> p) =>
         Tombstones.Create(p.Select(ToDomain).OfType<Tombstone>());
 
-    public static Wire.Conflict ToProto(this Conflict c) =>
-        new()
-        {
-            Kind = (int)c.Kind,
-            Network = c.Network.ToBytes(),
-            Prefixes = { c.Prefixes.Select(p => p.ToBytes()) },
-            Hosts = { c.Hosts.Select(h => h.ToBytes()) },
-            Text = c.Text,
-            Advice = c.Advice,
-        };
+    [MapperIgnoreSource("IsTemporary")]
+    public static partial Wire.Conflict ToProto(this Conflict c);
 
     public static Conflict ToDomain(this Wire.Conflict p) =>
         new(
@@ -122,20 +94,7 @@ internal static class RecoveryMapping
             p.Advice
         );
 
-    public static Wire.Contest ToProto(this Contest contest, Prefix block) =>
-        new()
-        {
-            Block = block.ToBytes(),
-            Claims =
-            {
-                contest.Claims.Select(c => new Wire.HostClaim
-                {
-                    Block = c.Block.ToBytes(),
-                    Host = c.Host.ToBytes(),
-                    Epoch = c.Epoch,
-                }),
-            },
-        };
+    public static partial Wire.Contest ToProto(this Contest contest, Prefix block);
 
     public static KeyValuePair<Prefix, Contest> ToDomain(this Wire.Contest p) =>
         new(
@@ -149,18 +108,11 @@ internal static class RecoveryMapping
     public static SortedMap<HostId, long> ToDomain(this Wire.GrantedEpochs p) =>
         p.Hosts.ToSortedMap(g => g.Host.ToHostId(), g => g.Epoch);
 
-    private static Wire.Holding ToProto(NetworkId network, Holding h) =>
-        new()
-        {
-            Network = network.ToBytes(),
-            Spec = h.Spec?.ToProto(),
-            CreatedUnixMs = h.Created.ToMilliseconds(),
-            LastEpoch = h.LastEpoch,
-            Claims = { h.Claims.Select(c => OwnershipMapping.ToProto(new Claim(c.Key, c.Value))) },
-            Used = { h.Used.Select(a => a.ToBytes()) },
-            Unjournaled = { h.Unjournaled.Select(a => a.ToBytes()) },
-            Lent = { h.Lent.Select(c => OwnershipMapping.ToProto(new Claim(c.Key, c.Value))) },
-        };
+    [MapProperty("Created", "CreatedUnixMs")]
+    private static partial Wire.Holding ToProto(Holding holding, NetworkId network);
+
+    private static void Add(PrefixMap<long> epochs, RepeatedField<Wire.Claim?> claims) =>
+        claims.Add(epochs.Select(e => OwnershipMapping.ToProto(new Claim(e.Key, e.Value))));
 
     private static Holding ToDomain(Wire.Holding p) =>
         new(p.Spec?.ToDomain(), p.CreatedUnixMs.ToTime(), ValuesMapping.CheckCounter(p.LastEpoch, "epoch"))

@@ -1,25 +1,23 @@
 using System.Runtime.Serialization;
 using Google.Protobuf;
 using Google.Protobuf.Collections;
+using Riok.Mapperly.Abstractions;
 
 namespace IpvlanActors.Runtime.Clustering.Protocol.Mapping;
 
 /// <summary>
 /// Maps IDs, addresses, prefixes, times and numbers. Input comes from other hosts, so invalid values are rejected,
-/// never repaired. Writing applies the same checks.
+/// never repaired. The other classes use these conversions in their writers. Mapperly generates each partial method by
+/// matching names, and a property or field without a counterpart is a build error. Readers are hand-written, because
+/// they validate.
 /// </summary>
-internal static class ValuesMapping
+[Mapper(AllowNullPropertyAssignment = false)]
+internal static partial class ValuesMapping
 {
     private const int IdBytes = 16;
 
-    public static Wire.Stamp ToProto(this Stamp stamp) =>
-        new()
-        {
-            UnixMs = stamp.At.ToMilliseconds(),
-            Host = stamp.Host.ToBytes(),
-            Asker = stamp.Asker,
-            RequestId = stamp.RequestId,
-        };
+    [MapProperty("At", "UnixMs")]
+    public static partial Wire.Stamp ToProto(this Stamp stamp);
 
     public static Stamp ToDomain(this Wire.Stamp? proto)
     {
@@ -27,7 +25,7 @@ internal static class ValuesMapping
         return new(stamp.UnixMs.ToTime(), stamp.Host.ToHostId()) { Asker = stamp.Asker, RequestId = stamp.RequestId };
     }
 
-    public static Wire.Refusal ToProto(this Refusal refusal) => new() { Code = refusal.Code, Text = refusal.Text };
+    public static partial Wire.Refusal ToProto(this Refusal refusal);
 
     public static Refusal ToDomain(this Wire.Refusal? proto)
     {

@@ -1,19 +1,21 @@
 using Google.Protobuf;
 using IpvlanActors.Domain.Clustering;
+using Riok.Mapperly.Abstractions;
 using static IpvlanActors.Runtime.Clustering.Protocol.Mapping.ValuesMapping;
 
 namespace IpvlanActors.Runtime.Clustering.Protocol.Mapping;
 
 /// <summary>Maps the messages about the registry's voters to and from protobuf.</summary>
-internal static class VotingMapping
+[Mapper(AllowNullPropertyAssignment = false)]
+[UseStaticMapper(typeof(ValuesMapping))]
+internal static partial class VotingMapping
 {
     public static Wire.ReplicaPacket ToProto(ReplicaPacket m) =>
         new() { Data = UnsafeByteOperations.UnsafeWrap(m.Data) };
 
     public static ReplicaPacket ToDomain(Wire.ReplicaPacket p) => new(p.Data.ToByteArray());
 
-    public static Wire.VoterQuestion ToProto(VoterQuestion m) =>
-        new() { Leadership = ToProto(m.Leadership), DismissedSeat = m.DismissedSeat.ToBytes() };
+    public static partial Wire.VoterQuestion ToProto(VoterQuestion m);
 
     public static VoterQuestion ToDomain(Wire.VoterQuestion p) => new(ToDomain(p.Leadership), p.DismissedSeat.ToGuid());
 
@@ -40,7 +42,7 @@ internal static class VotingMapping
             Rack = status.Rack?.Name ?? "",
             KeepsOneVoter = status.KeepsOneVoter,
             CatalogueVersion = status.CatalogueVersion,
-            Leadership = ToProto(status.Leadership),
+            Leadership = status.Leadership is { } leadership ? ToProto(leadership) : null,
         };
         if (status.UnixTime is { } time)
             answer.Time = time;
@@ -74,18 +76,7 @@ internal static class VotingMapping
         );
     }
 
-    private static Wire.Leadership? ToProto(Leadership? m) =>
-        m is null
-            ? null
-            : new()
-            {
-                Cluster = m.Cluster.ToBytes(),
-                Term = CheckCounter(m.Term, "term"),
-                Election = m.Election,
-                Instance = m.Instance,
-                Revision = m.Revision,
-                Voters = { m.Voters.Select(v => v.ToBytes()) },
-            };
+    private static partial Wire.Leadership ToProto(Leadership leadership);
 
     private static Leadership? ToDomain(Wire.Leadership? p) =>
         p is null

@@ -3,7 +3,7 @@ using Riok.Mapperly.Abstractions;
 namespace IpvlanActors.Runtime.Clustering.Protocol.Mapping;
 
 /// <summary>Maps searches of a host's journal to and from protobuf. Mapperly generates the partial methods.</summary>
-[Mapper(RequiredMappingStrategy = RequiredMappingStrategy.Target, AllowNullPropertyAssignment = false)]
+[Mapper(AllowNullPropertyAssignment = false)]
 [UseStaticMapper(typeof(ValuesMapping))]
 internal static partial class WhoisMapping
 {
@@ -31,6 +31,7 @@ internal static partial class WhoisMapping
             }
         );
 
+    [MapperRequiredMapping(RequiredMappingStrategy.Target)] // The other properties are parsed from the text.
     [MapProperty("At", "AtMs")]
     [MapProperty("Until", "UntilMs")]
     private static partial Wire.WhoisQuery ToProto(EndpointSearch search);
