@@ -36,19 +36,11 @@ public sealed record JournalChange(
 
 /// <summary>One page of the events that a search has found in a journal.</summary>
 /// <param name="Position">The journal position to continue after.</param>
-public sealed record EventPage(ImmutableArray<JournalChange> Events, long Position, bool HasMore)
+public sealed record EventPage(ValueList<JournalChange> Events, long Position, bool HasMore)
 {
     /// <summary>The time up to which compaction has deleted events, or null if it never ran.</summary>
     public DateTimeOffset? CompactedUntil { get; init; }
 
     /// <inheritdoc cref="EndpointMatches.RestoredAt"/>
     public DateTimeOffset? RestoredAt { get; init; }
-
-    public bool Equals(EventPage? other) =>
-        other is not null
-        && (Position, HasMore, CompactedUntil) == (other.Position, other.HasMore, other.CompactedUntil)
-        && RestoredAt == other.RestoredAt
-        && Events.SequenceEqual(other.Events);
-
-    public override int GetHashCode() => Position.GetHashCode();
 }

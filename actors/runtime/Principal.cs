@@ -31,7 +31,7 @@ public sealed record Principal(string Name)
     /// Name patterns of the networks that the caller may change, such as <c>team-a-*</c>, or empty for all networks.
     /// A caller with patterns is never an administrator.
     /// </summary>
-    public ImmutableArray<string> Networks { get; init; } = [];
+    public ValueList<string> Networks { get; init; }
 
     /// <summary>Returns why the caller lacks the required role, or null if the caller has it.</summary>
     public Refusal? Require(CallerRole required)
@@ -56,11 +56,6 @@ public sealed record Principal(string Name)
 
     public bool MayChangeNetwork(string name) =>
         Networks.IsEmpty || Networks.Any(p => FileSystemName.MatchesSimpleExpression(p, name, ignoreCase: false));
-
-    public bool Equals(Principal? other) =>
-        other is not null && Name == other.Name && Role == other.Role && Networks.SequenceEqual(other.Networks);
-
-    public override int GetHashCode() => Name.GetHashCode(StringComparison.Ordinal);
 }
 
 /// <summary>The rights of an API caller. Each role includes the rights of the roles before it.</summary>

@@ -53,14 +53,10 @@ public sealed class Result<T> : Result
 /// timeout.
 /// </summary>
 /// <param name="Reasons">All reasons for the refusal. Never empty.</param>
-public sealed record Refused(ImmutableArray<Refusal> Reasons)
+public sealed record Refused(ValueList<Refusal> Reasons)
 {
     public Refused(Refusal reason)
         : this([reason]) { }
-
-    public bool Equals(Refused? other) => other is not null && Reasons.SequenceEqual(other.Reasons);
-
-    public override int GetHashCode() => Reasons.Length;
 }
 
 /// <summary>A success reply without a value.</summary>

@@ -11,12 +11,12 @@ public sealed record KnownMember(HostId Host, string Name, string Address);
 /// <param name="Id">The permanent cluster ID, or default if the registry runs a release without IDs.</param>
 /// <param name="Term">The leadership term, incremented when another host takes over the registry. 0 if unknown.</param>
 /// <param name="Members">The hosts, sorted by ID.</param>
-public sealed record ClusterMemory(Guid Id, long Term, ImmutableArray<KnownMember> Members)
+public sealed record ClusterMemory(Guid Id, long Term, ValueList<KnownMember> Members)
 {
     public static ClusterMemory Empty { get; } = new(default, 0, []);
 
     /// <summary>The hosts that replicate the registry in this term, sorted. Empty if it is not replicated.</summary>
-    public ImmutableArray<HostId> Voters { get; init; } = [];
+    public ValueList<HostId> Voters { get; init; }
 
     /// <summary>
     /// Records the registry's term and its voters. An older term is ignored. A newer term always replaces the voters,
@@ -40,14 +40,6 @@ public sealed record ClusterMemory(Guid Id, long Term, ImmutableArray<KnownMembe
                     currentAddresses.GetValueOrDefault(h.Key) ?? GetAddress(h.Key)
                 )),
         ];
-
-    public bool Equals(ClusterMemory? other) =>
-        other is not null
-        && (Id, Term) == (other.Id, other.Term)
-        && Voters.SequenceEqual(other.Voters)
-        && Members.SequenceEqual(other.Members);
-
-    public override int GetHashCode() => HashCode.Combine(Id, Term, Members.Length);
 
     private string GetAddress(HostId host) => Members.FirstOrDefault(m => m.Host == host)?.Address ?? "";
 }

@@ -10,7 +10,7 @@ public sealed record MembershipReport(HostId Host, Guid Cluster, long Term, long
     /// The hosts in the sender's cluster, including the sender. Empty for a new host that is waiting to join its first
     /// cluster rather than create one.
     /// </summary>
-    public ImmutableArray<HostId> KnownHosts { get; init; } = [];
+    public ValueList<HostId> KnownHosts { get; init; }
 
     /// <summary>The number of reachable members, including the sender. 0 until it has joined a cluster.</summary>
     public int ReachableCount { get; init; }
@@ -19,7 +19,7 @@ public sealed record MembershipReport(HostId Host, Guid Cluster, long Term, long
     public HostId Registry { get; init; }
 
     /// <inheritdoc cref="ClusterMemory.Voters"/>
-    public ImmutableArray<HostId> Voters { get; init; } = [];
+    public ValueList<HostId> Voters { get; init; }
 
     /// <summary>The ID of the sender's actor system, which changes at each restart.</summary>
     public int InstanceId { get; init; }
@@ -50,7 +50,7 @@ public sealed record MembershipReport(HostId Host, Guid Cluster, long Term, long
     /// <summary>
     /// Other addresses to query: an agent's members, or the best candidate that a searching host knows.
     /// </summary>
-    public ImmutableArray<string> Referrals { get; init; } = [];
+    public ValueList<string> Referrals { get; init; }
 
     /// <summary>The sender has seen no networks or peers, so it can join another cluster without loss.</summary>
     public bool IsPristine { get; init; }
@@ -83,16 +83,6 @@ public sealed record MembershipReport(HostId Host, Guid Cluster, long Term, long
         return order == 0 && !IsMember ? Host.CompareTo(other.Host) < 0 : order > 0;
     }
 
-    public bool Equals(MembershipReport? other) =>
-        other is not null
-        && KnownHosts.SequenceEqual(other.KnownHosts)
-        && Referrals.SequenceEqual(other.Referrals)
-        && Voters.SequenceEqual(other.Voters)
-        && (IsAgent, IsFull) == (other.IsAgent, other.IsFull)
-        && EqualityKey == other.EqualityKey;
-
-    public override int GetHashCode() => EqualityKey.GetHashCode();
-
     /// <summary>Returns whether this host's group of members should dissolve and join the other host's group.</summary>
     public bool ShouldYieldTo(MembershipReport other) =>
         ClusterSearch.CanJoin(this, other)
@@ -104,26 +94,4 @@ public sealed record MembershipReport(HostId Host, Guid Cluster, long Term, long
     /// </summary>
     public bool IsOutdatedAloneAgainst(MembershipReport other) =>
         IsAlone && Cluster != default && Cluster == other.Cluster && other.IsMember && other.Term > Term;
-
-    /// <summary>The fields to compare, without KnownHosts, because arrays would be compared by reference.</summary>
-    private (
-        HostId,
-        Guid,
-        long,
-        long,
-        int,
-        HostId,
-        int,
-        (bool, string, HostId, bool, bool, string, bool)
-    ) EqualityKey =>
-        (
-            Host,
-            Cluster,
-            Term,
-            Version,
-            ReachableCount,
-            Registry,
-            InstanceId,
-            (RecipientIsMember, OldestMember, Vote, IsPristine, IsAlone, Roles, RecipientIsKnown)
-        );
 }

@@ -67,19 +67,12 @@ public sealed record Leadership(
     long Election,
     int Instance,
     long Revision,
-    ImmutableArray<HostId> Voters
+    ValueList<HostId> Voters
 )
 {
     private (long, long, bool, long) Order => (Term, Election, Instance == 0, Revision);
 
     public bool Supersedes(Leadership? other) => other?.Cluster != Cluster || Order.CompareTo(other.Order) > 0;
-
-    public bool Equals(Leadership? other) =>
-        other is not null
-        && (Cluster, Instance, Order) == (other.Cluster, other.Instance, other.Order)
-        && Voters.SequenceEqual(other.Voters);
-
-    public override int GetHashCode() => Order.GetHashCode();
 }
 
 /// <summary>What a command that runs on a host needs from the leader.</summary>

@@ -46,10 +46,10 @@ public sealed record LeaseTerm(
 /// <param name="Routes">The routes, including the default route. An on-link route has the next hop 0.0.0.0.</param>
 /// <param name="Mtu">The MTU, or null if the server sent none that the link can use.</param>
 public sealed record LeaseOptions(
-    ImmutableArray<GivenRoute> Routes,
+    ValueList<GivenRoute> Routes,
     int? Mtu,
-    ImmutableArray<Ip> DnsServers,
-    ImmutableArray<string> SearchDomains
+    ValueList<Ip> DnsServers,
+    ValueList<string> SearchDomains
 )
 {
     /// <summary>The next hop of the default route, or null if there is none.</summary>
@@ -59,13 +59,4 @@ public sealed record LeaseOptions(
             .Where(r => r.Destination.IsDefault)
             .Select(r => r.Via)
             .FirstOrDefault(v => v is { IsUnspecified: false });
-
-    public bool Equals(LeaseOptions? other) =>
-        other is not null
-        && Routes.SequenceEqual(other.Routes)
-        && Mtu == other.Mtu
-        && DnsServers.SequenceEqual(other.DnsServers)
-        && SearchDomains.SequenceEqual(other.SearchDomains);
-
-    public override int GetHashCode() => HashCode.Combine(Routes.Length, Mtu);
 }

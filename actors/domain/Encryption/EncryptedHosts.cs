@@ -22,7 +22,7 @@ public sealed record EncryptedHost(HostId Host, ImmutableHashSet<Prefix> Blocks,
 
 /// <summary>The hosts that may exchange encrypted traffic with this one.</summary>
 /// <param name="IsCurrent">False if the catalogue is from disk, so that the kernel's peers may be newer.</param>
-public sealed record EncryptedHosts(ImmutableArray<EncryptedHost> All, bool IsCurrent)
+public sealed record EncryptedHosts(ValueList<EncryptedHost> All, bool IsCurrent)
 {
     public static EncryptedHosts Unknown { get; } = new([], IsCurrent: false);
 
@@ -64,9 +64,4 @@ public sealed record EncryptedHosts(ImmutableArray<EncryptedHost> All, bool IsCu
             .SelectMany(n => n.Blocks)
             .Where(b => !b.Value.IsOffered)
             .GroupBy(b => b.Value.Host, b => b.Key);
-
-    public bool Equals(EncryptedHosts? other) =>
-        other is not null && IsCurrent == other.IsCurrent && All.SequenceEqual(other.All);
-
-    public override int GetHashCode() => All.Length;
 }

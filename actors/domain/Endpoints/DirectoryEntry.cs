@@ -13,7 +13,7 @@ public sealed record DirectoryEntry(
     NetworkId Network,
     string Name,
     EndpointNames Names,
-    ImmutableArray<InterfaceAddress> Addresses,
+    ValueList<InterfaceAddress> Addresses,
     bool IsJoined
 )
 {
@@ -27,10 +27,10 @@ public sealed record DirectoryEntry(
     /// The <see cref="SlaacAddresses.Secondary"/> addresses, which are only listed. DNS does not serve them and the
     /// audit ignores them, because a link-local address may exist once on every LAN.
     /// </summary>
-    public ImmutableArray<InterfaceAddress> SecondaryAddresses { get; init; } = [];
+    public ValueList<InterfaceAddress> SecondaryAddresses { get; init; }
 
     /// <summary>The service addresses that the endpoint holds, or that it could take.</summary>
-    public ImmutableArray<ServiceRole> Services { get; init; } = [];
+    public ValueList<ServiceRole> Services { get; init; }
 
     /// <summary>The MAC address of a macvlan link, or empty.</summary>
     public string Mac { get; init; } = "";
@@ -78,17 +78,6 @@ public sealed record DirectoryEntry(
                     select new ServiceRole(service.Address, claim, isReady?.Invoke(service.Address) == true),
                 ],
             };
-
-    public bool Equals(DirectoryEntry? other) =>
-        other is not null
-        && (Host, Endpoint, Network, Name, Names, IsJoined)
-            == (other.Host, other.Endpoint, other.Network, other.Name, other.Names, other.IsJoined)
-        && (IsDegraded, Health, Mac) == (other.IsDegraded, other.Health, other.Mac)
-        && SecondaryAddresses.SequenceEqual(other.SecondaryAddresses)
-        && Services.SequenceEqual(other.Services)
-        && Addresses.SequenceEqual(other.Addresses);
-
-    public override int GetHashCode() => HashCode.Combine(Host, Endpoint);
 }
 
 /// <param name="Entry">The endpoint as it is now, or null if its host no longer publishes it.</param>

@@ -1,13 +1,7 @@
 namespace IpvlanActors.Domain.Endpoints;
 
 /// <summary>An address that joined endpoints have on several hosts.</summary>
-public sealed record DuplicateAddress(Ip Address, ImmutableArray<DirectoryEntry> Holders)
-{
-    public bool Equals(DuplicateAddress? other) =>
-        other is not null && Address == other.Address && Holders.SequenceEqual(other.Holders);
-
-    public override int GetHashCode() => Address.GetHashCode();
-}
+public sealed record DuplicateAddress(Ip Address, ValueList<DirectoryEntry> Holders);
 
 /// <summary>
 /// Finds addresses that are in use on several hosts. When an address moves, the new host's feed can arrive before the

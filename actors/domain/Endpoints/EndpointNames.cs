@@ -31,10 +31,10 @@ public sealed record EndpointNames
     public string Network { get; init; } = "";
 
     /// <summary>Further names, which several endpoints may share.</summary>
-    public ImmutableArray<string> Aliases { get; init; } = [];
+    public ValueList<string> Aliases { get; init; }
 
     /// <summary>The labels that policy rules can select, as <c>KEY=VALUE</c>.</summary>
-    public ImmutableArray<string> Labels { get; init; } = [];
+    public ValueList<string> Labels { get; init; }
 
     /// <summary>The container's host name for DHCP servers, or null unless the user has set one.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
@@ -106,17 +106,6 @@ public sealed record EndpointNames
                 .. Aliases,
                 .. Labels,
             ];
-
-    public bool Equals(EndpointNames? other) =>
-        other is not null
-        && (Runtime, Container, ContainerId, Network)
-            == (other.Runtime, other.Container, other.ContainerId, other.Network)
-        && (Service, Project, Pod, Namespace) == (other.Service, other.Project, other.Pod, other.Namespace)
-        && (HostName, PodUid) == (other.HostName, other.PodUid)
-        && Labels.SequenceEqual(other.Labels)
-        && Aliases.SequenceEqual(other.Aliases);
-
-    public override int GetHashCode() => HashCode.Combine(Runtime, Container, ContainerId, Pod);
 
     public override string ToString()
     {

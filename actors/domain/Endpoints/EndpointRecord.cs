@@ -6,7 +6,7 @@ public sealed record EndpointRecord(
     EndpointId Endpoint,
     NetworkId Network,
     string EndpointName,
-    ImmutableArray<Ip> Addresses,
+    ValueList<Ip> Addresses,
     DateTimeOffset From,
     string RequestedBy
 )
@@ -111,17 +111,6 @@ public sealed record EndpointRecord(
                 yield return name;
         }
     }
-
-    public bool Equals(EndpointRecord? other) =>
-        other is not null
-        && (Endpoint, Network, EndpointName, From, RequestedBy)
-            == (other.Endpoint, other.Network, other.EndpointName, other.From, other.RequestedBy)
-        && (Name, Runtime, ContainerId, RuntimeNetwork, NetworkName)
-            == (other.Name, other.Runtime, other.ContainerId, other.RuntimeNetwork, other.NetworkName)
-        && (State, Until, EndedBy, Mac) == (other.State, other.Until, other.EndedBy, other.Mac)
-        && Addresses.SequenceEqual(other.Addresses);
-
-    public override int GetHashCode() => Endpoint.GetHashCode();
 
     private static string GetPrincipal(EndpointEvent @event) =>
         @event.Stamp.Asker is { Length: > 0 } principal ? principal : Stamp.Unknown;

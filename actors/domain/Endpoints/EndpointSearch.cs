@@ -172,7 +172,7 @@ public sealed record EndpointSearch(string Text, DateTimeOffset? At = null, int 
 
 /// <summary>The result of an <see cref="EndpointSearch"/> in one journal.</summary>
 /// <param name="Records">The matching endpoints, newest first.</param>
-public sealed record EndpointMatches(ImmutableArray<EndpointRecord> Records)
+public sealed record EndpointMatches(ValueList<EndpointRecord> Records)
 {
     /// <summary>Whether older matches exceeded the limit.</summary>
     public bool HasMore { get; init; }
@@ -188,12 +188,4 @@ public sealed record EndpointMatches(ImmutableArray<EndpointRecord> Records)
 
     /// <summary>Whether an endpoint that may match has events that cannot be decoded.</summary>
     public bool HasUnreadable { get; init; }
-
-    public bool Equals(EndpointMatches? other) =>
-        other is not null
-        && (HasMore, CompactedUntil, HasUnreadable) == (other.HasMore, other.CompactedUntil, other.HasUnreadable)
-        && (RestoredAt, HasClockStep) == (other.RestoredAt, other.HasClockStep)
-        && Records.SequenceEqual(other.Records);
-
-    public override int GetHashCode() => Records.Length;
 }

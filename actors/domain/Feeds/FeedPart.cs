@@ -48,7 +48,7 @@ public sealed record FeedPart(
     long From,
     int Number,
     int Count,
-    ImmutableArray<FeedChange> Changes
+    ValueList<FeedChange> Changes
 )
 {
     public const int MaxChanges = 2_000;
@@ -79,13 +79,6 @@ public sealed record FeedPart(
 
     public static FeedPart Announcement(FeedId feed, FeedDigest digest) =>
         new(feed, digest, digest.Mark.Version, 0, 1, []);
-
-    public bool Equals(FeedPart? other) =>
-        other is not null
-        && (Feed, Digest, From, Number, Count) == (other.Feed, other.Digest, other.From, other.Number, other.Count)
-        && Changes.SequenceEqual(other.Changes);
-
-    public override int GetHashCode() => HashCode.Combine(Feed, Digest, From, Number);
 }
 
 /// <summary>Reassembles a delta from the parts received from one sender.</summary>

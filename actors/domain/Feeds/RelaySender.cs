@@ -3,17 +3,10 @@ namespace IpvlanActors.Domain.Feeds;
 /// <summary>Changes to any number of feeds. A batch without parts is a heartbeat.</summary>
 /// <param name="Sequence">Identifies the batch. The receiver acknowledges it to request the next one.</param>
 /// <param name="Previous">The acknowledgement that this batch replies to.</param>
-public sealed record RelayBatch(long Sequence, long Previous, ImmutableArray<FeedPart> Parts)
+public sealed record RelayBatch(long Sequence, long Previous, ValueList<FeedPart> Parts)
 {
     /// <summary>Whether the receiver must discard its copy first.</summary>
     public bool IsFirst { get; init; }
-
-    public bool Equals(RelayBatch? other) =>
-        other is not null
-        && (Sequence, Previous, IsFirst) == (other.Sequence, other.Previous, other.IsFirst)
-        && Parts.SequenceEqual(other.Parts);
-
-    public override int GetHashCode() => Sequence.GetHashCode();
 }
 
 /// <summary>

@@ -9,7 +9,7 @@ public sealed record EventSearch(TimeRange Range)
     public bool IsRegistry { get; init; }
 
     /// <summary>The IDs of the network to select, or empty for all.</summary>
-    public ImmutableArray<NetworkId> Networks { get; init; } = [];
+    public ValueList<NetworkId> Networks { get; init; }
 
     /// <summary>A current or former endpoint, as in <see cref="Endpoints.EndpointSearch"/>, or empty for all.</summary>
     public string Endpoint { get; init; } = "";
@@ -18,12 +18,4 @@ public sealed record EventSearch(TimeRange Range)
     public long After { get; init; }
 
     public int Limit { get; init; } = MaxLimit;
-
-    public bool Equals(EventSearch? other) =>
-        other is not null
-        && (Range, IsRegistry, Endpoint, After, Limit)
-            == (other.Range, other.IsRegistry, other.Endpoint, other.After, other.Limit)
-        && Networks.SequenceEqual(other.Networks);
-
-    public override int GetHashCode() => After.GetHashCode();
 }

@@ -5,7 +5,7 @@ using IpvlanActors.Domain.Registry;
 namespace IpvlanActors.Domain.History;
 
 /// <summary>The endpoints that existed on one host at a past time.</summary>
-public sealed record PastEndpoints(ImmutableArray<DirectoryEntry> Endpoints)
+public sealed record PastEndpoints(ValueList<DirectoryEntry> Endpoints)
 {
     /// <inheritdoc cref="EndpointMatches.CompactedUntil"/>
     public DateTimeOffset? CompactedUntil { get; init; }
@@ -17,14 +17,6 @@ public sealed record PastEndpoints(ImmutableArray<DirectoryEntry> Endpoints)
 
     /// <summary>Whether the clock was set, so that events may be dated on the wrong side of that time.</summary>
     public bool HasClockStep { get; init; }
-
-    public bool Equals(PastEndpoints? other) =>
-        other is not null
-        && (CompactedUntil, RestoredAt, HasUnreadable) == (other.CompactedUntil, other.RestoredAt, other.HasUnreadable)
-        && HasClockStep == other.HasClockStep
-        && Endpoints.SequenceEqual(other.Endpoints);
-
-    public override int GetHashCode() => Endpoints.Length;
 }
 
 /// <summary>The networks, hosts and rules that the registry had at a past time.</summary>

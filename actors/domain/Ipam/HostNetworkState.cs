@@ -343,23 +343,15 @@ public sealed record RuntimeBinding(string Key, bool IsMaker)
     /// The keys of removed runtime networks whose place this one has taken, until the registry has recorded that.
     /// </summary>
     [JsonIgnore]
-    public ImmutableArray<string> Replaced { get; init; } = [];
+    public ValueList<string> Replaced { get; init; }
 
     /// <inheritdoc cref="NetworkBound.Pools"/>
     [JsonIgnore]
-    public ImmutableArray<Prefix> Pools { get; init; } = [];
+    public ValueList<Prefix> Pools { get; init; }
 
     /// <summary>Whether the registry has yet to record a removal or a replacement.</summary>
     [JsonIgnore]
     public bool IsPending => IsRemoved || !Replaced.IsEmpty;
-
-    public bool Equals(RuntimeBinding? other) =>
-        other is not null
-        && (Key, IsMaker, IsRemoved) == (other.Key, other.IsMaker, other.IsRemoved)
-        && Replaced.SequenceEqual(other.Replaced)
-        && Pools.SequenceEqual(other.Pools);
-
-    public override int GetHashCode() => HashCode.Combine(Key, IsMaker, IsRemoved);
 
     internal static RuntimeBinding After(NetworkBound bound, RuntimeBinding? previous) =>
         new(bound.Key, bound.IsMaker)
@@ -368,7 +360,7 @@ public sealed record RuntimeBinding(string Key, bool IsMaker)
             Pools = bound.Pools,
             Replaced =
                 previous is not null && (previous.IsRemoved || bound.IsRemoved)
-                    ? previous.Replaced.Add(previous.Key).Remove(bound.Key)
+                    ? [.. previous.Replaced.Append(previous.Key).Where(key => key != bound.Key)]
                     : [],
         };
 }

@@ -119,11 +119,7 @@ public readonly record struct GivenRoute(Prefix Destination, Ip? Via)
 }
 
 /// <summary>The user-specified routes of an endpoint, which replace the network's routes.</summary>
-public sealed record GivenRoutes(ImmutableArray<GivenRoute> All)
+public sealed record GivenRoutes(ValueList<GivenRoute> All)
 {
-    public bool Equals(GivenRoutes? other) => other is not null && All.SequenceEqual(other.All);
-
-    public override int GetHashCode() => All.Length;
-
     public override string ToString() => All.IsEmpty ? "none" : string.Join(", ", All);
 }

@@ -4,11 +4,7 @@ namespace IpvlanActors.Domain.Nat;
 /// <param name="Sources">The subnets whose outbound traffic is masqueraded.</param>
 /// <param name="Routed">The subnets of all L3 and L3S networks. Traffic to them keeps its source address.</param>
 /// <param name="Forwards">The published ports. The first match applies.</param>
-public sealed record NatRules(
-    ImmutableArray<Prefix> Sources,
-    ImmutableArray<Prefix> Routed,
-    ImmutableArray<PortForward> Forwards
-)
+public sealed record NatRules(ValueList<Prefix> Sources, ValueList<Prefix> Routed, ValueList<PortForward> Forwards)
 {
     /// <summary>The name of the table, in the <c>inet</c> family.</summary>
     public const string Table = "ipvland";
@@ -27,22 +23,22 @@ public sealed record NatRules(
     /// The parent of each IPv6 subnet that uses NAT. The table keeps their traffic to <see cref="Routed"/> on that
     /// link, because the policy rules that confine other IPv6 subnets would also confine translated traffic.
     /// </summary>
-    public ImmutableArray<(Prefix Subnet, LinkName Parent)> Confined { get; init; } = [];
+    public ValueList<(Prefix Subnet, LinkName Parent)> Confined { get; init; }
 
     /// <summary>The parents on which traffic between containers passes the host.</summary>
-    public ImmutableArray<Hairpin> Hairpins { get; init; } = [];
+    public ValueList<Hairpin> Hairpins { get; init; }
 
     /// <summary>The subnets with <c>nat=full</c> or <c>only</c>, whose traffic the host must forward.</summary>
-    public ImmutableArray<(Prefix Subnet, LinkName Parent)> Forwarded { get; init; } = [];
+    public ValueList<(Prefix Subnet, LinkName Parent)> Forwarded { get; init; }
 
     /// <summary>The gateways at which containers reach the host, and the addresses that they stand for.</summary>
-    public ImmutableArray<(Prefix Subnet, Ip Gateway, Ip Host)> Gateways { get; init; } = [];
+    public ValueList<(Prefix Subnet, Ip Gateway, Ip Host)> Gateways { get; init; }
 
     /// <summary>The ports that the daemon relays, because the kernel cannot translate their IPv6 clients.</summary>
-    public ImmutableArray<PortForward> Relays { get; init; } = [];
+    public ValueList<PortForward> Relays { get; init; }
 
     /// <summary>The service addresses on the host's links. Only published ports are open there.</summary>
-    public ImmutableArray<Ip> ServiceAddresses { get; init; } = [];
+    public ValueList<Ip> ServiceAddresses { get; init; }
 
     /// <summary>
     /// Returns whether a connection is untranslated although these rules apply to it. The kernel evaluates NAT rules
@@ -70,21 +66,6 @@ public sealed record NatRules(
         && Sources.Any(s => s.Contains(connection.ReplySource))
         && GetTargets(connection).ToList() is { Count: > 0 } targets
         && !targets.Contains(connection.ReplySource);
-
-    public bool Equals(NatRules? other) =>
-        other is not null
-        && TunnelPort == other.TunnelPort
-        && Hairpins.SequenceEqual(other.Hairpins)
-        && ServiceAddresses.SequenceEqual(other.ServiceAddresses)
-        && Forwarded.SequenceEqual(other.Forwarded)
-        && Gateways.SequenceEqual(other.Gateways)
-        && Relays.SequenceEqual(other.Relays)
-        && Confined.SequenceEqual(other.Confined)
-        && Sources.SequenceEqual(other.Sources)
-        && Routed.SequenceEqual(other.Routed)
-        && Forwards.SequenceEqual(other.Forwards);
-
-    public override int GetHashCode() => HashCode.Combine(Sources.Length, Routed.Length, Forwards.Length);
 
     private IEnumerable<Ip> GetTargets(TrackedConnection to) =>
         from forward in Forwards

@@ -133,7 +133,7 @@ public readonly record struct PublishedPort(PortProtocol Protocol, Ip? HostAddre
 }
 
 /// <summary>An endpoint's published ports, compared by value.</summary>
-public sealed record PortList(ImmutableArray<PublishedPort> All)
+public sealed record PortList(ValueList<PublishedPort> All)
 {
     /// <summary>The longest list that has an entry for each port, as clients expect. Longer ones have ranges.</summary>
     public const int MaxEntries = 1024;
@@ -145,10 +145,6 @@ public sealed record PortList(ImmutableArray<PublishedPort> All)
 
     /// <summary>Stands for the removal of all ports in a change. An endpoint without ports has null instead.</summary>
     public static PortList None { get; } = new([]);
-
-    public bool Equals(PortList? other) => other is not null && All.SequenceEqual(other.All);
-
-    public override int GetHashCode() => All.Length;
 
     public override string ToString() => string.Join(' ', All);
 }

@@ -5,7 +5,7 @@ namespace IpvlanActors.Domain.Policy;
 /// forward a query from the host to a server of a family that the container lacks.
 /// </summary>
 /// <param name="Addresses">The endpoint's addresses.</param>
-public sealed record DnsFilter(ImmutableArray<Ip> Addresses, DirectionFilter V4, DirectionFilter V6)
+public sealed record DnsFilter(ValueList<Ip> Addresses, DirectionFilter V4, DirectionFilter V6)
 {
     public const ushort Port = 53;
 
@@ -19,7 +19,7 @@ public sealed record DnsFilter(ImmutableArray<Ip> Addresses, DirectionFilter V4,
     public bool LacksPeers { get; init; }
 
     /// <summary>The destinations that the host may translate before it applies the rules.</summary>
-    public ImmutableArray<Prefix> Translated { get; init; } = [];
+    public ValueList<Prefix> Translated { get; init; }
 
     /// <summary>Returns the verdict for a query to this very address.</summary>
     public FilterVerdict Evaluate(Ip server, PortProtocol protocol) =>
@@ -43,15 +43,6 @@ public sealed record DnsFilter(ImmutableArray<Ip> Addresses, DirectionFilter V4,
             );
 
     public static PortRange GetPort(PortProtocol protocol) => PortRange.Of((byte)protocol, Port);
-
-    public bool Equals(DnsFilter? other) =>
-        other is not null
-        && (V4, V6, AwaitsNames, LacksPeers) == (other.V4, other.V6, other.AwaitsNames, other.LacksPeers)
-        && Members == other.Members
-        && Translated.SequenceEqual(other.Translated)
-        && Addresses.SequenceEqual(other.Addresses);
-
-    public override int GetHashCode() => Addresses.Length;
 }
 
 /// <summary>Keeps a closed container's packets from Docker's embedded DNS server. See actors/design/dns.md.</summary>

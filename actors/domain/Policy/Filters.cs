@@ -14,18 +14,12 @@ public enum FilterVerdict : byte
 
 /// <summary>The filter for the connections in one direction.</summary>
 /// <param name="Default">The verdict for other connections, unless their peer has a stricter one.</param>
-public sealed record DirectionFilter(ImmutableArray<Grant> Grants, FilterVerdict Default)
+public sealed record DirectionFilter(ValueList<Grant> Grants, FilterVerdict Default)
 {
     public IEnumerable<GroupId> Groups => Grants.SelectMany(grant => grant.Peers.Groups);
 
     public bool Allows(Ip peer, PortRange ports, GroupMembers members) =>
         Grants.Any(grant => grant.Allows(peer, ports, members));
-
-    public bool Equals(DirectionFilter? other) =>
-        ReferenceEquals(this, other)
-        || (other is not null && Default == other.Default && Grants.SequenceEqual(other.Grants));
-
-    public override int GetHashCode() => Grants.Length;
 }
 
 /// <summary>The filter for an address of an endpoint, or for a prefix from which the endpoint may send.</summary>
@@ -66,7 +60,7 @@ public sealed record AddressFilter(
 
 /// <summary>The filters of one endpoint. It can send only from the prefixes that they name.</summary>
 /// <param name="IsClosed">Whether traffic that belongs to none of the addresses is dropped.</param>
-public sealed record EndpointFilter(EndpointId Endpoint, ImmutableArray<AddressFilter> Addresses, bool IsClosed)
+public sealed record EndpointFilter(EndpointId Endpoint, ValueList<AddressFilter> Addresses, bool IsClosed)
 {
     /// <summary>Whether the host's table checks only the connections that it masquerades to the endpoint.</summary>
     public bool ChecksOnlyMasqueraded { get; init; }
@@ -75,17 +69,6 @@ public sealed record EndpointFilter(EndpointId Endpoint, ImmutableArray<AddressF
     public bool AuditsSources { get; init; }
 
     public IEnumerable<GroupId> Groups => Addresses.SelectMany(address => address.Groups);
-
-    public bool Equals(EndpointFilter? other) =>
-        ReferenceEquals(this, other)
-        || (
-            other is not null
-            && (Endpoint, IsClosed) == (other.Endpoint, other.IsClosed)
-            && (ChecksOnlyMasqueraded, AuditsSources) == (other.ChecksOnlyMasqueraded, other.AuditsSources)
-            && Addresses.SequenceEqual(other.Addresses)
-        );
-
-    public override int GetHashCode() => Endpoint.GetHashCode();
 }
 
 /// <summary>The desired contents of an endpoint's nftables tables in its container.</summary>
@@ -117,7 +100,7 @@ public sealed record ContainerFilter(NetworkId Network, EndpointId Endpoint, San
 
 /// <summary>The desired contents of the host's table.</summary>
 /// <param name="KeepsOthers">Whether installed filters of endpoints that are not listed remain.</param>
-public sealed record HostFilter(ImmutableArray<EndpointFilter> Endpoints, bool KeepsOthers)
+public sealed record HostFilter(ValueList<EndpointFilter> Endpoints, bool KeepsOthers)
 {
     /// <summary>The table's name. A container's tables have this name followed by the endpoint's ID.</summary>
     public const string Table = "ipvland_policy";
@@ -129,27 +112,13 @@ public sealed record HostFilter(ImmutableArray<EndpointFilter> Endpoints, bool K
 
     /// <inheritdoc cref="ContainerFilter.KeepsPeers"/>
     public bool KeepsPeers { get; init; }
-
-    public bool Equals(HostFilter? other) =>
-        other is not null
-        && (KeepsOthers, KeepsPeers, Members) == (other.KeepsOthers, other.KeepsPeers, other.Members)
-        && Endpoints.SequenceEqual(other.Endpoints);
-
-    public override int GetHashCode() => Endpoints.Length;
 }
 
 /// <summary>A closed container whose packets the host drops, because it may start before it has filters.</summary>
-public sealed record Quarantine(EndpointId Endpoint, LinkName Parent, ImmutableArray<Prefix> Addresses)
+public sealed record Quarantine(EndpointId Endpoint, LinkName Parent, ValueList<Prefix> Addresses)
 {
     /// <summary>The name of an inet and a netdev table on the host.</summary>
     public const string Table = "ipvland_quarantine";
-
-    public bool Equals(Quarantine? other) =>
-        other is not null
-        && (Endpoint, Parent) == (other.Endpoint, other.Parent)
-        && Addresses.SequenceEqual(other.Addresses);
-
-    public override int GetHashCode() => Endpoint.GetHashCode();
 
     /// <summary>Returns the quarantine for a container's filter, or null if that denies nothing by default.</summary>
     public static Quarantine? For(EndpointFilter? filter, LinkName? parent)

@@ -20,7 +20,7 @@ public sealed record AppliedConfiguration(Guid Cluster, long Version, Configurat
     /// <summary>The state of a host whose feed has no such item.</summary>
     public static AppliedConfiguration None { get; } = new(default, 0, default);
 
-    public ImmutableArray<ConfigurationFailure> Failures { get; private init; } = [];
+    public ValueList<ConfigurationFailure> Failures { get; private init; }
 
     /// <summary>Limits the size of the item. If too many networks have failed, all of them count as failed.</summary>
     public AppliedConfiguration WithFailures(IEnumerable<ConfigurationFailure> failures) =>
@@ -87,11 +87,4 @@ public sealed record AppliedConfiguration(Guid Cluster, long Version, Configurat
         static ulong? ParseHex(string text) =>
             ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var n) ? n : null;
     }
-
-    public bool Equals(AppliedConfiguration? other) =>
-        other is not null
-        && (Cluster, Version, Digest) == (other.Cluster, other.Version, other.Digest)
-        && Failures.SequenceEqual(other.Failures);
-
-    public override int GetHashCode() => Digest.GetHashCode();
 }

@@ -55,9 +55,4 @@ public readonly record struct HostClaim(Prefix Block, HostId Host, long Epoch);
 
 /// <summary>A dispute between hosts over one address block. Each keeps its assignment until it is resolved.</summary>
 /// <param name="Claims">Sorted by prefix, then by host.</param>
-public sealed record Contest(ImmutableArray<HostClaim> Claims)
-{
-    public bool Equals(Contest? other) => other is not null && Claims.SequenceEqual(other.Claims);
-
-    public override int GetHashCode() => Claims.Length;
-}
+public sealed record Contest(ValueList<HostClaim> Claims);

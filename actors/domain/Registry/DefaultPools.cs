@@ -25,7 +25,7 @@ public readonly record struct SubnetPool(Prefix Base, int Size)
 }
 
 /// <summary>The pools that supply subnets to networks created without one.</summary>
-public sealed record DefaultPools(ImmutableArray<SubnetPool> All)
+public sealed record DefaultPools(ValueList<SubnetPool> All)
 {
     /// <summary>
     /// The built-in pools. They avoid the defaults of Docker bridges (172.17.0.0 to 172.31.255.255 and 192.168.0.0/16),
@@ -70,10 +70,6 @@ public sealed record DefaultPools(ImmutableArray<SubnetPool> All)
         $"all predefined address pools ({string.Join(", ", All.Where(p => p.Base.Family == family))}) are in use by "
         + "networks, routes, addresses or name servers. Specify --subnet, or configure other pools in "
         + "ipvland.addresses.pools.";
-
-    public bool Equals(DefaultPools? other) => other is not null && All.SequenceEqual(other.All);
-
-    public override int GetHashCode() => All.Length;
 
     /// <summary>
     /// Derives a unique local /48 in fd00::/8 (RFC 4193). The 40-bit global ID comes from the host ID, which is random

@@ -6,10 +6,7 @@ namespace IpvlanActors.Domain.Slaac;
 /// <summary>The IPv6 addresses that the kernel has configured in a container. ipvland only records them.</summary>
 /// <param name="Primary">The global addresses that clients should use. DNS serves them.</param>
 /// <param name="Secondary">The link-local address, privacy addresses and addresses that are being replaced.</param>
-public sealed record SlaacAddresses(
-    ImmutableArray<InterfaceAddress> Primary,
-    ImmutableArray<InterfaceAddress> Secondary
-)
+public sealed record SlaacAddresses(ValueList<InterfaceAddress> Primary, ValueList<InterfaceAddress> Secondary)
 {
     /// <summary>The maximum number of global addresses. Any device on the LAN can advertise more prefixes.</summary>
     public const int MaxGlobal = 8;
@@ -39,11 +36,6 @@ public sealed record SlaacAddresses(
         var selected = new SlaacAddresses(Sort(primary), Sort(global.Except(primary).Concat(linkLocal)));
         return selected.All.Any() ? selected : null;
     }
-
-    public bool Equals(SlaacAddresses? other) =>
-        other is not null && Primary.SequenceEqual(other.Primary) && Secondary.SequenceEqual(other.Secondary);
-
-    public override int GetHashCode() => HashCode.Combine(Primary.Length, Secondary.Length);
 
     public override string ToString() => string.Join(", ", All);
 

@@ -185,7 +185,7 @@ public sealed partial class FilterTableTests : IAsyncLifetime, IDisposable
         ];
         var closed = Allowing(grants).Filter!;
         var audited = Filter("icmp", "all").Filter!.Addresses[1] with { Inbound = new([], FilterVerdict.Audit) };
-        var host = new HostFilter([closed with { Addresses = closed.Addresses.Add(audited) }], KeepsOthers: false)
+        var host = new HostFilter([closed with { Addresses = [.. closed.Addresses, audited] }], KeepsOthers: false)
         {
             Members = ForGroup("10.1.0.2").Members,
         };

@@ -118,7 +118,7 @@ public class DhcpMessageTests
             Assert.Matches(@"^[ -~]+\z", reply.Reason);
             Assert.True(Noon < term.RenewAt && term.RenewAt <= term.RebindAt && term.RebindAt < term.ExpiresAt);
             Assert.All(options.SearchDomains, name => Assert.Matches(@"^[a-zA-Z0-9_.-]+\z", name));
-            Assert.Equal(options.Routes.Length, options.Routes.DistinctBy(r => r.Destination).Count());
+            Assert.Equal(options.Routes.Count, options.Routes.DistinctBy(r => r.Destination).Count());
         }
 
         Assert.InRange(leases, 3_000, 29_000);

@@ -13,7 +13,7 @@ public sealed class EndpointDirectoryTests
     public void Item_format_is_stable_and_round_trips()
     {
         var entry = Entry(HostA, 1, "10.1.0.2") with { Name = "e", Names = AllNames };
-        entry = entry with { Addresses = entry.Addresses.Add(InterfaceAddress.Parse("fd00::2/64")) };
+        entry = entry with { Addresses = [.. entry.Addresses, InterfaceAddress.Parse("fd00::2/64")] };
         var (key, value) = DirectoryItems.Put(entry);
         Assert.Equal(
             "011011111111111111111111111111111111020003016504050a010002100411fd000000000000000000000000000002400501720601"

@@ -241,7 +241,7 @@ public class FeedTests
         var (feed, delta) = Feed.Start(new(1, 0), []).Advance(1, [.. changes]);
         var parts = FeedPart.Split(FeedWorld.Id, feed.Digest, delta);
         Assert.All(parts, p => Assert.InRange(p.Changes.Sum(c => c.Bytes + 8), 0, FeedPart.MaxBytes));
-        Assert.All(parts, p => Assert.InRange(p.Changes.Length, 0, FeedPart.MaxChanges));
+        Assert.All(parts, p => Assert.InRange(p.Changes.Count, 0, FeedPart.MaxChanges));
         Assert.Equal(delta.Changes, parts.SelectMany(p => p.Changes));
     }
 

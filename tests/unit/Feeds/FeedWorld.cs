@@ -150,7 +150,7 @@ internal sealed class FeedWorld(int readers, int limit = 100_000)
         {
             _inFlight.Add((to, part, fromWriter));
             Messages++;
-            Sent[to] += part.Changes.Length;
+            Sent[to] += part.Changes.Count;
             if (fromWriter)
                 _sendStates[to] = _sendStates[to] with { LastSent = part.Digest.Mark };
         }

@@ -129,7 +129,7 @@ public sealed class ClockStepReplayTests
 
         var at = start.AddMinutes(minute);
         var endpoints = PastStateReader.ReadEndpoints(journal.Path, at, CancellationToken.None);
-        Assert.Equal((written.Count(m => m <= minute), expected), (endpoints.Endpoints.Length, endpoints.HasClockStep));
+        Assert.Equal((written.Count(m => m <= minute), expected), (endpoints.Endpoints.Count, endpoints.HasClockStep));
         Assert.Equal(expected, PastStateReader.ReadRegistry(journal.Path, at, CancellationToken.None).HasClockStep);
         Assert.Equal(expected, EndpointFinder.Find(journal.Path, new("web-0", at), default).HasClockStep);
     }

@@ -62,7 +62,7 @@ public sealed class NatRuleTests
 
         var ports = PortRules.Read([.. mappings], [])!;
 
-        Assert.Equal(5, ports.All.Length);
+        Assert.Equal(5, ports.All.Count);
         Assert.Equal(mappings.Order(), ports.All.SelectMany(p => p.Split(), (_, p) => $"{p}").Order());
         Assert.Equal(ports, PortRules.Read([.. ports.ToString().Split(' ')], []));
     }

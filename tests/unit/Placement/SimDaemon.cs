@@ -113,7 +113,7 @@ internal sealed class SimDaemon
     {
         var isCurrent = Catalogue.Cluster == (cluster == default ? Host.Cluster?.Id : cluster);
         var hasMembers = _wasAccepted && isCurrent && Roster?.Registry is not null;
-        var members = hasMembers ? Catalogue.Members : Host.Cluster?.Members ?? [];
+        var members = hasMembers ? [.. Catalogue.Members] : Host.Cluster?.Members ?? [];
         if (cluster != default || (hasMembers && members != Host.Cluster!.Members))
             Journal(new RememberCluster(Stamp, cluster, term, members) { Voters = voters });
     }

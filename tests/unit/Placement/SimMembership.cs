@@ -184,7 +184,7 @@ internal sealed class SimMembership(SimConnection self, ImmutableArray<string> s
         var listed = self.Roster.Members.FirstOrDefault(m => m.Id.Uid == report.InstanceId);
         if (sentAt is null)
         {
-            var isReinstalled = report.KnownHosts.Length > 1 && !seeds.IsEmpty && CreateReport(null).IsPristine;
+            var isReinstalled = report.KnownHosts.Count > 1 && !seeds.IsEmpty && CreateReport(null).IsPristine;
             if (listed is { Status: not MemberStatus.Down } || isReinstalled)
                 Query(from, null);
         }
@@ -201,7 +201,7 @@ internal sealed class SimMembership(SimConnection self, ImmutableArray<string> s
     {
         var own = CreateReport(null);
         var isOnlyVoter = Host.Voters is [var only] && only == Daemon.Id;
-        return new(own, seeds.IsEmpty ? [] : [.. PeerAddresses], MayForm: own.KnownHosts.Length > 0)
+        return new(own, seeds.IsEmpty ? [] : [.. PeerAddresses], MayForm: own.KnownHosts.Count > 0)
         {
             IsNew = IsNew,
             IsBooting =

@@ -122,7 +122,7 @@ public sealed partial class PolicyNodeTests : IAsyncLifetime
         Node.KernelGate.BeforeApply = ops =>
             wasFiltered.AddRange(
                 ops.OfType<PlugSlave>()
-                    .Select(o => Filters.Containers.ContainsKey(o.Slave.Endpoint) && !Filters.Host.Endpoints.IsEmpty)
+                    .Select(o => Filters.Containers.ContainsKey(o.Slave.Endpoint) && Filters.Host.Endpoints.Count > 0)
             );
 
         var web = await Node.Join("shop", _api.Host.Container("web"));

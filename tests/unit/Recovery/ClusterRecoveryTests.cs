@@ -183,7 +183,7 @@ public sealed class ClusterRecoveryTests : ClusterRecoveryTestBase
     public async Task Restoring_the_backup_of_another_cluster_host_is_refused()
     {
         await StartBoth();
-        await Eventually.True(() => H2.View.Host.Cluster?.Members.Length == 2, "h2 remembers both hosts");
+        await Eventually.True(() => H2.View.Host.Cluster?.Members.Count == 2, "h2 remembers both hosts");
         await H2.Stop();
 
         var error = Assert.Throws<IOException>(() =>

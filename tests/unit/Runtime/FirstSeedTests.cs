@@ -56,7 +56,7 @@ public sealed class FirstSeedTests
     private async Task RestartWithSeeds(ClusterHost host)
     {
         await host.Start();
-        await Eventually.True(() => host.View.Host.Cluster?.Members.Length == 1, "the host runs standalone");
+        await Eventually.True(() => host.View.Host.Cluster?.Members.Count == 1, "the host runs standalone");
         await host.Stop();
         host.Seeds = _ports;
         await host.Start();

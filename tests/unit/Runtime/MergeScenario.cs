@@ -60,7 +60,7 @@ public abstract class MergeScenario : IAsyncLifetime
         await Eventually.True(
             () =>
                 hosts.All(h =>
-                    h.View.Host.Cluster?.Members.Length == hosts.Length
+                    h.View.Host.Cluster?.Members.Count == hosts.Length
                     && h.ReadModels.Compared.Current.Cluster == hosts[0].View.Host.Cluster?.Id
                     && StoredJournal.ReadCatalogue(Path.Combine(h.Folder, "journal.db")).Version > 0
                 ),

@@ -37,7 +37,7 @@ public sealed class OneClusterTests : IAsyncLifetime
             await host.Start();
         await WaitForCluster(_hosts);
         await Eventually.True(
-            () => _hosts.All(h => h.View.Host is { Cluster.Members.Length: 3, Voters.Length: 3 }),
+            () => _hosts.All(h => h.View.Host is { Cluster.Members.Count: 3, Voters.Length: 3 }),
             "every host has journaled all three members and voters"
         );
         _alone.Clear(); // the first host was alone until the others started
@@ -150,7 +150,7 @@ public sealed class OneClusterTests : IAsyncLifetime
 
         var refused = Assert.IsType<Refused>(await _hosts[0].Ask(new ForgetHostCommand("h2")));
         Assert.Equal(RefusalCodes.RegistryUnreachable, Assert.Single(refused.Reasons).Code);
-        await Eventually.True(() => _hosts[0].View.Host.Cluster!.Members.Length == 2, "h1 no longer waits for h2");
+        await Eventually.True(() => _hosts[0].View.Host.Cluster!.Members.Count == 2, "h1 no longer waits for h2");
 
         // One voter of three cannot run the registry, so it does not win the tie either.
         await SearchRounds.AssertKeepsSearching(_hosts[0].ReadModels);

@@ -62,7 +62,7 @@ public sealed class PowerCutTests
         await using var three = new ClusterHost("h3", "10.0.0.3", ports[2], ports);
         ClusterHost[] others = [two, three];
         await Task.WhenAll(one.Start(), two.Start(), three.Start());
-        await Eventually.True(() => others.All(h => h.View.Host.Cluster?.Members.Length == 3), "all are registered");
+        await Eventually.True(() => others.All(h => h.View.Host.Cluster?.Members.Count == 3), "all are registered");
         Assert.IsType<NetworkReply>(await one.Ask(TestNode.BuildCreate("web", "10.1.0.0/16", Routed)));
         await Eventually.True(() => others.All(h => h.View.Networks.Count == 1), "the network is attached");
         var blocks = await Task.WhenAll(others.Select(h => h.Join("web", "before")));

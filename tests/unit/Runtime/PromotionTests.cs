@@ -34,7 +34,7 @@ public sealed class PromotionTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         await Task.WhenAll(All.Select(h => h.Start()));
-        await Eventually.True(() => All.All(h => h.View.Host.Cluster?.Members.Length == 3), "all are registered");
+        await Eventually.True(() => All.All(h => h.View.Host.Cluster?.Members.Count == 3), "all are registered");
         Assert.IsType<NetworkReply>(
             await _one.Ask(TestNode.BuildCreate("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
         );

@@ -18,7 +18,7 @@ public sealed class RegistryRestartTests
         await using var one = new ClusterHost("h1", "10.0.0.1", _ports[0], _ports);
         await using var two = new ClusterHost("h2", "10.0.0.2", _ports[1], _ports);
         await Task.WhenAll(one.Start(), two.Start());
-        await Eventually.True(() => two.View.Host.Cluster?.Members.Length == 2, "both hosts are registered");
+        await Eventually.True(() => two.View.Host.Cluster?.Members.Count == 2, "both hosts are registered");
         Assert.IsType<NetworkReply>(
             await one.Ask(TestNode.BuildCreate("web", "10.1.0.0/16", ("parent", "eth0"), ("ipvlan_mode", "l3")))
         );

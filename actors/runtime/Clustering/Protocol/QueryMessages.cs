@@ -51,9 +51,4 @@ public sealed record CertificateReply(DateTimeOffset? Expires) : IClusterMessage
 public sealed record MacQuery(string Mac, HostId? Claimant) : IHostQuery<MacReply>;
 
 /// <param name="Holder">A description of the endpoint that has the address, or empty.</param>
-public sealed record MacReply(string Holder, ImmutableArray<HostId> Claimants) : IClusterMessage
-{
-    public bool Equals(MacReply? other) => Holder == other?.Holder && Claimants.SequenceEqual(other.Claimants);
-
-    public override int GetHashCode() => Claimants.Length;
-}
+public sealed record MacReply(string Holder, ValueList<HostId> Claimants) : IClusterMessage;

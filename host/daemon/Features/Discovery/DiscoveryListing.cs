@@ -16,17 +16,10 @@ internal sealed record ListedContainer(
     DiscoveredContainer Facts,
     string Host,
     bool IsRunning,
-    ImmutableArray<ListedConnection> Connections
+    ValueList<ListedConnection> Connections
 )
 {
     public string State => IsRunning ? "running" : "dead";
-
-    public bool Equals(ListedContainer? other) =>
-        other is not null
-        && (Facts, Host, IsRunning) == (other.Facts, other.Host, other.IsRunning)
-        && Connections.SequenceEqual(other.Connections);
-
-    public override int GetHashCode() => Facts.GetHashCode();
 }
 
 /// <summary>What the discovery socket lists.</summary>

@@ -18,7 +18,7 @@ public sealed class SharedPromotionTests(TestPostgres postgres)
         ClusterHost[] all = [one, two, three];
         await Task.WhenAll(all.Select(h => h.Start()));
         await PromotionTests.WaitUntilHealthy(one, all);
-        await Eventually.True(() => all.All(h => h.View.Host.Cluster?.Members.Length == 3), "all hosts registered");
+        await Eventually.True(() => all.All(h => h.View.Host.Cluster?.Members.Count == 3), "all hosts registered");
 
         foreach (var host in new[] { three, one })
         {
