@@ -44,24 +44,19 @@ public sealed record JoinEndpoint(
 }
 
 /// <summary>Creates the endpoint with already allocated addresses, without connecting it to a container.</summary>
-/// <param name="BringsDefault">Whether to provide the default route, or null to use the network's setting.</param>
 public sealed record CreateEndpoint(
     Stamp Stamp,
     EndpointId Endpoint,
     NetworkId Network,
     string Name,
-    ImmutableArray<InterfaceAddress> Addresses,
-    bool? BringsDefault
+    ImmutableArray<InterfaceAddress> Addresses
 ) : EndpointCommand(Stamp)
 {
     /// <inheritdoc cref="EndpointCreated.Ports"/>
     public string Ports { get; init; } = "";
 
-    /// <inheritdoc cref="EndpointSpec.Published"/>
-    public PortList? Published { get; init; }
-
-    /// <inheritdoc cref="EndpointSpec.Mac"/>
-    public string? Mac { get; init; }
+    /// <summary>The endpoint's options. Only those that <see cref="EndpointCreated"/> stores take effect.</summary>
+    public EndpointSpec Spec { get; init; } = EndpointSpec.Default;
 
     /// <inheritdoc cref="EndpointCreated.Lease"/>
     public LeaseOptions? Lease { get; init; }

@@ -152,11 +152,11 @@ public sealed class EndpointDecider : IDecider<EndpointCommand, EndpointEvent, E
             (CreateEndpoint c, EndpointStage.None) => Accept(
                 new EndpointCreated(c.Stamp, c.Endpoint, c.Network, c.Name, c.Addresses)
                 {
-                    BringsDefault = c.BringsDefault,
+                    BringsDefault = c.Spec.BringsDefault,
                     Ports = c.Ports,
-                    Published = c.Published,
+                    Published = c.Spec.Published,
                     Lease = c.Lease,
-                    Mac = c.Mac,
+                    Mac = c.Spec.Mac,
                 }
             ),
             (CreateEndpoint, EndpointStage.Removed)

@@ -58,7 +58,7 @@ public static class KernelText
             : $"link {slave.Parent} not found";
 
     public static string AddRuntimeLink(RuntimeLink slave) =>
-        $"ip link add link {slave.Parent} name {slave.Name} {slave.Type.Format(slave.Mac)}";
+        $"ip link add link {slave.Parent} name {slave.Name} {slave.Type.Format(slave.Spec.Mac)}";
 
     public static string MarkSlave(Slave slave) =>
         $"ip{NetnsOption(slave.Sandbox)} link set {slave.TemporaryName} name {slave.Name} alias "

@@ -76,8 +76,7 @@ public sealed record Sandbox(string Path, ulong Inode, string BootId)
 /// <param name="Mtu">The MTU, or null to inherit the parent's.</param>
 public sealed record RuntimeLink(NetworkId Network, EndpointId Endpoint, LinkName Parent, LinkType Type, int? Mtu)
 {
-    /// <inheritdoc cref="EndpointSpec.Mac"/>
-    public string? Mac { get; init; }
+    public EndpointSpec Spec { get; init; } = EndpointSpec.Default;
 
     public string Alias => Ownership.SlaveAlias(Network, Endpoint);
 

@@ -113,7 +113,7 @@ public sealed record DesiredKernel(
                 spec.Settings.Mtu ?? endpoint.Lease?.Mtu
             )
             {
-                Mac = endpoint.Spec.Mac,
+                Spec = endpoint.Spec,
             }
             : null;
 

@@ -62,10 +62,10 @@ public sealed record OrphanedLink(
             var hasDefault = Slave.Routes.Any(r => r.IsDefault);
             return
             [
-                new CreateEndpoint(stamp, Endpoint, Network, name, addresses, BringsDefault: null)
+                new CreateEndpoint(stamp, Endpoint, Network, name, addresses)
                 {
                     Lease = lease,
-                    Mac = mac,
+                    Spec = new() { Mac = mac },
                 },
                 new HandOverEndpoint(stamp, Sandbox with { Inode = 0 }, Ownership.TemporaryName(Endpoint), hasDefault),
             ];

@@ -64,11 +64,14 @@ internal static class EndpointRequestReader
             );
         }
 
-        var create = new Create(network, command.Endpoint, ip4, ip6, command.BringsDefault)
+        var create = new Create(network, command.Endpoint, ip4, ip6)
         {
             Ports = command.Ports,
-            Mac = MacAddresses.Normalize(command.Mac ?? ""),
-            Published = PortRules.Read(command.Publish, refusals),
+            Spec = command.Spec with
+            {
+                Mac = MacAddresses.Normalize(command.Spec.Mac ?? ""),
+                Published = PortRules.Read(command.Publish, refusals),
+            },
         };
         return refusals.Count > 0 ? new Refused([.. refusals]) : create;
     }

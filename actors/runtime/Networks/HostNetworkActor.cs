@@ -309,11 +309,10 @@ internal sealed class HostNetworkActor
         var allocated = State.GetAddresses(endpoint);
         if (PublishedPorts.GetNotice(create.Ports, allocated) is { } note)
             Log.Warning("endpoint {Endpoint} of network {Network}: {Note}", name, State.Spec?.Name, note);
-        return new CreateEndpoint(_node.Now(create.Caller), endpoint, Id, name, allocated, create.BringsDefault)
+        return new CreateEndpoint(_node.Now(create.Caller), endpoint, Id, name, allocated)
         {
             Ports = create.Ports,
-            Published = create.Published,
-            Mac = create.Mac,
+            Spec = create.Spec,
             Lease = State.GetLease(endpoint)?.Options,
         };
     }

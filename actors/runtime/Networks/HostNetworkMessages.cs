@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using IpvlanActors.Domain.Nat;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Endpoints;
 
@@ -115,17 +114,13 @@ public sealed record RemoveIfDead(NetworkId Network, EndpointId Endpoint) : Audi
 public sealed record FreeReservation(NetworkId Network, Ip Address) : AuditedNetworkRequest<Done>(Network);
 
 /// <summary>Creates an endpoint with exactly these addresses.</summary>
-public sealed record Create(NetworkId Network, EndpointId Endpoint, Ip? Ip4, Ip? Ip6, bool? BringsDefault)
+public sealed record Create(NetworkId Network, EndpointId Endpoint, Ip? Ip4, Ip? Ip6)
     : AuditedNetworkRequest<EndpointState>(Network)
 {
     /// <inheritdoc cref="Domain.Endpoints.EndpointCreated.Ports"/>
     public string Ports { get; init; } = "";
 
-    /// <inheritdoc cref="EndpointSpec.Published"/>
-    public PortList? Published { get; init; }
-
-    /// <inheritdoc cref="EndpointSpec.Mac"/>
-    public string? Mac { get; init; }
+    public EndpointSpec Spec { get; init; } = EndpointSpec.Default;
 }
 
 /// <summary>The timer message on which a network retries failed operations and releases idle resources.</summary>

@@ -11,19 +11,12 @@ namespace IpvlanActors.Runtime.Runtimes;
 /// <summary>
 /// Creates an endpoint with exactly these reserved or free addresses, without joining it. Idempotent.
 /// </summary>
-/// <param name="Mac">The result of a <c>ReserveMacCommand</c> on a macvlan network. Otherwise it is rejected.</param>
-/// <param name="BringsDefault">
-/// Whether the endpoint provides the container's default route, or null to use the network's setting.
-/// </param>
-public sealed record CreateEndpointCommand(
-    string Network,
-    EndpointId Endpoint,
-    string? Ip,
-    string? Ip6,
-    string? Mac,
-    bool? BringsDefault
-) : AdminCommand<EndpointReply>(CommandQueue.Endpoints)
+public sealed record CreateEndpointCommand(string Network, EndpointId Endpoint, string? Ip, string? Ip6)
+    : AdminCommand<EndpointReply>(CommandQueue.Endpoints)
 {
+    /// <summary>The endpoint's options. A MAC address must come from a <c>ReserveMacCommand</c>.</summary>
+    public EndpointSpec Spec { get; init; } = EndpointSpec.Default;
+
     /// <inheritdoc cref="EndpointCreated.Ports"/>
     public string Ports { get; init; } = "";
 
@@ -33,7 +26,7 @@ public sealed record CreateEndpointCommand(
     public ImmutableArray<string> Publish { get; init; } = [];
 
     public override Refusal? CheckLimits() =>
-        InputLimits.CheckLength(("network", Network), ("ip", Ip), ("ip6", Ip6), ("mac", Mac), ("ports", Ports))
+        InputLimits.CheckLength(("network", Network), ("ip", Ip), ("ip6", Ip6), ("mac", Spec.Mac), ("ports", Ports))
         ?? PortRules.CheckLimits(Publish);
 
     public override Task<Result<EndpointReply>> Handle(CommandContext context) =>
@@ -45,9 +38,9 @@ public sealed record CreateEndpointCommand(
         if (notFound is not null)
             return notFound;
         if (
-            Mac is { Length: > 0 }
+            Spec.Mac is { Length: > 0 } mac
             && context.Models.GetSpec(id) is { } spec
-            && MacRules.Check(Mac, spec, null) is { } unfit
+            && MacRules.Check(mac, spec, null) is { } unfit
         )
         {
             return unfit;
@@ -57,7 +50,7 @@ public sealed record CreateEndpointCommand(
         if (request.Refused is { } invalid)
             return invalid;
         var create = request.Value;
-        if (context.Ports.CheckNetwork(create.Published, id) is { } refusal)
+        if (context.Ports.CheckNetwork(create.Spec.Published, id) is { } refusal)
             return refusal;
         await context.AddedAddresses.SearchIfUnreserved(create);
         return await context.AskEndpoint(create);

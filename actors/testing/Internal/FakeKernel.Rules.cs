@@ -65,7 +65,7 @@ public sealed partial class FakeKernel
             new(_nextIndex++, op.Slave.Name.Value)
             {
                 Kind = op.Slave.Type.Kind,
-                Mac = op.Slave.Mac ?? "",
+                Mac = op.Slave.Spec.Mac ?? "",
                 Alias = op.Slave.Alias,
                 ParentIndex = parent.Index,
                 Mtu = op.Slave.Mtu ?? parent.Mtu,

@@ -93,7 +93,7 @@ internal static class LinkRequests
         writer.U32(IfLink.IFLA_LINK, (uint)parentIndex);
         if (slave.Mtu is { } mtu)
             writer.U32(IfLink.IFLA_MTU, (uint)mtu);
-        EndSlave(ref writer, slave.Type, slave.Mac);
+        EndSlave(ref writer, slave.Type, slave.Spec.Mac);
     }
 
     public static void CreateNatLink(

@@ -54,9 +54,7 @@ public sealed class AllHostsTests
             ("parent", "eth0"),
             ("ipvlan_mode", "l3")
         );
-        await node.Node.AssertSuccess<EndpointReply>(
-            new CreateEndpointCommand(network.Value, id, "10.1.0.2", null, null, null)
-        );
+        await node.Node.AssertSuccess<EndpointReply>(new CreateEndpointCommand(network.Value, id, "10.1.0.2", null));
         await node.Node.AssertSuccess<HandOverReply>(new HandOverEndpointCommand(id, "/run/docker/netns/a"));
         await node.Node.AssertSuccess<EndpointReply>(
             new NameEndpointCommand(

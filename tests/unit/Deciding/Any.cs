@@ -310,7 +310,7 @@ internal static class Any
             new JoinEndpoint(s, Support.Domains.Endpoint('1'), n, "web", a, sandbox, i)
         ),
         Gen.Select(Stamp, Network, Addresses, EndpointCommand (s, n, a) =>
-            new CreateEndpoint(s, Support.Domains.Endpoint('1'), n, "web", a, null)
+            new CreateEndpoint(s, Support.Domains.Endpoint('1'), n, "web", a)
         ),
         Gen.Select(Stamp, Sandbox, Interface, Gen.Bool, EndpointCommand (s, sandbox, i, d) =>
             new HandOverEndpoint(s, sandbox, i, d)

@@ -22,7 +22,7 @@ public class HandOverTests
     {
         Assert.Equal(
             [new EndpointCreated(At(), Endpoint('1'), Network('1'), "web", Addresses) { BringsDefault = false }],
-            Execute(Create() with { BringsDefault = false })
+            Execute(Create() with { Spec = new() { BringsDefault = false } })
         );
         Assert.True(_state is { IsJoined: false, IsOfRuntime: true, Spec.BringsDefault: false });
         Assert.Empty(Execute(Create()));
@@ -134,7 +134,7 @@ public class HandOverTests
         Assert.Equal(routes, string.Join("; ", ContainerRoutes.For(spec, Addresses, Link("eth0"), withDefault: false)));
     }
 
-    private static CreateEndpoint Create() => new(At(), Endpoint('1'), Network('1'), "web", Addresses, null);
+    private static CreateEndpoint Create() => new(At(), Endpoint('1'), Network('1'), "web", Addresses);
 
     private static HandOverEndpoint HandOver() => new(At(), DockerSandbox, Link("iv-1"), HasDefault: true);
 

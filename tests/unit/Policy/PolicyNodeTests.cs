@@ -224,7 +224,7 @@ public sealed partial class PolicyNodeTests : IAsyncLifetime
         _api.Host.Clock = clock;
         await _api.Restart();
         await Create("shop", "closed");
-        await Node.AssertSuccess<EndpointReply>(new CreateEndpointCommand("shop", id, "10.1.0.9", null, null, null));
+        await Node.AssertSuccess<EndpointReply>(new CreateEndpointCommand("shop", id, "10.1.0.9", null));
         await Node.AssertSuccess<HandOverReply>(new HandOverEndpointCommand(id, "/run/netns/late"));
 
         clock.Skew = TimeSpan.FromMinutes(1);

@@ -114,14 +114,7 @@ public sealed class EndpointActorTests() : ActorTestBase(GateJournal.Config)
         if (isHandedOver)
         {
             endpoint.Tell(
-                new CreateEndpoint(
-                    At(),
-                    Endpoint('1'),
-                    Network('1'),
-                    "web",
-                    [InterfaceAddress.Parse("10.1.0.2/16")],
-                    null
-                ),
+                new CreateEndpoint(At(), Endpoint('1'), Network('1'), "web", [InterfaceAddress.Parse("10.1.0.2/16")]),
                 replyTo
             );
             await replyTo.ExpectMsgAsync<EndpointState>(WaitTimeout);

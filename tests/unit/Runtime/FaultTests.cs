@@ -200,7 +200,7 @@ public sealed class FaultTests : IAsyncLifetime
 
     private static JoinEndpointCommand BuildJoin() => TestNode.BuildJoin("web", "c1");
 
-    private static CreateEndpointCommand BuildCreateEndpoint() => new("web", Endpoint, "10.1.0.9", null, null, null);
+    private static CreateEndpointCommand BuildCreateEndpoint() => new("web", Endpoint, "10.1.0.9", null);
 
     private static bool HasWeb(TestNode node) => node.View.Networks.Values.Any(n => n.Spec?.Name == "web");
 

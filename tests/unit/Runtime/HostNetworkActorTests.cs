@@ -76,7 +76,7 @@ public sealed class HostNetworkActorTests() : ActorTestBase(GateJournal.Config)
         gate.FailAfterWrite = isStored ? typeof(EndpointCreated) : null;
         gate.FailBeforeWrite = isStored ? null : typeof(EndpointCreated);
 
-        var create = new Create(Network('1'), Endpoint('1'), I("10.1.0.2"), null, null);
+        var create = new Create(Network('1'), Endpoint('1'), I("10.1.0.2"), null);
         Assert.Equal(RefusalCodes.OutcomeUnknown, (await network.Ask<Refusal>(create, WaitTimeout)).Code);
 
         await Eventually.True(() => IsListed() || !IsHeld(), "the outcome is known");
@@ -111,7 +111,7 @@ public sealed class HostNetworkActorTests() : ActorTestBase(GateJournal.Config)
         Assert.IsType<EndpointState>(await CreateAt('1', "10.1.0.9"));
 
         Task<object> CreateAt(char endpoint, string address) =>
-            network.Ask<object>(new Create(Network('1'), Endpoint(endpoint), I(address), null, null), WaitTimeout);
+            network.Ask<object>(new Create(Network('1'), Endpoint(endpoint), I(address), null), WaitTimeout);
     }
 
     [Fact]

@@ -66,7 +66,7 @@ internal sealed class DockerLeases(DockerCommands commands, StartingContainers? 
                 {
                     Identity = identity,
                     HostName = hostName,
-                    Mac = command.Mac,
+                    Mac = command.Spec.Mac,
                 }
             );
             reserved.Add(reply.Address);

@@ -315,11 +315,10 @@ internal sealed class NetworkDriver(
             network.Value,
             ToEndpointId(call.EndpointID),
             StripPrefixLength(call.Interface?.Address),
-            StripPrefixLength(call.Interface?.AddressIPv6),
-            mac.Mac,
-            WantsDefaultRoute(call)
+            StripPrefixLength(call.Interface?.AddressIPv6)
         )
         {
+            Spec = new() { Mac = mac.Mac, BringsDefault = WantsDefaultRoute(call) },
             Ports = hasNat ? "" : DockerJson.PublishedPorts(call.Options),
             Publish = hasNat ? DockerJson.PortsToPublish(call.Options) : [],
         };
