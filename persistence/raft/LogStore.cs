@@ -38,19 +38,8 @@ internal sealed class LogStore(SqliteDatabase database)
         INSERT INTO raft_state VALUES (0, x'');
         """;
 
-    /// <summary>This version raises the revision by 2 with each write, and version 1.0 by 1.</summary>
+    /// <summary>Files of journal formats 5 and 6 have a trigger that can abort a step of 1.</summary>
     private const int RevisionStep = 2;
-
-    /// <summary>
-    /// Makes version 1.0 give up the seat after a rollback, if the registry has been compacted. It could otherwise win
-    /// an election, and then fail to read the journal.
-    /// </summary>
-    private const string CreateRollbackGuard = $"""
-        {StreamTables.Create}
-        CREATE TRIGGER IF NOT EXISTS raft_rollback_guard BEFORE UPDATE ON raft_state
-            WHEN NEW.revision = OLD.revision + 1 AND (SELECT cut FROM stream_marks) > 0
-            BEGIN SELECT RAISE(ABORT, 'a later version of ipvland has compacted the registry. Upgrade this host'); END;
-        """;
 
     /// <summary>The number of the last queued write. Each write checks that the previous one was stored.</summary>
     private long _revision;
@@ -63,8 +52,8 @@ internal sealed class LogStore(SqliteDatabase database)
         await database.WhenReady();
         if (!await Streams.Read(view => Exists(view.Sqlite, "raft_state")))
             return null;
-        if (!await Streams.Read(view => Exists(view.Sqlite, "raft_rollback_guard")))
-            await Write(writer => writer.Sqlite.Execute(CreateRollbackGuard));
+        if (!await Streams.Read(view => StreamTables.Exist(view.Sqlite)))
+            await Write(writer => writer.Sqlite.Execute(StreamTables.Create));
         return await Streams.Read(view =>
         {
             _revision = (long)view.Sqlite.Scalar("SELECT revision FROM raft_state")!;
@@ -92,7 +81,7 @@ internal sealed class LogStore(SqliteDatabase database)
         {
             var connection = writer.Sqlite;
             if (isNew)
-                connection.Execute(Create + CreateRollbackGuard);
+                connection.Execute(Create + StreamTables.Create);
             if (change.SkipsKnownEvents)
                 StreamEdits.Extend(writer, change.Events);
             else if (change.Events.Count > 0)

@@ -29,7 +29,7 @@ internal sealed class Packets(ReplicaHost host, DiskMonitor disk)
     /// </summary>
     public static readonly TimeSpan SlowCheckInterval = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>An empty request, which checks whether the recipient is busy. Version 1.0 never reports that.</summary>
+    /// <summary>An empty request, which checks whether the recipient is busy.</summary>
     private static readonly byte[] BusyQuery = new Wire.Packet { Version = Version }.ToByteArray();
 
     private readonly Lock _lock = new();

@@ -204,7 +204,7 @@ internal sealed class RaftLog : IDisposable
             return _committed > _state.Applied && !_isClosed ? Save(new(_state), isCounted: false) : _lastWrite;
     }
 
-    /// <summary>Replaces the registry's streams and the entries that the copy includes or contradicts.</summary>
+    /// <summary>Ends a transfer, and drops the entries that it includes or contradicts.</summary>
     public Task Install(Wire.Copy copy)
     {
         lock (_lock)
@@ -215,7 +215,7 @@ internal sealed class RaftLog : IDisposable
             (_state.Base, _state.Applied) = (copy.Position, index);
             SetCommitted(index);
             FindVoters();
-            return Save(new(_state) { From = LastIndex + 1, Edit = writer => StreamEdits.Install(writer, copy) });
+            return Save(new(_state) { From = LastIndex + 1, Edit = writer => StreamEdits.Extend(writer, copy.Events) });
         }
     }
 

@@ -124,7 +124,7 @@ internal sealed class RaftNode : RaftCluster<RaftPeer>
 
     /// <summary>Resigns in favour of the first candidate that stores a new entry. Keeps leading if none does.</summary>
     /// <param name="stopWriting">Ends the tenure, so that the successor can catch up.</param>
-    /// <returns>Whether the successor stands immediately. Version 1.0 waits for its election timeout.</returns>
+    /// <returns>Whether the successor stands immediately.</returns>
     public async Task<bool> HandOver(LeaderTerm leader, ImmutableArray<Seat> candidates, Action stopWriting)
     {
         await Replicate(leader, new());

@@ -126,7 +126,7 @@ internal sealed class RaftPeer(RaftNode node, Seat seat, bool isRemote) : IRaftC
     )
     {
         var reply = await node.Transfer.Send(term, offer: null, request => Replicate(request, token));
-        IsFailing = reply.Outcome == Wire.Outcome.Rejected; // Version 1.0 gets no copy of a compacted journal.
+        IsFailing = reply.Outcome == Wire.Outcome.Rejected;
         return new() { Term = reply.Term, Value = ToResult(reply.Outcome) };
     }
 

@@ -96,7 +96,7 @@ public sealed class Replica(SqliteDatabase database, ReplicaHost host, Action<st
             Voters = { node.Log.Voters.Select(Mapping.ToProto) },
             ReplacedSeat = replacedSeat.ToBytes(),
         };
-        var reply = await (host.IsOlder(candidate) ? OfferWholeCopy() : node.Transfer.Send(leader.Term, offer, Send));
+        var reply = await node.Transfer.Send(leader.Term, offer, Send);
         if (reply.Outcome != Wire.Outcome.Accepted)
             throw new IOException("the host did not accept a copy of the journal");
         if (outgoing is { } removed)
@@ -106,16 +106,6 @@ public sealed class Replica(SqliteDatabase database, ReplicaHost host, Action<st
         async Task<Wire.Reply> Send(Wire.Request request) =>
             await node.Send(seat, request).WaitAsync(leader.Token)
             ?? throw new IOException("the host did not respond while it was sent a copy of the journal");
-
-        async Task<Wire.Reply> OfferWholeCopy()
-        {
-            var copy = await node.Transfer.CreateWholeCopy()
-                ?? throw new IOException(
-                    "the host runs ipvland 1.0, which cannot read a compacted registry. Upgrade it"
-                );
-            (copy.IsOffer, copy.ReplacedSeat) = (true, offer.ReplacedSeat);
-            return await Send(new() { Term = leader.Term, Copy = copy });
-        }
     }
 
     public async Task Remove(Seat seat)
@@ -211,7 +201,7 @@ public sealed class Replica(SqliteDatabase database, ReplicaHost host, Action<st
 
     private async Task<byte[]> Handle(Wire.Request request)
     {
-        if (request is { Copy.IsOffer: true } or { Transfer.Offer: not null })
+        if (request is { Transfer.Offer: not null })
             await Change(() => TakeSeat(request));
         var isForThisSeat =
             _node?.Log is { } log && log.Group.Equals(request.Group) && log.Self.Id == request.Seat.ToGuid();
@@ -316,8 +306,7 @@ public sealed class Replica(SqliteDatabase database, ReplicaHost host, Action<st
 
     private async Task TakeSeat(Wire.Request offer)
     {
-        var (own, copy) = (State, offer.Copy);
-        var replaced = (copy?.ReplacedSeat ?? offer.Transfer.Offer.ReplacedSeat).ToGuid();
+        var (own, replaced) = (State, offer.Transfer.Offer.ReplacedSeat.ToGuid());
         var isOutdated = own.Group == offer.Group.ToGroup() && _node?.Log.Term > offer.Term;
         if (own.Failure.Length > 0 || own.Seat != replaced || isOutdated)
             return;
@@ -325,12 +314,8 @@ public sealed class Replica(SqliteDatabase database, ReplicaHost host, Action<st
             return;
         await Close();
         var state = CreateState(offer.Group, offer.Seat.ToGuid());
-        state.Base = copy?.Position ?? new() { Voters = { offer.Transfer.Offer.Voters } };
-        (state.Term, state.Applied) = (offer.Term, state.Base.Index);
-        await Store(
-            new(state) { Edit = copy is null ? null : writer => StreamEdits.Install(writer, copy) },
-            isNew: true
-        );
+        (state.Term, state.Base) = (offer.Term, new() { Voters = { offer.Transfer.Offer.Voters } });
+        await Store(new(state), isNew: true);
         await Start(state, [], NextTenure());
     }
 

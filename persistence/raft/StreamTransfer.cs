@@ -32,7 +32,7 @@ internal sealed class StreamTransfer(RaftLog log, SqliteStreams streams)
         Wire.Transfer first = offer is null ? new() { Query = true } : new() { Offer = offer };
         var reply = await send(new() { Term = term, Transfer = first });
         if (reply.Progress is null)
-            return await CreateWholeCopy() is { } copy ? await Next(new() { Copy = copy }) : reply;
+            return reply;
 
         // Only a new voter can have another history. Any other skips the events that it has.
         var shared = await streams.Read(view => FindShared(view, reply.Progress));
@@ -77,21 +77,6 @@ internal sealed class StreamTransfer(RaftLog log, SqliteStreams streams)
             request.Marks.Add(reply.Sender);
             return send(request);
         }
-    }
-
-    /// <summary>Reads all events into one message, as version 1.0 requires.</summary>
-    /// <returns>Null if the journal is compacted, because that version could not recover from it.</returns>
-    public async Task<Wire.Copy?> CreateWholeCopy()
-    {
-        await log.ApplyCopied();
-        var (applied, rows) = await streams.Read(view =>
-            (LogStore.ReadState(view).Applied, view.ReadMarks().Cut > 0 ? null : view.ReadAfter(0, int.MaxValue))
-        );
-
-        // An imported journal can have baselines without a cut.
-        return rows is null || rows.Exists(row => RegistryStreams.IsBaseline(row.Manifest))
-            ? null
-            : new() { Position = log.Describe(applied), Events = { rows.Select(Mapping.ToProto) } };
     }
 
     public async Task<Wire.Reply> Receive(long term, Wire.Transfer step)

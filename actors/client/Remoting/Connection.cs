@@ -38,12 +38,6 @@ internal sealed class Connection(
     /// <summary>The ID of the peer's actor system, which changes when the peer restarts.</summary>
     public ulong PeerUid { get; private set; }
 
-    /// <summary>
-    /// Returns whether Akka may have stopped reading this outbound connection. It does so permanently when the peer
-    /// also connects inbound.
-    /// </summary>
-    public Func<bool>? IsUnread { get; init; }
-
     /// <summary>The command in the peer's first frame. Only <see cref="Command.Associate"/> is for Akka.</summary>
     public Command Purpose { get; private set; }
 
@@ -92,7 +86,6 @@ internal sealed class Connection(
                 IsOpen
                 && await _reader.Read(context.MaxFrameBytes, CancellationToken.None).ConfigureAwait(false) is { } frame
                 && CheckCertificate()
-                && !WouldBeDropped(frame)
             )
             {
                 if (Filter(frame) is not { } allowed)
@@ -183,14 +176,6 @@ internal sealed class Connection(
         Reject($"uses the {(hasExpired ? "expired" : "revoked")} certificate of {certificate.Name}");
         return false;
     }
-
-    /// <summary>
-    /// Detects a message on a connection that Akka no longer reads, which must then be replaced. Version 0.9 switches
-    /// to this connection when it abandons its own.
-    /// </summary>
-    private bool WouldBeDropped(ByteString frame) =>
-        IsUnread?.Invoke() == true
-        && Delivery.Parser.ParseFrom(Frame.Parser.ParseFrom(frame).Payload).Envelope is not null;
 
     /// <returns>The frame to pass to Akka, or null to drop it.</returns>
     private ByteString? Filter(ByteString frame)

@@ -18,7 +18,6 @@ internal sealed class ConnectionDialer(Address local, TransportContext context)
     {
         var (peer, name) = (context.Peers.GetOrAdd(remote), $"{remote.Host}:{remote.Port}");
         using var timeout = context.StartHandshakeTimeout();
-        var hasConnectedInbound = peer.WatchInbound();
         Stream? stream = null;
         OpenedSocket? opened = null;
         try
@@ -37,10 +36,7 @@ internal sealed class ConnectionDialer(Address local, TransportContext context)
                 context.ReportSuccess(name);
             }
 
-            var connection = new Connection(local, remote, stream, certificate, context)
-            {
-                IsUnread = hasConnectedInbound,
-            };
+            var connection = new Connection(local, remote, stream, certificate, context);
             _ = Receive(connection, peer);
             return connection;
         }

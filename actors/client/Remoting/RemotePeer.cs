@@ -104,13 +104,6 @@ internal sealed class RemotePeer
         Backoff.Reset();
     }
 
-    /// <summary>Returns a check for whether an inbound connection has been open at any time since this call.</summary>
-    public Func<bool> WatchInbound()
-    {
-        var closed = _inbound is { IsOpen: false } previous ? previous : null;
-        return () => _inbound is { } inbound && inbound != closed;
-    }
-
     /// <summary>
     /// Records a connection that has received Akka's handshake, and closes connections to an earlier instance of the
     /// peer. After a power failure those stay half-open, and Akka would keep writing to them.

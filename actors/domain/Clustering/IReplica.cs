@@ -48,9 +48,6 @@ public sealed record ReplicaHost(
     Action Changed
 )
 {
-    /// <summary>Returns whether a host runs version 1.0, which needs the whole uncompacted journal at once.</summary>
-    public Func<HostId, bool> IsOlder { get; init; } = static _ => false;
-
     /// <summary>Returns whether a host's silence may be due to load, because its kernel still responds.</summary>
     public Func<HostId, bool> MayBeSlow { get; init; } = static _ => false;
 }

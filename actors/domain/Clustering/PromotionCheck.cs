@@ -1,5 +1,3 @@
-using IpvlanActors.Domain.Registry;
-
 namespace IpvlanActors.Domain.Clustering;
 
 /// <summary>Decides whether the registry can be moved to this host.</summary>
@@ -16,9 +14,6 @@ public sealed record PromotionCheck
 
     /// <summary>The registry is running on a reachable host.</summary>
     public bool IsPlanned { get; init; }
-
-    /// <summary>Names of reachable registry hosts whose version cannot hand the registry over.</summary>
-    public ImmutableArray<string> Outdated { get; init; } = [];
 
     /// <summary>Names of hosts that are unreachable or not currently joined to the cluster.</summary>
     public ImmutableArray<string> Missing { get; init; } = [];
@@ -41,7 +36,6 @@ public sealed record PromotionCheck
                 "it is not running, and with PostgreSQL it fails over automatically. Retry once it runs. If most "
                     + "hosts are permanently lost, run 'ipvlanctl cluster form' first."
             ),
-            { Outdated.IsEmpty: false } => Refuse(RefusalCodes.HostAlive, UpgradeAdvice.RegistryHandover(Outdated)),
             { IsShared: false, IsPlanned: true, Missing.IsEmpty: false } => Refuse(
                 RefusalCodes.HostUnreachable,
                 "the registry could not allocate addresses after the move, because these hosts are unreachable: "

@@ -289,7 +289,7 @@ public sealed record VoterPolicy(VoterStatus Own, ImmutableArray<VoterStatus> Ot
             .Select(s => new VoterStep.Dismiss(s))
             .FirstOrDefault();
 
-    /// <summary>Returns to an unreplicated registry, which earlier releases can join.</summary>
+    /// <summary>Returns to an unreplicated registry.</summary>
     private VoterStep.Promote? Dissolve() =>
         KeepsOneVoter && Followers.IsEmpty && IsComplete ? new("ipvland.registry.voters is 1") : null;
 }

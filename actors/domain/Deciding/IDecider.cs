@@ -15,7 +15,7 @@ public interface IDecider<TCommand, TEvent, TState>
     static abstract Decision<TEvent> Decide(TCommand command, TState state);
 
     /// <summary>
-    /// Applies an event. Must not throw or validate, because it also replays events from older versions.
+    /// Applies an event. Must not throw or validate, because it also replays the events of every journal format.
     /// </summary>
     static abstract TState Evolve(TState state, TEvent @event);
 }

@@ -75,8 +75,7 @@ public sealed record EndpointJoined(Stamp Stamp, Sandbox Sandbox, LinkName Inter
     public Families OtherDefaults { get; init; }
 
     /// <summary>
-    /// Whether the event repeats the join only to change <see cref="Names"/>. An event type of its own would prevent a
-    /// rollback, whereas older versions replay this one as a join with the same result.
+    /// Whether the event repeats the join only to change <see cref="Names"/>.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsRenaming { get; init; }
@@ -87,8 +86,7 @@ public sealed record EndpointJoined(Stamp Stamp, Sandbox Sandbox, LinkName Inter
 /// Persisted before the link is created.
 /// </summary>
 /// <remarks>
-/// The event is repeated with <see cref="Names"/> when they become known or change. An event type of its own would keep
-/// version 0.9 from reading the journal of any host that runs Docker, and so prevent a rollback.
+/// The event is repeated with <see cref="Names"/> when they become known or change.
 /// </remarks>
 /// <param name="Sandbox">The target namespace. Its inode is 0 because it may not exist yet.</param>
 /// <param name="Link">The link's name until it is moved.</param>

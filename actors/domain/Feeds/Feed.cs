@@ -100,16 +100,13 @@ public sealed record Feed(FeedMark Mark, FeedContent Content, ImmutableArray<Fee
     }
 
     /// <summary>Returns the reply to a reader's request, or null if the reader is up to date.</summary>
-    /// <param name="seen">
-    /// The latest version that the reader received directly from the writer, or null if it runs a release that does not
-    /// report this.
-    /// </param>
+    /// <param name="seen">The latest version that the reader received directly from the writer.</param>
     /// <param name="sendState">The record of what has been sent to the reader.</param>
-    public FeedDelta? CreateReply(FeedMark readerMark, FeedMark? seen, FeedSendState sendState)
+    public FeedDelta? CreateReply(FeedMark readerMark, FeedMark seen, FeedSendState sendState)
     {
         if (Mark.CompareTo(readerMark) <= 0)
             return null;
-        return GetDeltaSince(seen is { } last && sendState.MayBeInFlight(readerMark, last) ? Mark : readerMark);
+        return GetDeltaSince(sendState.MayBeInFlight(readerMark, seen) ? Mark : readerMark);
     }
 
     /// <summary>

@@ -16,8 +16,8 @@ public sealed record HostBorn(Stamp Stamp, HostId Id) : HostEvent(Stamp);
 /// <param name="Incarnation">How many times the daemon has started, including this start.</param>
 /// <param name="BootId">The kernel's boot ID. A change means that all links and namespaces were lost.</param>
 /// <param name="Journal">
-/// Identifies the journal's file and machine. A change means that it was copied, moved or restored. Empty in events
-/// from older versions.
+/// Identifies the journal's file and machine. A change means that it was copied, moved or restored. Empty if the
+/// event does not record it.
 /// </param>
 public sealed record HostStarted(Stamp Stamp, long Incarnation, string BootId, string Journal = "") : HostEvent(Stamp);
 

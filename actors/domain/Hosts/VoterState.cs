@@ -36,7 +36,7 @@ public sealed record VoterState
 
     /// <param name="isRunning">The registry runs on this host.</param>
     /// <param name="hasRegistry">The registry runs on a reachable host.</param>
-    /// <param name="isReady">Returns whether the registry has accepted its own host, and all hosts can vote.</param>
+    /// <param name="isReady">Returns whether the registry has accepted its own host and has enough hosts.</param>
     public static VoterDuty GetDuty(
         HostState host,
         Tenure? tenure,
@@ -74,12 +74,6 @@ public sealed record VoterState
         announced is { Election: 0 } && !host.Voters.IsEmpty && announced.Term == host.Cluster!.Term
             ? this
             : Follow(host, announced);
-
-    /// <summary>
-    /// Returns whether a host gives up a seat on request. A deposed leader of version 1.0 can ask for one that its
-    /// successor has just assigned.
-    /// </summary>
-    public bool AcceptsDismissal(HostId host) => Latest?.Voters.Contains(host) != true;
 
     /// <summary>Returns the announcement whose term or voters the host has yet to journal, or null.</summary>
     public Leadership? GetUnjournaled(HostState host) =>

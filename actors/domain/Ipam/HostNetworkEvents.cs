@@ -107,15 +107,14 @@ public sealed record AddressCameBack(Stamp Stamp, Ip Address, long Epoch) : Host
 public sealed record NetworkBound(Stamp Stamp, string Key, bool IsMaker) : HostNetworkEvent(Stamp)
 {
     /// <summary>
-    /// Whether the runtime has removed its network, but the registry has not recorded that yet. Version 0.10 ignores
-    /// this field, and learns of the removal from dockerd.
+    /// Whether the runtime has removed its network, but the registry has not recorded that yet.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsRemoved { get; init; }
 
     /// <summary>
     /// The runtime's address pools if ipvland allocates its addresses. A pool that is not a subnet of the network only
-    /// identifies it in the runtime's requests. Empty for other IPAM drivers, and from version 0.10 or older.
+    /// identifies it in the runtime's requests. Empty for other IPAM drivers, and before journal format 4.
     /// </summary>
     [JsonIgnore]
     public ImmutableArray<Prefix> Pools { get; init; } = [];
@@ -133,7 +132,7 @@ public sealed record NetworkUnbound(Stamp Stamp) : HostNetworkEvent(Stamp);
 public sealed record NetworkDetached(Stamp Stamp) : HostNetworkEvent(Stamp)
 {
     /// <summary>
-    /// Whether the network was removed from the cluster. False if this host is leaving, and from version 1.0 or older.
+    /// Whether the network was removed from the cluster. False if this host is leaving, and before journal format 5.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsRemoved { get; init; }

@@ -7,7 +7,7 @@ namespace IpvlanActors.Domain.Listings;
 /// <param name="AllowedValues">The allowed values if they form a fixed set.</param>
 public sealed record Column(string Header, string Field, params IReadOnlyList<string> AllowedValues)
 {
-    /// <summary>A field that tables show instead of <see cref="Field"/>, unless an older node omits it.</summary>
+    /// <summary>A field that tables show instead of <see cref="Field"/>, unless the row lacks it.</summary>
     public string? PreferredField { get; init; }
 
     /// <summary>Whether tables omit the column if its field is null, false or empty in every row.</summary>

@@ -42,7 +42,7 @@ public sealed record WhoisReportEntry(
 
 /// <summary>A reason why a search or a replay may be incomplete.</summary>
 /// <param name="Reason">
-/// <c>unreachable</c>, <c>old-version</c>, <c>failed</c>, <c>forgotten</c>, <c>compacted</c>, <c>unreadable</c>,
+/// <c>unreachable</c>, <c>failed</c>, <c>forgotten</c>, <c>compacted</c>, <c>unreadable</c>,
 /// <c>restored</c>, <c>recovered</c>, <c>before-start</c>, <c>clock</c> or <c>limit</c>.
 /// </param>
 /// <param name="Hosts">The names of the affected hosts. Empty if the registry is affected.</param>

@@ -14,7 +14,7 @@ public sealed class NetworkOption(string key, string help)
 
     public string Help { get; } = help;
 
-    /// <summary>Names of the same option in Docker or in earlier versions.</summary>
+    /// <summary>Names of the same option in Docker.</summary>
     public ImmutableArray<string> Aliases { get; init; } = [];
 
     /// <summary>The allowed values, or empty for a numeric or free-text option.</summary>
@@ -100,7 +100,7 @@ public sealed class NetworkOption(string key, string help)
 
     /// <summary>
     /// Returns the text to store for a value. A Boolean that is not a declared synonym is replaced with the option's
-    /// own word, because older hosts would read a spelling such as <c>TRUE</c> as false.
+    /// own word, so that definitions that differ only in a spelling such as <c>TRUE</c> are equal.
     /// </summary>
     public string GetStoredValue(string value) =>
         Synonyms.Any(s => s.Typed == value) ? value : TranslateBoolean(value) ?? value;

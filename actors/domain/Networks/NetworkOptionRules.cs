@@ -153,7 +153,6 @@ internal static class DhcpOptionRules
         if (!request.Ipv4)
             yield return Refuse("DHCP assigns IPv4 addresses. Remove --ipv4=false");
 
-        // Older hosts ignore the option, and would allocate the server's addresses from such a subnet.
         foreach (var subnet in request.Subnets.Where(s => Prefix.TryParse(s, out var p) && p.Family == IpFamily.V4))
             yield return Refuse($"the DHCP server determines the IPv4 subnet. Remove --subnet {subnet}");
         if (NetworkOptions.BlockSize.GetRawValue(options) is not null)

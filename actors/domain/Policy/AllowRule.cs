@@ -13,9 +13,6 @@ public sealed record AllowRule(Selector From, Selector To, PortRange? Ports)
     /// <summary>The arguments of <c>ipvlanctl policy allow</c>.</summary>
     public string Arguments => Ports is null ? $"{From} --as {To}" : Text;
 
-    /// <summary>Whether the rule has a selector or protocol that not every version with policy can parse.</summary>
-    public bool IsExtended => From.IsScope || To.IsScope || Ports is { IsOtherProtocol: true };
-
     /// <summary>
     /// Parses the stored form. Returns null for a rule of a later version, which then allows nothing.
     /// </summary>

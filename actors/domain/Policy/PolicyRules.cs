@@ -34,10 +34,3 @@ internal static class PolicyRules
     public static RuleSet Apply(RuleSet rules, PolicyChanged e) =>
         new(e.Term, e.Revision, rules.Rules.Except(e.Removed).Union(e.Added));
 }
-
-public static class PolicyAdvice
-{
-    public static string Upgrade(IEnumerable<string> hosts) =>
-        "network policy requires a newer ipvland on every host, because older hosts would leave their containers "
-        + $"open. Upgrade {string.Join(", ", hosts)}.";
-}

@@ -17,7 +17,6 @@ public sealed class RuleIndex
         var selectors = all.Where(r => r.Ports is not null).SelectMany(r => new[] { r.From, r.To }).Distinct().ToList();
         UsesScopes = selectors.Exists(s => s.IsScope);
         _prefixes = [.. selectors.Where(s => s.Prefix is not null)];
-        FirstExtended = all.Find(r => r.IsExtended);
         NetworksWithMembers = [.. selectors.Where(s => s.Member is not null).Select(s => s.Network!)];
     }
 
@@ -25,9 +24,6 @@ public sealed class RuleIndex
 
     /// <summary>The networks of which a rule selects some endpoints by name or label.</summary>
     public ImmutableHashSet<string> NetworksWithMembers { get; }
-
-    /// <summary>Any rule that version 1.0 cannot parse, or null if there is none.</summary>
-    public AllowRule? FirstExtended { get; }
 
     internal bool UsesScopes { get; }
 

@@ -16,22 +16,17 @@ public static class CatalogueCheck
     {
         if (current.Version == 0)
             return view.Networks.Keys.All(n => next.Networks.ContainsKey(n) || next.HasRemoved(n));
-        if (current.Cluster != next.Cluster)
-            return false;
-        return !next.RegistrySupports(Capability.Merging)
-            || (
-                current.Revoked.All(r =>
-                    next.Revoked.ContainsKey(r.Key)
-                    || next.Tombstones.All.Contains(new LiftedRevocation(r.Key, r.Value.At))
+        return current.Cluster == next.Cluster
+            && current.Revoked.All(r =>
+                next.Revoked.ContainsKey(r.Key) || next.Tombstones.All.Contains(new LiftedRevocation(r.Key, r.Value.At))
+            )
+            && next.Hosts.ChangedSince(current.Hosts)
+                .All(h =>
+                    next.Hosts.ContainsKey(h)
+                        ? !IsSuccessor(h, current, next, view)
+                        : next.Tombstones.HostRemovals.ContainsKey(h)
                 )
-                && next.Hosts.ChangedSince(current.Hosts)
-                    .All(h =>
-                        next.Hosts.ContainsKey(h)
-                            ? !IsSuccessor(h, current, next, view)
-                            : next.Tombstones.HostRemovals.ContainsKey(h)
-                    )
-                && next.Networks.ChangedSince(current.Networks).All(n => IsPreserved(n, current, next))
-            );
+            && next.Networks.ChangedSince(current.Networks).All(n => IsPreserved(n, current, next));
     }
 
     /// <summary>
@@ -70,7 +65,7 @@ public static class CatalogueCheck
         ILookup<NetworkId, Ip> unjournaled
     )
     {
-        if (!catalogue.RegistrySupports(Capability.Merging) || view.Host.Id is not { } self)
+        if (!catalogue.RecordsRemovals || view.Host.Id is not { } self)
             return [];
         var journaled = view.Networks.Where(n => !IsConsistent(catalogue, self, n.Value)).Select(n => n.Key);
         return catalogue.Hosts.Count > 1
@@ -92,7 +87,7 @@ public static class CatalogueCheck
         }
 
         return entry.CoversEpoch(self, network.LastEpoch)
-            && !IsOutdated(entry, network.Spec!, catalogue)
+            && !IsOutdated(entry, network.Spec!)
             && !network.Blocks.Any(b =>
                 !b.Value.Used.IsEmpty
                 && BlockCheck.GetLoans(entry, b.Key, self).Any(l => b.Value.Used.ContainsKey(l.Key.First))
@@ -112,16 +107,15 @@ public static class CatalogueCheck
     {
         if (!next.Networks.TryGetValue(next.GetKey(network), out var entry))
             return next.Tombstones.IsRemoved(network) || IsInConflict(next, network);
-        if (current.Networks.GetValueOrDefault(network) is { } known && IsOutdated(entry, known.Spec, next))
+        if (current.Networks.GetValueOrDefault(network) is { } known && IsOutdated(entry, known.Spec))
             return false;
         return current.Networks.GetValueOrDefault(network)?.Granted is not { } before
             || entry.Granted?.ChangedSince(before).All(h => entry.CoversEpoch(h, before.GetValueOrDefault(h))) != false;
     }
 
-    /// <summary>Returns whether the registry lacks a network update that it could have recorded.</summary>
-    private static bool IsOutdated(CatalogueEntry entry, NetworkSpec known, Catalogue catalogue) =>
-        catalogue.RegistrySupports(Capability.NetworkUpdates)
-        && (entry.Spec.Revision < known.Revision || known.IsNewerThan(entry.Spec));
+    /// <summary>Returns whether the registry lacks a network update.</summary>
+    private static bool IsOutdated(CatalogueEntry entry, NetworkSpec known) =>
+        entry.Spec.Revision < known.Revision || known.IsNewerThan(entry.Spec);
 
     private static bool IsInConflict(Catalogue catalogue, NetworkId network) =>
         catalogue.Conflicts.Any(c =>

@@ -48,7 +48,7 @@ internal sealed class ClaimEvidence(MergeDraft draft, CatalogueEntry registered,
     {
         if (IsRegistryTrusted && Lists(registered, owner) && Lists(registered, loan))
             return true;
-        if (draft.Reports.GetValueOrDefault(owner.Host)?.Supports(Capability.DetailedReports) != true)
+        if (!draft.Reports.ContainsKey(owner.Host))
         {
             return sources.Exists(s =>
                 s.Report is not null
@@ -77,30 +77,22 @@ internal sealed class ClaimEvidence(MergeDraft draft, CatalogueEntry registered,
 
     private bool IsValid(HostClaim claim, Guid cluster)
     {
-        var report = draft.Reports.GetValueOrDefault(claim.Host);
         if (
             registered.Blocks.GetValueOrDefault(claim.Block) == new BlockOwner(claim.Host, claim.Epoch, IsOffered: true)
         )
         {
             return false; // The block's owner has not yet agreed to lend this address.
         }
-        if (
-            report?.Supports(Capability.Merging) == false
-            && registered.Contested.FindLongestMatch(claim.Block) is not null
-        )
-        {
-            return Holds(claim); // The host cannot acknowledge a dispute, only give up the block.
-        }
 
         if (IsRegistryTrusted && registered.CoversEpoch(claim.Host, claim.Epoch))
             return Lists(registered, claim);
 
-        // Older releases do not record removals. A block missing from their state therefore counts as released only
-        // once its owner has reported too.
+        // A catalogue of journal format 1 or 2 lacks each host's epoch. A block missing from it therefore counts as
+        // released only once its owner has reported too.
         return !sources.Exists(s =>
             s.Entry is { } entry
             && GetCluster(s) == cluster
-            && (entry.Granted is not null || report is not null)
+            && (entry.Granted is not null || draft.Reports.ContainsKey(claim.Host))
             && HasEnded(entry, claim)
         );
     }
@@ -114,12 +106,9 @@ internal sealed class ClaimEvidence(MergeDraft draft, CatalogueEntry registered,
     {
         var epochs = source.Entry?.Granted?.Select(g => (g.Key, g.Value))
             ?? GetListedClaims(source.Entry).Select(c => (c.Host, c.Epoch));
-        if (source is not { Report: { } report, Holding: { } holding })
-            return epochs;
-
-        // Other reports omit the epochs of the blocks that the host gave up, so use the network's highest.
-        var minimum = report.Supports(Capability.DetailedReports) ? 0 : source.Entry!.LastEpoch;
-        return epochs.Append((report.Host, Math.Max(holding.LastEpoch, minimum)));
+        return source is { Report: { } report, Holding: { } holding }
+            ? epochs.Append((report.Host, holding.LastEpoch))
+            : epochs;
     }
 
     private static IEnumerable<HostClaim> GetListedClaims(CatalogueEntry? entry) =>

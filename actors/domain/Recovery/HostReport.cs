@@ -29,8 +29,6 @@ public sealed record Holding(NetworkSpec? Spec, DateTimeOffset Created, long Las
 /// </summary>
 public sealed record HostReport(HostId Host, Catalogue Catalogue, SortedMap<NetworkId, Holding> Holdings)
 {
-    public Capability Capabilities { get; init; } = Capability.All;
-
     /// <summary>The addresses of the hosts in the sender's cluster.</summary>
     public ImmutableArray<KnownMember> Members { get; init; } = [];
 
@@ -49,8 +47,6 @@ public sealed record HostReport(HostId Host, Catalogue Catalogue, SortedMap<Netw
 
         return new(view.Host.Id!.Value, catalogue, holdings) { Members = view.Host.Cluster?.Members ?? [] };
     }
-
-    public bool Supports(Capability capability) => Capabilities.HasFlag(capability);
 
     private static Holding CreateHolding(HostNetworkState network) =>
         new(network.Spec, network.Created, network.LastEpoch)

@@ -67,9 +67,7 @@ public sealed record MergeCheck(
     /// Whether a merge preview would be wrong, because the contacted host has not yet received its own cluster's state.
     /// </summary>
     public bool IsUnsettled =>
-        Target[0].Supports(Capability.DetailedReports)
-        && Other.Registry != default
-        && (Target[0].Catalogue.Version == 0 || Target[0].Catalogue.Cluster != Other.Cluster);
+        Other.Registry != default && (Target[0].Catalogue.Version == 0 || Target[0].Catalogue.Cluster != Other.Cluster);
 
     /// <summary>
     /// Whether the contacted host runs a registry that lists this host. A recovering registry publishes nothing until
@@ -136,10 +134,6 @@ public sealed record MergeCheck(
             );
         }
 
-        var hasData = !Own.IsAlone || !Joining[0].Catalogue.Networks.IsEmpty || !Joining[0].Holdings.IsEmpty;
-        if (hasData && FormatOutdatedHosts() is { Length: > 0 } outdated)
-            return Refuse(RefusalCodes.MergeConflict, UpgradeAdvice.Merging(outdated));
-
         return hasRegistry || Own.IsAlone
             ? null
             : Refuse(
@@ -153,16 +147,6 @@ public sealed record MergeCheck(
             ", ",
             Joining[0].Catalogue.Hosts.Where(h => Joining.All(r => r.Host != h.Key)).Select(h => h.Value.Name)
         );
-
-    private string FormatOutdatedHosts()
-    {
-        var all = Target.AddRange(Joining);
-        if (all.RemoveAll(r => r.Supports(Capability.Merging)) is { IsEmpty: false } outdated)
-            return string.Join(", ", outdated.Select(r => r.Catalogue.HostName(r.Host)));
-        return all.Any(r => r.Catalogue.Hosts.Count > 1 && !r.Catalogue.RegistrySupports(Capability.Merging))
-            ? "the registry's host"
-            : "";
-    }
 
     private static bool HasAbsorbed(ImmutableArray<HostReport> side, Guid cluster) =>
         side.Any(r => r.Catalogue.Tombstones.All.Contains(new MergedCluster(cluster)));

@@ -98,7 +98,7 @@ public sealed record MergePreview(
     /// <summary>A block with several owners needs no operator action if they all use different addresses.</summary>
     private static bool ResolvesAutomatically(Conflict conflict, RegistryState state, List<HostReport> reports)
     {
-        var parties = reports.FindAll(r => conflict.Hosts.Contains(r.Host) && r.Supports(Capability.DetailedReports));
+        var parties = reports.FindAll(r => conflict.Hosts.Contains(r.Host));
         var used = parties
             .SelectMany(r => r.Holdings)
             .Where(h => state.Tombstones.Resolve(h.Key) == conflict.Network)

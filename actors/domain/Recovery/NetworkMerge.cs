@@ -171,7 +171,6 @@ internal static class NetworkMerge
             && !conflicts.Any(c => c.Kind == ConflictKind.Network && c.Network == draft.Resolve(sources[0].Network))
             && !NetworkDifferences.Between(sources[0].Spec!, draft.State.Networks[existingId]).Any()
             && reports.Exists(draft.IsForeign)
-            && reports.TrueForAll(r => r.Supports(Capability.Merging))
             && reports.DistinctBy(r => r.Host).Count() == reports.Count;
     }
 

@@ -27,16 +27,12 @@ public sealed record Catalogue(
     /// <summary>The term of the registry that published this state, or 0 if it is unknown.</summary>
     public long Term { get; init; }
 
-    /// <summary>Whether the registry keeps a record of each removed network.</summary>
+    /// <summary>False only for an empty catalogue, and for one that was cached in journal format 1 or 2.</summary>
     public bool RecordsRemovals { get; init; }
 
     public Tombstones Tombstones { get; init; } = Tombstones.Empty;
 
     public ImmutableArray<Conflict> Conflicts { get; init; } = [];
-
-    /// <summary>Every registry that records removals also has the other capabilities.</summary>
-    public bool RegistrySupports(Capability capability) =>
-        (RecordsRemovals ? Capability.All : Capability.None).HasFlag(capability);
 
     /// <summary>Returns whether a merge has combined several networks into this one.</summary>
     public bool IsUnified(NetworkId network) => GetIds(network).Count(id => !Tombstones.Networks.ContainsKey(id)) > 1;
@@ -114,7 +110,7 @@ public sealed record CatalogueEntry(
 {
     /// <summary>
     /// The sequence number of each host's latest block assignment (<see cref="NetworkState.Granted"/>), or null if the
-    /// registry does not support <see cref="Capability.Merging"/>.
+    /// entry was cached in journal format 1 or 2.
     /// </summary>
     public SortedMap<HostId, long>? Granted { get; init; }
 

@@ -48,7 +48,7 @@ public sealed record AddressLent(Stamp Stamp, Ip Address, HostId From, HostId To
 public sealed record AddressReturned(Stamp Stamp, Ip Address, long Epoch) : NetworkEvent(Stamp)
 {
     /// <summary>
-    /// Whether the borrower was declared dead and may still use the address. Version 0.9 ignores this field.
+    /// Whether the borrower was declared dead and may still use the address.
     /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool ByForce { get; init; }

@@ -17,12 +17,6 @@ public sealed record RegisterHost(Stamp Stamp, string Name, long Incarnation = 0
 
     /// <summary>Identifies the host's process.</summary>
     public Guid InstanceId { get; init; }
-
-    /// <inheritdoc cref="HostRegistered.FollowsUpdates"/>
-    public bool FollowsUpdates { get; init; }
-
-    /// <inheritdoc cref="HostRegistered.CanVote"/>
-    public bool CanVote { get; init; }
 }
 
 /// <summary>Starts rebuilding the registry's state from the data that the hosts hold.</summary>

@@ -20,8 +20,6 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
                 when state.Hosts.GetValueOrDefault(c.Stamp.Host) is { } known
                     && known.Name == c.Name
                     && known.Incarnation >= c.Incarnation
-                    && state.FollowingHosts.Contains(c.Stamp.Host) == c.FollowsUpdates
-                    && state.VotingHosts.Contains(c.Stamp.Host) == c.CanVote
                     && (c.Machine.Length == 0 || state.Machines.GetValueOrDefault(c.Stamp.Host) == c.Machine) =>
                 Accept(),
             RegisterHost c => Accept(CreateRegisteredEvent(c, state)),
@@ -90,8 +88,6 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
                     state.Instances.GetValueOrDefault(e.Id).OnRegistered(e.InstanceId)
                 ),
                 Forgotten = state.Forgotten.Remove(e.Id),
-                FollowingHosts = e.FollowsUpdates ? state.FollowingHosts.Add(e.Id) : state.FollowingHosts.Remove(e.Id),
-                VotingHosts = e.CanVote ? state.VotingHosts.Add(e.Id) : state.VotingHosts.Remove(e.Id),
             },
             RegistryDoubted e => state with
             {
@@ -111,8 +107,6 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
                 Hosts = state.Hosts.Remove(e.Id),
                 Machines = state.Machines.Remove(e.Id),
                 Instances = state.Instances.Remove(e.Id),
-                FollowingHosts = state.FollowingHosts.Remove(e.Id),
-                VotingHosts = state.VotingHosts.Remove(e.Id),
                 Forgotten = state.Forgotten.Add(e.Id),
                 Enrolment = state.Enrolment.With(e, state.Hosts),
             },
@@ -178,8 +172,8 @@ public sealed class RegistryDecider : IDecider<RegistryCommand, RegistryEvent, R
         {
             InstanceId = c.Incarnation > recorded ? c.InstanceId : state.Instances.GetValueOrDefault(host).Current,
             Machine = c.Machine,
-            FollowsUpdates = c.FollowsUpdates,
-            CanVote = c.CanVote,
+            FollowsUpdates = true,
+            CanVote = true,
         };
     }
 

@@ -11,17 +11,17 @@ public abstract record RegistryEvent
 }
 
 /// <summary>A host registered for the first time, changed its name or restarted.</summary>
-/// <param name="Incarnation">The host's start count, or 0 in events from older versions.</param>
+/// <param name="Incarnation">The host's start count, or 0 if the event does not record it.</param>
 public sealed record HostRegistered(Stamp Stamp, HostId Id, string Name, long Incarnation = 0) : RegistryEvent(Stamp)
 {
-    /// <summary>A hash of the machine's identity, or empty in events from older versions.</summary>
+    /// <summary>A hash of the machine's identity, or empty if the event does not record it.</summary>
     public string Machine { get; init; } = "";
 
-    /// <summary>Whether the host's version applies network updates.</summary>
+    /// <summary>Set for a registry of version 1.2, which otherwise refuses network updates.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool FollowsUpdates { get; init; }
 
-    /// <summary>Whether the host is known to run a version that supports voters. Recorded since 1.1.</summary>
+    /// <summary>Set for a registry of version 1.2, which otherwise waits for the host to choose voters.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool CanVote { get; init; }
 
@@ -64,7 +64,7 @@ public sealed record RegistryDoubted(Stamp Stamp, string Why, long Version) : Re
     public bool FollowsLoss() => !Why.EndsWith(NetworkRecovery, StringComparison.Ordinal);
 }
 
-/// <summary>The registry imported a host's state during recovery. Written only by version 0.9 and older.</summary>
+/// <summary>The registry imported a host's state during recovery. Occurs only in journal formats 1 and 2.</summary>
 /// <param name="Version">The latest version of the registry's state that the host had seen.</param>
 public sealed record TestimonyAdopted(Stamp Stamp, HostId From, long Version) : RegistryEvent(Stamp);
 

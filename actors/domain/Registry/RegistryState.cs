@@ -48,14 +48,6 @@ public sealed record RegistryState(SortedMap<HostId, KnownHost> Hosts, long Reti
     /// </summary>
     public ImmutableDictionary<HostId, string> Machines { get; init; } = [];
 
-    /// <summary>The hosts that apply network updates. See <see cref="HostRegistered.FollowsUpdates"/>.</summary>
-    [JsonIgnore]
-    public ImmutableHashSet<HostId> FollowingHosts { get; init; } = [];
-
-    /// <summary>The hosts whose version supports voters. See <see cref="HostRegistered.CanVote"/>.</summary>
-    [JsonIgnore]
-    public ImmutableHashSet<HostId> VotingHosts { get; init; } = [];
-
     /// <summary>Each host's recent values of <see cref="HostRegistered.InstanceId"/>.</summary>
     [JsonIgnore]
     public ImmutableDictionary<HostId, Clustering.ProcessHistory> Instances { get; init; } = [];

@@ -1,6 +1,6 @@
 namespace IpvlanActors.Domain.Registry;
 
-/// <summary>Checks a network update against the other networks and the hosts' versions.</summary>
+/// <summary>Checks a network update against the other networks.</summary>
 internal static class RegistryUpdateRules
 {
     /// <summary>
@@ -11,7 +11,7 @@ internal static class RegistryUpdateRules
     {
         if (!state.Networks.TryGetValue(c.Network, out var current))
             return Outcome.Refuse<RegistryEvent>(RefusalCodes.NetworkUnknown, "the network has been removed.");
-        if ((CheckHosts(state) ?? CheckOtherNetworks(c.Network, c.Spec, state)) is { } refusal)
+        if (CheckOtherNetworks(c.Network, c.Spec, state) is { } refusal)
             return new Decision<RegistryEvent>.Refused(refusal);
         var added = c.Spec.Subnets.RemoveAll(s => current.Subnets.Any(old => old.Prefix.Contains(s.Prefix)));
         if (added.IsEmpty || c.IsDryRun)
@@ -34,12 +34,6 @@ internal static class RegistryUpdateRules
                 $"the journal of network {current.Name} conflicts with the registry's. Run 'ipvland journal verify'."
             );
     }
-
-    private static Refusal? CheckHosts(RegistryState state) =>
-        state.Hosts.Where(h => !state.FollowingHosts.Contains(h.Key)).Select(h => h.Value.Name).Order().ToList()
-            is { Count: > 0 } outdated
-            ? new(RefusalCodes.ConfigurationInvalid, UpgradeAdvice.HostUpdates(outdated))
-            : null;
 
     private static Refusal? CheckOtherNetworks(NetworkId network, NetworkSpec spec, RegistryState state)
     {

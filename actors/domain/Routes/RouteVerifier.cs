@@ -266,8 +266,7 @@ public static class RouteVerifier
             _ when mode == BetweenRacks.Off => "routing between segments is disabled (-o between_racks=off or "
                 + "ipvland.fabric.between-racks)",
             (null, _) => "tunnels are unavailable because ipvland.cluster.bind is a loopback address",
-            (_, null) => "the remote host does not accept tunnels: it runs an older version or has them disabled "
-                + "(ipvland.fabric.between-racks)",
+            (_, null) => "the remote host has tunnels disabled (ipvland.fabric.between-racks)",
             ({ Address: var self }, { } host) when self.Family == host.Family && self != host =>
                 $"that link has no {ad.NextHop.Family.Name()} address on this host. Assign it one",
             ({ Address: var self }, { } host) => $"a tunnel cannot be created from {self} to {host}",

@@ -5,7 +5,7 @@ public static class CniConventions
 {
     /// <summary>
     /// The label that marks a network definition as coming from a CNI file. Its value is the source of the addresses. A
-    /// network keeps the label, which permits later CNI calls to adapt it. Version 0.9 only stores it.
+    /// network keeps the label, which permits later CNI calls to adapt it.
     /// </summary>
     public const string Label = "ipvland.cni";
 

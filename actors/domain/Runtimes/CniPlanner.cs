@@ -126,8 +126,8 @@ public static class CniPlanner
     }
 
     /// <summary>
-    /// A subnet has one range, so a definition with another one would get addresses outside its own. Version 0.9
-    /// accepted a different prefix for the network of the same name, so those pods still start, and the plugin warns.
+    /// A subnet has one range, so a definition with another one would get addresses outside its own. A different
+    /// prefix for the network of the same name is accepted, so that its pods still start, and the plugin warns.
     /// </summary>
     private static IEnumerable<Refusal> CompareRanges(CniDefinition definition, NetworkSpec network) =>
         from subnet in definition.Subnets

@@ -55,7 +55,7 @@ public sealed record ChangeAccessCommand(string Holder, bool IsRevoked) : AdminC
         return new(new Refusal(RefusalCodes.NotReady, Text));
     }
 
-    /// <summary>Checks names only. The registry also checks its certificate, but not before version 1.0.</summary>
+    /// <summary>Checks names only. The registry also checks its certificate.</summary>
     private static Refusal? CheckCanBeUndone(string holder, NodeContext node)
     {
         var cluster = node.ReadModels.Cluster.Current;

@@ -200,10 +200,6 @@ internal sealed class CreateNetworkHandler(CommandContext context)
         var (spec, refusals) = NetworkSpecReader.Read(request);
         if (spec is null)
             return (null, [.. refusals, .. CheckParent(request, kernel)]);
-        if (spec.UsesDhcp && context.Models.Cluster.Current.Members.Any(m => m.Lacks(Capability.Dhcp)))
-            return (null, [new(RefusalCodes.OptionInvalid, UpgradeAdvice.Dhcp)]);
-        if (OptionSupport.Check(null, spec, context.Models) is { } unsupported)
-            return (null, [unsupported]);
 
         var auto = context.Services.GetAutoParent(spec, context.Node.HostName, context.Node.Fabric, kernel);
         var (parent, refusal) = AttachRules.Check(

@@ -17,8 +17,6 @@ internal static class Rollouts
     public static async Task<Refused?> CatchUp(this CommandContext context)
     {
         var models = context.Models;
-        if (models.Catalogue.Current is { Version: > 0 } old && !old.RegistrySupports(Capability.NetworkUpdates))
-            return null; // Under such a registry, no definition can have changed.
 
         var read = await context.AskRegistry(new RegistryVersionRequest(context.Now()));
         if (read.Refused is { } refused)

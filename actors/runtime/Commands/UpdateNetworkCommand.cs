@@ -133,9 +133,9 @@ internal sealed class UpdateNetworkHandler(CommandContext context)
         next = docker.Record(context.Node.Pools, NetworkNames.GetDisplayName(id, current.Name, context.Models));
         if (reply.Changes.IsEmpty)
             return reply;
-        if (OptionSupport.Check(current, next, context.Models) is { } unsupported)
-            return unsupported;
-        if ((CheckRegistryVersion() ?? await CheckThisHost(id, current, next)) is { } refusal)
+        if (next.IsEncrypted && !current.IsEncrypted && CheckOwnersAreReachable(id) is { } absent)
+            return absent;
+        if (await CheckThisHost(id, current, next) is { } refusal)
             return ExplainNatChange(refusal, current, next);
 
         var granted = await context.AskRegistry(new UpdateNetworkRequest(context.Now(), id, next, command.IsDryRun));
@@ -167,11 +167,23 @@ internal sealed class UpdateNetworkHandler(CommandContext context)
             ? [$"other hosts check their new parent when they apply it. See 'ipvlanctl network inspect {next.Name}'."]
             : [];
 
-    private Refusal? CheckRegistryVersion() =>
-        context.Models.Catalogue.Current is { Version: > 0 } catalogue
-        && !catalogue.RegistrySupports(Capability.NetworkUpdates)
-            ? new(RefusalCodes.ConfigurationInvalid, UpgradeAdvice.RegistryUpdates)
-            : null;
+    private Refusal? CheckOwnersAreReachable(NetworkId id)
+    {
+        var catalogue = context.Models.Catalogue.Current;
+        var absent = (catalogue.Networks.GetValueOrDefault(catalogue.GetKey(id))?.Blocks.Values ?? [])
+            .Select(owner => owner.Host)
+            .Distinct()
+            .Where(context.Models.IsHostStale)
+            .Select(catalogue.HostName)
+            .ToList();
+        return absent.Count == 0
+            ? null
+            : new(
+                RefusalCodes.HostUnreachable,
+                $"cannot turn on encryption while {string.Join(", ", absent)} is unreachable, because its containers "
+                    + "would keep sending plaintext. Start ipvland there, or run 'ipvlanctl cluster forget HOST'."
+            );
+    }
 
     /// <summary>Checks the parent and subnets, unless an unrelated problem keeps the network unattached.</summary>
     private async Task<Refusal?> CheckThisHost(NetworkId id, NetworkSpec current, NetworkSpec next)

@@ -21,8 +21,7 @@ public sealed record WhoisCommand(EndpointSearch Search) : ReaderCommand<WhoisRe
         if (search.Until == search.At)
             search = search with { Until = null };
         var hosts = new JournalHosts(context.Node);
-        var needed = search is { Until: null, Prefix: null } ? Capability.Queries : Capability.History;
-        var replies = await hosts.AskAll(new WhoisQuery(search), needed);
+        var replies = await hosts.AskAll(new WhoisQuery(search));
         return WhoisReportBuilder.Build(
             search,
             [

@@ -349,7 +349,7 @@ internal sealed class LeaseKeeper(
 
     private sealed record Pending(EndpointState Endpoint, Lease Lease, Progress Progress)
     {
-        /// <summary>Whether the link was deleted for a lost address, as version 0.10 did for a lost lease.</summary>
+        /// <summary>Whether the link was deleted for a lost address or, in journal format 3, a lost lease.</summary>
         public bool IsDisconnected =>
             Lease.Loss is not null && Endpoint is { Stage: EndpointStage.Left, Reason.Length: > 0 };
     }

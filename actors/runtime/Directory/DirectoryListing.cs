@@ -91,22 +91,16 @@ public static class DirectoryListing
         $"address {duplicate.Address} is in use on several hosts: "
         + string.Join(", ", duplicate.Holders.Select(e => Describe(e, models)));
 
-    internal static bool IsFromEarlierRun(HostId host, Feed feed, IClusterModels models) =>
+    private static bool IsFromEarlierRun(HostId host, Feed feed, IClusterModels models) =>
         host != models.View.Current.Host.Id
         && feed.Mark.Incarnation < models.Catalogue.Current.Hosts.GetValueOrDefault(host)?.Incarnation;
-
-    internal static bool LacksFeed(HostId host, IClusterModels models) =>
-        models.Cluster.Current.Members.Any(m => m.Host == host && m.Reachable && m.Lacks(Capability.EndpointFeed));
 
     private static DirectoryHost GetHost(HostId host, IClusterModels models)
     {
         var name = KnownMembers.GetName(host, models);
         if (IsCurrent(host, models))
             return new(name, host.ToString(), "current", "");
-        var cause =
-            models.IsHostStale(host) ? "is unreachable"
-            : LacksFeed(host, models) ? UpgradeAdvice.EndpointFeed
-            : "has just started or connected";
+        var cause = models.IsHostStale(host) ? "is unreachable" : "has just started or connected";
         return models.Directory.Current.FindFeed(host) is null
             ? new(name, host.ToString(), "missing", $"host {name} {cause}, so its endpoints are not listed.")
             : new(name, host.ToString(), "stale", $"host {name} {cause}, so its endpoints may be outdated.");

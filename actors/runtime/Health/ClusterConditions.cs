@@ -1,3 +1,4 @@
+using IpvlanActors.Domain.Clustering;
 using static IpvlanActors.Runtime.HealthCondition;
 
 namespace IpvlanActors.Runtime.Health;
@@ -110,6 +111,12 @@ internal static class ClusterConditions
 
         if (voters is { Missing.IsEmpty: false } && (cluster.Problem is not null || !cluster.Members.IsEmpty))
             yield return DescribeMissing(voters);
+
+        foreach (var member in cluster.Members.Where(m => m.IsOutdated))
+        {
+            var text = HostVersions.DescribeOutdated(member.Address, member.Version);
+            yield return Warning(HealthCodes.HostOutdated, text, HostVersions.Advice);
+        }
 
         foreach (var member in cluster.Members.Where(m => m is { OlderDuplicate: not null, IsSelf: false }))
         {

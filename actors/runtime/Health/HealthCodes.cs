@@ -37,6 +37,7 @@ public static class HealthCodes
     public const string DatabaseSetup = "database-setup";
     public const string DatabaseLostCommits = "database-lost-commits";
     public const string HostDuplicated = "host-duplicated";
+    public const string HostOutdated = "host-outdated";
     public const string HostUnreachable = "host-unreachable";
     public const string PathBroken = "path-broken";
     public const string HostDisk = "host-disk";
@@ -89,7 +90,6 @@ public static class HealthCodes
     public const string ServiceAddressVacant = "service-address-vacant";
     public const string ServiceAddressContested = "service-address-contested";
     public const string ServiceAddressUnchecked = "service-address-unchecked";
-    public const string OptionIgnored = "option-ignored";
     public const string ServiceAddressBlocked = "service-address-blocked";
     public const string DiscoveryOmitted = "discovery-omitted";
     public const string DiscoveryConflict = "discovery-conflict";

@@ -15,7 +15,6 @@ public static class NodeHealth
             .Concat(RolloutConditions.Evaluate(models))
             .Concat(NetworkConditions.Evaluate(models))
             .Concat(NamesakeConditions.Evaluate(models))
-            .Concat(OptionConditions.Evaluate(models))
             .Concat(LanConditions.Evaluate(models))
             .Concat(models.FeatureConditions)
             .Concat(BandwidthConditions.Evaluate(models))

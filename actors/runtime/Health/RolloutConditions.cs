@@ -11,7 +11,7 @@ internal static class RolloutConditions
         return from part in Enum.GetValues<ConfigurationPart>()
             from pending in rollout.FindPending(part, desired)
             let applied = rollout.GetApplied(pending.Id)
-            where IsWorthReporting(pending.Host.State, applied, rollout.IsRecent)
+            where !(rollout.IsRecent && (pending.Host.State == PendingHost.Late || applied is null))
             group pending.Host.Host by (
                 part,
                 Change: Describe(part, desired, applied),
@@ -28,10 +28,6 @@ internal static class RolloutConditions
                     : "Run 'ipvlanctl doctor' there. ipvland retries automatically."
             );
     }
-
-    /// <summary>A host of an older version applies changes as before. It only does not confirm them.</summary>
-    private static bool IsWorthReporting(string state, AppliedConfiguration? applied, bool isRecent) =>
-        state != PendingHost.Unknown && !(isRecent && (state == PendingHost.Late || applied is null));
 
     private static string Describe(ConfigurationPart part, DesiredConfiguration desired, AppliedConfiguration? applied)
     {

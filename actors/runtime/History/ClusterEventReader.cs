@@ -121,7 +121,7 @@ public sealed class ClusterEventReader(NodeContext node, EventSearch search)
 
     private async Task<(HostId Host, Result<EventsReply> Result)> Ask(Source source) =>
         source.Host is not { } host ? await _hosts.AskRegistry(voter => CreateQuery(source, voter))
-        : _hosts.Check(host, Capability.History) is { } refusal ? (host, refusal)
+        : _hosts.Check(host) is { } refusal ? (host, refusal)
         : (host, await node.Queries.Ask(host, CreateQuery(source, host), JournalHosts.Timeout));
 
     /// <summary>Each voter has the registry's events at other positions, so a new one is read by time.</summary>

@@ -8,7 +8,6 @@ internal sealed class HistoryGaps
     // The reasons of gaps. Clients depend on their values.
     public const string Limit = "limit";
     private const string Unreachable = "unreachable";
-    private const string OldVersion = "old-version";
     private const string Failed = "failed";
     private const string Forgotten = "forgotten";
     private const string Compacted = "compacted";
@@ -39,9 +38,6 @@ internal sealed class HistoryGaps
         Add(Unreachable, refused[Unreachable].Select(r => r.Host), hosts =>
             $"no reply from {hosts}. Any endpoints listed for it are only its last known ones. Check 'ipvlanctl "
             + "cluster status'."
-        );
-        Add(OldVersion, refused[OldVersion].Select(r => r.Host), hosts =>
-            $"ipvland on {hosts} is too old to be searched. Upgrade it, or run 'ipvlanctl events' there."
         );
         Add(Failed, refused[Failed].Select(r => r.Host), hosts =>
             $"the search failed on {hosts}: {refused[Failed].First().Refusal!.Text}"
@@ -124,12 +120,7 @@ internal sealed class HistoryGaps
     }
 
     private static string GetReason(Refusal refusal) =>
-        refusal.Code switch
-        {
-            RefusalCodes.HostUnreachable or RefusalCodes.RegistryUnreachable => Unreachable,
-            RefusalCodes.RequestUnknown => OldVersion,
-            _ => Failed,
-        };
+        refusal.Code is RefusalCodes.HostUnreachable or RefusalCodes.RegistryUnreachable ? Unreachable : Failed;
 
     private static string FormatHosts(ImmutableArray<string> hosts) =>
         (hosts.Length == 1 ? "host " : "hosts ")

@@ -45,21 +45,14 @@ internal sealed class JournalHosts
 
     public string GetName(HostId host) => host == _node.Host ? _node.HostName : KnownMembers.GetName(host, Models);
 
-    /// <summary>Returns why a host cannot answer a query that needs a capability, or null if it may.</summary>
-    public Refusal? Check(HostId host, Capability needed) =>
-        host == _node.Host ? null
-        : Models.IsHostStale(host) ? _node.Queries.Unreachable(host, "is unreachable")
-        : Models.Cluster.Current.Members.Any(m => m.Host == host && m.Lacks(needed))
-            ? new(RefusalCodes.RequestUnknown, UpgradeAdvice.History(GetName(host)))
-        : null;
+    /// <summary>Returns a refusal if a host is known to be unreachable, or else null.</summary>
+    public Refusal? Check(HostId host) =>
+        host != _node.Host && Models.IsHostStale(host) ? _node.Queries.Unreachable(host, "is unreachable") : null;
 
-    public async Task<List<(HostId Host, Result<TReply> Result)>> AskAll<TReply>(
-        IHostQuery<TReply> query,
-        Capability needed
-    )
+    public async Task<List<(HostId Host, Result<TReply> Result)>> AskAll<TReply>(IHostQuery<TReply> query)
         where TReply : IClusterMessage
     {
-        var checks = Current.Select(host => (Host: host, Refusal: Check(host, needed))).ToList();
+        var checks = Current.Select(host => (Host: host, Refusal: Check(host))).ToList();
         var able = checks.Where(c => c.Refusal is null).Select(c => c.Host);
         return
         [
@@ -79,7 +72,7 @@ internal sealed class JournalHosts
         Refusal? first = null;
         foreach (var host in RegistryHosts)
         {
-            Result<TReply> result = Check(host, Capability.History) is { } refusal
+            Result<TReply> result = Check(host) is { } refusal
                 ? refusal
                 : await _node.Queries.Ask(host, createQuery(host), Timeout / 2);
             if (result.Refusal is null)

@@ -22,7 +22,7 @@ internal sealed class PastListingBuilder
     {
         var (hosts, gaps) = (new JournalHosts(node), new HistoryGaps());
         var asked = hosts.AskRegistry(_ => new PastRegistryQuery(at));
-        var replies = includesEndpoints ? await hosts.AskAll(new PastEndpointsQuery(at), Capability.History) : [];
+        var replies = includesEndpoints ? await hosts.AskAll(new PastEndpointsQuery(at)) : [];
         var (voter, (reply, refusal)) = await asked;
         var registry = reply?.State ?? new();
         if (refusal is not null)

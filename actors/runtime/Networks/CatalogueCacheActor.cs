@@ -120,7 +120,7 @@ internal sealed class CatalogueCacheActor(NodeContext node) : UntypedPersistentA
     }
 
     /// <summary>
-    /// Adds the cluster ID to a cache written by version 0.9, which omitted it. Must run before the host can join
+    /// Adds the cluster ID to a cache of journal format 1 or 2, which lacks it. Must run before the host can join
     /// another cluster.
     /// </summary>
     private Catalogue BackfillClusterId(Catalogue cached)

@@ -444,11 +444,8 @@ internal sealed class HostBlocks(
             || (now.At - _idleSince[block]).Duration() >= IdleTimeout;
     }
 
-    /// <summary>Keeps no loan while the registry cannot recall it.</summary>
     private IEnumerable<Prefix> GetKeptLoans(DateTimeOffset now, ImmutableArray<Prefix> exhausted) =>
-        node.ReadModels.Catalogue.Current.RegistrySupports(Capability.AddressRecall) || network.Entry is null
-            ? LoanRetention.FindKept(network.PendingState, now, exhausted, network.Entry, node.ReadModels.IsHostStale)
-            : [];
+        LoanRetention.FindKept(network.PendingState, now, exhausted, network.Entry, node.ReadModels.IsHostStale);
 
     private async ActorTask ClaimAhead(BlockNeed need)
     {

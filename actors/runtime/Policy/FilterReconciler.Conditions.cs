@@ -47,8 +47,8 @@ internal sealed partial class FilterReconciler
         {
             yield return HealthCondition.Warning(
                 HealthCodes.PolicyRestored,
-                UpgradeAdvice.HostFiltersAdded,
-                "If you did not upgrade, check whether the firewall was reloaded while ipvland was stopped."
+                "the host's own policy table was installed only when ipvland started",
+                "Check whether the firewall was reloaded while ipvland was stopped."
             );
         }
 

@@ -203,7 +203,7 @@ internal sealed partial class FilterReconciler : IDisposable
             var all = (_host.Filter == HostFilter.Empty ? places : places.Append(null))
                 .SelectMany(ReadDenials)
                 .ToList();
-            return DenialsReply.Create(all, query, new(_models.Policy.GetInput()));
+            return DenialsReply.Create(all, new(_models.Policy.GetInput()));
         }
         catch (IOException e)
         {

@@ -25,8 +25,7 @@ public sealed record ListDenialsCommand() : ReaderCommand<DenialReport>(CommandQ
     {
         var (node, models) = (context.Node, context.Models);
         var hosts = models.Catalogue.Current.Hosts.Keys.Prepend(node.Host).Distinct().ToList();
-        var query = new DenialsQuery { IsDetailed = true };
-        var replies = await node.Queries.AskAll(hosts.Except(Lacking(Capability.Policy, models)), query, QueryTimeout);
+        var replies = await node.Queries.AskAll(hosts, new DenialsQuery(), QueryTimeout);
         var (answered, now) = (replies.Where(r => r.Result.Refused is null).ToList(), node.Clock.GetUtcNow());
         var records = answered
             .SelectMany(
@@ -64,9 +63,6 @@ public sealed record ListDenialsCommand() : ReaderCommand<DenialReport>(CommandQ
         };
     }
 
-    private static IEnumerable<HostId> Lacking(Capability capability, ReadModels models) =>
-        models.Cluster.Current.Members.Where(m => m.Lacks(capability)).Select(m => m.Host!.Value);
-
     private static string GetName(HostId host, NodeContext node) =>
         host == node.Host ? node.HostName : KnownMembers.GetName(host, node.ReadModels);
 
@@ -82,7 +78,7 @@ public sealed record ListDenialsCommand() : ReaderCommand<DenialReport>(CommandQ
         var (models, directory) = (node.ReadModels, node.ReadModels.Directory.Current);
         var uses = records.SelectMany(DenialResolver.GetUses).Distinct().ToList();
         var query = new HoldersQuery([.. uses.Take(HoldersQuery.MaxUses)]);
-        var asked = uses.Count == 0 ? [] : reachable.Except(Lacking(Capability.ExtendedPolicy, models));
+        var asked = uses.Count == 0 ? [] : reachable;
         var replies = (await node.Queries.AskAll(asked, query, HistoryTimeout)).RemoveAll(r =>
             r.Result.Refused is not null
         );

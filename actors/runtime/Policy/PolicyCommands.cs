@@ -50,15 +50,6 @@ public sealed record ChangePolicyCommand(ImmutableArray<RuleRequest> Allow, Immu
         var remove = Remove.SelectMany(r => FindRules(r, existing, refusals)).Distinct().ToImmutableArray();
         if (refusals.Count > 0)
             return new Refused([.. refusals.Distinct().Take(MaxRefusals)]);
-        if (models.Policy.FindOlderHosts() is { IsEmpty: false } older)
-            return new Refusal(RefusalCodes.ConfigurationInvalid, PolicyAdvice.Upgrade(older));
-        if (
-            KnownMembers.GetNamesLacking(Capability.ExtendedPolicy, models) is [_, ..] skipping
-            && add.Except(current.Rules).Select(AllowRule.Parse).FirstOrDefault(r => r!.IsExtended) is { } extended
-        )
-        {
-            return new Refusal(RefusalCodes.ConfigurationInvalid, UpgradeAdvice.Rule(extended.Arguments, skipping));
-        }
         if (!IsDryRun && await Apply(new(context.Now(), add, remove, Prunes), context) is { } refused)
             return refused;
         var notes = new RuleNotes(new(models.Policy.GetInput()));

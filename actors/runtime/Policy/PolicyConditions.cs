@@ -9,29 +9,6 @@ internal static class PolicyConditions
     {
         if (!models.Policy.IsActive)
             yield break;
-        if (models.Policy.FindOlderHosts() is { IsEmpty: false } older)
-        {
-            yield return HealthCondition.Error(
-                HealthCodes.PolicyUnenforced,
-                $"the version of ipvland on {string.Join(", ", older)} ignores network policy, so containers there "
-                    + "are open",
-                "Upgrade ipvland there."
-            );
-        }
-
-        if (
-            KnownMembers.GetNamesLacking(Capability.ExtendedPolicy, models) is [_, ..] skipping
-            && models.Policy.GetInput().Rules.FirstExtended is { } rule
-        )
-        {
-            yield return HealthCondition.Error(
-                HealthCodes.PolicyUnenforced,
-                $"the version of ipvland on {string.Join(", ", skipping)} skips rules such as '{rule}', so their "
-                    + "connections are denied there",
-                "Upgrade ipvland there, or write these rules with addresses and ports."
-            );
-        }
-
         var workloads = models.Policy.Workloads.Current;
         if (
             workloads.Policies.Any(p => p.Egress is not null)

@@ -66,26 +66,6 @@ public sealed class PolicyState(ReadModels models)
         }
     }
 
-    /// <summary>Returns the names of the hosts whose version would ignore the policy.</summary>
-    public ImmutableArray<string> FindOlderHosts()
-    {
-        // Only versions with policy record their machine, which identifies an older host that is down.
-        var (hosts, self) = (models.Catalogue.Current.Hosts, models.View.Current.Host.Id ?? default);
-        var absent = hosts
-            .Where(h => h.Value.Machine.Length == 0 && hosts.GetValueOrDefault(self) is { Machine.Length: > 0 })
-            .Select(h => h.Key)
-            .Where(models.IsHostStale);
-        return
-        [
-            .. models
-                .Cluster.Current.Members.Where(m => m.Lacks(Capability.Policy))
-                .Select(m => m.Host!.Value)
-                .Union(absent)
-                .Select(host => KnownMembers.GetName(host, models))
-                .Order(StringComparer.Ordinal),
-        ];
-    }
-
     private PolicyNetworks GetNetworks()
     {
         lock (_lock)

@@ -51,8 +51,8 @@ public sealed record BindNetworkCommand(string Network, string Key, bool IsCreat
     }
 
     /// <summary>
-    /// Returns whether another runtime could remove or adapt the network. Otherwise no user is recorded, because
-    /// version 0.9 cannot read a journal that has a network update.
+    /// Returns whether another runtime could remove or adapt the network. Otherwise no user is recorded, which
+    /// saves a network update.
     /// </summary>
     private static bool NeedsUser(NetworkId id, NodeContext node) =>
         node.ReadModels.Catalogue.Current.Hosts.Any(h => h.Key != node.Host)

@@ -28,7 +28,7 @@ public static class StoredNetworkNames
         );
 
     /// <summary>
-    /// Returns the stored names, or dockerd's if one is missing, as after an upgrade from 1.0. After a reboot, dockerd
+    /// Returns the stored names, or dockerd's if one is missing, as with journal format 4. After a reboot, dockerd
     /// starts later.
     /// </summary>
     internal static async Task<SortedMap<NetworkId, string>> Load(

@@ -52,15 +52,6 @@ public static class KnownMembers
         ];
     }
 
-    /// <summary>Returns the names of the members whose version lacks a capability.</summary>
-    public static ImmutableArray<string> GetNamesLacking(Capability capability, IClusterModels models) =>
-        [
-            .. models
-                .Cluster.Current.Members.Where(m => m.Lacks(capability) && m.Host != models.View.Current.Host.Id)
-                .Select(m => GetName(m.Host!.Value, models))
-                .Order(StringComparer.Ordinal),
-        ];
-
     /// <summary>Strips the actor system name from an address.</summary>
     public static string HostPort(string address) => address[(address.IndexOf('@', StringComparison.Ordinal) + 1)..];
 

@@ -57,7 +57,6 @@ public sealed class ReadModelWriters
     public Latest<Task> RegistryShutdown { get; } = new(Task.CompletedTask);
     public Latest<ImmutableList<HostId>> RecoveringHosts { get; } = new([]);
 
-    public Latest<ImmutableHashSet<HostId>> VotingHosts { get; } = new([]);
     public Latest<CommitLoss?> RecordedLoss { get; } = new(null);
 
     // Services of the daemon.

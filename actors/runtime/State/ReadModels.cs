@@ -179,9 +179,6 @@ public sealed record ReadModels(HostViewStore View) : IContainerModels
     /// <summary>The hosts in the registry's journal while it recovers on this host. Otherwise empty.</summary>
     public ILatest<ImmutableList<HostId>> RecoveringHosts => Writers.RecoveringHosts;
 
-    /// <summary>The <see cref="RegistryState.VotingHosts"/> of the last registry that ran on this host.</summary>
-    public ILatest<ImmutableHashSet<HostId>> VotingHosts => Writers.VotingHosts;
-
     /// <summary>
     /// Completes when the registry has confirmed this host's blocks or the wait is no longer needed. No address is
     /// allocated until then.
@@ -358,13 +355,11 @@ public sealed record ClusterMember(
     /// <summary>Why this host last rejected the member's certificate, or null if it has accepted it since.</summary>
     public string? Rejection { get; init; }
 
-    public Capability Capabilities { get; init; } = Capability.All;
+    /// <summary>The version of ipvland, or null if the member advertises none.</summary>
+    public Version? Version { get; init; }
 
-    /// <summary>The version of ipvland, or empty for a client application.</summary>
-    public string Version { get; init; } = "";
-
-    /// <summary>Returns whether the member is a host whose version lacks a capability.</summary>
-    public bool Lacks(Capability capability) => Host is not null && !Capabilities.HasFlag(capability);
+    /// <summary>Whether the member is a host whose version is too old for this cluster.</summary>
+    public bool IsOutdated { get; init; }
 
     /// <summary>The member's IP address, or null if it is addressed by host name.</summary>
     public Ip? Ip =>

@@ -55,10 +55,6 @@ public sealed class RolloutState(ReadModels models)
     )
     {
         var (current, pending) = (Desired, new List<(HostId Id, PendingHost Host)>());
-        var older = models
-            .Cluster.Current.Members.Where(m => m.Lacks(Capability.Confirmation))
-            .Select(m => m.Host)
-            .ToHashSet();
         foreach (var (id, host) in current.Catalogue.Hosts)
         {
             var applied = GetApplied(id) ?? AppliedConfiguration.None;
@@ -70,7 +66,6 @@ public sealed class RolloutState(ReadModels models)
                 continue;
             var (state, reason) =
                 models.IsHostStale(id) ? (PendingHost.Unreachable, "is unreachable")
-                : older.Contains(id) ? (PendingHost.Unknown, UpgradeAdvice.Confirmation)
                 : isReceived ? (PendingHost.Failed, $"reports a failure ({failure!.Cause.TrimEnd('.')})")
                 : (PendingHost.Late, "has not confirmed it yet");
             pending.Add((id, new(host.Name, state, reason)));

@@ -1,5 +1,5 @@
+using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Domain.Routes;
-using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Health;
 
 namespace IpvlanActors.Runtime.Watching;
@@ -57,7 +57,7 @@ public sealed class HostListBuilder
         )
         {
             Agent = member.IsAgent,
-            Version = member.Version,
+            Version = member.Version?.ToString() ?? "",
             Role =
                 member.Address == _models.Cluster.Current.Registry && member.Reachable ? "registry"
                 : !member.CanRunRegistry ? ""
@@ -85,7 +85,7 @@ public sealed class HostListBuilder
         )
         {
             Role = GetRememberedRole(id),
-            Version = OlderReleases.OwnVersion,
+            Version = HostVersions.Own.ToString(),
         };
     }
 

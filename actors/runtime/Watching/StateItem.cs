@@ -38,7 +38,7 @@ public sealed record StateItem(
     EndpointState? Endpoint = null
 )
 {
-    /// <summary>Returns whether a watcher gets a kind only if it names it. Older watchers do not know these.</summary>
+    /// <summary>Returns whether a watcher gets a kind only if it names it.</summary>
     public static bool IsOnRequest(StateItemKind kind) => kind >= StateItemKind.ClusterEndpoint;
 
     public static StateItem FromDirectory(EndpointSummary row) =>

@@ -30,7 +30,7 @@ internal sealed class RolloutReport
             .Select(hosts =>
                 $"the change is recorded, but may not be in force on {string.Join(", ", hosts)}: "
                 + $"{(hosts.Count() > 1 ? "each" : "it")} {hosts.Key.Reason}."
-                + (hosts.Key.State == PendingHost.Unknown ? "" : " 'ipvlanctl status' shows this until it is applied.")
+                + " 'ipvlanctl status' shows this until it is applied."
             )
             .ToList();
         foreach (var line in lines)

@@ -200,7 +200,7 @@ internal sealed class JournalCommand(TextWriter output, TextWriter error, Progre
         {
             using var database = SqliteDatabase.Open(path);
 
-            // A stopped node does not know its peers' versions, so it must have none, or have checked them before.
+            // The cluster may have moved its registry to PostgreSQL, whose export extends the events in this file.
             var includesRegistry =
                 await RegistryStreams.IsCompacted(database) || !HostJournal.LoadView(path).Host.HasHadPeers;
             var compactor = new JournalCompactor(database) { Progress = progress, IncludesRegistry = includesRegistry };

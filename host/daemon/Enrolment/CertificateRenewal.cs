@@ -78,7 +78,6 @@ internal sealed class CertificateRenewal(EnrolmentService enrolment)
                 !IPAddress.IsLoopback(settings.Web.Address)
                 && !wasAsked
                 && models.Registration.Current is { IsPending: false, Refusal: null }
-                && KnownMembers.GetNamesLacking(Capability.Renewal, models).IsEmpty
                 && !certificate.MatchesHostname($"{settings.Bind}", allowWildcards: false, allowCommonName: false)
             );
     }
@@ -88,10 +87,7 @@ internal sealed class CertificateRenewal(EnrolmentService enrolment)
         using var key = enrolment.Store.LoadOrCreateKey();
         if (!isLocal)
         {
-            var request = new PeerRequest(PeerRequest.Renew, SigningRequest: HostCertificates.CreateRequest(key))
-            {
-                AcceptsEarlyStart = true,
-            };
+            var request = new PeerRequest(PeerRequest.Renew, SigningRequest: HostCertificates.CreateRequest(key)) { };
             return enrolment.Registry is { } registry
                 ? (await enrolment.Send(registry, request, cancel)).Map(response => response.Pem)
                 : EnrolmentService.RegistryUnreachable;

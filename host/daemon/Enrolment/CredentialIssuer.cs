@@ -104,9 +104,6 @@ internal sealed class CredentialIssuer(EnrolmentService enrolment)
         CancellationToken cancel
     )
     {
-        if (request.Renewable == true && GetHostsLacking(Capability.Renewal) is [_, ..] older)
-            return new Refusal(RefusalCodes.RequestUnknown, UpgradeAdvice.Renewal(older));
-
         // An administrator who chooses a lifetime expects the access to end with it.
         var peerRequest = new PeerRequest(PeerRequest.Issue)
         {
@@ -176,13 +173,6 @@ internal sealed class CredentialIssuer(EnrolmentService enrolment)
         return !holder.IsRenewalDue(enrolment.Now) && !enrolment.Models.IsRevoked(holder);
     }
 
-    private List<string> GetHostsLacking(Capability capability) =>
-        [
-            .. enrolment
-                .Models.Cluster.Current.Members.Where(m => m.Lacks(capability))
-                .Select(m => Catalogue.HostName(m.Host!.Value)),
-        ];
-
     private static CredentialIssued Describe(X509Certificate2 certificate, Stamp stamp)
     {
         var peer = PeerCertificate.Of(certificate);
@@ -201,9 +191,7 @@ internal sealed class CredentialIssuer(EnrolmentService enrolment)
             );
         }
 
-        return GetHostsLacking(Capability.Credentials) is [_, ..] older
-            ? new(RefusalCodes.RequestUnknown, UpgradeAdvice.Credentials(older))
-            : enrolment.CheckEnrolled();
+        return enrolment.CheckEnrolled();
     }
 
     /// <summary>Gives a renewal the rights of the name's latest certificate.</summary>

@@ -9,7 +9,7 @@ namespace IpvlanActors.Daemon.Enrolment;
 /// <summary>The server's first message, which the client verifies before it sends anything.</summary>
 /// <param name="Authority">The CA certificate in PEM format.</param>
 /// <param name="Registry">The registry host as ADDRESS:PORT, or null if none is reachable.</param>
-/// <param name="Others">A few reachable hosts as ADDRESS:PORT, or null from version 0.10.</param>
+/// <param name="Others">A few reachable hosts as ADDRESS:PORT.</param>
 internal sealed record Greeting(
     string Authority,
     DateTimeOffset Time,
@@ -18,12 +18,12 @@ internal sealed record Greeting(
     IReadOnlyList<string>? Others = null
 )
 {
-    /// <summary>The client's address as the server sees it, or null before version 1.2.</summary>
+    /// <summary>The client's address as the server sees it.</summary>
     public string? Client { get; init; }
 }
 
 /// <summary>The only request of a connection. Only hosts that want to join need no certificate.</summary>
-/// <param name="Host">The ID of a joining host, or default from version 0.10.</param>
+/// <param name="Host">The ID of a joining host.</param>
 /// <param name="HasHadPeers">Whether the joining host has ever shared a cluster with another host.</param>
 internal sealed record PeerRequest(
     string Operation,
@@ -65,9 +65,8 @@ internal sealed record PeerRequest(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public Guid Cluster { get; init; }
 
-    /// <summary>Whether the requested certificate may start with its CA. See <see cref="HostCertificates"/>.</summary>
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-    public bool AcceptsEarlyStart { get; init; }
+    /// <summary>Makes version 1.2 issue a certificate that starts with its CA, as this version always does.</summary>
+    public bool AcceptsEarlyStart { get; } = true;
 
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IssueCredentialRequest? Credential { get; init; }
@@ -76,7 +75,7 @@ internal sealed record PeerRequest(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Caller { get; init; }
 
-    /// <summary>Whether the holder may renew <see cref="Credential"/>. Version 1.0 ignores it.</summary>
+    /// <summary>Whether the holder may renew <see cref="Credential"/>.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsRenewable { get; init; }
 

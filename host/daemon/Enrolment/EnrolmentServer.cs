@@ -101,7 +101,7 @@ internal sealed class EnrolmentServer(EnrolmentService enrolment)
                 NewHost = request.HasHadPeers || request.Host == default ? null : new(request.Host),
             }
         );
-        var response = enrolled.Refused ?? await Issue(key.Value, request.Name, request, address: null, cancel);
+        var response = enrolled.Refused ?? await Issue(key.Value, request.Name, address: null, cancel);
         if (response.Refused is null)
         {
             enrolment.Log.Info(
@@ -118,7 +118,7 @@ internal sealed class EnrolmentServer(EnrolmentService enrolment)
     private async Task<Result<PeerResponse>> Renew(string name, PeerRequest request, CancellationToken cancel)
     {
         var key = HostCertificates.ReadRequest(request.SigningRequest);
-        var response = key.Refused ?? await Issue(key.Value, name, request, FindAddress(name), cancel);
+        var response = key.Refused ?? await Issue(key.Value, name, FindAddress(name), cancel);
         if (response.Refused is null)
             enrolment.Log.Info("renewing the certificate of host {Name}", name);
         return response;
@@ -131,22 +131,11 @@ internal sealed class EnrolmentServer(EnrolmentService enrolment)
             .FirstOrDefault(m => HostNames.Match(name, KnownMembers.GetName(m.Host!.Value, enrolment.Models)))
             ?.Ip;
 
-    private async Task<Result<PeerResponse>> Issue(
-        PublicKey key,
-        string name,
-        PeerRequest request,
-        Ip? address,
-        CancellationToken cancel
-    ) =>
+    private async Task<Result<PeerResponse>> Issue(PublicKey key, string name, Ip? address, CancellationToken cancel) =>
         (await enrolment.AuthorityKey.Load(cancel)).Map(authority =>
         {
             using (authority)
-            {
-                var startsEarly = request.AcceptsEarlyStart;
-                return new PeerResponse(
-                    HostCertificates.Issue(authority, key, name, enrolment.Now, startsEarly, address)
-                );
-            }
+                return new PeerResponse(HostCertificates.Issue(authority, key, name, enrolment.Now, address));
         });
 
     private async Task<Result<PeerResponse>> DialBack(IPEndPoint address, CancellationToken cancel) =>

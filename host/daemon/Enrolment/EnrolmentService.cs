@@ -149,9 +149,7 @@ internal sealed class EnrolmentService(DaemonContext daemon)
             Host: Node.Host.Value,
             HasHadPeers: Node.View.Current.Host.HasHadPeers
         )
-        {
-            AcceptsEarlyStart = true,
-        };
+        { };
     }
 
     /// <summary>Sends a request that is authenticated by this host's certificate.</summary>

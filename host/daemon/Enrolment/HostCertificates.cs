@@ -28,23 +28,18 @@ internal static class HostCertificates
         );
 
     /// <summary>Returns a host certificate in PEM format.</summary>
-    /// <param name="startsEarly">
-    /// False for a host of version 1.0 or older, which would renew a certificate with an early start continuously.
-    /// </param>
     /// <param name="address">The host's cluster address, or null while it is not a member.</param>
     public static string Issue(
         X509Certificate2 authority,
         PublicKey key,
         string name,
         DateTimeOffset now,
-        bool startsEarly = true,
         Ip? address = null
     )
     {
         var role = PeerCertificate.RoleUri(CertificateRole.Host, []);
-        var start = startsEarly || now - Backdating < authority.NotBefore ? authority.NotBefore : now - Backdating;
         var (end, ip) = (now + Lifetime, address?.ToIPAddress());
-        using var certificate = CertificateFactory.Sign(authority, key, name, [role], start, end, ip);
+        using var certificate = CertificateFactory.Sign(authority, key, name, [role], authority.NotBefore, end, ip);
         return certificate.ExportCertificatePem();
     }
 

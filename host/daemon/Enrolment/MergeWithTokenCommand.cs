@@ -44,14 +44,11 @@ internal sealed record MergeWithTokenCommand(EnrolmentService Enrolment, MergeRe
 
     private async Task<Result<MergedReply>> MergeInto(string address, JoinToken token, CancellationToken deadline)
     {
-        if (KnownMembers.GetNamesLacking(Capability.TokenMerge, Enrolment.Models) is { IsEmpty: false } outdated)
-            return new Refusal(RefusalCodes.MergeConflict, UpgradeAdvice.TokenMerge(outdated));
         var prepared = await new MergePreparation(Enrolment).Enrol(address, token.Text, deadline);
         if (prepared.Refused is { } refused)
             return refused;
         var target = new Target(Enrolment, prepared.Value, token, deadline);
-        var result = await Run(new(prepared.Value.Hosts[0], Request.DryRun) { Foreign = target });
-        return target.CheckVersions() ?? result;
+        return await Run(new(prepared.Value.Hosts[0], Request.DryRun) { Foreign = target });
     }
 
     /// <summary>Returns the greeting of a host that has this host's CA.</summary>
@@ -92,10 +89,6 @@ internal sealed record MergeWithTokenCommand(EnrolmentService Enrolment, MergeRe
         private const int MaxConcurrent = 16;
 
         private readonly MergePreparation _preparation = new(enrolment);
-        private ImmutableSortedSet<string> _outdated = [];
-
-        public Refusal? CheckVersions() =>
-            _outdated.IsEmpty ? null : new(RefusalCodes.MergeConflict, UpgradeAdvice.TokenMerge(_outdated));
 
         public async Task<SurveyMessage?> Ask(string address, SurveyMessage request)
         {
@@ -105,14 +98,12 @@ internal sealed record MergeWithTokenCommand(EnrolmentService Enrolment, MergeRe
                 new(PeerRequest.Survey) { Message = request },
                 deadline
             );
-            if (response.Refusal?.Code == RefusalCodes.RequestUnknown)
-                ImmutableInterlocked.Update(ref _outdated, hosts => hosts.Add(address));
             return response.Refused is null ? response.Value.Message : null;
         }
 
         public async Task<Refusal?> Prepare(ImmutableArray<string> peers)
         {
-            if ((CheckVersions() ?? _preparation.Save(merge)) is { } refusal)
+            if (_preparation.Save(merge) is { } refusal)
                 return refusal;
             var request = new PeerRequest(PeerRequest.PrepareMerge, Secret: token.Text, Address: merge.Hosts[0]);
             foreach (var batch in peers.Chunk(MaxConcurrent))

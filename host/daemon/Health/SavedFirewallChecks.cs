@@ -7,7 +7,7 @@ internal static class SavedFirewallChecks
 {
     private const string Table = $"table netdev {HostEncryption.Table}";
 
-    /// <summary>The rule of earlier versions, and on kernels without nft_numgen.</summary>
+    /// <summary>The rule on kernels without nft_numgen.</summary>
     private static readonly string Forward = $"fwd to \"{HostEncryption.Link}\"";
 
     /// <summary>Debian's service loads this file without flushing the ruleset first.</summary>

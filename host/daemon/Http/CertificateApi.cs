@@ -25,12 +25,7 @@ internal static class CertificateApi
     private static async Task<IReadOnlyList<HostCertificate>> List(NodeContext node)
     {
         var models = node.ReadModels;
-        var outdated = models
-            .Cluster.Current.Members.Where(m => !m.IsSelf && m.Lacks(Capability.CertificateQuery))
-            .Select(m => m.Host!.Value)
-            .Distinct()
-            .ToList();
-        var hosts = models.Catalogue.Current.Hosts.Keys.Prepend(node.Host).Except(outdated);
+        var hosts = models.Catalogue.Current.Hosts.Keys.Prepend(node.Host).Distinct();
         var replies = await node.Queries.AskAll(hosts, new CertificateQuery(), Timeout);
         return
         [
@@ -40,7 +35,6 @@ internal static class CertificateApi
                         ? Describe(r.Host, null, refusal.Text)
                         : Describe(r.Host, r.Result.Value.Expires, "")
                 )
-                .Concat(outdated.Select(host => Describe(host, null, "ipvland 1.0 and older do not report it.")))
                 .OrderBy(c => c.Host, StringComparer.Ordinal),
         ];
 

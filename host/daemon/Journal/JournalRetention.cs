@@ -25,16 +25,6 @@ internal sealed class JournalRetention(Node node, string path)
     /// </summary>
     public bool IsRegistryShared { get; init; }
 
-    /// <summary>
-    /// Returns whether every host that may need a copy of the registry's journal is known to read a compacted one. An
-    /// absent host that is not a voter is not waited for: the leader sends no such copy to an older version.
-    /// </summary>
-    public static bool CanPeersReadBaselines(HostState host, ImmutableArray<ClusterMember> members) =>
-        !members.Any(m => m.Lacks(Capability.RegistryCompaction))
-        && (host.Voters.IsEmpty ? host.Cluster?.Members.Select(m => m.Host) ?? [] : host.Voters).All(id =>
-            id == host.Id || members.Any(m => m.Host == id)
-        );
-
     /// <summary>Returns the job that applies <c>ipvland.journal.keep</c> periodically.</summary>
     public Job CreateJob(TimeSpan keep) =>
         new(HealthCodes.JournalRetention, stop => Apply(keep, stop))
@@ -58,7 +48,7 @@ internal sealed class JournalRetention(Node node, string path)
             var compactor = new JournalCompactor(database)
             {
                 MaxRebuildBytes = MaxRebuildBytes,
-                IncludesRegistry = !IsRegistryShared && await MayCompactRegistry(database),
+                IncludesRegistry = !IsRegistryShared,
             };
             var report = await compactor.Run(keep, node.Context.Clock.GetUtcNow(), principal, cancellationToken);
             if (report.DeletedEvents > 0)
@@ -77,27 +67,6 @@ internal sealed class JournalRetention(Node node, string path)
         {
             _running.Release();
         }
-    }
-
-    private async Task<bool> MayCompactRegistry(SqliteDatabase database)
-    {
-        var models = node.Context.ReadModels;
-        if (
-            CanPeersReadBaselines(models.View.Current.Host, models.Cluster.Current.Members)
-            || await RegistryStreams.IsCompacted(database)
-        )
-        {
-            return true;
-        }
-
-        if (await new SqliteStreams(database, RegistryStreams.All).Read(view => view.Scan(0).Any()))
-        {
-            node.System.Log.Info(
-                "keeping the registry's history until every voter is connected and every host runs ipvland 1.1 or later"
-            );
-        }
-
-        return false;
     }
 
     private async Task Apply(TimeSpan keep, CancellationToken stop)

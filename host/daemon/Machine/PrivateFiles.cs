@@ -20,7 +20,7 @@ internal static class PrivateFiles
     public static void SetUmask() => LibC.umask((mode_t)(uint)GroupOrOtherAccess);
 
     /// <summary>
-    /// Tightens permissions that an earlier version or an editor left on the data directory and on a configuration file
+    /// Tightens permissions that are too open on the data directory and on a configuration file
     /// containing a password. Failures do not stop the node.
     /// </summary>
     /// <returns>Messages for the operator.</returns>

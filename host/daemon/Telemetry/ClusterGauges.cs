@@ -52,11 +52,10 @@ internal sealed class ClusterGauges(ReadModels models, bool usesDatabase)
         from voter in models.Cluster.Current.IsRegistryHere ? models.VoterLag.Current : []
         select new Measurement<long>(voter.Value, Tags.Host(KnownMembers.GetName(voter.Key, models)));
 
-    /// <summary>A host of an older version applies changes, and only does not confirm them.</summary>
     private IEnumerable<Measurement<int>> ObservePending() =>
         from part in Enum.GetValues<ConfigurationPart>()
         select new Measurement<int>(
-            models.Rollout.FindPending(part, models.Rollout.Desired).Count(p => p.Host.State != PendingHost.Unknown),
+            models.Rollout.FindPending(part, models.Rollout.Desired).Count,
             Tags.Part(part.ToString().ToLowerInvariant())
         );
 }

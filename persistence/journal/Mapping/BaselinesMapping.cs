@@ -49,8 +49,8 @@ internal static partial class BaselinesMapping
                     .Machines.OrderBy(m => m.Key)
                     .Select(m => new Schema.HostMachine { Host = m.Key.ToBytes(), Machine = m.Value }),
             },
-            FollowingHosts = { state.FollowingHosts.Order().Select(h => h.ToBytes()) },
-            VotingHosts = { state.VotingHosts.Order().Select(h => h.ToBytes()) },
+            FollowingHosts = { state.Hosts.Keys.Select(h => h.ToBytes()) },
+            VotingHosts = { state.Hosts.Keys.Select(h => h.ToBytes()) },
             Instances = { state.Instances.OrderBy(i => i.Key).Select(i => Write(i.Value, i.Key)) },
             RemovedNetworks = UnsafeByteOperations.UnsafeWrap(state.RemovedNetworks.ToBytes()),
             RemovalOrder = { state.RemovalOrder.Select(t => t.ToProto()) },
@@ -85,8 +85,6 @@ internal static partial class BaselinesMapping
             Subnets = proto.Subnets.ToPrefixMap(s => s.Subnet.ToDomain("subnet"), s => s.Network.ToNetworkId()),
             Forgotten = [.. proto.Forgotten.Select(h => h.ToHostId())],
             Machines = proto.Machines.ToImmutableDictionary(m => m.Host.ToHostId(), m => m.Machine),
-            FollowingHosts = [.. proto.FollowingHosts.Select(h => h.ToHostId())],
-            VotingHosts = [.. proto.VotingHosts.Select(h => h.ToHostId())],
             Instances = proto.Instances.ToImmutableDictionary(
                 i => i.Host.ToHostId(),
                 i => new Domain.Clustering.ProcessHistory(

@@ -2,10 +2,7 @@ using Microsoft.Data.Sqlite;
 
 namespace IpvlanActors.Sqlite.Storage;
 
-/// <summary>
-/// The SQL that changes a <see cref="SqliteStreams"/>. Its snapshots are not in Akka's table, because a version that
-/// cannot read them would load them from there, and would not delete them when it replaces the streams.
-/// </summary>
+/// <summary>The SQL that changes a <see cref="SqliteStreams"/>, whose snapshots have a table of their own.</summary>
 internal static class StreamTables
 {
     public const string Create = """
@@ -19,7 +16,7 @@ internal static class StreamTables
     public const string InStreams = "(persistence_id = $id OR persistence_id BETWEEN $prefix AND $prefix || '~')";
 
     /// <summary>SQLite would reuse the position of the newest row, so it becomes a tombstone in no stream.</summary>
-    public const string MarkNewestAsReplaced = $"""
+    private const string MarkNewestAsReplaced = $"""
         UPDATE event_journal SET persistence_id = 'replaced', sequence_nr = ordering, is_deleted = 1, payload = x''
         WHERE ordering = ({Schema.MaxOrdering})
         """;
@@ -71,8 +68,6 @@ internal static class StreamTables
             .Bind(position)
             .ExecuteNonQuery();
 
-    public static void ClearCut(SqliteConnection connection) => connection.Execute("UPDATE stream_marks SET cut = 0");
-
     /// <summary>Deletes the newest events before a position, so that the remaining ones are a valid history.</summary>
     /// <returns>The position from which to continue, or 0 if no event remains.</returns>
     public static long DeleteNewest(SqliteConnection connection, StreamSet streams, long before, int max)
@@ -104,7 +99,7 @@ internal static class StreamTables
         delete.Bind(streams.Id, streams.Prefix, before, first).ExecuteNonQuery();
         connection.Execute("DELETE FROM stream_snapshot; UPDATE stream_marks SET snapshots = 0");
         if (first == 0)
-            ClearCut(connection);
+            connection.Execute("UPDATE stream_marks SET cut = 0");
         return first;
     }
 

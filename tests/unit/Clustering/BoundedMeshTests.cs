@@ -4,7 +4,6 @@ using Akka.Cluster;
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Domain.Feeds;
-using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Clustering.Replication;
@@ -30,16 +29,6 @@ public sealed class BoundedMeshTests
         seats.AddApplicant(Member(4).Address, default);
         Assert.True(seats.IsFull(roster, Member(4).Address, registered: 2));
         Assert.False(seats.IsFull(roster, Member(2).Address, registered: 2)); // a restarted member keeps its seat
-    }
-
-    [Fact]
-    public void No_host_becomes_an_agent_while_a_member_runs_an_older_release()
-    {
-        var seats = new MemberSeats(1, Delay);
-        seats.AddApplicant(Member(3).Address, default);
-        Assert.False(
-            seats.IsFull(new([Member(1), Member(2, role: "other")], Member(1).Id), Member(3).Address, registered: 2)
-        );
     }
 
     [Theory]
@@ -321,8 +310,8 @@ public sealed class BoundedMeshTests
 
     private static HostId Host(int n) => new(new Guid(n + 1, 0, 0, new byte[8]));
 
-    private static Peer Member(int n, string role = OlderReleases.RelayRole) =>
-        new(new(new("akka.tcp", "ipvland", $"10.0.0.{n}", 4053), n), $"{MemberRoles.Host(Host(n))} {role}", n);
+    private static Peer Member(int n) =>
+        new(new(new("akka.tcp", "ipvland", $"10.0.0.{n}", 4053), n), MemberRoles.Host(Host(n)), n);
 
     private static Peer Agent(int n) => Member(n) with { IsAgent = true };
 }

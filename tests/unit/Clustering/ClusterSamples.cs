@@ -5,6 +5,7 @@ using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Endpoints;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Networks;
+using IpvlanActors.Domain.Recovery;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
@@ -142,14 +143,16 @@ internal static partial class ClusterSamples
                 ),
             }
         ),
-        new HostReportRequest(0),
         .. HostReportParts.Split(
-            Host,
-            Catalogue.Empty with
-            {
-                Version = 1,
-                Hosts = Catalogue.Empty.Hosts.Add(Host, new("h1", 7)),
-            }
+            new(
+                Host,
+                Catalogue.Empty with
+                {
+                    Version = 1,
+                    Hosts = Catalogue.Empty.Hosts.Add(Host, new("h1", 7)),
+                },
+                SortedMap<NetworkId, Holding>.Empty
+            )
         ),
         new ClaimBlockRequest(At, Network, Prefix.Parse("2001:db8::/64"), null, 300),
         new ReleaseBlocksRequest(
@@ -192,12 +195,9 @@ internal static partial class ClusterSamples
             )
         ),
         new FeedUpdate(FeedPart.Announcement(FeedId.Catalogue, FeedDigest.None)),
-        new FeedRequest(FeedId.Routes(Host), new(7, 299), null),
-        new FeedRequest(FeedId.Catalogue, FeedMark.None, null),
         new GossipedDigest(FullDigest),
         GossipedDigest.None,
         GossipedDigestKey.Of(FeedId.Routes(Host)),
-        new HostReportRequest(9),
         new HostKnown(Host, 300, 7, Time),
         new CreateNetworkRequest(
             At,
@@ -219,7 +219,7 @@ internal static partial class ClusterSamples
             Pools = new([new(Prefix.Parse("10.9.0.0/16"), 24), new(Prefix.Parse("fd00::/48"), 64)]),
         },
         new RecoverNetworkRequest(At, Network, NetworkId.From(Host.Value)),
-        new HostReportRequest(1) { IsDetailed = true },
+        new HostReportRequest(1),
         new RegisterHostRequest(At, "h1") { Cluster = Host.Value, NeedsMerge = true },
         new CatalogueUpdate(
             Catalogue.Empty with
@@ -315,12 +315,11 @@ internal static partial class ClusterSamples
         new CatalogueUpdate(Catalogue.Empty with { Credentials = Catalogue.Empty.Credentials.Add("ab", Credential) }),
         new ChangePolicyRequest(new ChangePolicy(At, ["any shop/web 443/tcp"], ["shop shop all"], Prunes: true)),
         new CatalogueUpdate(Catalogue.Empty with { Policy = Domain.Policy.RuleSet.Create(2, 7, ["shop shop all"]) }),
-        new DenialsQuery(),
         new DenialsReply(
             [new(Ip.Parse("10.1.0.2"), Ip.Parse("10.1.0.3"), new(6, 22, 22), true, 3, TimeSpan.FromSeconds(2))],
             HasMore: true
         ),
-        new DenialsQuery { IsDetailed = true },
+        new DenialsQuery(),
         new DenialsReply(
             [
                 new(Ip.Parse("192.0.2.1"), Ip.Parse("10.1.0.3"), new(112, 0, 65535), false, 30, TimeSpan.Zero)
@@ -385,7 +384,7 @@ internal static partial class ClusterSamples
         new MacQuery("02:00:5e:00:53:02", Claimant: null),
         new MacQuery("02:00:5e:00:53:02", new HostId(Guid.AllBitsSet)),
         new MacReply("endpoint web", [new HostId(Guid.AllBitsSet)]),
-        new HostReportRequest(0) { IsDetailed = true, MergingHost = Host },
+        new HostReportRequest(0) { MergingHost = Host },
         new RegistryVersionRequest(At),
         new RelayReply(new(302, 301, []), new(-5, Time)),
     ];

@@ -11,7 +11,6 @@ public sealed class PromotionCheckTests
     public void Refusals_name_the_cause_or_the_fix()
     {
         Refuses(Planned with { KnowsCluster = false }, "host list");
-        Refuses(Planned with { Outdated = ["h1"] }, "on h1 cannot hand it over");
         Refuses(Planned with { IsShared = true }, "ipvland.cluster.registry = true");
         Refuses(Planned with { IsShared = true, HasDatabase = true, IsPlanned = false }, "fails over automatically");
     }

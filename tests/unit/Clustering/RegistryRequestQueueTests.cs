@@ -108,23 +108,6 @@ public sealed class RegistryRequestQueueTests : ActorTestBase
     }
 
     [Fact]
-    public void Version_is_requested_as_a_change_only_from_an_older_registry()
-    {
-        Open();
-        _queue.OnAdmitted();
-        _queue.OnRegistrationEnded();
-        _queue.OnRegistryLocated(TestActor, Capability.VersionRequest);
-        _queue.Send(new RegistryVersionRequest(Stamp), _caller);
-        ExpectMsg<RegistryVersionRequest>();
-        LastSender.Tell(new AccessChanged(7));
-        _caller.ExpectMsg(new AccessChanged(7));
-
-        _queue.OnRegistryLocated(TestActor, Capability.Deduplication);
-        _queue.Send(new RegistryVersionRequest(Stamp), _caller);
-        ExpectMsg(new ChangeAccessRequest(Stamp, "no holder", IsRevoked: false));
-    }
-
-    [Fact]
     public void Only_a_claim_waits_for_a_reconnect_and_only_for_ten_seconds()
     {
         _queue.Send(Removal('a'), _caller);
@@ -239,7 +222,7 @@ public sealed class RegistryRequestQueueTests : ActorTestBase
     public void Request_is_resent_after_a_lost_majority_until_the_journal_appears_faulty()
     {
         var lost = JournalFault.FromException(new IOException("not the leader"));
-        var first = SendRemoval(deduplicates: true);
+        var first = SendRemoval();
         foreach (var refusal in new[] { lost.NotWritten, lost.MaybeWritten, FailureReplies.Interrupted })
         {
             RefuseAndRetry(refusal);
@@ -252,10 +235,10 @@ public sealed class RegistryRequestQueueTests : ActorTestBase
 
     /// <summary>Akka.Remote passes a message to the dead letters while it cannot connect to the recipient.</summary>
     [Fact]
-    public void Request_that_was_never_sent_is_repeated_even_if_the_registry_does_not_deduplicate()
+    public void Request_that_was_never_sent_is_repeated()
     {
         var replies = Sys.ActorOf(Props.Create<DeadLetterReplyActor>(true));
-        var first = SendRemoval(deduplicates: false);
+        var first = SendRemoval();
 
         replies.Tell(new Akka.Event.DeadLetter(first, LastSender, Sys.DeadLetters));
 
@@ -267,7 +250,7 @@ public sealed class RegistryRequestQueueTests : ActorTestBase
     [Fact]
     public void Request_fails_immediately_when_the_disk_is_full()
     {
-        SendRemoval(deduplicates: true);
+        SendRemoval();
         var full = new IOException("disk full") { Data = { ["IpvlanActors.Undone"] = true } };
         LastSender.Tell(new RegistryRefused(JournalFault.FromException(full).NotWritten));
         ExpectRefusal("disk full");
@@ -276,32 +259,11 @@ public sealed class RegistryRequestQueueTests : ActorTestBase
     [Fact]
     public void Outcome_stays_unknown_when_the_resent_request_meets_a_database_outage()
     {
-        SendRemoval(deduplicates: true);
+        SendRemoval();
         RefuseAndRetry(FailureReplies.Interrupted);
         ExpectRemoval('a');
         LastSender.Tell(new RegistryRefused(new(RefusalCodes.JournalFailed, "the database is down")));
         Assert.Equal(RefusalCodes.OutcomeUnknown, _caller.ExpectMsg<RegistryRefused>(WaitTimeout).Reason.Code);
-    }
-
-    [Fact]
-    public void Request_that_an_older_registry_may_have_applied_is_not_resent()
-    {
-        SendRemoval(deduplicates: false);
-        var attempt = LastSender;
-        _queue.OnRegistryLocated(TestActor, Capability.Deduplication);
-        attempt.Tell(new RegistryRefused(FailureReplies.Interrupted));
-        ExpectRefusal("may have taken effect");
-        ExpectNoMsg(Silence);
-    }
-
-    [Fact]
-    public void Interrupted_request_is_not_resent_to_an_older_registry()
-    {
-        SendRemoval(deduplicates: true);
-        _queue.OnRegistryLocated(TestActor, Capability.None);
-        _queue.Enqueue(_supervisor.ExpectMsg<RegistryRequestQueue.Entry>(WaitTimeout));
-        ExpectRefusal("may have taken effect");
-        ExpectNoMsg(Silence);
     }
 
     /// <summary>After a partition, the announcement can arrive before its sender is reachable again.</summary>
@@ -318,10 +280,10 @@ public sealed class RegistryRequestQueueTests : ActorTestBase
         Assert.Null(_supervisor.ExpectMsg<RegistryLocated>(WaitTimeout).Registry);
     }
 
-    private RemoveNetworkRequest SendRemoval(bool deduplicates)
+    private RemoveNetworkRequest SendRemoval()
     {
         Register();
-        _queue.OnRegistryLocated(TestActor, deduplicates ? Capability.Deduplication : Capability.None);
+        _queue.OnRegistryLocated(TestActor);
         _queue.Send(Removal('a'), _caller);
         return ExpectRemoval('a');
     }

@@ -77,20 +77,17 @@ public sealed class EnrolmentServerTests : IDisposable
     }
 
     [Fact]
-    public async Task Certificate_renewed_by_a_clock_that_is_ahead_is_valid_now_unless_an_older_host_requested_it()
+    public async Task Certificate_renewed_by_a_clock_that_is_ahead_is_valid_now()
     {
         _clock.Advance(TimeSpan.FromDays(200));
 
-        var current = await Send(_renewal with { AcceptsEarlyStart = true }, Host("h2"));
-        var older = await Send(_renewal, Host("h2"));
+        var current = await Send(_renewal, Host("h2"));
 
         using var authority = new EnrolmentStore(_data).LoadAuthority();
         using var early = X509Certificate2.CreateFromPem(current.Pem);
-        using var late = X509Certificate2.CreateFromPem(older.Pem);
         Assert.Null(new MeshCredentials(early, [authority]).Judge(early));
         Assert.False(HostCertificates.IsRenewalDue(early, authority, _clock.Start));
         Assert.InRange((early.NotAfter - _clock.Start).TotalDays, 200 + 364, 200 + 367);
-        Assert.InRange(_clock.GetUtcNow() - late.NotBefore, TimeSpan.Zero, TimeSpan.FromHours(2));
     }
 
     [Fact]

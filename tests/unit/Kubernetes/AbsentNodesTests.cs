@@ -109,16 +109,16 @@ public sealed class AbsentNodesTests : IDisposable
     }
 
     [Fact]
-    public async Task Ready_host_removes_its_own_taint_and_those_of_older_hosts()
+    public async Task Ready_host_removes_its_own_taint_only()
     {
         (_nodes["n1"], _nodes["n2"]) = (Node("n1", NodeTaint.Key), Node("n2", NodeTaint.Key));
         await Remain(Complete, 60);
         Assert.Equal((Tainted, Tainted), (GetTaints("n1"), GetTaints("n2")));
 
-        await Remain(Complete with { IsReady = true, Older = ["n2"] }, 59);
+        await Remain(Complete with { IsReady = true }, 59);
 
-        Assert.Equal(("gpu", "gpu"), (GetTaints("n1"), GetTaints("n2")));
-        Assert.Equal(4, _server.Requests.Count);
+        Assert.Equal(("gpu", Tainted), (GetTaints("n1"), GetTaints("n2")));
+        Assert.Equal(2, _server.Requests.Count);
     }
 
     [Fact]

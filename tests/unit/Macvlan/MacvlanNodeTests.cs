@@ -39,18 +39,6 @@ public sealed class MacvlanNodeTests : IAsyncLifetime
         Assert.Equal(derived, (await _node.AssertSuccess<EndpointReply>(Join("a", null))).Mac);
     }
 
-    [Fact]
-    public void Network_is_refused_while_a_host_is_too_old()
-    {
-        var request = TestNode.BuildCreate("lan", "10.9.0.0/24", Options).Request;
-        var models = new ReadModels(new HostViewStore(HostView.Empty));
-        models.Writers.Cluster.Current = new([new(Domains.HostB, "b:1", "Up", true, false, false)], null);
-
-        var refusal = OptionSupport.Check(null, NetworkSpecReader.Read(request).Spec!, models);
-
-        Assert.StartsWith("link=macvlan requires version 1.2", refusal?.Text, StringComparison.Ordinal);
-    }
-
     private JoinEndpointCommand Join(string name, string? mac) =>
         new("lan", _host.Container(name), name, null, null, "eth0") { Spec = new() { Mac = mac } };
 }

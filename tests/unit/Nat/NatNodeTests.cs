@@ -66,29 +66,8 @@ public sealed class NatNodeTests : IAsyncLifetime
         await Eventually.True(() => _host.Kernel.Log.Contains(Removal), "the filters are removed");
     }
 
-    [Theory]
-    [InlineData("within_rack=tunnel", "within_rack=tunnel")]
-    [InlineData("ipvlan_mode=l3 ipvlan_flag=vepa", "nat=on with ipvlan_mode=l3")]
-    public void Pod_network_options_are_refused_while_an_older_host_is_a_member(string options, string named)
-    {
-        (string, string)[] added = [.. options.Split(' ').Select(o => (o.Split('=')[0], o.Split('=')[1]))];
-        var create = TestNode.BuildCreate("pods", "10.8.0.0/24", [.. NatOptions, .. added]);
-        var spec = NetworkSpecReader.Read(create.Request).Spec!;
-        var before = NetworkSpecReader.Read(TestNode.BuildCreate("pods", "10.8.0.0/24", NatOptions).Request).Spec;
-        var models = new ReadModels(new HostViewStore(HostView.Empty));
-        models.Writers.Cluster.Current = new([new(Domains.HostB, "b:1", "Up", true, false, false)], null);
-
-        Assert.Contains(
-            $"{named} requires version 1.0",
-            OptionSupport.Check(null, spec, models)?.Text,
-            StringComparison.Ordinal
-        );
-        Assert.NotNull(OptionSupport.Check(before, spec, models));
-        Assert.Null(OptionSupport.Check(spec, spec, models));
-    }
-
     [Fact]
-    public async Task Protection_is_installed_once_and_refused_while_an_older_host_is_a_member()
+    public async Task Protection_is_installed_once()
     {
         await _node.Create(
             "web",
@@ -103,12 +82,6 @@ public sealed class NatNodeTests : IAsyncLifetime
             _host.Kernel.Observe([]).Hairpins.Single().Admitted.OrderBy(a => a.Source.First)
         );
         Assert.Equal(0, (await _node.Reconcile()).Writes);
-
-        var request = TestNode.BuildCreate("db", "10.8.0.0/24", ("parent", "eth0"), ("nat", "only")).Request;
-        var models = new ReadModels(new HostViewStore(HostView.Empty));
-        models.Writers.Cluster.Current = new([new(Domains.HostB, "b:1", "Up", true, false, false)], null);
-        var refusal = OptionSupport.Check(null, NetworkSpecReader.Read(request).Spec!, models);
-        Assert.StartsWith("nat=only requires version 1.2", refusal?.Text, StringComparison.Ordinal);
     }
 
     [Fact]

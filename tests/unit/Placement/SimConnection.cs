@@ -27,7 +27,7 @@ internal sealed class SimConnection
             roles = roles.Add(MemberRoles.Registry);
         if (role is { HasRole: true, Promotion: { } promotion })
             roles = roles.Add(MemberRoles.PromotionRole(promotion));
-        roles = OlderReleases.GetRoles(roles, !daemon.Host.Voters.IsEmpty);
+        roles = roles.AddRange(MemberRoles.Common);
         Peer = new(new(Machine.AkkaAddress, World.NextNumber()), string.Join(' ', roles), 0);
         (Gossip, Membership, Replica, Voter) = (new(this), new(this, seeds), new(this), new(this));
     }

@@ -65,12 +65,6 @@ internal sealed class SimVoter(SimConnection self)
 
     private void OnAnnounced(Leadership? announced) => Follow(_state.OnAnnounced(Host, announced));
 
-    private void OnDismissed(Guid seat)
-    {
-        if (_state.AcceptsDismissal(Daemon.Id))
-            Replica.GiveUp(seat);
-    }
-
     private void Follow(VoterState next)
     {
         _state = next;
@@ -201,7 +195,7 @@ internal sealed class SimVoter(SimConnection self)
                 break;
             case VoterStep.Dismiss { Seat: var dismissed }:
                 if (Replica.CanCommit)
-                    Notify(dismissed.Host, voter => voter.OnDismissed(dismissed.Id));
+                    Notify(dismissed.Host, voter => voter.Replica.GiveUp(dismissed.Id));
                 break;
             case VoterStep.Remind remind:
                 var journaled = VoterState.GetJournaledGroup(Host);

@@ -184,27 +184,4 @@ public sealed partial class PolicyNodeTests
         Assert.Equal(file.Split('\n').Order(), (await Run("policy export")).Out.Split('\n').Order());
         Assert.Contains("limits are 5000 and 750000", (await Run("policy allow a b")).Error, StringComparison.Ordinal);
     }
-
-    [Fact]
-    public async Task Rules_that_an_older_host_would_skip_are_refused_and_reported()
-    {
-        await Create("shop", "closed");
-        await Run("policy allow shop any@internet 443");
-        var models = Node.Context.ReadModels;
-        var older = new ClusterMember(HostB, "192.0.2.2:4053", "Up", true, false, false, null)
-        {
-            Capabilities = Capability.All | Capability.Policy,
-        };
-        models.Writers.Cluster.Update(c => c with { Members = c.Members.Add(older) });
-
-        Assert.Matches(
-            "'shop any@outside all' requires version 1.1",
-            (await Run("policy allow shop any@outside")).Error
-        );
-        Assert.Matches("'shop shop vrrp' requires version 1.1", (await Run("policy allow shop shop vrrp")).Error);
-        Assert.Equal(0, (await Run("policy allow shop any@internet 443")).Code);
-        Assert.Contains(PolicyConditions.Evaluate(models), c =>
-            c.Text.Contains("shop any@internet 443/tcp", StringComparison.Ordinal)
-        );
-    }
 }

@@ -113,15 +113,12 @@ public sealed partial class PolicyNodeTests
         Assert.Equal(0, (await Apply("policy apply", result.Out)).Code);
         Assert.Empty(GetRules((await Run("policy suggest")).Out));
 
-        // An older host could not parse the other records, or would suggest wrong rules for them.
         var scopes = new AddressScopes(Node.Context.ReadModels.Policy.GetInput());
-        var plain = DenialsReply.Create(Filters.Denials, new(), scopes);
-        Assert.Equal((3 * many.Count + 1, true), (plain.Denials.Length, plain.HasMore));
 
         // Records between containers come first, even if they are the oldest.
         var between = Audited("10.1.0.6", Db, "5432") with { Idle = TimeSpan.FromHours(1) };
         var scan = Enumerable.Range(1, DenialsReply.MaxDenials).Select(port => Audited("192.0.2.7", Db, $"{port}"));
-        Assert.Contains(between, DenialsReply.Create([.. scan, between], new() { IsDetailed = true }, scopes).Denials);
+        Assert.Contains(between, DenialsReply.Create([.. scan, between], scopes).Denials);
     }
 
     private static Denial Audited(string source, Ip destination, string port) =>

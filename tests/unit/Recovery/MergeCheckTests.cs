@@ -3,7 +3,6 @@ using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Recovery;
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime.Clustering.Compatibility;
 using Xunit;
 
 namespace IpvlanActors.Tests.Unit.Recovery;
@@ -40,16 +39,6 @@ public sealed class MergeCheckTests
         Assert.Equal((false, true), (Check(one, two).MustFollow, Check(two, one).MustFollow));
         Assert.Single(Check(one, two).Evaluate(Clean));
         Assert.True(Check(Report(One), two).MustFollow);
-    }
-
-    [Fact]
-    public void Cluster_on_an_older_release_accepts_only_a_joining_host_without_networks()
-    {
-        var legacy = OlderReleases.ReadReport(One, Report(One).Catalogue);
-        var empty = Report(Two);
-        var used = empty with { Holdings = empty.Holdings.SetItem(default, new(null, default, 0)) };
-        Assert.Empty(Check(empty, legacy).Evaluate(Clean));
-        Assert.Contains("Upgrade", Assert.Single(Check(used, legacy).Evaluate(Clean)).Text, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -1,7 +1,6 @@
 using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Recovery;
 using IpvlanActors.Domain.Registry;
-using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Protocol.Mapping;
 using Xunit;
 using static IpvlanActors.Tests.Unit.Support.Domains;
@@ -21,9 +20,16 @@ public class RegistryMergeTests
         .Apply(Web, new BlockClaimed(At(), P("10.1.0.0/28"), HostB, 1));
 
     [Fact]
-    public void Merging_an_empty_network_list_from_an_older_release_removes_no_networks()
+    public void Merging_an_empty_network_list_of_an_old_cache_removes_no_networks()
     {
-        var standalone = OlderReleases.ReadReport(HostA, Catalogue.Empty with { Version = 500 });
+        var standalone = new HostReport(
+            HostA,
+            Catalogue.Empty with
+            {
+                Version = 500,
+            },
+            SortedMap<NetworkId, Holding>.Empty
+        );
 
         var result = Merge(WithWeb, standalone);
 

@@ -7,7 +7,6 @@ using IpvlanActors.Domain.Recovery;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Journal;
 using IpvlanActors.Journal.Inspection;
-using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Tests.Unit.Support;
 using Xunit;
@@ -24,24 +23,18 @@ public sealed class ReleasedDataTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Theory]
-    [InlineData("463c514", 1, true)]
-    [InlineData("463c514", 1, false)]
-    [InlineData("6b6c329", 1, true)]
-    [InlineData("6b6c329", 1, false)]
-    [InlineData("89b80de", 2, true)]
-    [InlineData("83c0ccb", 2, true)]
-    [InlineData("d3dc6df", 2, true)]
-    [InlineData("849d3a2", 2, true)]
-    public void Registry_recovery_rebuilds_every_network_and_block_owner(
-        string release,
-        int registryHost,
-        bool areHostsUpgraded
-    )
+    [InlineData("463c514", 1)]
+    [InlineData("6b6c329", 1)]
+    [InlineData("89b80de", 2)]
+    [InlineData("83c0ccb", 2)]
+    [InlineData("d3dc6df", 2)]
+    [InlineData("849d3a2", 2)]
+    public void Registry_recovery_rebuilds_every_network_and_block_owner(string release, int registryHost)
     {
         var journals = Enumerable.Range(1, 3).Select(n => Unpack($"{release}-h{n}.db")).ToList();
         Assert.Empty(journals.SelectMany(j => JournalCheck.Run(j).Checks).SelectMany(c => c.Problems));
         var stored = StoredJournal.ReadRegistry(journals[registryHost - 1]);
-        var reports = journals.ConvertAll(j => Report(j, areHostsUpgraded));
+        var reports = journals.ConvertAll(Report);
         var now = new Stamp(DateTimeOffset.UnixEpoch, reports[registryHost - 1].Host);
         Assert.InRange(Owners(stored).Count, release == "d3dc6df" ? 19 : 21, int.MaxValue);
 
@@ -123,16 +116,14 @@ public sealed class ReleasedDataTests : IDisposable
     }
 
     /// <summary>Builds the state a host sends for registry recovery, round-tripped through the wire format.</summary>
-    private static HostReport Report(string journal, bool isUpgraded)
+    private static HostReport Report(string journal)
     {
         var report = HostReport.Create(
             HostJournal.LoadView(journal),
             StoredJournal.ReadCatalogue(journal),
             OrphanedLinks.None.ByNetwork
         );
-        var parts = isUpgraded
-            ? HostReportParts.Split(report)
-            : HostReportParts.Split(report.Host, OlderReleases.WriteReport(report));
+        var parts = HostReportParts.Split(report);
         return HostReportParts.Assemble(
             report.Host,
             new(0, 0, report.Catalogue.Version, [.. parts.SelectMany(p => p.Part.Changes)])

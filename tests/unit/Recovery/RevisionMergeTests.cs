@@ -16,30 +16,11 @@ public sealed class RevisionMergeTests
     {
         ('a', "10.1.0.0/24"),
         ('b', "10.2.0.0/24 10.3.0.0/24"),
-    }.Aggregate(
-        RegistrySnapshot.Empty.Apply(new HostRegistered(At(), HostA, "h1") { FollowsUpdates = true }),
-        (registry, n) =>
-            registry
-                .Apply(new NetworkNameReserved(At(), Network(n.Item1), Revision(n.Item1, n.Item2, 0)))
-                .Apply(Network(n.Item1), new NetworkCreated(At(), Network(n.Item1), Revision(n.Item1, n.Item2, 0)))
+    }.Aggregate(RegistrySnapshot.Empty.Apply(new HostRegistered(At(), HostA, "h1")), (registry, n) =>
+        registry
+            .Apply(new NetworkNameReserved(At(), Network(n.Item1), Revision(n.Item1, n.Item2, 0)))
+            .Apply(Network(n.Item1), new NetworkCreated(At(), Network(n.Item1), Revision(n.Item1, n.Item2, 0)))
     );
-
-    [Fact]
-    public void Update_is_refused_while_a_known_host_has_not_registered_with_this_version()
-    {
-        var update = new ReserveUpdate(
-            At(),
-            Network('a'),
-            Revision('a', "10.1.0.0/24 10.4.0.0/24", 1),
-            IsDryRun: false
-        );
-        var mixed = Registry.Apply(new HostRegistered(At(), HostB, "old"));
-        Refused(RefusalCodes.ConfigurationInvalid, RegistryDecider.Decide(update, mixed.State), "old", "Upgrade");
-
-        var upgrade = new RegisterHost(At(host: HostB), "old") { FollowsUpdates = true };
-        var upgraded = mixed.Apply(Assert.Single(Accepted(RegistryDecider.Decide(upgrade, mixed.State))));
-        Assert.IsType<NetworkRedefined>(Assert.Single(Accepted(RegistryDecider.Decide(update, upgraded.State))));
-    }
 
     [Fact]
     public void Subnet_that_moved_between_networks_is_recovered_in_its_new_network()

@@ -32,18 +32,16 @@ public sealed class SocketTransportTests
     }
 
     [Theory]
-    [InlineData(false, "")]
-    [InlineData(true, "")]
-    [InlineData(true, "vetting")]
-    public async Task DotNetty_client_with_an_unreachable_address_gets_replies(bool tls, string adapter)
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task DotNetty_client_with_an_unreachable_address_gets_replies(bool tls)
     {
         await using var host = new RemoteSystem(tls ? Ca.Host().ForRemoting() : null);
         await using var client = new RemoteSystem(
             tls ? Ca.Host().Mesh.ForRemoting() : null,
-            $"{DotNetty}, public-port = {FreePort.Next()}, applied-adapters = [{adapter}]",
+            $"{DotNetty}, public-port = {FreePort.Next()}",
             "service",
             Passive
-                + "\nadapters.vetting = \"IpvlanActors.Client.Remoting.VettingTransportProvider,IpvlanActors.Client\""
         );
 
         Assert.Equal("ping", await client.Ask(host));
@@ -119,31 +117,6 @@ public sealed class SocketTransportTests
         await restarted.Reach(host);
         await RemoteSystem.WaitForClose(outbound);
         await RemoteSystem.WaitForClose(inbound);
-    }
-
-    /// <summary>Version 0.9 abandons its own connection like this when both hosts connect after a restart.</summary>
-    [Fact]
-    public async Task Host_reconnects_when_a_released_peer_replies_on_a_connection_that_Akka_no_longer_reads()
-    {
-        await using var host = new RemoteSystem();
-        await using var released = new RemoteSystem(tcp: DotNetty, remote: Passive);
-        Assert.Equal("ping", await host.Ask(released));
-
-        var (uid, lookups) = ((ulong)AddressUidExtension.Uid(released.System), new List<Task>());
-        await using (var abandoned = await Send(host, RemoteSystem.EncodeHandshake(released.Address, uid)))
-        {
-            Assert.NotNull(await new FrameReader(abandoned).Read(4096, default));
-            await Eventually.True(IsReadingInbound, "Akka switches to the inbound connection");
-        }
-
-        await host.Reach(released);
-
-        bool IsReadingInbound()
-        {
-            var readOnlyEndpoint = host.System.ActorSelection("/system/endpointManager/endpointWriter-*");
-            lookups.Add(readOnlyEndpoint.ResolveOne(RemoteSystem.Timeout));
-            return lookups.Exists(l => l.IsCompletedSuccessfully);
-        }
     }
 
     [Fact]

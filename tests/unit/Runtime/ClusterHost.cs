@@ -40,6 +40,9 @@ internal sealed class ClusterHost(string name, string address, int port, params 
     /// <summary>The number of members beyond which hosts become agents.</summary>
     public int MaxMembers { get; init; } = 7;
 
+    /// <summary>An earlier version to advertise from the next start, or null.</summary>
+    public string? PretendedVersion { get; set; }
+
     public bool KeepsOneVoter { get; set; }
 
     public bool IsExcludedFromVoting { get; set; }
@@ -146,6 +149,8 @@ internal sealed class ClusterHost(string name, string address, int port, params 
         ImmutableArray<string> roles = [MemberRoles.ProtocolRole(Registry.Kind), MemberRoles.Host(Context.Host)];
         if ((HasRegistry ?? (Seeds.Length == 0 || Port == Seeds[0])) || IsCandidate)
             roles = roles.Add(MemberRoles.Registry);
+        if (PretendedVersion is not null)
+            roles = roles.Add($"version-{PretendedVersion}"); // Hosts read the first such role in sorted order.
         return new([.. Seeds.Select(s => $"{scheme}://ipvland@127.0.0.1:{s}")], roles)
         {
             IsSingle = Seeds.Length == 0,

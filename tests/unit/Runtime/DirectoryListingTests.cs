@@ -17,14 +17,12 @@ public sealed class DirectoryListingTests
     private readonly ReadModels _models = new(new HostViewStore(HostView.Empty));
 
     [Theory]
-    [InlineData(true, false, true, 1, "current", "")]
-    [InlineData(true, false, true, 2, "stale", "has just started")]
-    [InlineData(false, false, true, 1, "stale", "is unreachable, so its endpoints may be outdated")]
-    [InlineData(false, false, false, 1, "missing", "is unreachable, so its endpoints are not listed")]
-    [InlineData(true, true, false, 1, "missing", "runs ipvland 0.9 or older")]
+    [InlineData(true, true, 1, "current", "")]
+    [InlineData(true, true, 2, "stale", "has just started")]
+    [InlineData(false, true, 1, "stale", "is unreachable, so its endpoints may be outdated")]
+    [InlineData(false, false, 1, "missing", "is unreachable, so its endpoints are not listed")]
     public void Host_state_explains_why_its_endpoints_are_stale_or_missing(
         bool isReachable,
-        bool isLegacy,
         bool hasFeed,
         int incarnation,
         string state,
@@ -32,15 +30,7 @@ public sealed class DirectoryListingTests
     )
     {
         Register(HostB, incarnation);
-        _models.Writers.Cluster.Current = new(
-            [
-                new(HostB, "b:1", "Up", isReachable, false, false)
-                {
-                    Capabilities = isLegacy ? Capability.None : Capability.All,
-                },
-            ],
-            null
-        );
+        _models.Writers.Cluster.Current = new([new(HostB, "b:1", "Up", isReachable, false, false)], null);
         if (hasFeed)
             _models.Writers.Directory.Current = Publish(EndpointDirectory.Empty, HostB);
 

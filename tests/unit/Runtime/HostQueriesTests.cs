@@ -2,7 +2,6 @@ using IpvlanActors.Domain.Addressing;
 using IpvlanActors.Domain.Deciding;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Runtime;
-using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Connection;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.State;
@@ -56,12 +55,11 @@ public sealed class HostQueriesTests
     }
 
     [Theory]
-    [InlineData(OlderReleases.RelayRole, true, null)]
-    [InlineData(OlderReleases.RelayRole, false, RefusalCodes.HostUnreachable)]
-    [InlineData(MemberRoles.Registry, true, RefusalCodes.RequestUnknown)]
-    public void Only_reachable_hosts_of_this_version_are_queried(string role, bool isReachable, string? code)
+    [InlineData(true, null)]
+    [InlineData(false, RefusalCodes.HostUnreachable)]
+    public void Only_reachable_hosts_are_queried(bool isReachable, string? code)
     {
-        var peer = new Peer(new(new("akka.tcp", "ipvland", "127.0.0.1", 1), 1), $"{MemberRoles.Host(Other)} {role}", 0)
+        var peer = new Peer(new(new("akka.tcp", "ipvland", "127.0.0.1", 1), 1), MemberRoles.Host(Other), 0)
         {
             IsReachable = isReachable,
         };

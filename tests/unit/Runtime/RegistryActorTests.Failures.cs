@@ -85,8 +85,7 @@ public sealed partial class RegistryActorTests
         var blocks = PrefixMap<BlockOwner>.Empty.Add(Prefix.Parse("10.1.0.0/28"), new(Two, 4));
         var seen = CreateLargeCatalogue(version: 20);
         two.Reply(
-            HostReportParts
-                .Split(
+            SplitReport(
                     Two,
                     seen with
                     {

@@ -15,16 +15,6 @@ public sealed partial class RegistryActorTests
     private static readonly Ip FixedAddress = Ip.Parse("10.1.0.200");
 
     [Fact]
-    public async Task Address_is_not_recalled_from_a_host_that_is_too_old()
-    {
-        var (borrower, _) = await LendFixedAddress(One);
-        _hosts.Legacy.Add(One);
-
-        AssertRefused($"is lent to host {One}", await ClaimFixedAddress(Two));
-        await borrower.ExpectNoMsgAsync(TimeSpan.Zero);
-    }
-
-    [Fact]
     public async Task Host_that_is_forgotten_during_a_recall_does_not_get_the_address()
     {
         var (borrower, loan) = await LendFixedAddress(One);
@@ -68,12 +58,4 @@ public sealed partial class RegistryActorTests
 
     private Task<IClusterMessage> ClaimFixedAddress(HostId host) =>
         Ask(new ClaimBlockRequest(At(host), Id('a'), Subnet, FixedAddress));
-
-    private sealed partial class Hosts
-    {
-        public HashSet<HostId> Legacy { get; } = [];
-
-        public bool Lacks(HostId host, Capability capability) =>
-            capability == Capability.AddressRecall && Legacy.Contains(host);
-    }
 }

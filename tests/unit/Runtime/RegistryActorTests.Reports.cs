@@ -1,5 +1,7 @@
+using System.Collections.Immutable;
 using Akka.Actor;
 using IpvlanActors.Domain.Addressing;
+using IpvlanActors.Domain.Recovery;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Clustering.Registry;
@@ -21,13 +23,13 @@ public sealed partial class RegistryActorTests
         var (one, two) = (CreateTestProbe(), CreateTestProbe());
         await Ask(new RegisterHostRequest(At(Two), "h2"));
         (_hosts.Known[One], _hosts.Known[Two]) = (one, two);
-        var parts = HostReportParts.Split(Two, CreateLargeCatalogue(version: 5_000));
+        var parts = SplitReport(Two, CreateLargeCatalogue(version: 5_000));
         Assert.True(parts.Length > 3);
         Assert.All(parts, p => Assert.True(p.Part.Changes.Sum(c => c.Bytes) < 64_000));
 
         AssertRefused("accepts no changes", await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 5_000)));
         await ExpectPartRequest(0);
-        two.Reply(HostReportParts.Split(Two, CreateLargeCatalogue(version: 4_999))[0]); // part of an older report
+        two.Reply(SplitReport(Two, CreateLargeCatalogue(version: 4_999))[0]); // part of an older report
         await ExpectPartRequest(1);
         two.Reply(parts[1]);
         await ExpectPartRequest(0);
@@ -50,7 +52,7 @@ public sealed partial class RegistryActorTests
 
         AssertRefused("accepts no changes", await Ask(new RegisterHostRequest(At(One), "h1", 1)));
         await one.ExpectMsgAsync<HostReportRequest>(WaitTimeout);
-        one.Reply(HostReportParts.Split(One, Domain.Registry.Catalogue.Empty).Single());
+        one.Reply(SplitReport(One, Domain.Registry.Catalogue.Empty).Single());
         await Eventually.True(
             async () => await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 5_000)) is HostKnown,
             "the registry has recovered"
@@ -82,6 +84,9 @@ public sealed partial class RegistryActorTests
         _registry = Sys.ActorOf(Props.Create<RegistryActor>(_node, _hosts, CreateTestProbe().Ref));
         AssertRefused("Waiting for h1, h2", await Ask(new RegisterHostRequest(At(Two), "h2", 1)));
     }
+
+    private static ImmutableArray<HostReportPart> SplitReport(HostId host, Catalogue catalogue) =>
+        HostReportParts.Split(new(host, catalogue, SortedMap<NetworkId, Holding>.Empty));
 
     private static Catalogue CreateLargeCatalogue(long version)
     {

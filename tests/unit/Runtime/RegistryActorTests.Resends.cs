@@ -111,8 +111,8 @@ public sealed partial class RegistryActorTests
 
     private async Task FollowUpdates()
     {
-        await Apply(new RegisterHostRequest(At(One), "h1") { FollowsUpdates = true });
-        await Apply(new RegisterHostRequest(At(Two), "h2") { FollowsUpdates = true });
+        await Apply(new RegisterHostRequest(At(One), "h1"));
+        await Apply(new RegisterHostRequest(At(Two), "h2"));
     }
 
     /// <returns>The request with its ID.</returns>

@@ -214,7 +214,7 @@ public sealed partial class RegistryActorTests : ActorTestBase
         AssertRefused("Waiting for h1, h2", await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 20)));
         await two.ExpectMsgAsync<HostReportRequest>(WaitTimeout);
         AssertRefused("accepts no changes", await Ask(BuildCreate(Id('b'), "new")));
-        two.Reply(HostReportParts.Split(Two, seen).Single());
+        two.Reply(SplitReport(Two, seen).Single());
         await Eventually.True(
             async () =>
                 await Ask(new RegisterHostRequest(At(Two), "h2", 1, SeenVersion: 20))
@@ -226,8 +226,7 @@ public sealed partial class RegistryActorTests : ActorTestBase
         AssertRefused("Waiting for h1", await Ask(new RegisterHostRequest(At(One), "h1", 4, SeenVersion: 19)));
         await one.ExpectMsgAsync<HostReportRequest>(WaitTimeout);
         one.Reply(
-            HostReportParts
-                .Split(
+            SplitReport(
                     One,
                     seen with
                     {
@@ -352,7 +351,7 @@ public sealed partial class RegistryActorTests : ActorTestBase
         throw _crash;
     }
 
-    private sealed partial class Hosts : IHostDirectory
+    private sealed class Hosts : IHostDirectory
     {
         public Dictionary<HostId, ICanTell> Known { get; } = [];
 
@@ -385,7 +384,7 @@ public sealed partial class RegistryActorTests : ActorTestBase
             if (message is SurrenderRequest request)
                 Sender.Tell(new BlocksSurrendered(request.Network, self, null));
             else if (message is HostReportRequest)
-                Sender.Tell(HostReportParts.Split(self, Domain.Registry.Catalogue.Empty).Single());
+                Sender.Tell(SplitReport(self, Domain.Registry.Catalogue.Empty).Single());
         }
     }
 }

@@ -92,9 +92,6 @@ internal sealed class RaftRig : IAsyncDisposable
         /// <summary>The identity of the journal file at the next start.</summary>
         public string Journal { get; set; } = "original";
 
-        /// <summary>Whether the other hosts take this one for version 1.0.</summary>
-        public bool IsOlder { get; set; }
-
         public ConcurrentQueue<string> Reports { get; } = [];
 
         public Replica Replica => _replica!;
@@ -113,7 +110,6 @@ internal sealed class RaftRig : IAsyncDisposable
         {
             var host = new ReplicaHost(Id, Journal, _ => true, Send, () => { })
             {
-                IsOlder = id => rig.All.Single(v => v.Id == id).IsOlder,
                 MayBeSlow = id => rig.Slow is not null && rig.All.Any(v => v.Id == id && v._replica is not null),
             };
             _replica = new(SqliteDatabase.Open(path), host, Reports.Enqueue);

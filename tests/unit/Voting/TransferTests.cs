@@ -140,38 +140,6 @@ public sealed class TransferTests
         Assert.Empty(rig.C.Reports);
     }
 
-    [Fact]
-    public async Task Host_of_version_1_0_gets_a_whole_copy_unless_the_journal_is_compacted()
-    {
-        await using var rig = await Start(voters: 1, cycles: 3);
-        (rig.B.IsOlder, rig.C.IsOlder) = (true, true);
-        rig.Delivers = (_, _, request) => request?.Transfer is null;
-        await rig.A.Replica.Add(rig.B.Id, default);
-        await WaitForSameState(rig.A, rig.B);
-        await Compact(rig.A);
-
-        var error = await Assert.ThrowsAsync<IOException>(() => rig.A.Replica.Add(rig.C.Id, default, rig.B.Seat));
-
-        Assert.Contains("cannot read a compacted registry", error.Message, StringComparison.Ordinal);
-        Assert.Equal(2, rig.A.Replica.State.Voters.Length);
-        Assert.Empty(SqliteJournalFile.Read(rig.C.Path));
-    }
-
-    [Fact]
-    public async Task Version_1_0_cannot_write_the_log_of_a_compacted_registry()
-    {
-        const string WriteAsVersion1 = "UPDATE raft_state SET revision = revision + 1";
-        await using var rig = await Start(voters: 1, cycles: 3);
-        await rig.A.Stop();
-        using var connection = Connection.Open(rig.A.Path, SqliteOpenMode.ReadWrite, TimeSpan.FromSeconds(5));
-        connection.Execute(WriteAsVersion1);
-
-        await Compaction.Run(rig.A.Path, includesRegistry: true);
-
-        var error = Assert.Throws<SqliteException>(() => connection.Execute(WriteAsVersion1));
-        Assert.Equal(SQLitePCL.raw.SQLITE_CONSTRAINT, error.SqliteErrorCode); // That version then gives up its seat.
-    }
-
     private static async Task<RaftRig> Start(int voters, int cycles)
     {
         var rig = new RaftRig();

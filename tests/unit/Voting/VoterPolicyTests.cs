@@ -160,36 +160,6 @@ public sealed class VoterPolicyTests
         Assert.Equal("Add 4 for 3", Describe((policy with { Overdue = [Host('3')] }).DecideAsLeader()));
     }
 
-    [Fact]
-    public void Registry_records_whether_the_last_version_of_a_host_can_vote()
-    {
-        var (state, command) = (
-            RegistryDecider.Initial,
-            new RegisterHost(new(DateTimeOffset.UnixEpoch, Host('2')), "h2", 1)
-        );
-        foreach (var canVote in (bool[])[false, true, false])
-        {
-            var accepted = (Decision<RegistryEvent>.Accepted)
-                RegistryDecider.Decide(command with { CanVote = canVote }, state);
-            state = RegistryDecider.Evolve(state, Assert.Single(accepted.Events));
-            Assert.Equal(canVote, state.VotingHosts.Contains(Host('2')));
-        }
-    }
-
-    [Fact]
-    public void Host_keeps_its_seat_while_the_latest_leader_lists_it()
-    {
-        var cluster = new ClusterMemory(Group.Cluster, Group.Term, []);
-        var host = HostDecider.Evolve(HostDecider.Initial, new ClusterRemembered(default, cluster));
-        var listed = new Leadership(Group.Cluster, Group.Term, Election: 2, 1, 7, [Host('1'), Host('2')]);
-        var state = new VoterState().OnAnnounced(host, listed);
-
-        Assert.False(state.AcceptsDismissal(Host('2')));
-        Assert.True(
-            state.OnAnnounced(host, listed with { Revision = 8, Voters = [Host('1')] }).AcceptsDismissal(Host('2'))
-        );
-    }
-
     /// <summary>Racks x, y and z are named, and share the subnet of rack a.</summary>
     private static Rack GetRack(char rack) =>
         rack >= 'x' ? GetRack('a') with { Name = $"{rack}" } : new("", Prefix.Parse($"10.0.{(int)rack}.0/24"));

@@ -19,7 +19,6 @@ public class WhoisReportBuilderTests
             [
                 Reply("h1", new EndpointMatches([Record(3), Record(1)]) { CompactedUntil = Noon }),
                 Reply("h2", new EndpointMatches([Record(2)]) { HasUnreadable = true }),
-                Reply("h3", new Refusal(RefusalCodes.RequestUnknown, "")),
                 Reply("h4", new Refusal(RefusalCodes.Busy, "too busy.")),
                 Reply("h6", new Refusal(RefusalCodes.HostUnreachable, "")),
                 Reply("h5", new Refusal(RefusalCodes.HostUnreachable, "")),
@@ -29,19 +28,11 @@ public class WhoisReportBuilderTests
 
         Assert.Equal(["h1 web3", "h2 web2"], result.Entries.Select(e => $"{e.Host} {e.Name}"));
         Assert.Equal(
-            [
-                "unreachable h5 h6",
-                "old-version h3",
-                "failed h4",
-                "forgotten h7",
-                "compacted h1",
-                "unreadable h2",
-                "limit h1",
-            ],
+            ["unreachable h5 h6", "failed h4", "forgotten h7", "compacted h1", "unreadable h2", "limit h1"],
             result.Gaps.Select(g => $"{g.Reason} {string.Join(' ', g.Hosts)}")
         );
-        Assert.Equal("the search failed on host h4: too busy.", result.Gaps[2].Text);
-        Assert.EndsWith("removed up to 2026-03-01T12:00:00Z.", result.Gaps[4].Text, StringComparison.Ordinal);
+        Assert.Equal("the search failed on host h4: too busy.", result.Gaps[1].Text);
+        Assert.EndsWith("removed up to 2026-03-01T12:00:00Z.", result.Gaps[3].Text, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -11,14 +11,14 @@ internal sealed record MemberProfile(string Address, ImmutableHashSet<string> Ro
 
     public Promotion? Promotion { get; init; }
 
-    /// <summary>The protocol advertised in the member's roles, or null.</summary>
-    public string? ProtocolRole => OlderReleases.NormalizeProtocol(GetRoleValue(MemberRoles.ProtocolPrefix));
+    /// <summary>The advertised protocol, or null. Version 1.2 calls it 6-sqlite in a cluster with voters.</summary>
+    public string? ProtocolRole =>
+        MemberRoles.GetValue(Roles, MemberRoles.ProtocolPrefix) is var protocol and not "6-sqlite"
+            ? protocol
+            : MemberRoles.FormatProtocol(MemberRoles.SqliteRegistry);
 
     /// <summary>The member's registry database, or null if it is unknown or the registry never runs there.</summary>
-    public string? DatabaseId => GetRoleValue(MemberRoles.StorePrefix);
-
-    private string? GetRoleValue(string prefix) =>
-        Roles.FirstOrDefault(r => r.StartsWith(prefix, StringComparison.Ordinal))?[prefix.Length..];
+    public string? DatabaseId => MemberRoles.GetValue(Roles, MemberRoles.StorePrefix);
 }
 
 /// <summary>
@@ -29,6 +29,17 @@ internal static class MemberCompatibility
 {
     public static string? FindMismatch(Peer self, Roster roster)
     {
+        // A current registry refuses an outdated host instead, and the other hosts can stay.
+        if (
+            roster.Registry is { } registry
+            && !HostVersions.RefusesOutdated(registry.Version)
+            && roster.Peers.FirstOrDefault(p => p is { IsOutdated: true, IsReachable: true }) is { } outdated
+        )
+        {
+            return $"{HostVersions.DescribeOutdated(outdated.Address.HostPort(), outdated.Version)}. "
+                + HostVersions.Advice;
+        }
+
         var own = MemberProfile.From(self);
         if (roster.Leadership is not null) // Voters place the registry, so the role has no effect.
             own = own with { Roles = own.Roles.Remove(MemberRoles.Registry) };

@@ -1,5 +1,4 @@
 using IpvlanActors.Domain.Recovery;
-using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering.Connection;
@@ -42,7 +41,7 @@ internal sealed class CatalogueGate(NodeContext node, ClusterListeners host)
         lock (_lock)
         {
             var (wasPending, conflicts) = (_pending is not null, _delivered?.Conflicts ?? []);
-            _pending = OlderReleases.WithClusterId(catalogue, node.View.Current.Host);
+            _pending = catalogue;
             TryDeliver();
             return _pending is not null
                 ? !wasPending

@@ -27,8 +27,8 @@ internal sealed class ClusterDirectory(ActorSystem system) : IHostDirectory
 
     public bool IsRunning(HostId host) => Roster.Primaries.GetValueOrDefault(host) is { IsStaying: true };
 
-    public bool Lacks(HostId host, Capability capability) =>
-        Roster.Primaries.GetValueOrDefault(host)?.Supports(capability) == false;
+    public Peer? FindOutdated(HostId host) =>
+        Roster.Primaries.GetValueOrDefault(host) is { IsOutdated: true } peer ? peer : null;
 
     /// <summary>
     /// Returns another member that uses the same host ID and takes precedence, or null. Normally only an older,

@@ -79,8 +79,8 @@ internal sealed class ClusterStatus(NodeContext node, ILoggingAdapter log)
                 IsAgent = m.IsAgent,
                 Via = detours.GetValueOrDefault(m.Address)?.HostPort(),
                 Rejection = certificates.Find(m.Address)?.Rejection,
-                Capabilities = m.Capabilities,
-                Version = m.Host is null ? "" : m.Version,
+                Version = m.Version,
+                IsOutdated = m.IsOutdated,
             })
             .ToImmutableArray();
         (_roster, _hosts) = (roster, node.ReadModels.Catalogue.Current.Hosts);

@@ -7,7 +7,6 @@ using IpvlanActors.Client.Messages;
 using IpvlanActors.Client.Remoting;
 using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Domain.Feeds;
-using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Membership;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Clustering.Registry;
@@ -53,8 +52,7 @@ internal sealed record ClusterSystem(
         };
         settings = node.IsExcludedFromVoting ? settings.WithRoles(MemberRoles.NonVoter) : settings;
         settings = node.Rack.Length > 0 ? settings.WithRoles(MemberRoles.RackRole(node.Rack)) : settings;
-        var hasVoters = !node.View.Current.Host.Voters.IsEmpty && !settings.KeepsOneVoter;
-        var roles = string.Join(", ", OlderReleases.GetRoles(settings.Roles, hasVoters).Select(r => $"\"{r}\""));
+        var roles = string.Join(", ", settings.Roles.Concat(MemberRoles.Common).Select(r => $"\"{r}\""));
         config = ConfigurationFactory.ParseString($"akka.cluster.roles = [{roles}]").WithFallback(config).Flatten();
         settings = settings with
         {
@@ -147,11 +145,6 @@ internal sealed record ClusterSystem(
                 () => system.EventStream.Publish(new ReviewVoters())
             )
             {
-                IsOlder = peer =>
-                    ClusterRoster
-                        .Get(system)
-                        .Current.Primaries.GetValueOrDefault(peer)
-                        ?.Supports(Capability.RegistryCompaction) == false,
                 MayBeSlow = peer => SlowPeers.Get(Akka.Cluster.Cluster.Get(system)).MayBeSlow(peer),
             }
         );

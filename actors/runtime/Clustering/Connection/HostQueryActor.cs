@@ -17,12 +17,9 @@ internal sealed class HostQueryActor(NodeContext node) : UntypedActor
 
     /// <summary>Returns the address of the host's actor system, or the reason why the host cannot be queried.</summary>
     internal static Result<Address> FindAddress(HostId host, Roster roster, HostQueries queries) =>
-        roster.Primaries.GetValueOrDefault(host) switch
-        {
-            null => queries.Unreachable(host, "is unreachable"),
-            var peer when peer.Supports(Capability.Queries) => peer.Address,
-            _ => new Refusal(RefusalCodes.RequestUnknown, UpgradeAdvice.Queries(queries.GetName(host))),
-        };
+        roster.Primaries.GetValueOrDefault(host) is { } peer
+            ? peer.Address
+            : queries.Unreachable(host, "is unreachable");
 
     protected override void PreStart() => node.Queries.Connect(_router);
 

@@ -1,5 +1,4 @@
 using IpvlanActors.Domain.Recovery;
-using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering.Connection;
@@ -28,16 +27,7 @@ internal sealed class HostReportProvider(NodeContext node)
     {
         if (request.Part > 0 && request.Part < _parts.Length)
             return _parts[request.Part];
-        var report = Build(node.ReadModels);
-        _parts = request.IsDetailed
-            ? HostReportParts.Split(report)
-            : HostReportParts.Split(
-                node.Host,
-                OlderReleases.WriteReport(report) with
-                {
-                    Version = OlderReleases.GetComparableVersion(node),
-                }
-            );
+        _parts = HostReportParts.Split(Build(node.ReadModels));
         return _parts[0];
     }
 
@@ -48,15 +38,25 @@ internal sealed class HostReportProvider(NodeContext node)
             node.Now(),
             node.HostName,
             self.Incarnation,
-            OlderReleases.GetComparableVersion(node),
+            GetComparableVersion(),
             self.MustConfirm,
             node.InstanceId
         )
         {
             Machine = node.Machine,
-            FollowsUpdates = true,
             Cluster = node.ReadModels.Catalogue.Current.Cluster,
             NeedsMerge = needsMerge,
         };
+    }
+
+    /// <summary>
+    /// Returns the version of this host's catalogue, or 0 if that may be from another cluster. The registry would take
+    /// a higher version than its own for a loss of data.
+    /// </summary>
+    private long GetComparableVersion()
+    {
+        var catalogue = node.ReadModels.Catalogue.Current;
+        var isForeign = catalogue.Cluster != default && catalogue.Cluster != node.View.Current.Host.Cluster?.Id;
+        return isForeign || catalogue.Hosts.Keys.All(h => h == node.Host) ? 0 : catalogue.Version;
     }
 }

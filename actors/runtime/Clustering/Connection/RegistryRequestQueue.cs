@@ -1,4 +1,3 @@
-using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Clustering.Registry;
 
@@ -65,15 +64,11 @@ internal sealed class RegistryRequestQueue(
         Flush();
     }
 
-    /// <summary>Switches to a new registry, or to none. Unanswered requests are sent again if that is safe.</summary>
-    public void OnRegistryLocated(IActorRef? registry) =>
-        OnRegistryLocated(registry, registry is null ? Capability.None : GetCapabilities(registry.Path.Address));
-
-    /// <inheritdoc cref="OnRegistryLocated(IActorRef)"/>
-    public void OnRegistryLocated(IActorRef? registry, Capability capabilities)
+    /// <summary>Switches to a new registry, or to none. Unanswered requests are sent again.</summary>
+    public void OnRegistryLocated(IActorRef? registry)
     {
         _session.Registry?.Stopped.Cancel();
-        _session.Registry = registry is null ? null : new(registry, capabilities, new());
+        _session.Registry = registry is null ? null : new(registry, new());
         Flush();
     }
 
@@ -103,25 +98,9 @@ internal sealed class RegistryRequestQueue(
             return false;
         }
 
-        var isRepeatable = ResendRules.IsRepeatable(
-            entry.Request,
-            registry.Capabilities.HasFlag(Capability.Deduplication)
-        );
-        if (entry.Interruptions > 0 && !isRepeatable)
-            entry.ReplyTo.Tell(RegistryRefused.From(FailureReplies.Interrupted));
-        else
-            Attempt(entry, registry, isRepeatable).PipeTo(entry.ReplyTo); // Pipes only an unexpected failure.
+        Attempt(entry, registry).PipeTo(entry.ReplyTo); // Pipes only an unexpected failure.
         return true;
     }
-
-    private Capability GetCapabilities(Address registry) =>
-        registry.HasLocalScope
-            ? ~Capability.None
-            : ClusterRoster
-                .Get(connection.Cluster!.System)
-                .Current.Members.FirstOrDefault(m => m.Address == registry)
-                ?.Capabilities
-                ?? Capability.None;
 
     /// <summary>Returns why a request may not wait for a usable connection, or null if it may or has one.</summary>
     private RegistryRefused? CheckCanWait(Entry entry)
@@ -149,16 +128,14 @@ internal sealed class RegistryRequestQueue(
     }
 
     /// <summary>Sends a request once. The rest runs outside the actor, so that the reply passes no mailbox.</summary>
-    private async Task Attempt(Entry entry, RunningRegistry registry, bool isRepeatable)
+    private async Task Attempt(Entry entry, RunningRegistry registry)
     {
         try
         {
             // Ask would wait indefinitely if the deadline had just passed.
             var timeout = TimeSpan.FromTicks(Math.Max(1, (entry.Deadline - Now).Ticks));
-            var stopped = isRepeatable ? registry.Stopped.Token : CancellationToken.None;
-            var request = OlderReleases.WriteRequest(entry.Request, registry.Capabilities);
-            var reply = await registry.Actor.Ask<IClusterMessage>(request, timeout, stopped);
-            if (GetFinalReply(entry, reply, isRepeatable) is { } final)
+            var reply = await registry.Actor.Ask<IClusterMessage>(entry.Request, timeout, registry.Stopped.Token);
+            if (GetFinalReply(entry, reply) is { } final)
             {
                 entry.ReplyTo.Tell(final, ActorRefs.NoSender);
                 return;
@@ -182,13 +159,13 @@ internal sealed class RegistryRequestQueue(
     }
 
     /// <summary>Returns the reply for the caller, or null if the request is to be sent again.</summary>
-    private IClusterMessage? GetFinalReply(Entry entry, IClusterMessage reply, bool isRepeatable)
+    private IClusterMessage? GetFinalReply(Entry entry, IClusterMessage reply)
     {
         if (reply is not RegistryRefused { Reason: var refusal })
             return reply;
         if (refusal.Code == RefusalCodes.OutcomeUnknown)
             entry.Interruptions++;
-        var mayRepeat = isRepeatable && entry.Interruptions < ResendRules.MaxInterruptedAttempts;
+        var mayRepeat = entry.Interruptions < ResendRules.MaxInterruptedAttempts;
         if (ResendRules.IsTransient(entry.Request, refusal, mayRepeat) && entry.Deadline - Now >= 4 * RetryInterval)
             return null;
         return entry.Interruptions > 0
@@ -251,5 +228,5 @@ internal sealed class RegistryRequestQueue(
         public RunningRegistry? Registry { get; set; }
     }
 
-    internal sealed record RunningRegistry(IActorRef Actor, Capability Capabilities, CancellationTokenSource Stopped);
+    internal sealed record RunningRegistry(IActorRef Actor, CancellationTokenSource Stopped);
 }

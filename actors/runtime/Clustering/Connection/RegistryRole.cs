@@ -49,10 +49,7 @@ internal sealed class RegistryRole(
         _handledLoss = node.ReadModels.LostTerm.Current;
         if (!choice.HasRole || _isDeposed)
             return settings;
-        settings = settings.WithRoles(MemberRoles.Registry, OlderReleases.HandoverRole) with
-        {
-            IgnoresQuorum = choice.IgnoresQuorum,
-        };
+        settings = settings.WithRoles(MemberRoles.Registry) with { IgnoresQuorum = choice.IgnoresQuorum };
         return choice.Promotion is { } promotion ? settings.WithRoles(MemberRoles.PromotionRole(promotion)) : settings;
     }
 
@@ -122,14 +119,6 @@ internal sealed class RegistryRole(
             IsShared = placement is SharedPlacement,
             HasDatabase = new MemberProfile("", cluster.SelfRoles).DatabaseId is not null,
             IsPlanned = roster.Registry is { Status: MemberStatus.Up },
-            Outdated =
-            [
-                .. roster
-                    .Primaries.Where(s =>
-                        s.Value.HasRole(MemberRoles.Registry) && !s.Value.Supports(Capability.RegistryHandover)
-                    )
-                    .Select(s => KnownMembers.GetName(s.Key, node.ReadModels)),
-            ],
             Missing = KnownMembers.GetMissingNames(node.ReadModels),
         };
 

@@ -14,11 +14,6 @@ internal static class ResendRules
             ? withStamp(request.Stamp with { RequestId = (ulong)Random.Shared.NextInt64(1, long.MaxValue) })
             : request;
 
-    /// <summary>Checks whether a request may be sent again although it may already have taken effect.</summary>
-    /// <param name="deduplicates">Whether the registry has <see cref="Capability.Deduplication"/>.</param>
-    public static bool IsRepeatable(IRegistryRequest request, bool deduplicates) =>
-        (deduplicates && request.Stamp.RequestId != 0) || request.Resend.IsIdempotent;
-
     /// <summary>Returns whether to retry after a refusal.</summary>
     /// <param name="mayRepeat">Whether the request may be sent again if its outcome is unknown.</param>
     public static bool IsTransient(IRegistryRequest request, Refusal refusal, bool mayRepeat) =>

@@ -71,7 +71,7 @@ internal sealed class DetourPlanner(IActorContext context, ILoggingAdapter log)
         ImmutableArray<Address> targets =
         [
             .. roster
-                .Peers.Where(p => due.ContainsKey(p.Address) && p.Supports(Capability.Detours))
+                .Peers.Where(p => due.ContainsKey(p.Address))
                 .Where(p => p.IsReachable || (roster.IsSelfMember && !p.IsAgent))
                 .Select(p => p.Address),
         ];
@@ -79,8 +79,7 @@ internal sealed class DetourPlanner(IActorContext context, ILoggingAdapter log)
             return;
         var question = new DetourQuestion(targets, targets.Min(t => due[t].GetSilence(now)));
         var members = roster
-            .Members.Where(m => m.Supports(Capability.Detours))
-            .Where(m => _peers.Find(m.Address) is { IsDirect: true, IsStalled: false })
+            .Members.Where(m => _peers.Find(m.Address) is { IsDirect: true, IsStalled: false })
             .Shuffle();
         foreach (var member in members)
             context.ActorSelection($"{member.Address}/user/{MembershipActor.Name}").Tell(question, context.Self);

@@ -40,8 +40,7 @@ internal sealed class MemberSeats(int limit, TimeSpan vacancyDelay)
     /// </summary>
     /// <param name="registered">The number of registered hosts. A new member does not list their agents yet.</param>
     public bool IsFull(Roster roster, Address applicant, int registered) =>
-        (roster.HasAgents || roster.AllMembersRelay)
-        && roster.Members.All(m => m.Address != applicant)
+        roster.Members.All(m => m.Address != applicant)
         && (
             registered > limit
             || roster

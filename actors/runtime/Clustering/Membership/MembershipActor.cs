@@ -1,7 +1,6 @@
 using Akka.Cluster;
 using IpvlanActors.Client.Remoting;
 using IpvlanActors.Domain.Clustering;
-using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Clustering.Replication;
 
@@ -47,7 +46,6 @@ internal sealed class MembershipActor(
     private readonly PortProbe _ports = new(Context.Self, PeerTable.Of(Context.System));
     private readonly MemberSeats _seats = new(settings.MaxMembers, settings.VacancyDelay);
     private readonly AbsentHosts _absent = new();
-    private readonly LegacyMemberProbe _probe = new(Context, PartitionResolver.SettleTime);
     private readonly DetourPlanner _detours = new(Context, Context.GetLogger());
     private MembershipReportBuilder _reports = null!;
     private PartitionResolver _partitions = null!;
@@ -109,9 +107,6 @@ internal sealed class MembershipActor(
                 if ((_seats.ShouldTakeSeat(roster, Now) || MayLead) && _roster.Uplinks is [var member, ..])
                     TryJoin(member.ToString());
                 break;
-            case Tick when settings.JoinTarget is { SkipsSearch: true } target && Now < LegacyMemberProbe.JoinTimeout:
-                TryJoin(target.Address.ToString());
-                break;
             case Tick:
                 Search();
                 break;
@@ -142,12 +137,9 @@ internal sealed class MembershipActor(
                 _detours.OnProbed(path, Now);
                 break;
             case ActorIdentity { MessageId: string address, Subject: { Path.Name: Name } other }:
-                _probe.Reset(address);
                 other.Tell(BuildQuery(address));
                 break;
-            case ActorIdentity identity:
-                if (_probe.OnReply(identity, IsMember, Now) is { } found)
-                    OnHostProbed(found);
+            case ActorIdentity:
                 break;
             case MembershipQuestion query:
                 OnReport(query.Report, sentAt: null);
@@ -302,17 +294,6 @@ internal sealed class MembershipActor(
         return true;
     }
 
-    /// <summary>Joins a host that does not answer membership queries, unless that would merge two clusters.</summary>
-    private void OnHostProbed(ProbedHost found)
-    {
-        if (BuildReport(null) is { IsAlone: true, IsPristine: false })
-            supervisor.Tell(new OtherCluster(KnownMembers.HostPort(found.Address), default, IsListed: true));
-        else if (!found.RunsRegistry)
-            TryJoin(found.Address);
-        else if (IsMember)
-            _partitions.JoinWhenSettled(found.Address, Now);
-    }
-
     private void MonitorMembers()
     {
         _wasMember = true;
@@ -386,7 +367,7 @@ internal sealed class MembershipActor(
                     : Backoff.GetDelay(peer.Unanswered, MinQueryDelay, MaxQueryDelay);
             _queries[address] = (peer.Unanswered + 1, Now + delay);
 
-            // A host without a membership actor logs an error for each query, so check that the peer has one.
+            // A peer that has not replied may still be starting, so first wait for its membership actor.
             Context
                 .ActorSelection($"{address}/user/{Name}")
                 .Tell(isKnown && peer.Unanswered == 0 ? BuildQuery(address) : new Identify(address));

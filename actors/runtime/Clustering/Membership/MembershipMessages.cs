@@ -21,8 +21,7 @@ internal sealed record RemovedFromCluster;
 internal sealed record QuarantinedByPeer(Address By);
 
 /// <summary>Tells the cluster supervisor to leave this side of a split cluster and join the given peer.</summary>
-/// <param name="SkipsSearch">The peer responds only to Akka's own messages, so a search would not find it.</param>
-internal sealed record JoinInstead(Address Address, bool SkipsSearch = false);
+internal sealed record JoinInstead(Address Address);
 
 /// <summary>Tells the cluster supervisor that another host now runs the registry instead of this one.</summary>
 /// <param name="ReportedBy">The source of this information.</param>

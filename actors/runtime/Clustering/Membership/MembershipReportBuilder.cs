@@ -115,7 +115,7 @@ internal sealed class MembershipReportBuilder(NodeContext node, Cluster cluster,
         {
             KnownHosts = recovering.IsEmpty ? hosts : [.. hosts.Union(recovering)],
 
-            // Released hosts join through the peer with the highest count, which must not be an agent.
+            // An agent must not outrank the members through which hosts can join.
             ReachableCount = isAgent ? 1 : members.Count(m => m.IsReachable),
             IsAgent = isAgent,
             Referrals = isAgent ? [.. _roster.Uplinks.Select(a => a.ToString())] : [],

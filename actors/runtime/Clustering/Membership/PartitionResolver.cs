@@ -27,13 +27,6 @@ internal sealed class PartitionResolver(Cluster cluster, IActorRef supervisor)
     /// <summary>When a member last replied that this host is a member too, or null.</summary>
     private TimeSpan? _confirmedAt;
 
-    /// <summary>Joins a partition that does not answer queries, if the split has lasted long enough.</summary>
-    public void JoinWhenSettled(string address, TimeSpan now)
-    {
-        if (!_firstSeenAt.TryAdd(address, now) && now - _firstSeenAt[address] >= SettleTime * 2)
-            supervisor.Tell(new JoinInstead(Address.Parse(address), SkipsSearch: true));
-    }
-
     /// <param name="reachable">The reachable members of this host's own partition.</param>
     public void RemoveRejoined(HashSet<string> reachable, TimeSpan now)
     {

@@ -54,7 +54,7 @@ internal sealed class MergeSurvey(NodeContext node, ClusterSystem connection, IF
         // Omit this host's cluster ID, so that the queried host does not warn about a second cluster.
         var query = new MembershipQuestion(new(node.Host, default, 0, 0), TimeSpan.Zero);
         var reply = await Ask<MembershipAnswer>(address, MembershipActor.Name, query, foreign);
-        if ((reply?.Report ?? OlderReleases.AssumeMembership(contact)) is not { } other)
+        if (reply?.Report is not { } other)
             return null;
         var own = BuildOwnReport();
         return new(address, own, other, [self], [contact])
@@ -63,10 +63,7 @@ internal sealed class MergeSurvey(NodeContext node, ClusterSystem connection, IF
             ChangesAuthority = foreign is not null,
             Seeds = _settings.IsSingle ? [] : [.. _settings.Seeds.Select(KnownMembers.HostPort)],
             OwnsRegistry = _settings.OwnsRegistry || !own.Voters.IsEmpty,
-            Incompatibility =
-                other.Roles.Length == 0
-                    ? null
-                    : MemberCompatibility.FindMismatch(GetProfile(Self, own), [GetProfile(address, other)]),
+            Incompatibility = MemberCompatibility.FindMismatch(GetProfile(Self, own), [GetProfile(address, other)]),
         };
     }
 
@@ -79,12 +76,9 @@ internal sealed class MergeSurvey(NodeContext node, ClusterSystem connection, IF
         );
 
         // During a merge, both clusters may list the same host. Use the cluster ID that the host itself reports.
-        var joining = sides[0].RemoveAll(r => HasClusterId(r) && r.Catalogue.Cluster != sides[0][0].Catalogue.Cluster);
-        var target = sides[1]
-            .RemoveAll(r => r.Host != check.Target[0].Host && HasClusterId(r) && joining.Any(j => j.Host == r.Host));
+        var joining = sides[0].RemoveAll(r => r.Catalogue.Cluster != sides[0][0].Catalogue.Cluster);
+        var target = sides[1].RemoveAll(r => r.Host != check.Target[0].Host && joining.Any(j => j.Host == r.Host));
         return check with { Joining = joining, Target = target };
-
-        static bool HasClusterId(HostReport report) => report.Supports(Capability.DetailedReports);
     }
 
     /// <summary>Notifies the other cluster's hosts of the merge. See <see cref="MergeNotices"/>.</summary>
@@ -92,7 +86,7 @@ internal sealed class MergeSurvey(NodeContext node, ClusterSystem connection, IF
     {
         if (check.MustFollow)
             return check;
-        var notice = new HostReportRequest(0) { IsDetailed = true, MergingHost = node.Host };
+        var notice = new HostReportRequest(0) { MergingHost = node.Host };
         var peers = check.Target[0].Members.Where(m => check.Target.Skip(1).Any(r => r.Host == m.Host));
         var replies = await Task.WhenAll(
             peers
@@ -122,7 +116,7 @@ internal sealed class MergeSurvey(NodeContext node, ClusterSystem connection, IF
         var assembly = FeedReassembler.Empty;
         for (var restarts = 0; restarts < MaxRestarts; )
         {
-            var request = new HostReportRequest(assembly.Parts.Count) { IsDetailed = true };
+            var request = new HostReportRequest(assembly.Parts.Count);
             if (await Ask<HostReportPart>(address, ClusterNodeActor.Name, request, via) is not var (host, part))
                 return null;
             (assembly, var delta) = assembly.Add(part, HostReportParts.MaxItems);

@@ -47,9 +47,6 @@ public sealed record RegisterHostRequest(
 
     /// <summary>The host has state that the registry lacks, which the registry must fetch and merge first.</summary>
     public bool NeedsMerge { get; init; }
-
-    /// <inheritdoc cref="HostRegistered.FollowsUpdates"/>
-    public bool FollowsUpdates { get; init; }
 }
 
 /// <summary>Restores a removed network: see <see cref="RecoverNetwork"/>.</summary>
@@ -67,11 +64,7 @@ public sealed record CreateNetworkRequest(
     ImmutableArray<Prefix> Avoid
 ) : IRegistryRequest<NetworkGranted>
 {
-    ResendRule IRegistryRequest.Resend =>
-        ResendRule.Once(stamp => this with { Stamp = stamp }, r => r.Grant) with
-        {
-            IsIdempotent = true,
-        };
+    ResendRule IRegistryRequest.Resend => ResendRule.Once(stamp => this with { Stamp = stamp }, r => r.Grant);
 
     /// <inheritdoc cref="ReserveNetwork.Pools"/>
     public DefaultPools Pools { get; init; } = DefaultPools.Standard;
@@ -155,7 +148,7 @@ public sealed record AccessChanged(long Version) : IClusterMessage;
 public sealed record HostKnown(HostId Host, long Version = 0, long LaterIncarnation = 0, DateTimeOffset? At = null)
     : IClusterMessage
 {
-    /// <summary>The cluster ID, or an empty GUID if the registry runs an older version without cluster IDs.</summary>
+    /// <summary>The ID of the registry's cluster.</summary>
     public Guid Cluster { get; init; }
 
     /// <summary>The registry's generation number, incremented each time a new registry takes over.</summary>
@@ -188,10 +181,7 @@ public sealed record NetworkGone(NetworkId Network) : IClusterMessage;
 
 public sealed record BlockGranted(NetworkId Network, Prefix Block, long Epoch) : IClusterMessage
 {
-    /// <summary>
-    /// The block's previous owner, which may still use addresses in it. Null if there was none, or if the registry's
-    /// version is too old to report it.
-    /// </summary>
+    /// <summary>The block's previous owner, which may still use addresses in it, or null if it had none.</summary>
     public HostId? PreviousOwner { get; init; }
 }
 
@@ -229,8 +219,7 @@ public sealed record LendRequest(NetworkId Network, Ip Address, HostId To, long 
 
 /// <summary>
 /// Asks a host to give up an unused address that it has borrowed, or owns as a block of one address. The reply is
-/// <see cref="BlocksSurrendered"/>. Hosts without <see cref="Capability.AddressRecall"/> do not reply, and return
-/// unused loans after their cooldown.
+/// <see cref="BlocksSurrendered"/>.
 /// </summary>
 public sealed record RecallRequest(NetworkId Network, Ip Address) : IClusterMessage;
 
@@ -247,10 +236,7 @@ public sealed record AddressLoan(NetworkId Network, Ip Address, long Epoch, Refu
 /// <param name="Part">The zero-based index of the requested part.</param>
 public sealed record HostReportRequest(int Part) : IClusterMessage
 {
-    /// <summary>Whether the caller supports <see cref="Capability.DetailedReports"/>.</summary>
-    public bool IsDetailed { get; init; }
-
-    /// <summary>The host that is about to merge its cluster into the recipient's, or null. 1.0 ignores it.</summary>
+    /// <summary>The host that is about to merge its cluster into the recipient's, or null.</summary>
     public HostId? MergingHost { get; init; }
 }
 
@@ -273,7 +259,7 @@ public sealed record CatalogueUpdate(Catalogue Catalogue) : IClusterMessage;
 /// <summary>Requests all networks, hosts and block owners. The reply is <see cref="CatalogueUpdate"/>.</summary>
 public sealed record CatalogueRequest : IClusterMessage;
 
-/// <summary>Actor names and paths that other hosts, including released versions, depend on.</summary>
+/// <summary>Actor names and paths that other hosts depend on.</summary>
 internal static class ClusterPaths
 {
     public const string RegistryManager = "registry";

@@ -18,8 +18,8 @@ public sealed record FeedUpdate(FeedPart Part) : IClusterMessage
 /// Requests the changes to a replicated data set since version <paramref name="Have"/>. They arrive as
 /// <see cref="FeedUpdate"/>.
 /// </summary>
-/// <param name="Seen">The last version received directly from the publisher. Null from an older release.</param>
-public sealed record FeedRequest(FeedId Feed, FeedMark Have, FeedMark? Seen) : IClusterMessage;
+/// <param name="Seen">The last version received directly from the publisher.</param>
+public sealed record FeedRequest(FeedId Feed, FeedMark Have, FeedMark Seen) : IClusterMessage;
 
 /// <summary>
 /// The version and hash of a replicated data set, gossiped instead of the data. A host that sees a newer version

@@ -3,7 +3,6 @@ using System.Runtime.Serialization;
 using Google.Protobuf;
 using IpvlanActors.Domain.Feeds;
 using IpvlanActors.Domain.Recovery;
-using IpvlanActors.Runtime.Clustering.Compatibility;
 using IpvlanActors.Runtime.Clustering.Protocol.Mapping;
 
 namespace IpvlanActors.Runtime.Clustering.Protocol;
@@ -16,15 +15,19 @@ internal static class HostReportParts
     private const byte HoldingsTag = (byte)'o';
     private const int ChunkBytes = 16 * 1024;
 
-    public static ImmutableArray<HostReportPart> Split(HostReport report) =>
-        Split(
-            report.Host,
-            report.Catalogue,
-            report.ToProto().ToByteArray().Chunk(ChunkBytes).DefaultIfEmpty([]).Select(ToFeedItem)
-        );
-
-    /// <summary>Splits a report that consists only of a catalogue.</summary>
-    public static ImmutableArray<HostReportPart> Split(HostId host, Catalogue catalogue) => Split(host, catalogue, []);
+    public static ImmutableArray<HostReportPart> Split(HostReport report)
+    {
+        var holdings = report.ToProto().ToByteArray().Chunk(ChunkBytes).DefaultIfEmpty([]).Select(ToFeedItem);
+        var items = CatalogueItems.Diff(Catalogue.Empty, report.Catalogue).AddRange(holdings);
+        var version = report.Catalogue.Version;
+        var digest = new FeedDigest(new(0, version), items.Length, FeedContent.Empty.With(items).Hash);
+        return
+        [
+            .. FeedPart
+                .Split(FeedId.Catalogue, digest, new(0, 0, version, items))
+                .Select(part => new HostReportPart(report.Host, part)),
+        ];
+    }
 
     /// <exception cref="SerializationException">The report is not readable by this version.</exception>
     public static HostReport Assemble(HostId host, FeedDelta delta)
@@ -35,7 +38,7 @@ internal static class HostReportParts
             .OrderBy(c => BinaryPrimitives.ReadInt32BigEndian(c.Key.Span[1..]))
             .ToList();
         return chunks.Count == 0
-            ? OlderReleases.ReadReport(host, catalogue)
+            ? throw new SerializationException("the report lacks the host's blocks and addresses")
             : CatalogueItems
                 .Parse(
                     Wire.Holdings.Parser,
@@ -49,21 +52,5 @@ internal static class HostReportParts
         Span<byte> key = [HoldingsTag, 0, 0, 0, 0];
         BinaryPrimitives.WriteInt32BigEndian(key[1..], index);
         return new(Octets.CopyFrom(key), Octets.CopyFrom(chunk));
-    }
-
-    private static ImmutableArray<HostReportPart> Split(
-        HostId host,
-        Catalogue catalogue,
-        IEnumerable<FeedChange> holdings
-    )
-    {
-        var items = CatalogueItems.Diff(Catalogue.Empty, catalogue).AddRange(holdings);
-        var digest = new FeedDigest(new(0, catalogue.Version), items.Length, FeedContent.Empty.With(items).Hash);
-        return
-        [
-            .. FeedPart
-                .Split(FeedId.Catalogue, digest, new(0, 0, catalogue.Version, items))
-                .Select(part => new HostReportPart(host, part)),
-        ];
     }
 }

@@ -20,13 +20,12 @@ public static class MemberRoles
 
     private const string PromotedPrefix = "promoted-";
     private const string RackPrefix = "rack-";
+    private const string VersionPrefix = "version-";
 
     /// <summary>
     /// The cluster protocol version. Hosts with different versions refuse each other, so increment it only for breaking
     /// changes, not for additions.
     /// </summary>
-    // Changes by version. 2: routes and the network list are replicated with checksums; 3: a host reports its state in
-    // several messages; 4: block requests omit the blocks already owned; 5: hosts advertise only next hops.
     private const int ProtocolVersion = 5;
 
     /// <summary>The role of client applications that join the cluster to use its API.</summary>
@@ -34,26 +33,20 @@ public static class MemberRoles
 
     private const string HostPrefix = ClientProtocol.HostRole;
 
+    /// <summary>Every host advertises these. Version 1.2 needs the first seven to use all of its features.</summary>
+    internal static ImmutableArray<string> Common { get; } =
+    [
+        .. "relays hands-over deduplicates votes filters confirms reports-version".Split(' '),
+        VersionPrefix + HostVersions.Own,
+    ];
+
     public static string Host(HostId host) => HostPrefix + host;
 
     /// <summary>Builds the role that must match on all members: protocol version and registry storage type.</summary>
     public static string ProtocolRole(string registry) => ProtocolPrefix + FormatProtocol(registry);
 
-    public static HostId? GetHostId(IEnumerable<string> roles)
-    {
-        foreach (var role in roles)
-        {
-            if (
-                role.StartsWith(HostPrefix, StringComparison.Ordinal)
-                && HostId.TryParse(role[HostPrefix.Length..], out var host)
-            )
-            {
-                return host;
-            }
-        }
-
-        return null;
-    }
+    public static HostId? GetHostId(IEnumerable<string> roles) =>
+        HostId.TryParse(GetValue(roles, HostPrefix) ?? "", out var host) ? host : null;
 
     internal static bool MustMatch(string role) =>
         role.StartsWith(ProtocolPrefix, StringComparison.Ordinal)
@@ -64,8 +57,7 @@ public static class MemberRoles
 
     /// <summary>Returns the registry takeover that a member advertises in its roles, or null.</summary>
     internal static Promotion? GetPromotion(Peer member) =>
-        member.Roles.Split(' ').FirstOrDefault(r => r.StartsWith(PromotedPrefix, StringComparison.Ordinal)) is { } role
-        && long.TryParse(role.AsSpan(PromotedPrefix.Length), CultureInfo.InvariantCulture, out var term)
+        long.TryParse(GetValue(member.Roles.Split(' '), PromotedPrefix), CultureInfo.InvariantCulture, out var term)
         && member.Host is { } host
             ? new(host, term)
             : null;
@@ -73,11 +65,14 @@ public static class MemberRoles
     internal static string RackRole(string rack) => RackPrefix + rack;
 
     /// <summary>Returns the name of the peer's rack, which is empty unless it is configured.</summary>
-    internal static string GetRack(Peer peer) =>
-        peer.Roles.Split(' ')
-            .FirstOrDefault(r => r.StartsWith(RackPrefix, StringComparison.Ordinal))
-            ?[RackPrefix.Length..]
-        ?? "";
+    internal static string GetRack(Peer peer) => GetValue(peer.Roles.Split(' '), RackPrefix) ?? "";
+
+    internal static Version? GetVersion(IEnumerable<string> roles) =>
+        Version.TryParse(GetValue(roles, VersionPrefix), out var version) ? version : null;
+
+    /// <summary>Returns the rest of the first role that has a prefix, or null if there is none.</summary>
+    internal static string? GetValue(IEnumerable<string> roles, string prefix) =>
+        roles.FirstOrDefault(r => r.StartsWith(prefix, StringComparison.Ordinal))?[prefix.Length..];
 
     internal static string FormatProtocol(string registry) => $"{ProtocolVersion}-{registry}";
 }

@@ -1,5 +1,5 @@
 using Akka.Cluster;
-using IpvlanActors.Runtime.Clustering.Compatibility;
+using IpvlanActors.Domain.Clustering;
 
 namespace IpvlanActors.Runtime.Clustering.Protocol;
 
@@ -13,9 +13,8 @@ public sealed record Peer(UniqueAddress Id, string Roles, long Order)
     /// <summary>The host ID, or null for a client application.</summary>
     public HostId? Host { get; } = MemberRoles.GetHostId(Roles.Split(' '));
 
-    public Capability Capabilities { get; } = OlderReleases.GetCapabilities(Roles.Split(' '));
-
-    public string Version { get; } = OlderReleases.GetVersion(Roles.Split(' '));
+    /// <summary>The version of ipvland, or null if the peer advertises none.</summary>
+    public Version? Version { get; } = MemberRoles.GetVersion(Roles.Split(' '));
 
     public MemberStatus Status { get; init; } = MemberStatus.Up;
 
@@ -28,13 +27,13 @@ public sealed record Peer(UniqueAddress Id, string Roles, long Order)
     /// <summary>Whether the peer is joining or has joined, and is not on its way out.</summary>
     public bool IsStaying => Status is MemberStatus.Joining or MemberStatus.WeaklyUp or MemberStatus.Up;
 
+    public bool IsOutdated => Host is not null && HostVersions.IsOutdated(Version);
+
     public static Peer From(Member member, long order) =>
         new(member.UniqueAddress, string.Join(' ', member.Roles.Order(StringComparer.Ordinal)), order)
         {
             Status = member.Status,
         };
-
-    public bool Supports(Capability capability) => Capabilities.HasFlag(capability);
 
     public bool HasRole(string role)
     {

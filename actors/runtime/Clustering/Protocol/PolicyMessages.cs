@@ -15,11 +15,7 @@ public sealed record ChangePolicyRequest(ChangePolicy Change) : IRegistryRequest
 }
 
 /// <summary>Reads the denials that a host's filters have recorded.</summary>
-public sealed record DenialsQuery : IHostQuery<DenialsReply>
-{
-    /// <summary>Whether the caller can read summaries, source addresses and other protocols.</summary>
-    public bool IsDetailed { get; init; }
-}
+public sealed record DenialsQuery : IHostQuery<DenialsReply>;
 
 /// <param name="HasMore">Whether the kernel or this reply had no room for some records.</param>
 public sealed record DenialsReply(ImmutableArray<Denial> Denials, bool HasMore) : IClusterMessage
@@ -27,12 +23,10 @@ public sealed record DenialsReply(ImmutableArray<Denial> Denials, bool HasMore) 
     public const int MaxDenials = 1000;
 
     /// <param name="records">The kernel's records.</param>
-    public static DenialsReply Create(IReadOnlyList<Denial> records, DenialsQuery query, AddressScopes scopes)
+    public static DenialsReply Create(IReadOnlyList<Denial> records, AddressScopes scopes)
     {
-        var all = query.IsDetailed ? DenialSummary.Summarize(records, scopes) : [.. records.OrderBy(d => d.Idle)];
-        var sent = all.Where(d => query.IsDetailed || d is { Kind: DenialKind.Connection, Port.IsOtherProtocol: false })
-            .Take(MaxDenials)
-            .ToImmutableArray();
+        var all = DenialSummary.Summarize(records, scopes);
+        var sent = all.Take(MaxDenials).ToImmutableArray();
         return new(sent, sent.Length < all.Count || records.Any(d => d.IsSetFull));
     }
 

@@ -15,7 +15,7 @@ public sealed record RelayRequest(Peer Caller, int RelayInstanceId, long Acknowl
     public FeedDigest Endpoints { get; init; } = FeedDigest.None;
 }
 
-/// <param name="Standing">Null if the member's last registration failed, and from a member before version 1.2.</param>
+/// <param name="Standing">Null if the member's last registration failed.</param>
 public sealed record RelayReply(RelayBatch Batch, RegistryStanding? Standing = null) : IClusterMessage;
 
 /// <summary>A member's report that the registry has accepted its last registration.</summary>

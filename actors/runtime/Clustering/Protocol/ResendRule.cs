@@ -6,10 +6,7 @@ public sealed record ResendRule
     private ResendRule() { }
 
     /// <summary>The rule of a request that the registry can simply decide again.</summary>
-    public static ResendRule Idempotent { get; } = new() { IsIdempotent = true };
-
-    /// <summary>Whether a second attempt is safe even if the registry does not recognise it.</summary>
-    public bool IsIdempotent { get; init; }
+    public static ResendRule Idempotent { get; } = new();
 
     /// <summary>Whether to retry while the registry recovers, and after any number of interruptions.</summary>
     public bool IsUrgent { get; init; }

@@ -30,9 +30,6 @@ internal sealed class Roster
 
     public bool HasAgents => Peers.Length > Members.Length;
 
-    /// <summary>Whether every host among the members knows about agents.</summary>
-    public bool AllMembersRelay => Members.All(m => m.Host is null || m.Supports(Capability.Relaying));
-
     /// <summary>
     /// The peer that represents each reachable host. If several share an ID (a copied data directory, or a stale member
     /// at a previous address), all hosts pick the oldest.

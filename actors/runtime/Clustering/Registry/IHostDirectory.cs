@@ -1,4 +1,5 @@
 using IpvlanActors.Client.Security;
+using IpvlanActors.Runtime.Clustering.Protocol;
 
 namespace IpvlanActors.Runtime.Clustering.Registry;
 
@@ -17,8 +18,8 @@ public interface IHostDirectory
     /// <summary>Returns whether the host is reachable and has not announced that it is stopping.</summary>
     bool IsRunning(HostId host) => Find(host) is not null;
 
-    /// <summary>Returns whether the host is reachable and its version lacks a capability.</summary>
-    bool Lacks(HostId host, Capability capability) => false;
+    /// <returns>The host's member or agent if it is reachable and its version is too old, or else null.</returns>
+    Peer? FindOutdated(HostId host) => null;
 
     /// <summary>Finds another cluster member that has the same host ID and takes precedence.</summary>
     /// <param name="claimant">The address of the host being checked.</param>

@@ -123,19 +123,13 @@ internal sealed class NetworkActor(NodeContext node, NetworkId network, IHostDir
     /// claim is decided.
     /// </summary>
     /// <returns>
-    /// A refusal if the holder could not be asked or the claim was cancelled. If the holder still uses the address, or
-    /// does not support a recall, deciding the claim reports that.
+    /// A refusal if the holder could not be asked or the claim was cancelled. If the holder still uses the address,
+    /// deciding the claim reports that.
     /// </returns>
     private async ActorTask<Refusal?> Recall(ClaimBlock claim)
     {
-        if (
-            RecallRules.FindHolder(claim, PendingState) is not { } holder
-            || hosts.Lacks(holder.Host, Capability.AddressRecall)
-        )
-        {
+        if (RecallRules.FindHolder(claim, PendingState) is not { } holder)
             return null;
-        }
-
         var waiting = new WaitingClaim(claim.Stamp.Host);
         _waitingClaims.Add(waiting);
         var refusal = await Transfer(claim, holder, waiting);

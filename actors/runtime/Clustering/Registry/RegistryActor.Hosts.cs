@@ -1,4 +1,5 @@
 using IpvlanActors.Client.Security;
+using IpvlanActors.Domain.Clustering;
 using IpvlanActors.Domain.Enrolment;
 using IpvlanActors.Runtime.Clustering.Protocol;
 
@@ -48,19 +49,12 @@ internal sealed partial class RegistryActor
             {
                 Machine = request.Machine,
                 InstanceId = request.InstanceId,
-                FollowsUpdates = request.FollowsUpdates,
-                CanVote = CanVote(host),
             },
             PersistCallback.OnSuccess(replyTo, () =>
                 OnRegistered(request, laterIncarnation, request.NeedsMerge || hasHistory, replyTo)
             )
         );
     }
-
-    /// <summary>A host can register before its roles are known here. Its next registration then records them.</summary>
-    private bool CanVote(HostId host) =>
-        host == node.Host
-        || (hosts.Find(host) is null ? PendingState.VotingHosts.Contains(host) : !hosts.Lacks(host, Capability.Voting));
 
     private Refusal? CheckCertificate(RegisterHostRequest request, Address address) =>
         hosts.GetCertificate(address) is not { } certificate ? null
@@ -70,14 +64,23 @@ internal sealed partial class RegistryActor
     private bool IsRetired(HostId host) =>
         PendingState.Tombstones.IsRetired(host) && !PendingState.Hosts.ContainsKey(host) && host != node.Host;
 
-    /// <summary>Current hosts replace a retired ID automatically, so the advice is for older versions.</summary>
     private RegistryRefused RefuseRetired(HostId host)
     {
         _rejectedHosts.Add(host);
         return Refuse(
             RefusalCodes.Fenced,
-            $"host {host} was removed from the cluster and cannot return under that ID. If this persists, upgrade "
-                + "ipvland on that host, or stop it, move its data directory away and add it to the cluster again."
+            $"host {host} was removed from the cluster and cannot return under that ID. If this persists, stop "
+                + "ipvland on that host, move its data directory away and add it to the cluster again."
+        );
+    }
+
+    /// <summary>Does not fence the host, so that its running containers keep their routes.</summary>
+    private RegistryRefused RefuseOutdated(Peer peer)
+    {
+        _rejectedHosts.Add(peer.Host!.Value);
+        return Refuse(
+            RefusalCodes.ConfigurationInvalid,
+            $"{HostVersions.DescribeOutdated(peer.Address.HostPort(), peer.Version)}. {HostVersions.Advice}"
         );
     }
 
@@ -142,7 +145,7 @@ internal sealed partial class RegistryActor
         }
         else
         {
-            // A recovery or an older version records no instance ID, so the host's own start count appears as taken.
+            // A recovery records no instance ID, so the host's own start count appears as taken.
             var mayBeSameProcess =
                 laterIncarnation == request.Incarnation && State.Instances.GetValueOrDefault(host).Current == default;
             if (laterIncarnation == 0 || mayBeSameProcess)
@@ -193,9 +196,8 @@ internal sealed partial class RegistryActor
             RefusalCodes.Fenced,
             $"address allocation is disabled on {request.Name}: its data directory was copied from the host at "
                 + $"{other.HostPort()}, so both have host ID {request.Stamp.Host}. A copy takes a new identity once it "
-                + "reaches that host; before version 1.1, give it a new directory with '--data'. If this host replaces "
-                + $"that machine, confirm with 'ipvlanctl cluster forget {request.Name}', which removes only the "
-                + "former address."
+                + "reaches that host. If this host replaces that machine, confirm with "
+                + $"'ipvlanctl cluster forget {request.Name}', which removes only the former address."
         );
 
     private void Forget(ForgetHostRequest request, IActorRef replyTo)

@@ -45,7 +45,7 @@ internal sealed partial class RegistryActor : IWithTimers
             : GetStaleReason(node.HostName, models.Catalogue.Current.Cluster, models.Catalogue.Current.Version);
         if (reason is null)
             return;
-        Decide(new RegisterHost(node.Now(), node.HostName) { FollowsUpdates = true, CanVote = true }, _ => { });
+        Decide(new RegisterHost(node.Now(), node.HostName), _ => { });
         Decide(
             new BeginRegistryRecovery(node.Now(), reason, Version),
             PersistCallback.OnSuccess(() => node.Writers.RecordedLoss.Update(recorded => loss ?? recorded))
@@ -89,7 +89,7 @@ internal sealed partial class RegistryActor : IWithTimers
         _partialReports.TryAdd(host, FeedReassembler.Empty);
         Timers.Cancel(host);
         if (hosts.Find(host) is { } member)
-            member.Tell(new HostReportRequest(_partialReports[host].Parts.Count) { IsDetailed = true }, Self);
+            member.Tell(new HostReportRequest(_partialReports[host].Parts.Count), Self);
         else if (lookups < MaxLookups)
             Timers.StartSingleTimer(host, new LookUpHost(host, lookups + 1), LookupInterval);
     }
@@ -277,8 +277,7 @@ internal sealed partial class RegistryActor : IWithTimers
         // Discard the state that hosts reported, unless it is still needed to resolve an ownership conflict.
         foreach (var (host, report) in _reports.Where(_ => !State.IsInRecovery).ToList())
         {
-            var isForeign = report.Supports(Capability.DetailedReports) && report.Catalogue.Cluster != State.Cluster;
-            if (isForeign || !IsInConflict(host))
+            if (report.Catalogue.Cluster != State.Cluster || !IsInConflict(host))
                 _reports.Remove(host);
         }
 

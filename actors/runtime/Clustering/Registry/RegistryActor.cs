@@ -102,6 +102,10 @@ internal sealed partial class RegistryActor(NodeContext node, IHostDirectory hos
             case IRegistryRequest request when IsRetired(request.Stamp.Host):
                 Sender.Tell(RefuseRetired(request.Stamp.Host));
                 break;
+            case IRegistryRequest request
+            and not LeaveClusterRequest when hosts.FindOutdated(request.Stamp.Host) is { } outdated:
+                Sender.Tell(RefuseOutdated(outdated));
+                break;
             case RegisterHostRequest register:
                 Register(register, Sender);
                 break;
@@ -222,8 +226,6 @@ internal sealed partial class RegistryActor(NodeContext node, IHostDirectory hos
             return;
         }
         _publishedVersion = Version;
-        if (node.ReadModels.VotingHosts.Current != State.VotingHosts)
-            node.Writers.VotingHosts.Current = State.VotingHosts;
         publisher.Tell(new PublishCatalogue(BuildCatalogue()));
     }
 

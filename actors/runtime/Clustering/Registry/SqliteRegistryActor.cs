@@ -27,11 +27,6 @@ internal sealed class SqliteRegistryActor(Supervised registry, IReplica replica,
         )
     );
 
-    private static readonly RegistryRefused Outdated = new(
-        new(RefusalCodes.ConfigurationInvalid, UpgradeAdvice.Voting)
-    );
-
-    private readonly ClusterRoster _roster = ClusterRoster.Get(Context.System);
     private readonly List<(IRegistryRequest Request, IActorRef ReplyTo)> _waiting = [];
 
     /// <summary>Each host's process, as of its last confirmed registration with the running registry.</summary>
@@ -93,22 +88,13 @@ internal sealed class SqliteRegistryActor(Supervised registry, IReplica replica,
 
     private void Handle(IRegistryRequest request, IActorRef replyTo)
     {
-        var roster = _roster.Current;
         if (Registry is not { } running)
         {
             if (_waiting.Count == 0)
                 Timers.StartSingleTimer(new GraceEnded(), new GraceEnded(), StartGracePeriod);
             _waiting.Add((request, replyTo));
         }
-        else if (replica.Tenure is { Election: 0 })
-        {
-            running.Tell(request, replyTo);
-        }
-        else if (roster.Primaries.GetValueOrDefault(request.Stamp.Host)?.Supports(Capability.Voting) == false)
-        {
-            replyTo.Tell(Outdated);
-        }
-        else if (IsRefresh(request))
+        else if (replica.Tenure is { Election: 0 } || IsRefresh(request))
         {
             running.Tell(request, replyTo);
         }

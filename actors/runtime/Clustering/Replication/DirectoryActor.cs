@@ -78,7 +78,7 @@ internal sealed class DirectoryActor(NodeContext node, Latest<Feed> ownFeed) : U
                     .PipeTo(Self, success: _ => Signal.Changed);
                 directory = ApplyCatalogue(ApplyOwnChanges(directory));
                 break;
-            case PeerEndpoints peer when !IsFromBeforeDowngrade(peer.Host, peer.Feed):
+            case PeerEndpoints peer:
                 directory = directory.With(peer.Host, peer.Feed);
                 break;
             case RetainHosts retain:
@@ -131,8 +131,6 @@ internal sealed class DirectoryActor(NodeContext node, Latest<Feed> ownFeed) : U
         var (previous, catalogue) = (_catalogue, _models.Catalogue.Current);
         _catalogue = catalogue;
         directory = DropDeparted(directory);
-        if (!ReferenceEquals(previous.Hosts, catalogue.Hosts))
-            directory = Drop(directory, host => IsFromBeforeDowngrade(host, directory.FindFeed(host)!));
         var aliases = catalogue.Tombstones.Aliases;
         if (ReferenceEquals(previous, catalogue) || (aliases.IsEmpty && previous.Tombstones.Aliases.IsEmpty))
             return directory;
@@ -157,15 +155,8 @@ internal sealed class DirectoryActor(NodeContext node, Latest<Feed> ownFeed) : U
             return directory;
         var gone = _departed.Except(_models.Catalogue.Current.Hosts.Keys).ToHashSet();
         _departed.ExceptWith(gone);
-        return Drop(directory, gone.Contains);
+        return directory.Hosts.Where(gone.Contains).Aggregate(directory, (rest, host) => rest.Without(host));
     }
-
-    private static EndpointDirectory Drop(EndpointDirectory directory, Func<HostId, bool> predicate) =>
-        directory.Hosts.Where(predicate).Aggregate(directory, (rest, host) => rest.Without(host));
-
-    /// <summary>A host that was rolled back to a version without the feed never replaces its last one.</summary>
-    private bool IsFromBeforeDowngrade(HostId host, Feed feed) =>
-        DirectoryListing.IsFromEarlierRun(host, feed, _models) && DirectoryListing.LacksFeed(host, _models);
 
     private void Audit(EndpointDirectory directory)
     {

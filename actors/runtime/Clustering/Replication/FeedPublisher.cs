@@ -24,7 +24,6 @@ internal sealed class FeedPublisher(
     /// <summary>The last update sent to each member, per feed.</summary>
     private readonly Dictionary<(FeedId Feed, Address To), FeedSendState> _sent = [];
     private readonly HashSet<FeedId> _changed = [];
-    private SortedMap<FeedId, Feed> _gossiped = SortedMap<FeedId, Feed>.Empty;
 
     /// <summary>Whether a changed digest is waiting to be gossiped.</summary>
     public bool HasPendingDigests => _changed.Count > 0;
@@ -104,22 +103,6 @@ internal sealed class FeedPublisher(
         foreach (var feed in _changed.Where(_feeds.ContainsKey))
             Gossip(feed, _feeds[feed]);
         _changed.Clear();
-    }
-
-    /// <summary>Gossips the digests of agents' feeds for members that cannot use a relay.</summary>
-    public void GossipForAgents()
-    {
-        if (members.Roster is not { IsSelfMember: true, HasAgents: true, AllMembersRelay: false })
-            return;
-        foreach (
-            var id in store
-                .Current.ChangedSince(_gossiped)
-                .Where(id => !id.IsEndpoints && store.Current.ContainsKey(id))
-        )
-        {
-            Gossip(id, store.Current[id]);
-        }
-        _gossiped = store.Current;
     }
 
     public void OnMemberRemoved(Address member)

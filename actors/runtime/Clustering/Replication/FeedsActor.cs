@@ -109,7 +109,6 @@ internal sealed class FeedsActor(
                 break;
             case Signal.Poll when _members.Roster.IsSelfMember:
                 _replicas.Poll();
-                _publisher.GossipForAgents();
                 break;
             case Signal.SendMore:
                 _outbox.SendNextBurst();

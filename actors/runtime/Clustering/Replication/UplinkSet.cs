@@ -148,8 +148,7 @@ internal sealed class UplinkSet(
             (l.IsResponsive, l.Peers.Count(p => p is { IsAgent: false, IsReachable: true }), l == _source)
         );
 
-    private bool IsRelay(Peer peer) =>
-        peer is { IsAgent: false, IsStaying: true } && peer.Id != self && peer.Supports(Capability.Relaying);
+    private bool IsRelay(Peer peer) => peer is { IsAgent: false, IsStaying: true } && peer.Id != self;
 
     /// <summary>
     /// Ranks by rendezvous hashing, which spreads agents evenly and moves few when the members change.

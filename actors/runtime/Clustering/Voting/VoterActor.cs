@@ -76,7 +76,7 @@ internal sealed class VoterActor(
                 replica.Receive(packet.Data).PipeTo(Sender, success: reply => new ReplicaPacket(reply));
                 break;
             case VoterQuestion question:
-                if (question.DismissedSeat != default && _state.AcceptsDismissal(node.Host))
+                if (question.DismissedSeat != default)
                     _ = replica.GiveUp(question.DismissedSeat);
                 var journaled = Host;
                 Follow(journaled, _state.OnAnnounced(journaled, question.Leadership));
@@ -131,7 +131,7 @@ internal sealed class VoterActor(
             registry.Tell(new RunRegistry(wanted));
         }
 
-        _conditions.Update(roster, isLeading: tenure is { Election: > 0 }, FindBlockingHosts(tenure));
+        _conditions.Update(roster, isLeading: tenure is { Election: > 0 });
         if (
             !_isBusy
             && _isAdmitted
@@ -211,16 +211,9 @@ internal sealed class VoterActor(
     /// </summary>
     private bool MayFound() =>
         !settings.KeepsOneVoter
-        && node.ReadModels.Catalogue.Current.Hosts is { Count: >= VoterPolicy.GroupSize } hosts
-        && _survey.FindOlderHosts(hosts.Keys).Count == 0
+        && node.ReadModels.Catalogue.Current.Hosts.Count >= VoterPolicy.GroupSize
         && node.ReadModels.Registration.Current is { Refusal: null } registration
         && !ReferenceEquals(registration, _staleRegistration);
-
-    /// <summary>Returns the hosts whose version keeps the registry that runs here from being replicated.</summary>
-    private List<HostId> FindBlockingHosts(Tenure? tenure) =>
-        _running is not null && tenure is { Election: 0 }
-            ? _survey.FindOlderHosts(node.ReadModels.Catalogue.Current.Hosts.Keys)
-            : [];
 
     private void Decide(Surveyed surveyed)
     {

@@ -15,8 +15,7 @@ internal sealed class VoterConditions(NodeContext node, bool keepsOneVoter)
     /// <summary>The leader's last failure to add a voter that the group needs, or null.</summary>
     public (HostId Host, string Cause)? AddFailure { get; set; }
 
-    /// <param name="older">The hosts whose version keeps the registry that runs here from being replicated.</param>
-    public void Update(Roster roster, bool isLeading, List<HostId> older)
+    public void Update(Roster roster, bool isLeading)
     {
         if (_excluded.Roster != roster)
             _excluded = (roster, VoterSurvey.FindExcluded(roster));
@@ -26,21 +25,13 @@ internal sealed class VoterConditions(NodeContext node, bool keepsOneVoter)
             Source,
             keepsOneVoter || hosts.Count < VoterPolicy.GroupSize
                 ? []
-                :
-                [
-                    .. Evaluate(
-                        hosts.Count,
-                        [.. _excluded.Hosts.Where(hosts.ContainsKey)],
-                        older.FindAll(h => !roster.Primaries.ContainsKey(h))
-                    ),
-                ]
+                : [.. Evaluate(hosts.Count, [.. _excluded.Hosts.Where(hosts.ContainsKey)])]
         );
     }
 
     public void Clear() => node.ReadModels.Reported.Set(Source, []);
 
-    /// <param name="absent">The absent hosts that may run an older version.</param>
-    private IEnumerable<HealthCondition> Evaluate(int hosts, List<HostId> excluded, List<HostId> absent)
+    private IEnumerable<HealthCondition> Evaluate(int hosts, List<HostId> excluded)
     {
         if (hosts - excluded.Count < VoterPolicy.GroupSize)
         {
@@ -49,14 +40,6 @@ internal sealed class VoterConditions(NodeContext node, bool keepsOneVoter)
                 $"the registry keeps one voter and cannot fail over: {hosts - excluded.Count} of {hosts} hosts may "
                     + $"vote, because ipvland.registry.may-vote is false on {Format(excluded)}",
                 "Let three hosts vote, or set ipvland.registry.voters = 1 on every host to accept this."
-            );
-        }
-        else if (absent.Count > 0)
-        {
-            yield return HealthCondition.Warning(
-                HealthCodes.TooFewVoters,
-                UpgradeAdvice.AbsentVoters(Format(absent)),
-                "Upgrade and start that host, or run 'ipvlanctl cluster forget HOST' if it is permanently gone."
             );
         }
         else if (AddFailure is var (host, cause))

@@ -27,9 +27,6 @@ internal sealed class VoterSurvey(NodeContext node, ActorSystem system, TimeSpan
     private readonly Dictionary<HostId, TimeSpan> _silentSince = [];
     private readonly Dictionary<HostId, TimeSpan> _passedOverUntil = [];
 
-    /// <summary>Whether each host's last seen version supports voting.</summary>
-    private readonly Dictionary<HostId, bool> _canVote = [];
-
     /// <summary>When each peer is next sent <see cref="_announced"/>. Never, once it has confirmed it.</summary>
     private readonly Dictionary<UniqueAddress, TimeSpan> _announceAt = [];
     private Leadership? _announced;
@@ -42,7 +39,7 @@ internal sealed class VoterSurvey(NodeContext node, ActorSystem system, TimeSpan
     private TimeSpan Now => node.Clock.GetElapsedTime(_start);
 
     private IEnumerable<Peer> Others =>
-        _roster.Current.Primaries.Values.Where(p => p.Host != node.Host && p.Supports(Capability.Voting));
+        _roster.Current.Primaries.Values.Where(p => p.Host != node.Host && !p.IsOutdated);
 
     /// <summary>
     /// Delivers a packet to a host's replica. Needs no membership, so voters can elect during a search.
@@ -78,18 +75,6 @@ internal sealed class VoterSurvey(NodeContext node, ActorSystem system, TimeSpan
     public void MakeDue() => _dueAt = Now;
 
     public void PassOver(HostId host) => _passedOverUntil[host] = Now + PassOverTime;
-
-    /// <summary>
-    /// Returns the hosts that may run 0.10 or older, which voters would lock out. An absent host is judged by its last
-    /// registration.
-    /// </summary>
-    public List<HostId> FindOlderHosts(IEnumerable<HostId> hosts)
-    {
-        foreach (var (host, peer) in _roster.Current.Primaries)
-            _canVote[host] = peer.Supports(Capability.Voting);
-        var recorded = node.ReadModels.VotingHosts.Current;
-        return [.. hosts.Where(h => !_canVote.GetValueOrDefault(h, recorded.Contains(h)))];
-    }
 
     /// <param name="seeksVoters">Whether this host chooses the voters, so that it may need agents.</param>
     /// <returns>Each member's answer, or null for one that did not answer.</returns>
@@ -179,7 +164,7 @@ internal sealed class VoterSurvey(NodeContext node, ActorSystem system, TimeSpan
         _lastPolicy is { } policy
         && !policy.Excluded.Contains(agent.Host!.Value)
         && Now >= _passedOverUntil.GetValueOrDefault(agent.Host.Value)
-        && policy.MayNeed(agent.Supports(Capability.RegistryCompaction) ? GetRack(agent) : null);
+        && policy.MayNeed(GetRack(agent));
 
     private static Rack? GetRack(Peer peer) =>
         Rack.Create(MemberRoles.GetRack(peer), GetIp(peer.Address) is { } ip ? Prefix.Single(ip) : null);

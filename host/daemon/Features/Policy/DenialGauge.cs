@@ -33,7 +33,7 @@ internal sealed class DenialGauge(NodeContext node)
     private async Task RefreshDenials()
     {
         _refreshed = node.Clock.GetTimestamp();
-        var reply = await node.Queries.Ask(node.Host, new DenialsQuery { IsDetailed = true }, QueryTimeout);
+        var reply = await node.Queries.Ask(node.Host, new DenialsQuery(), QueryTimeout);
         _denials = reply.Refusal is null ? reply.Value : null;
     }
 }

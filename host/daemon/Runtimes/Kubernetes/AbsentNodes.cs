@@ -14,9 +14,6 @@ internal sealed record DaemonPresence(string Self)
 
     /// <summary>The names of the registered hosts that this host cannot reach.</summary>
     public ImmutableHashSet<string> Unreachable { get; init; } = [];
-
-    /// <summary>The reachable hosts for which this one removes the taint, because their version does not.</summary>
-    public ImmutableHashSet<string> Older { get; init; } = [];
 }
 
 /// <summary>
@@ -34,8 +31,6 @@ internal sealed class AbsentNodes(KubernetesApi api, TimeProvider clock, ILoggin
     /// <summary>The Nodes that this host has tainted, or has tried to.</summary>
     private readonly HashSet<string> _tainted = [];
 
-    /// <summary>The older hosts whose taint has been removed since they became reachable.</summary>
-    private readonly HashSet<string> _released = [];
     private long? _selfCheckedAt;
 
     public async Task Update(DaemonPresence presence, CancellationToken stop)
@@ -44,7 +39,6 @@ internal sealed class AbsentNodes(KubernetesApi api, TimeProvider clock, ILoggin
             _absent.Remove(name);
         foreach (var name in presence.Unreachable)
             _absent.TryAdd(name, clock.GetTimestamp());
-        _released.IntersectWith(presence.Older);
 
         // The host that set the taint may be gone, or may not reach this one.
         if (presence.IsReady && (_selfCheckedAt is not { } time || clock.GetElapsedTime(time) >= 2 * CheckInterval))
@@ -53,11 +47,8 @@ internal sealed class AbsentNodes(KubernetesApi api, TimeProvider clock, ILoggin
             _selfCheckedAt = clock.GetTimestamp();
         }
 
-        foreach (var name in _tainted.Except(presence.Unreachable).Union(presence.Older.Except(_released)).ToList())
-        {
+        foreach (var name in _tainted.Except(presence.Unreachable).ToList())
             await Release(name, stop);
-            _released.Add(name);
-        }
 
         var due = _absent.Where(a => presence.IsResponsible && clock.GetElapsedTime(a.Value) >= CheckInterval);
         foreach (var (name, _) in due.ToList())

@@ -94,12 +94,6 @@ internal sealed class NodeReadiness(EnrolmentService enrolment, KubernetesApi ap
         {
             IsResponsible = cluster.IsRegistryHere || cluster.Registry is null,
             Unreachable = [.. names[true].Except(names[false]).Where(name => name != presence.Self)],
-            Older =
-            [
-                .. cluster
-                    .Members.Where(m => m.Reachable && m.Lacks(Capability.NodeTaints) && cluster.IsRegistryHere)
-                    .Select(m => catalogue.HostName(m.Host!.Value)),
-            ],
         };
     }
 

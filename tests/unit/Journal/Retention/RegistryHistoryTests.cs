@@ -139,42 +139,6 @@ public sealed class RegistryHistoryTests
         Assert.Null(view.GetStreams(RegistryStreams.All).LoadSnapshot(Registry));
     }
 
-    /// <param name="members">The connected peers. A host followed by o runs version 1.0.</param>
-    [Theory]
-    [InlineData("1", "", "", true)]
-    [InlineData("12", "", "", false)]
-    [InlineData("12", "", "2", true)]
-    [InlineData("1234", "123", "2 3", true)]
-    [InlineData("1234", "123", "2 4", false)]
-    [InlineData("1234", "123", "2 3 4o", false)]
-    public void Registry_is_compacted_only_if_no_peer_may_need_its_events(
-        string hosts,
-        string voters,
-        string members,
-        bool expected
-    )
-    {
-        var cluster = ClusterMemory.Empty with
-        {
-            Members = [.. hosts.Select(h => new KnownMember(GetHost(h), $"h{h}", ""))],
-            Voters = [.. voters.Select(GetHost)],
-        };
-        var host = HostDecider.Evolve(
-            HostDecider.Evolve(HostDecider.Initial, new HostBorn(At, GetHost('1'))),
-            new ClusterRemembered(At, cluster)
-        );
-        var connected = members
-            .Split(' ', StringSplitOptions.RemoveEmptyEntries)
-            .Select(m => new ClusterMember(GetHost(m[0]), m, "Up", true, false, false)
-            {
-                Capabilities = m.EndsWith('o') ? Capability.Voting : Capability.RegistryCompaction,
-            });
-
-        Assert.Equal(expected, JournalRetention.CanPeersReadBaselines(host, [.. connected]));
-
-        static HostId GetHost(char digit) => new(new(digit, 0, 0, new byte[8]));
-    }
-
     /// <summary>Returns five events for each network that is created, used and removed.</summary>
     internal static IEnumerable<(string Id, object Event)> CreateCycles(int first, int count)
     {

@@ -54,33 +54,21 @@ internal static class FeedMapping
         );
     }
 
-    public static Wire.FeedRequest ToProto(FeedRequest m)
-    {
-        var (incarnation, version) = (CheckIncarnation(m.Have.Incarnation), CheckCounter(m.Have.Version, "version"));
-        var proto = new Wire.FeedRequest
+    public static Wire.FeedRequest ToProto(FeedRequest m) =>
+        new()
         {
             Feed = CheckName(m.Feed.Name),
-            Incarnation = incarnation,
-            Version = version,
+            Incarnation = CheckIncarnation(m.Have.Incarnation),
+            Version = CheckCounter(m.Have.Version, "version"),
+            SeenIncarnation = CheckIncarnation(m.Seen.Incarnation),
+            SeenVersion = CheckCounter(m.Seen.Version, "version"),
         };
-        if (m.Seen is { } seen)
-        {
-            (proto.SeenIncarnation, proto.SeenVersion) = (
-                CheckIncarnation(seen.Incarnation),
-                CheckCounter(seen.Version, "version")
-            );
-        }
-
-        return proto;
-    }
 
     public static FeedRequest ToDomain(Wire.FeedRequest p) =>
         new(
             new(CheckName(p.Feed)),
             new(CheckIncarnation(p.Incarnation), CheckCounter(p.Version, "version")),
-            p is { HasSeenIncarnation: true, HasSeenVersion: true }
-                ? new(CheckIncarnation(p.SeenIncarnation), CheckCounter(p.SeenVersion, "version"))
-                : null
+            new(CheckIncarnation(p.SeenIncarnation), CheckCounter(p.SeenVersion, "version"))
         );
 
     public static Wire.FeedDigest ToProto(GossipedDigest m) => ToProto(m.Digest);

@@ -34,9 +34,9 @@ internal static class PolicyMapping
     public static ChangePolicyRequest ToDomain(Wire.ChangePolicyRequest p) =>
         new(new ChangePolicy(p.Stamp.ToDomain(), [.. p.Add], [.. p.Remove], p.Prune));
 
-    public static Wire.DenialsQuery ToProto(DenialsQuery m) => new() { Detailed = m.IsDetailed };
+    public static Wire.DenialsQuery ToProto(DenialsQuery _) => new() { Detailed = true };
 
-    public static DenialsQuery ToDomain(Wire.DenialsQuery p) => new() { IsDetailed = p.Detailed };
+    public static DenialsQuery ToDomain(Wire.DenialsQuery _) => new();
 
     public static Wire.DenialsReply ToProto(DenialsReply m) =>
         new() { Denials = { m.Denials.Select(ToProto) }, HasMore = m.HasMore };

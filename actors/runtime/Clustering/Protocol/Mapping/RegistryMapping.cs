@@ -18,7 +18,7 @@ internal static class RegistryMapping
             Machine = m.Machine,
             Cluster = m.Cluster.ToBytes(),
             NeedsMerge = m.NeedsMerge,
-            FollowsUpdates = m.FollowsUpdates,
+            FollowsUpdates = true,
         };
 
     public static RegisterHostRequest ToDomain(Wire.RegisterHostRequest p) =>
@@ -34,7 +34,6 @@ internal static class RegistryMapping
             Machine = p.Machine,
             Cluster = p.Cluster.ToGuid(),
             NeedsMerge = p.NeedsMerge,
-            FollowsUpdates = p.FollowsUpdates,
         };
 
     public static Wire.CreateNetworkRequest ToProto(CreateNetworkRequest m) =>

@@ -68,14 +68,13 @@ internal static class StateMapping
         new()
         {
             Part = checked((uint)m.Part),
-            Detailed = m.IsDetailed,
+            Detailed = true,
             MergingHost = m.MergingHost?.ToBytes() ?? ByteString.Empty,
         };
 
     public static HostReportRequest ToDomain(Wire.HostReportRequest p) =>
         new(p.Part <= int.MaxValue ? (int)p.Part : throw new SerializationException($"invalid part number {p.Part}"))
         {
-            IsDetailed = p.Detailed,
             MergingHost = p.MergingHost.IsEmpty ? null : p.MergingHost.ToHostId(),
         };
 
