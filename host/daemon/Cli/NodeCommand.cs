@@ -67,7 +67,7 @@ public static class NodeCommand
         }
         catch (Exception e)
         {
-            var message = $"{GetErrorMessage(e)} {HealthChecks.DescribeFullDisk(settings?.Data)}".TrimEnd();
+            var message = $"{GetErrorMessage(e)} {DiskChecks.DescribeFullDisk(settings?.Data)}".TrimEnd();
             Stderr.Fail($"cannot start: {message}");
             await NetworkCondition.ReportFailedStart(message, cancellationToken);
             return 1;
@@ -129,7 +129,7 @@ public static class NodeCommand
         Systemd.NotifyReady();
         reloads.Start(daemon.Reload);
         jobs.Start(StartReserve.CreateJob(settings.Data));
-        new HealthMonitor(daemon, Doctor.ProbeKernel).Start(jobs);
+        new HealthMonitor(daemon, KernelChecks.Probe).Start(jobs);
         if (settings.JournalKeep is { } keep)
             jobs.Start(daemon.Retention.CreateJob(keep));
         new EnrolmentMonitor(daemon.Enrolment).Start(jobs);

@@ -35,6 +35,9 @@ internal abstract class Feature
         new MacvlanFeature(),
     ];
 
+    /// <summary>The feature's rows in <see cref="HealthChecks.All"/>.</summary>
+    public virtual IEnumerable<HealthCheck> Checks => [];
+
     /// <summary>Returns its reconciler step, conditions and actor. Runs before the actors start.</summary>
     public virtual NodeFeature Load(NodeContext node, DaemonSettings settings, NodeParts parts) => new();
 
@@ -43,12 +46,6 @@ internal abstract class Feature
 
     /// <summary>Starts the jobs that stop before the node does.</summary>
     public virtual void StartJobs(DaemonContext daemon, JobRunner jobs) { }
-
-    /// <summary>Checks the machine's settings: periodically, and for <c>doctor</c> even without a daemon.</summary>
-    public virtual IEnumerable<HealthCondition> CheckMachine(MachineFiles files, HostView view) => [];
-
-    /// <summary>Runs the checks that only <c>doctor</c> needs.</summary>
-    public virtual IEnumerable<HealthCondition> Diagnose(IContainerModels models, ObservedKernel kernel) => [];
 
     public virtual void AddMetrics(Meter meter, NodeContext node) { }
 }

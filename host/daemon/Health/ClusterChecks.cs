@@ -29,7 +29,6 @@ internal static class ClusterChecks
         else if (!IPAddress.IsLoopback(settings.Bind))
         {
             yield return CheckResult.Warning(
-                "tls",
                 $"anyone who can reach {settings.Bind}:{settings.Port} can join the cluster",
                 "Create certificates with 'ipvland certs', set ipvland.security.tls on every host, and remove "
                     + "insecure-remoting."
@@ -56,15 +55,12 @@ internal static class ClusterChecks
                 .Where(t => t.Why is not null)
                 .Select(t =>
                     CheckResult.Warning(
-                        "seeds",
                         $"seed {t.Seed} is unreachable: {t.Why}",
                         "Start ipvland on that host, or allow its TCP port in the firewall. If it is gone, forget it "
                             + "with 'ipvlanctl cluster forget HOST', and update ipvland.cluster.seeds if it is set."
                     )
                 ),
-            .. results
-                .Where(t => t.Why is null)
-                .Select(t => CheckResult.Passed("seeds", $"seed {t.Seed} is reachable")),
+            .. results.Where(t => t.Why is null).Select(t => CheckResult.Passed($"seed {t.Seed} is reachable")),
         ];
     }
 
@@ -78,13 +74,12 @@ internal static class ClusterChecks
             ?
             [
                 CheckResult.Error(
-                    "database",
                     $"the registry database ({journal.Name}) is unavailable from this host: {reason}",
                     "Restore access to the database, or correct ipvland.registry.connection-string. Running containers "
                         + "are not affected."
                 ),
             ]
-            : [CheckResult.Passed("database", $"{journal.Name} is reachable")];
+            : [CheckResult.Passed($"{journal.Name} is reachable")];
     }
 
     public static IEnumerable<HealthCondition> CheckHostNames(IClusterModels models)
@@ -100,7 +95,6 @@ internal static class ClusterChecks
                 .Select(h => h.Key.ToString())
                 .ToList();
             yield return CheckResult.Warning(
-                "names",
                 text,
                 unreachable.Count == 0
                     ? "Set a unique ipvland.host.name on each host."
@@ -132,14 +126,12 @@ internal static class ClusterChecks
             + $"of {name}, where the registry runs";
         yield return offset.Exceeds(MaxClockSkew)
             ? CheckResult.Warning(
-                "clock",
                 $"this host's clock is {skew}. A certificate may be valid on only one of the two hosts, and their log "
                     + "timestamps cannot be compared",
                 "Enable NTP on both hosts. 'timedatectl' shows whether a clock is synchronized. It is safe to correct "
                     + "the clock while ipvland runs."
             )
             : CheckResult.Passed(
-                "clock",
                 $"this host's clock is within {FormatDuration(offset.Ahead.Duration() + (offset.RoundTrip / 2))} of "
                     + $"{name}'s"
             );
@@ -189,24 +181,18 @@ internal static class ClusterChecks
             if (remaining < ExpiryWarningPeriod)
             {
                 return CheckResult.Warning(
-                    "tls",
                     text,
                     advice ?? "Renew it with 'ipvland certs --renew', copy it to this host, and run 'ipvlanctl reload'."
                 );
             }
 
             return (File.GetUnixFileMode(files.Key) & GroupOrOtherAccess) != 0
-                ? CheckResult.Warning(
-                    "tls",
-                    $"{files.Key} is accessible to other users",
-                    $"Run 'chmod 600 {files.Key}'."
-                )
-                : CheckResult.Passed("tls", text);
+                ? CheckResult.Warning($"{files.Key} is accessible to other users", $"Run 'chmod 600 {files.Key}'.")
+                : CheckResult.Passed(text);
         }
         catch (CredentialsException e)
         {
             return CheckResult.Error(
-                "tls",
                 e.Message,
                 advice
                     ?? "Renew the TLS files and run 'ipvlanctl reload'. Otherwise this host cannot reconnect to the "

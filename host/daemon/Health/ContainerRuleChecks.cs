@@ -9,8 +9,6 @@ namespace IpvlanActors.Daemon.Health;
 /// </summary>
 internal static class ContainerRuleChecks
 {
-    private const string Check = "container-rules";
-
     /// <summary>The programs that discard a datagram unless they know the interface in its IP_PKTINFO.</summary>
     private static readonly string[] StrictServers = ["dnsmasq", "pihole-FTL"];
 
@@ -52,7 +50,6 @@ internal static class ContainerRuleChecks
             {
                 findings.Add(
                     CheckResult.Warning(
-                        Check,
                         $"{owner} has netfilter rules ({string.Join(", ", chains)}), but traffic from other machines "
                             + $"bypasses them, {cause}",
                         $"{fix}, or move the rules to the host's input chain."
@@ -64,7 +61,6 @@ internal static class ContainerRuleChecks
             {
                 findings.Add(
                     CheckResult.Warning(
-                        Check,
                         $"{owner} filters its output ({string.Join(", ", filters)}), as a VPN kill switch does. Those "
                             + $"rules take its replies to other machines for new connections, {cause}",
                         $"{fix}."
@@ -79,7 +75,6 @@ internal static class ContainerRuleChecks
             {
                 findings.Add(
                     CheckResult.Warning(
-                        Check,
                         $"{owner} runs {server}, which by default ignores UDP queries from other machines, {cause}",
                         $"{fix}."
                     )
@@ -88,7 +83,7 @@ internal static class ContainerRuleChecks
         }
         catch (IOException e)
         {
-            findings.Add(CheckResult.Passed(Check, $"not checked for {owner}: {e.Message}"));
+            findings.Add(CheckResult.Passed($"not checked for {owner}: {e.Message}"));
         }
 
         return findings;

@@ -1,9 +1,10 @@
 using IpvlanActors.Daemon.Http;
+using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Daemon.Health;
 
-/// <summary>Reports a slow or hung disk from the timing of the journal's commits.</summary>
+/// <summary>Reports a full disk, and a slow or hung one from the timing of the journal's commits.</summary>
 internal static class DiskChecks
 {
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
@@ -28,7 +29,8 @@ internal static class DiskChecks
     }
 
     /// <summary>Tests the disk now. Waits only briefly, so that <c>doctor</c> responds while the disk hangs.</summary>
-    public static async Task Test(DaemonContext daemon)
+    /// <returns>Nothing, because it reports the conditions itself.</returns>
+    public static async Task<IEnumerable<HealthCondition>> Test(DaemonContext daemon)
     {
         using var journal = SqliteDatabase.Open(daemon.Settings.JournalPath);
         var disk = journal.Disk;
@@ -40,7 +42,23 @@ internal static class DiskChecks
         }
 
         Refresh(daemon.Node.Context.ReadModels, disk, journal.Path);
+        return [];
     }
+
+    public static IEnumerable<HealthCondition> CheckSpace(string data)
+    {
+        var drive = new DriveInfo(data);
+        return MachineChecks
+            .CheckDisk(data, drive.AvailableFreeSpace, Inodes.CountFree(data))
+            .Concat(CheckFull(data, drive.AvailableFreeSpace, drive.TotalFreeSpace));
+    }
+
+    /// <summary>On a full disk, SQLite may report only an I/O error or a file that it cannot open.</summary>
+    /// <returns>Sentences to add to such an error, or null if the disk has space.</returns>
+    public static string? DescribeFullDisk(string? data) =>
+        Directory.Exists(data) && CheckSpace(data).FirstOrDefault(c => c.IsError) is { } full
+            ? $"{full.Text}. {full.Advice}"
+            : null;
 
     /// <summary>Returns the disk's condition, or null if it is normal.</summary>
     internal static HealthCondition? Evaluate(string path, bool isHung, TimeSpan latency, bool wasSlow) =>

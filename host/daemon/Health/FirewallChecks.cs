@@ -33,7 +33,7 @@ internal static class FirewallChecks
         if (networks.Count == 0)
             return [];
         if (await listRuleset() is not { } json || TryParse(json) is not { } ruleset)
-            return [CheckResult.Passed(Check, "not checked: 'nft --json list ruleset' is not installed or failed")];
+            return [CheckResult.Passed("not checked: 'nft --json list ruleset' is not installed or failed")];
         machine ??= new("/");
         var findings = networks
             .SelectMany(n =>
@@ -52,7 +52,7 @@ internal static class FirewallChecks
         var kind = networks.Exists(n => n.Spec!.Mode == IpvlanMode.L3S) ? "L3S" : "NAT";
         return findings.Count > 0
             ? findings
-            : [CheckResult.Passed(Check, $"no nftables chain drops connections to {kind} networks by default")];
+            : [CheckResult.Passed($"no nftables chain drops connections to {kind} networks by default")];
     }
 
     /// <summary>
@@ -108,7 +108,6 @@ internal static class FirewallChecks
         )
         // Accepting a NAT network's whole subnet would also open its unpublished ports.
         select CheckResult.Warning(
-            Check,
             $"the host's firewall ({drop.Chain}) also applies to {(onlyPublished ? "NAT" : "L3S")} network "
                 + $"{network.Name}. It drops connections from other machines to "
                 + $"{(onlyPublished ? "published ports in " : "")}{subnet.Prefix} by default",
@@ -126,7 +125,6 @@ internal static class FirewallChecks
         from drop in ruleset.FindDroppingChains(subnet.Prefix, parent, traffic: Traffic.BetweenHosts)
         where drop.Hook == "input"
         select CheckResult.Warning(
-            Check,
             $"the host's firewall ({drop.Chain}) drops connections to {subnet.Prefix} from the containers of NAT "
                 + $"network {network.Name} on other hosts",
             $"To allow them, {FirewallAdvice.Format(ruleset, drop, subnet.Prefix, Traffic.BetweenHosts)}."
@@ -146,7 +144,6 @@ internal static class FirewallChecks
         where uplink is not null && (network.HasHairpin || uplink != parent)
         from drop in ruleset.FindDroppingChains(subnet.Prefix, uplink.Value, isForwarded: true, Traffic.Published)
         select CheckResult.Warning(
-            Check,
             $"the host's firewall ({drop.Chain}) drops traffic from {uplink} to {subnet.Prefix} in NAT network "
                 + $"{network.Name}. The host must forward it, because "
                 + (network.HasHairpin ? "the network uses L3 mode" : $"the parent is {parent}"),
@@ -163,7 +160,6 @@ internal static class FirewallChecks
         where network.HasFullNat
         from drop in ruleset.FindDroppingChains(subnet.Prefix, parent, traffic: Traffic.Outbound)
         select CheckResult.Warning(
-            Check,
             $"the host's firewall ({drop.Chain}) drops connections from the containers of NAT network {network.Name} "
                 + "by default, including those to each other",
             $"To allow them, {FirewallAdvice.Format(ruleset, drop, subnet.Prefix, Traffic.Outbound)}."

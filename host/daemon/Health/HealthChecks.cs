@@ -1,201 +1,126 @@
 using IpvlanActors.Daemon.Features;
-using IpvlanActors.Daemon.Http;
-using IpvlanActors.Daemon.Machine;
 using IpvlanActors.Daemon.Runtimes.Docker;
 using IpvlanActors.Daemon.Runtimes.Kubernetes;
 using IpvlanActors.Daemon.Runtimes.Podman;
+using IpvlanActors.Domain.Nat;
+using static IpvlanActors.Daemon.Health.Runs;
 
 namespace IpvlanActors.Daemon.Health;
 
-/// <summary>Runs the checks of the machine and records their warnings and errors as health conditions.</summary>
+/// <summary>Declares the health checks of <c>status</c>, the monitor and both forms of <c>doctor</c>.</summary>
 internal static class HealthChecks
 {
-    private static readonly MachineFiles Files = new("/");
+    /// <summary>The group of the checks of the machine's settings.</summary>
+    public const string Machine = "machine";
 
-    /// <returns>All results, including the checks that passed.</returns>
-    public static IReadOnlyList<HealthCondition> RefreshDisk(DaemonContext daemon) =>
-        Record(daemon.Node.Context.ReadModels, HealthCodes.Disk, () => CheckDisk(daemon.Settings.Data));
+    private const string Firewall = FirewallChecks.Check;
 
-    /// <inheritdoc cref="RefreshDisk"/>
-    public static IReadOnlyList<HealthCondition> RefreshMachine(DaemonContext daemon)
-    {
-        var models = daemon.Node.Context.ReadModels;
-        return
-        [
-            .. Record(models, "machine", () =>
-                CheckMachine(daemon.Settings, models.View.Current, models.Catalogue.Current.Policy)
-            ),
-            .. Record(models, "links", () => CheckWorkingParents(models)),
-            .. Record(models, "members", () =>
-                [.. ClusterChecks.CheckHostNames(models), .. ClusterChecks.CheckClockSkew(models)]
-            ),
-        ];
-    }
+    /// <summary>The checks, in the order in which <c>doctor</c> lists their findings.</summary>
+    public static ImmutableArray<HealthCheck> All { get; } =
+    [
+        new("journal", Offline, c => c.JournalProblems.Concat(CheckJournalSize(c))),
+        new("kernel", Both, CheckLinkTypes),
+        new("kernel", Offline, async c => KernelChecks.CheckPacketSocket(await c.Features), HealthCodes.Kernel),
+        new("disk", Both, CheckDiskSpace, HealthCodes.Disk),
+        new("disk", InDoctor, c => DiskChecks.Test(c.Daemon)),
+        new("journal", InDoctor, CheckJournalSize),
+        new("podman", InDoctor, c => PodmanChecks.CheckIsolation(c.View, Environment.MachineName)),
+        new("neighbours", Both, c => MachineChecks.CheckNeighbourTables(c.Files), Machine),
+        new("kernel-version", Both, c => MachineChecks.CheckKernelVersion(c.Files), Machine),
+        new("ipv6-routes", Both, c => MachineChecks.CheckIpv6RouteLimit(c.Files), Machine),
+        new("journal", Both, c => MachineChecks.CheckFileSystem(c.Files, c.Settings.Data), Machine),
+        new("systemd-networkd", Both, c => MachineChecks.CheckNetworkd(c.Files), Machine),
+        new("NetworkManager", Both, c => MachineChecks.CheckNetworkManager(c.Files), Machine),
+        new("clock", Both, c => MachineChecks.CheckClock(c.Files), Machine),
+        new("cloud", Both, c => MachineChecks.CheckCloud(c.Files, c.View), Machine),
+        new("rp_filter", Both, c => MachineChecks.CheckReversePathFilter(c.Files, c.View), Machine),
+        new(Firewall, Both, c => SavedFirewallChecks.Check(c.Files), Machine),
+        .. OfFeatures(c => c is { Group: Machine, After: null }),
+        new("podman", Both, CheckPodman, Machine),
+        new("docker", Both, c => DockerChecks.CheckPublishedPorts(c.View), Machine),
+        new("docker", Both, c => DockerChecks.CheckMacAddresses(c.View), Machine),
+        new("kubernetes", Both, CheckKubernetes, Machine),
+        new("tls", Both, c => ClusterChecks.CheckListeners(c.Settings, DateTime.Now), Machine),
+        new("parent", InDoctor, c => LinkChecks.CheckWorkingParents(c.Models, c.Files), "links"),
+        new("names", InDoctor, c => ClusterChecks.CheckHostNames(c.Models), "members"),
+        new("clock", InDoctor, c => ClusterChecks.CheckClockSkew(c.Models), "members"),
+        new("parent", Both, c => LinkChecks.Check(c.View, c.Kernel, c.Files, KernelChecks.FindObstacles)),
+        new("local-mtu", InDoctor, c => NeighbourMtuChecks.Run(c.View, c.Kernel)),
+        new("docker", InDoctor, c => DockerChecks.CheckNamesakes(c.Models)),
+        new(Firewall, Offline, async c => await FirewallChecks.Run(c.View, FirewallChecks.ListRuleset)),
+        new("seeds", Both, async c => await ClusterChecks.CheckSeeds(c.Settings.Seeds)),
+        new("database", Both, CheckDatabase, HealthCodes.Database),
+        new("path-mtu", InDoctor, async c => await PathChecks.Run(PathChecks.GetTargets(c.Models))),
+        new("tunnel", InDoctor, async c => await TunnelChecks.Run(c.Settings.Fabric, c.Models)),
+        .. OfFeatures(c => c is { Group: not Machine, After: null }),
+        new("return-route", InDoctor, async c => await ReturnRouteChecks.Run(c.Daemon.Node.Context, c.Files)),
+        new("gateway", InDoctor, c => KernelChecks.CheckGateways(c.View)),
+        new("source-check", InDoctor, async c => await SourceAddressChecks.Run(c.Daemon.Node.Context)),
+        new(Firewall, InDoctor, CheckFirewall),
+        new(Firewall, None, CheckForwardedNat, Firewall),
+        .. OfFeatures(c => c.After is not null),
+        new("container-rules", InDoctor, async c => await ContainerRuleChecks.Run(c.View)),
+        new("conntrack", InDoctor, async c => await TrackingChecks.Run(c.View)),
+        new("config", Offline, c => c.Settings.Mistakes.Select(m => m.ToCondition())),
+    ];
 
-    /// <inheritdoc cref="RefreshDisk"/>
-    public static Task<IReadOnlyList<HealthCondition>> RefreshDatabase(DaemonContext daemon) =>
-        RecordAsync(daemon.Node.Context.ReadModels, HealthCodes.Database, async () =>
-        {
-            var results = await ClusterChecks.CheckDatabase(daemon.Settings);
-            daemon.DatabaseUnreachableSince = results.Any(r => r.IsError)
-                ? daemon.DatabaseUnreachableSince ?? DateTimeOffset.UtcNow
-                : null;
-            return results;
-        });
+    /// <summary>Runs the checks of the selected groups, which updates their health conditions.</summary>
+    public static Task Refresh(CheckContext context, Func<string, bool> isDue) =>
+        CheckRunner.Run([.. All.Where(c => c.Group is { } group && isDue(group))], context);
 
-    public static Task RefreshFirewall(IRouteModels models) =>
-        RecordAsync(models, FirewallChecks.Check, () =>
-            FirewallChecks.RunForForwardedNat(models.View.Current, FirewallChecks.ListRuleset, Files)
+    public static string? DescribeFullDisk(string? data) => DiskChecks.DescribeFullDisk(data);
+
+    private static IEnumerable<HealthCheck> OfFeatures(Func<HealthCheck, bool> predicate) =>
+        Feature.All.SelectMany(f => f.Checks).Where(predicate);
+
+    /// <summary>A running daemon lists the missing features among its conditions.</summary>
+    private static async Task<IEnumerable<HealthCondition>> CheckLinkTypes(CheckContext c) =>
+        await c.Features is var features && (c.IsOffline || KernelChecks.IsSufficient(features, c.View))
+            ? KernelChecks.CheckLinkTypes(features, c.View)
+            : [];
+
+    /// <summary>The data directory does not exist before the daemon's first start.</summary>
+    private static IEnumerable<HealthCondition> CheckDiskSpace(CheckContext c) =>
+        c.IsOffline && !Directory.Exists(c.Settings.Data) ? [] : DiskChecks.CheckSpace(c.Settings.Data);
+
+    private static IEnumerable<HealthCondition> CheckJournalSize(CheckContext c) =>
+        JournalChecks.CheckSize(c.Settings.JournalPath, c.Settings.JournalKeep);
+
+    private static IEnumerable<HealthCondition> CheckPodman(CheckContext c) =>
+        PodmanChecks.Check(
+            c.Files,
+            c.View,
+            Environment.MachineName,
+            c.IsOffline ? null : c.Models.Catalogue.Current.Policy
         );
 
-    /// <summary>Probes the kernel's features. Returns true if none is missing.</summary>
-    public static async Task<bool> RefreshKernel(DaemonContext daemon, Func<KernelFeatures> probe)
-    {
-        var models = daemon.Node.Context.ReadModels;
-        await RecordAsync(models, HealthCodes.Kernel, async () =>
-        {
-            var features = daemon.Node.Context.Writers.Features.Current = await Task.Run(probe);
-            return [.. CheckPacketSocket(features)];
-        });
-        return HasKernelSupport(models);
-    }
-
-    public static bool HasKernelSupport(ReadModels models) =>
-        models.Reported.Get(HealthCodes.Kernel).IsEmpty && !NodeHealth.CheckKernel(models).Any();
-
-    public static IEnumerable<HealthCondition> CheckPacketSocket(KernelFeatures features)
-    {
-        if (features.PacketSocketFailure is not { } cause)
-            yield break;
-        yield return HealthCondition.Error(
-            HealthCodes.AddressProbeFailed,
-            $"the address probe cannot run ({cause}), so this host cannot take over blocks from other hosts "
-                + "or check addresses on the LAN",
-            "Grant ipvland CAP_NET_RAW, add AF_PACKET to RestrictAddressFamilies in its systemd unit, and restart it."
-        );
-    }
-
-    public static IEnumerable<HealthCondition> CheckDisk(string data)
-    {
-        var drive = new DriveInfo(data);
-        return MachineChecks
-            .CheckDisk(data, drive.AvailableFreeSpace, Inodes.CountFree(data))
-            .Concat(DiskChecks.CheckFull(data, drive.AvailableFreeSpace, drive.TotalFreeSpace));
-    }
-
-    /// <summary>On a full disk, SQLite may report only an I/O error or a file that it cannot open.</summary>
-    /// <returns>Sentences to add to such an error, or null if the disk has space.</returns>
-    public static string? DescribeFullDisk(string? data) =>
-        Directory.Exists(data) && CheckDisk(data).FirstOrDefault(c => c.IsError) is { } full
-            ? $"{full.Text}. {full.Advice}"
-            : null;
-
-    public static IEnumerable<HealthCondition> CheckMachine(
-        DaemonSettings settings,
-        HostView view,
-        Domain.Policy.RuleSet? rules = null
-    ) =>
+    private static IEnumerable<HealthCondition> CheckKubernetes(CheckContext c) =>
         [
-            .. MachineChecks.CheckKernelLimits(Files),
-            .. MachineChecks.CheckFileSystem(Files, settings.Data),
-            .. MachineChecks.CheckNetworkManagers(Files),
-            .. MachineChecks.CheckClock(Files),
-            .. MachineChecks.CheckCloud(Files, view),
-            .. MachineChecks.CheckReversePathFilter(Files, view),
-            .. SavedFirewallChecks.Check(Files),
-            .. Feature.All.SelectMany(f => f.CheckMachine(Files, view)),
-            .. PodmanChecks.Check(Files, view, Environment.MachineName, rules),
-            .. DockerChecks.CheckPublishedPorts(view),
-            .. DockerChecks.CheckMacAddresses(view),
-            .. KubernetesChecks.Check(Files, view, watchesPolicies: settings.Kubernetes?.EnforcesPolicies == true),
-            .. KubernetesChecks.CheckProxyMode(Files, view),
-            .. settings.Kubernetes is null ? [] : KubernetesChecks.CheckPlugin(Files, view),
-            .. ClusterChecks.CheckListeners(settings, DateTime.Now),
+            .. KubernetesChecks.Check(c.Files, c.View, c.Settings.Kubernetes?.EnforcesPolicies == true),
+            .. KubernetesChecks.CheckProxyMode(c.Files, c.View),
+            .. c.Settings.Kubernetes is null ? [] : KubernetesChecks.CheckPlugin(c.Files, c.View),
         ];
 
-    /// <summary>Runs a check, and replaces the conditions of its source with the warnings and errors.</summary>
-    public static IReadOnlyList<HealthCondition> Record(
-        IRouteModels models,
-        string source,
-        Func<IEnumerable<HealthCondition>> check
-    )
+    private static async Task<IEnumerable<HealthCondition>> CheckDatabase(CheckContext c)
     {
-        try
+        var results = await ClusterChecks.CheckDatabase(c.Settings);
+        if (!c.IsOffline)
         {
-            return Report(models, source, [.. check()]);
+            var since = c.Daemon.DatabaseUnreachableSince ?? DateTimeOffset.UtcNow;
+            c.Daemon.DatabaseUnreachableSince = results.Any(r => r.IsError) ? since : null;
         }
-        catch (Exception e)
-        {
-            return ReportFailure(models, source, e);
-        }
-    }
 
-    private static async Task<IReadOnlyList<HealthCondition>> RecordAsync(
-        IRouteModels models,
-        string source,
-        Func<Task<IReadOnlyList<HealthCondition>>> check
-    )
-    {
-        try
-        {
-            return Report(models, source, await check());
-        }
-        catch (Exception e)
-        {
-            return ReportFailure(models, source, e);
-        }
-    }
-
-    private static IReadOnlyList<HealthCondition> Report(
-        IRouteModels models,
-        string source,
-        IReadOnlyList<HealthCondition> results
-    )
-    {
-        models.Reported.Set(source, [.. results.Where(r => r.Severity != HealthSeverity.Ok)]);
         return results;
     }
 
-    /// <summary>Reports a check that threw an exception. It must not count as passed.</summary>
-    private static IReadOnlyList<HealthCondition> ReportFailure(IRouteModels models, string check, Exception cause)
-    {
-        var failure = HealthCondition.Error(
-            HealthCodes.CheckFailed,
-            $"the {check} check cannot run: {cause.Message}",
-            "Fix the cause, then run 'ipvlanctl doctor' to repeat the check."
+    private static async Task<IEnumerable<HealthCondition>> CheckFirewall(CheckContext c) =>
+        await FirewallChecks.Run(
+            c.View,
+            FirewallChecks.ListRuleset,
+            kernel: DesiredNat.GetParents(c.View).IsEmpty ? null : KernelChecks.Observe(),
+            hasPeers: c.Models.Catalogue.Current.Hosts.Count > 1
         );
-        models.Reported.Set(check, [failure]);
-        return [];
-    }
 
-    /// <summary>
-    /// Checks the networks' parent interfaces that were up in the last kernel scan. Skips networks that already have a
-    /// reported problem.
-    /// </summary>
-    private static IEnumerable<HealthCondition> CheckWorkingParents(ReadModels models)
-    {
-        var (view, report) = (models.View.Current, models.Kernel.Current);
-        var reported = report.Problems.Where(p => p.Endpoint is null).SelectMany(p => p.Networks).ToHashSet();
-        var up = report.Observed.Links.Where(l => l.Up).Select(l => l.Name).ToHashSet();
-        var networks = view.Networks.Where(n =>
-            !reported.Contains(n.Key) && n.Value.Parent is { } parent && up.Contains(parent.Name)
-        );
-        return LinkChecks.Check(networks.Select(n => n.Value), report.Observed, Files);
-    }
-}
-
-/// <summary>Creates the results of the daemon's checks, whose code is the name of the check.</summary>
-internal static class CheckResult
-{
-    public static HealthCondition Passed(string check, string text) => Create(HealthSeverity.Ok, check, text, "");
-
-    public static HealthCondition Warning(string check, string text, string advice) =>
-        Create(HealthSeverity.Warning, check, text, advice);
-
-    public static HealthCondition Error(string check, string text, string advice) =>
-        Create(HealthSeverity.Error, check, text, advice);
-
-    /// <summary>The advice identifies the problem, because the text often includes a measurement.</summary>
-    private static HealthCondition Create(HealthSeverity severity, string check, string text, string advice) =>
-        new(check, severity, text, advice) { Check = check, Identity = advice.Length > 0 ? advice : text };
+    private static async Task<IEnumerable<HealthCondition>> CheckForwardedNat(CheckContext c) =>
+        await FirewallChecks.RunForForwardedNat(c.View, FirewallChecks.ListRuleset, c.Files);
 }

@@ -4,7 +4,7 @@ using IpvlanActors.Sqlite;
 
 namespace IpvlanActors.Daemon.Health;
 
-/// <summary>Periodically checks the disk, the journal, the kernel, the database and the machine.</summary>
+/// <summary>Periodically runs the groups of <see cref="HealthChecks"/>, and watches the journal.</summary>
 internal sealed class HealthMonitor(DaemonContext daemon, Func<KernelFeatures> probeKernel)
 {
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
@@ -23,6 +23,11 @@ internal sealed class HealthMonitor(DaemonContext daemon, Func<KernelFeatures> p
     private bool IsDatabaseSuspect =>
         Models.Registration.Current is { IsPending: true } or { IsRegistryAvailable: false }
         || !Models.Reported.Get(HealthCodes.Database).IsEmpty;
+
+    /// <summary>Whether to probe the kernel again, because a missing module may have been installed.</summary>
+    private bool IsKernelSuspect =>
+        !Models.Reported.Get(HealthCodes.Kernel).IsEmpty
+        || !KernelChecks.IsSufficient(Models.Features.Current, Models.View.Current);
 
     public void Start(JobRunner jobs, TimeSpan? interval = null)
     {
@@ -86,24 +91,24 @@ internal sealed class HealthMonitor(DaemonContext daemon, Func<KernelFeatures> p
             Models.Kernel.Current,
             Models.View.Current.Networks,
         ];
-        HealthChecks.RefreshDisk(daemon);
-        if (isFull || !inputs.SequenceEqual(_previousInputs, ReferenceEqualityComparer.Instance))
-            HealthChecks.RefreshMachine(daemon);
-        if (isFull || !ReferenceEquals(inputs[^1], _previousInputs[^1]))
-            await HealthChecks.RefreshFirewall(Models).WaitAsync(stop);
+        await HealthChecks.Refresh(new(daemon) { ProbeKernel = probeKernel }, IsDue).WaitAsync(stop);
         _previousInputs = inputs;
-
-        // Report a missing kernel feature before the first join. Probe again, because a module may be installed later.
-        if (isFirst || (isFull && !HealthChecks.HasKernelSupport(Models)))
-            await HealthChecks.RefreshKernel(daemon, probeKernel).WaitAsync(stop);
         await journal.ProbeAfterFailure().WaitAsync(stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         ReportJournal(journal);
-        if (isFull || IsDatabaseSuspect)
-            await HealthChecks.RefreshDatabase(daemon).WaitAsync(stop);
 
         // A failed write ends the check, so it comes last. The next check repeats it.
         for (; _unrecordedPeriods.TryPeek(out var unrecorded); _unrecordedPeriods.Dequeue())
             RepeatedTimes.Add(journal.Path, unrecorded);
+
+        bool IsDue(string group) =>
+            group switch
+            {
+                HealthCodes.Disk => true,
+                HealthCodes.Kernel => isFirst || (isFull && IsKernelSuspect),
+                HealthCodes.Database => isFull || IsDatabaseSuspect,
+                FirewallChecks.Check => isFull || !ReferenceEquals(inputs[^1], _previousInputs[^1]),
+                _ => isFull || !inputs.SequenceEqual(_previousInputs, ReferenceEqualityComparer.Instance),
+            };
     }
 
     private void ReportJournal(SqliteDatabase journal) =>

@@ -62,15 +62,29 @@ internal static class LinkChecks
                 : new List<HealthCondition>
                 {
                     CheckResult.Error(
-                        "parent",
                         $"parent {parent.Key} of {FormatNames(networks)} does not exist",
                         "Create the link or reconnect the device. Routes and endpoints are restored automatically."
                     ),
                 };
-            var passed = CheckResult.Passed("parent", $"{parent.Key} is up, with no conflicting links");
+            var passed = CheckResult.Passed($"{parent.Key} is up, with no conflicting links");
             foreach (var finding in findings.DefaultIfEmpty(passed))
                 yield return finding;
         }
+    }
+
+    /// <summary>
+    /// Checks the networks' parent interfaces that were up in the last kernel scan. Skips networks that already have a
+    /// reported problem.
+    /// </summary>
+    public static IEnumerable<HealthCondition> CheckWorkingParents(ReadModels models, MachineFiles machine)
+    {
+        var (view, report) = (models.View.Current, models.Kernel.Current);
+        var reported = report.Problems.Where(p => p.Endpoint is null).SelectMany(p => p.Networks).ToHashSet();
+        var up = report.Observed.Links.Where(l => l.Up).Select(l => l.Name).ToHashSet();
+        var networks = view.Networks.Where(n =>
+            !reported.Contains(n.Key) && n.Value.Parent is { } parent && up.Contains(parent.Name)
+        );
+        return Check(networks.Select(n => n.Value), report.Observed, machine);
     }
 
     private static IEnumerable<HealthCondition> CheckUsable(
@@ -82,7 +96,6 @@ internal static class LinkChecks
             :
             [
                 CheckResult.Error(
-                    "parent",
                     $"parent {obstacle.Parent} of {FormatNames(networks)} {obstacle.Cause}",
                     obstacle.Fix
                 ),
@@ -98,7 +111,6 @@ internal static class LinkChecks
         if (!link.Up)
         {
             yield return CheckResult.Error(
-                "parent",
                 $"parent {link.Name} of {FormatNames(networks)} is down: the kernel has removed its routes",
                 $"Run 'ip link set {link.Name} up'. The routes are restored automatically."
             );
@@ -106,7 +118,6 @@ internal static class LinkChecks
         else if (!link.Running)
         {
             yield return CheckResult.Error(
-                "parent",
                 $"parent {link.Name} of {FormatNames(networks)} has no carrier",
                 "Check the cable and the switch port or peer device."
             );
@@ -119,7 +130,6 @@ internal static class LinkChecks
         )
         {
             yield return CheckResult.Warning(
-                "parent",
                 $"{other.Name} is another program's ipvlan link on {link.Name}. Creating a link in a different mode "
                     + "silently changes the mode of all links on that parent",
                 $"Use {link.Name} with only one program, or configure the same ipvlan mode and flag in both."

@@ -50,7 +50,6 @@ internal static class MachineChecks
         if (inodes < MinFreeInodes && free >= MinFreeBytes)
         {
             yield return CheckResult.Error(
-                "disk",
                 $"{data} has {inodes} inodes left",
                 "Delete files on that file system. Without free inodes, ipvland cannot start."
             );
@@ -59,11 +58,10 @@ internal static class MachineChecks
 
         yield return free < MinFreeBytes
             ? CheckResult.Error(
-                "disk",
                 $"{data} has {free >> 20} MiB left",
                 "Free some disk space. When the disk is full, journal writes fail and all changes are rejected."
             )
-            : CheckResult.Passed("disk", $"{data} has {free >> 20} MiB left");
+            : CheckResult.Passed($"{data} has {free >> 20} MiB left");
     }
 
     /// <summary>
@@ -82,7 +80,6 @@ internal static class MachineChecks
         if (VolatileFileSystems.Contains(type))
         {
             yield return CheckResult.Error(
-                "journal",
                 $"{data} is on a {type} at {mountPoint}, so the journal and the host's identity are lost on reboot",
                 "Set ipvland.data to a directory on persistent storage."
             );
@@ -90,7 +87,6 @@ internal static class MachineChecks
         else if (RemoteFileSystems.Contains(type))
         {
             yield return CheckResult.Warning(
-                "journal",
                 $"{data} is on {type} at {mountPoint}, where file locks and fsync are less reliable than on a local "
                     + "disk",
                 "Set ipvland.data to a directory on a local disk. To store the registry remotely, use PostgreSQL."
@@ -98,51 +94,45 @@ internal static class MachineChecks
         }
         else
         {
-            yield return CheckResult.Passed("journal", $"{data} is on {type}");
+            yield return CheckResult.Passed($"{data} is on {type}");
         }
     }
 
-    /// <summary>
-    /// Checks for systemd-networkd and NetworkManager, which remove configuration they did not create.
-    /// </summary>
-    public static IEnumerable<HealthCondition> CheckNetworkManagers(MachineFiles machine)
+    /// <summary>Checks for systemd-networkd, which removes routes that it did not create.</summary>
+    public static IEnumerable<HealthCondition> CheckNetworkd(MachineFiles machine)
     {
         const string Conf = "/etc/systemd/networkd.conf";
-        if (machine.Exists("/run/systemd/netif/state"))
-        {
-            var isConfigured = machine
-                .ListFiles(Conf + ".d", "*.conf")
-                .Prepend(Conf)
-                .SelectMany(machine.ReadLines)
-                .Any(l =>
-                    l.Replace(" ", "", StringComparison.Ordinal)
-                        is "ManageForeignRoutes=no"
-                            or "ManageForeignRoutes=false"
-                );
-            yield return isConfigured
-                ? CheckResult.Passed("systemd-networkd", "systemd-networkd is configured to keep foreign routes")
-                : CheckResult.Warning(
-                    "systemd-networkd",
-                    "systemd-networkd deletes ipvland's routes when it restarts. They are restored within a second",
-                    $"Set ManageForeignRoutes=no under [Network] in {Conf}."
-                );
-        }
+        if (!machine.Exists("/run/systemd/netif/state"))
+            yield break;
+        var isConfigured = machine
+            .ListFiles(Conf + ".d", "*.conf")
+            .Prepend(Conf)
+            .SelectMany(machine.ReadLines)
+            .Select(l => l.Replace(" ", "", StringComparison.Ordinal))
+            .Any(l => l is "ManageForeignRoutes=no" or "ManageForeignRoutes=false");
+        yield return isConfigured
+            ? CheckResult.Passed("systemd-networkd is configured to keep foreign routes")
+            : CheckResult.Warning(
+                "systemd-networkd deletes ipvland's routes when it restarts. They are restored within a second",
+                $"Set ManageForeignRoutes=no under [Network] in {Conf}."
+            );
+    }
 
-        if (machine.Exists("/run/NetworkManager"))
-        {
-            var isConfigured = machine
-                .ListFiles("/etc/NetworkManager/conf.d", "*.conf")
-                .SelectMany(machine.ReadLines)
-                .Any(l => l.Contains("unmanaged-devices", StringComparison.Ordinal));
-            yield return isConfigured
-                ? CheckResult.Passed("NetworkManager", "NetworkManager has unmanaged-devices configured")
-                : CheckResult.Warning(
-                    "NetworkManager",
-                    "NetworkManager manages all new links, including ipvland's",
-                    "Set unmanaged-devices=interface-name:di-*;driver:ipvlan under [keyfile] in "
-                        + "/etc/NetworkManager/conf.d/ipvland.conf."
-                );
-        }
+    public static IEnumerable<HealthCondition> CheckNetworkManager(MachineFiles machine)
+    {
+        if (!machine.Exists("/run/NetworkManager"))
+            yield break;
+        var isConfigured = machine
+            .ListFiles("/etc/NetworkManager/conf.d", "*.conf")
+            .SelectMany(machine.ReadLines)
+            .Any(l => l.Contains("unmanaged-devices", StringComparison.Ordinal));
+        yield return isConfigured
+            ? CheckResult.Passed("NetworkManager has unmanaged-devices configured")
+            : CheckResult.Warning(
+                "NetworkManager manages all new links, including ipvland's",
+                "Set unmanaged-devices=interface-name:di-*;driver:ipvlan under [keyfile] in "
+                    + "/etc/NetworkManager/conf.d/ipvland.conf."
+            );
     }
 
     /// <summary>
@@ -153,26 +143,22 @@ internal static class MachineChecks
         if (!machine.Exists("/run/systemd/timesync") || machine.Exists("/run/systemd/timesync/synchronized"))
             yield break;
         yield return CheckResult.Warning(
-            "clock",
             "systemd-timesyncd has not synchronized this host's clock yet",
             "Run 'timedatectl timesync-status' for details. A large clock error makes certificates appear expired or "
                 + "not yet valid."
         );
     }
 
-    /// <summary>Checks the kernel's version, and for tables that are too small for many containers.</summary>
-    public static IEnumerable<HealthCondition> CheckKernelLimits(MachineFiles machine)
-    {
-        foreach (var finding in CheckNeighbourTable(machine, "IPv4", "arp_cache", "ipv4"))
-            yield return finding;
-        foreach (var finding in CheckNeighbourTable(machine, "IPv6", "ndisc_cache", "ipv6"))
-            yield return finding;
+    public static IEnumerable<HealthCondition> CheckNeighbourTables(MachineFiles machine) =>
+        CheckNeighbourTable(machine, "IPv4", "arp_cache", "ipv4")
+            .Concat(CheckNeighbourTable(machine, "IPv6", "ndisc_cache", "ipv6"));
 
-        var release = machine.ReadFirstLine("/proc/sys/kernel/osrelease") ?? "";
+    public static IEnumerable<HealthCondition> CheckKernelVersion(MachineFiles machine)
+    {
+        var release = ReadRelease(machine);
         if (IsBefore(release, 4, 20))
         {
             yield return CheckResult.Warning(
-                "kernel-version",
                 $"Linux {release} is older than 4.20, the oldest supported version",
                 "Upgrade the kernel. ipvland needs ipvlan flags (4.15) and filtered netlink dumps (4.20), unless the "
                     + "distribution has backported them."
@@ -183,20 +169,22 @@ internal static class MachineChecks
         if (IsBefore(release, 5, 9) && machine.ReadNumber($"/sys/class/net/{Ownership.TunnelLink}/mtu") is not null)
         {
             yield return CheckResult.Warning(
-                "kernel-version",
                 $"Linux {release} does not report packets that are too large for the tunnel between racks",
                 "Upgrade to Linux 5.9 or later, unless the distribution has backported path MTU discovery for bridged "
                     + "tunnels. Otherwise set the network option mtu to fit the tunnel."
             );
         }
+    }
 
+    public static IEnumerable<HealthCondition> CheckIpv6RouteLimit(MachineFiles machine)
+    {
+        var release = ReadRelease(machine);
         if (
             machine.ReadNumber("/proc/sys/net/ipv6/route/max_size") is < MinIpv6RouteLimit and { } max
             && IsBefore(release, 6, 3)
         )
         {
             yield return CheckResult.Warning(
-                "ipv6-routes",
                 $"Linux {release} is limited to {max} IPv6 routes, including those that the kernel creates",
                 $"Run 'sysctl net.ipv6.route.max_size={FormatNumber(MinIpv6RouteLimit * 8)}', or upgrade to Linux 6.3 "
                     + "or later, which has no such limit."
@@ -229,7 +217,6 @@ internal static class MachineChecks
         if (entries * 2 <= limit && !hasOverflowed)
             yield break;
         yield return CheckResult.Warning(
-            "neighbours",
             $"{entries} of {limit} {family} neighbour entries are in use, and the table has overflowed {overflows} "
                 + "times since boot. When it is full, the kernel logs \"neighbour table overflow\" and drops packets",
             $"Run 'sysctl net.{key}.neigh.default.gc_thresh3={FormatNumber(limit * 8)}'."
@@ -261,7 +248,6 @@ internal static class MachineChecks
         )
         {
             yield return CheckResult.Warning(
-                "rp_filter",
                 $"new containers inherit net.ipv4.conf.{scope}.rp_filter = 1. Containers in several networks "
                     + $"({string.Join(", ", multihomed.Take(3))}{(multihomed.Count > 3 ? ", ..." : "")}) then drop "
                     + "routed packets that do not arrive on the network of their default route",
@@ -287,7 +273,6 @@ internal static class MachineChecks
         }
 
         yield return CheckResult.Warning(
-            "cloud",
             $"this machine's cloud provider ({cloud}) drops traffic for addresses that it did not assign",
             "Register the container subnets with the provider. For l2, add secondary or alias addresses. For l3, add "
                 + "routes with this machine as the next hop and disable the source address check."
@@ -312,6 +297,9 @@ internal static class MachineChecks
             }
         }
     }
+
+    private static string ReadRelease(MachineFiles machine) =>
+        machine.ReadFirstLine("/proc/sys/kernel/osrelease") ?? "";
 
     private static bool IsBefore(string release, int minMajor, int minMinor)
     {

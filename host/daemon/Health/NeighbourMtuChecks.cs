@@ -7,8 +7,6 @@ namespace IpvlanActors.Daemon.Health;
 /// </summary>
 internal static class NeighbourMtuChecks
 {
-    private const string Check = "local-mtu";
-
     public static IEnumerable<HealthCondition> Run(HostView view, ObservedKernel kernel)
     {
         foreach (var network in view.Networks.Values.Where(n => !n.Holders.IsEmpty))
@@ -25,7 +23,6 @@ internal static class NeighbourMtuChecks
             if (spec.HasNat && parent.Mtu > mtu)
             {
                 yield return CheckResult.Warning(
-                    Check,
                     $"{loss} through NAT from {parent.Name}, which has MTU {parent.Mtu}",
                     $"If its containers receive large UDP datagrams, run 'ipvlanctl network update -o mtu={parent.Mtu} "
                         + $"{spec.Name}'."
@@ -37,7 +34,6 @@ internal static class NeighbourMtuChecks
                 if ((other.Settings.Mtu ?? other.GetDefaultMtu(parent.Mtu)) is var otherMtu && otherMtu > mtu)
                 {
                     yield return CheckResult.Warning(
-                        Check,
                         $"{loss} from this host's containers in network {other.Name}, which has MTU {otherMtu}",
                         $"If these containers exchange large UDP datagrams, run 'ipvlanctl network update -o mtu={mtu} "
                             + $"{other.Name}'."

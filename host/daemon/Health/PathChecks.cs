@@ -60,7 +60,6 @@ internal static class PathChecks
         foreach (var (end, largest) in results.Where(r => r.Largest > 0 && r.Largest < r.End.Mtu))
         {
             yield return CheckResult.Error(
-                "path-mtu",
                 $"{end.Link} has MTU {end.Mtu}, but the largest packet that reached {end.Host} ({end.Address}) was "
                     + $"{largest} bytes. Larger packets are dropped",
                 $"Raise the MTU of the switch or tunnel between the hosts to {end.Mtu}. Alternatively, run 'ip link "
@@ -71,7 +70,6 @@ internal static class PathChecks
         foreach (var link in results.Where(r => r.Largest >= r.End.Mtu).GroupBy(r => (r.End.Link, r.End.Mtu)))
         {
             yield return CheckResult.Passed(
-                "path-mtu",
                 $"packets of {link.Key.Mtu} bytes reach {string.Join(", ", link.Select(r => r.End.Host).Distinct())} "
                     + $"over {link.Key.Link}"
             );
@@ -80,7 +78,6 @@ internal static class PathChecks
         foreach (var (end, _) in results.Where(r => r.Largest == 0))
         {
             yield return CheckResult.Warning(
-                "path-mtu",
                 $"{end.Host} ({end.Address}) does not respond to ping, so the path MTU of {end.Mtu} cannot be verified",
                 "If that host is up, allow ICMP echo between the hosts to test the path."
             );

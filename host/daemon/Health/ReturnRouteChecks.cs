@@ -17,8 +17,6 @@ internal static class ReturnRouteChecks
 {
     internal const int MaxProbes = 16;
 
-    private const string Check = "return-route";
-
     /// <summary>An MTU that the first small reply confirms, so that the probe sends no large packets.</summary>
     internal const int SmallMtu = 68;
 
@@ -49,7 +47,7 @@ internal static class ReturnRouteChecks
         if (targets.Count <= MaxProbes)
             return findings;
         var skipped = $"not checked from network {targets[MaxProbes].Network.Name} on: the limit is {MaxProbes} probes";
-        return [.. findings, CheckResult.Passed(Check, skipped)];
+        return [.. findings, CheckResult.Passed(skipped)];
 
         // In L3S mode the host drops a denied ping, which the probe could not tell from a firewall's drop.
         bool IsDenied(TracedEndpoint end) =>
@@ -100,7 +98,7 @@ internal static class ReturnRouteChecks
 
         // Only in L3S mode do incoming packets pass the host's firewall. In L3 mode, the container dropped the reply.
         if (probe.RoundTrip is not null || (hasReplyArrived && !state.Type.UsesHostHooks))
-            return CheckResult.Passed(Check, $"router {router} has a route back to {address} in network {network}");
+            return CheckResult.Passed($"router {router} has a route back to {address} in network {network}");
         if (hasReplyArrived)
         {
             return CheckResult.Warning(
@@ -133,7 +131,6 @@ internal static class ReturnRouteChecks
             ?? Prefix.Single(address);
         var nextHop = state.HostAddress?.ToString() ?? $"this host's address on {state.ParentName}";
         return CheckResult.Warning(
-            Check,
             $"router {router} replies to this host, but not to {address}. It probably has no route back to network "
                 + $"{network}, so containers cannot reach machines outside the cluster",
             $"If they need to, give the router a route to {destination} via {nextHop}"
@@ -147,5 +144,5 @@ internal static class ReturnRouteChecks
         spec is { IsRouted: true, WantsDefaultRoute: true, HasNat: false };
 
     private static HealthCondition NotChecked(RouterProbeTarget target, string reason) =>
-        CheckResult.Passed(Check, $"not checked for network {target.Network.Name}: {reason}");
+        CheckResult.Passed($"not checked for network {target.Network.Name}: {reason}");
 }

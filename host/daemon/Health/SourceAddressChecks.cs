@@ -27,7 +27,6 @@ internal static class SourceAddressChecks
             let step = TraceDiagnosis.FindSourceCheck(ends.Source, ends.Target)
             where step is not null
             select CheckResult.Error(
-                "source-check",
                 $"{ends.Source.Address} in network {ends.Source.Network} cannot reach {ends.Target.Address} on "
                     + $"{ends.Target.Host}: {step.Text}",
                 step.Fix

@@ -7,8 +7,6 @@ namespace IpvlanActors.Daemon.Health;
 /// <summary>Finds full conntrack tables on the host and in containers. Policy and NAT need an entry each.</summary>
 internal static class TrackingChecks
 {
-    private const string Check = "conntrack";
-
     public static Task<List<HealthCondition>> Run(HostView view) =>
         Task.Factory.StartNew(
             () =>
@@ -34,7 +32,7 @@ internal static class TrackingChecks
         }
         catch (IOException e)
         {
-            return CheckResult.Passed(Check, $"not checked for {owner}: {e.Message}");
+            return CheckResult.Passed($"not checked for {owner}: {e.Message}");
         }
     }
 
@@ -42,12 +40,10 @@ internal static class TrackingChecks
         use switch
         {
             { IsFull: true } => CheckResult.Error(
-                Check,
                 $"the conntrack table of {owner} is full ({use.Count} of {use.Limit}), so new connections are dropped",
                 TrackingUse.Fix
             ),
             { IsNearlyFull: true } => CheckResult.Warning(
-                Check,
                 $"the conntrack table of {owner} is nearly full ({use.Count} of {use.Limit})",
                 TrackingUse.Fix
             ),

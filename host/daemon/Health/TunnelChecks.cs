@@ -13,8 +13,6 @@ internal sealed record TunnelPeer(string Name, Ip Address);
 /// </summary>
 internal static class TunnelChecks
 {
-    private const string Check = "tunnel";
-
     /// <summary>The maximum number of peers to test. A local fault shows with any peer.</summary>
     private const int MaxPeers = 32;
 
@@ -26,11 +24,11 @@ internal static class TunnelChecks
 
         // A peer accepts tunnelled packets only from hosts that it has a route to.
         if (!models.Routes.Current.Own.Any(ad => RouteOrigin.CreatesTunnel(ad, models.View.Current)))
-            return [CheckResult.Passed(Check, "no tunnel was tested, because this host has no L3 or L3S endpoint")];
+            return [CheckResult.Passed("no tunnel was tested, because this host has no L3 or L3S endpoint")];
         if (!TunnelInnerAddress.IsAssigned(self))
         {
             var text = $"no tunnel was tested: {Ownership.TunnelBridge} has no IPv6 address here";
-            return [CheckResult.Warning(Check, text, "Enable IPv6 on that link to test the tunnels.")];
+            return [CheckResult.Warning(text, "Enable IPv6 on that link to test the tunnels.")];
         }
 
         Random.Shared.Shuffle(peers);
@@ -78,7 +76,6 @@ internal static class TunnelChecks
 
     private static HealthCondition CreateBlockedError(LinkName parent, string peers) =>
         CheckResult.Error(
-            Check,
             $"packets from containers on {parent} do not enter the tunnel to {peers}",
             $"Run 'tc filter show dev {parent} egress'. A filter before pref 216 must not pass, drop or redirect "
                 + "frames for 4a:76:*. Give it a pref above 216, or end it with 'action continue'. If ipvland's "
@@ -87,7 +84,6 @@ internal static class TunnelChecks
 
     private static HealthCondition CreateUntestedWarning(string cause) =>
         CheckResult.Warning(
-            Check,
             $"the path from containers into the tunnels was not tested: {cause}",
             "Run 'ipvlanctl trace' between containers in different racks to test it."
         );
@@ -108,7 +104,6 @@ internal static class TunnelChecks
             if (result == TunnelProbeResult.SmallPackets)
             {
                 yield return CheckResult.Error(
-                    Check,
                     $"the tunnel to {name} drops or corrupts full-size TCP packets, although small packets and pings "
                         + "pass",
                     $"The likely cause is NIC offloading. Run '{offload}' on both hosts. If that does not help, the "
@@ -118,7 +113,6 @@ internal static class TunnelChecks
             else if (result == TunnelProbeResult.PingsOnly)
             {
                 yield return CheckResult.Error(
-                    Check,
                     $"pings pass through the tunnel to {name}, but TCP connections fail",
                     $"Allow incoming TCP port {self.Port} on {Ownership.TunnelBridge} in the firewall of {peer.Name} "
                         + "(needed only for this check). If containers cannot connect either, the NIC is corrupting "
@@ -128,7 +122,6 @@ internal static class TunnelChecks
             else if (result == TunnelProbeResult.Nothing)
             {
                 yield return CheckResult.Error(
-                    Check,
                     $"no response through the tunnel to {name}",
                     $"Allow UDP port {self.Port} in both directions between {self.Address} and {peer.Address}, on both "
                         + "hosts and on the routers between them."
@@ -141,7 +134,7 @@ internal static class TunnelChecks
             yield break;
         var names = string.Join(", ", healthy.Order(StringComparer.Ordinal));
         var suffix = peerCount > results.Count ? $"; {results.Count} of {peerCount} tunnels were tested" : "";
-        yield return CheckResult.Passed(Check, $"TCP packets of full size pass through the tunnel to {names}{suffix}");
+        yield return CheckResult.Passed($"TCP packets of full size pass through the tunnel to {names}{suffix}");
     }
 
     /// <summary>Returns the reachable tunnel peers. The cluster checks report unreachable ones.</summary>

@@ -70,7 +70,9 @@ internal static class NodeApi
         app.MapPost("/v1/cluster/forget/{host}", (string host) => node.Send(new ForgetHostCommand(host)).ToNoContent())
             .WithCommand<ForgetHostCommand>("Remove a permanently failed host and reclaim its address blocks", null);
         var position = new JournalPosition(daemon.Settings.JournalPath);
-        app.MapGet("/v1/status", () => Results.Json(GetStatus(daemon, position), ContractJson.Default.NodeStatus))
+        app.MapGet("/v1/status", async () =>
+                Results.Json(await GetStatus(daemon, position), ContractJson.Default.NodeStatus)
+            )
             .WithOperation("Get this host's state, health conditions and resource counts", typeof(NodeStatus));
         if (!isPublic)
         {
@@ -147,11 +149,11 @@ internal static class NodeApi
         };
     }
 
-    private static NodeStatus GetStatus(DaemonContext daemon, JournalPosition position)
+    private static async Task<NodeStatus> GetStatus(DaemonContext daemon, JournalPosition position)
     {
         var models = daemon.Node.Context.ReadModels;
         var view = models.View.Current;
-        HealthChecks.RefreshDisk(daemon);
+        await HealthChecks.Refresh(new(daemon), group => group == HealthCodes.Disk);
         var nodeView = StateItems.GetNode(daemon.Node.Context);
         var routes = RouteListBuilder.Build(daemon.Node.Context).ToList();
         return new(

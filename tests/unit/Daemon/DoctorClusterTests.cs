@@ -22,7 +22,7 @@ public sealed class DoctorClusterTests : DoctorTestBase
         {
             Members = models.Cluster.Current.Members.Add(copy),
         };
-        AssertFinding(
+        AssertNamedFinding(
             NodeHealth.Evaluate(models).Where(f => f.Text.Contains("copied", StringComparison.Ordinal)),
             "node",
             "error",
@@ -38,14 +38,14 @@ public sealed class DoctorClusterTests : DoctorTestBase
         listener.Start();
         var closed = FreePort.Next();
         var findings = await ClusterChecks.CheckSeeds([listener.LocalEndpoint.ToString()!, $"127.0.0.1:{closed}"]);
-        AssertFinding(findings, "seeds", "warning", $"127.0.0.1:{closed}", "firewall");
+        AssertFinding(findings, "warning", $"127.0.0.1:{closed}", "firewall");
         Assert.Single(findings, f => f.Level == "ok");
     }
 
     [Fact]
     public void Remote_seeds_with_a_loopback_bind_address_are_an_error()
     {
-        AssertFinding(
+        AssertNamedFinding(
             ClusterChecks.CheckListeners(Settings() with { Seeds = ["10.0.0.2:4053"] }, DateTime.Now),
             "bind",
             "error",
@@ -59,7 +59,6 @@ public sealed class DoctorClusterTests : DoctorTestBase
     public void Unauthenticated_remoting_is_a_warning() =>
         AssertFinding(
             ClusterChecks.CheckListeners(Settings() with { Bind = IPAddress.Parse("10.0.0.1") }, DateTime.Now),
-            "tls",
             "warning",
             "anyone",
             "ipvland certs"
@@ -71,11 +70,11 @@ public sealed class DoctorClusterTests : DoctorTestBase
         var settings = Settings() with { Tls = Certificates() };
         var now = DateTime.Now;
         Assert.Equal("ok", Assert.Single(ClusterChecks.CheckListeners(settings, now)).Level);
-        AssertFinding(ClusterChecks.CheckListeners(settings, now.AddDays(80)), "tls", "warning", "--renew");
+        AssertFinding(ClusterChecks.CheckListeners(settings, now.AddDays(80)), "warning", "--renew");
         File.SetUnixFileMode(settings.Tls!.Key, UnixFileMode.UserRead | UnixFileMode.OtherRead);
-        AssertFinding(ClusterChecks.CheckListeners(settings, now), "tls", "warning", "chmod 600");
+        AssertFinding(ClusterChecks.CheckListeners(settings, now), "warning", "chmod 600");
         File.Delete(settings.Tls.Key);
-        AssertFinding(ClusterChecks.CheckListeners(settings, now), "tls", "error", "Renew the TLS files");
+        AssertFinding(ClusterChecks.CheckListeners(settings, now), "error", "Renew the TLS files");
     }
 
     [Fact]
@@ -93,15 +92,15 @@ public sealed class DoctorClusterTests : DoctorTestBase
             ),
         };
         var now = DateTime.Now;
-        AssertFinding(ClusterChecks.CheckListeners(settings, now), "api", "ok", "127.0.0.1:7441", "99 days");
-        AssertFinding(
+        AssertNamedFinding(ClusterChecks.CheckListeners(settings, now), "api", "ok", "127.0.0.1:7441", "99 days");
+        AssertNamedFinding(
             ClusterChecks.CheckListeners(settings, now.AddDays(80)),
             "api",
             "warning",
             "19 days",
             "ipvland.api.tcp.certificate"
         );
-        AssertFinding(ClusterChecks.CheckListeners(settings, now.AddDays(101)), "api", "error", "expired");
+        AssertNamedFinding(ClusterChecks.CheckListeners(settings, now.AddDays(101)), "api", "error", "expired");
     }
 
     [Fact]
@@ -112,7 +111,7 @@ public sealed class DoctorClusterTests : DoctorTestBase
         {
             Hosts = Scene.Catalogue.Hosts.Add(HostA, new("web", 1)).Add(HostB, new("web", 1)),
         };
-        AssertFinding(ClusterChecks.CheckHostNames(models), "names", "warning", "2 hosts are named web", "host.name");
+        AssertFinding(ClusterChecks.CheckHostNames(models), "warning", "2 hosts are named web", "host.name");
     }
 
     [Theory]
@@ -123,7 +122,7 @@ public sealed class DoctorClusterTests : DoctorTestBase
     {
         var models = Cluster();
         models.Writers.Clock.Current = new(new(TimeSpan.FromSeconds(ahead), RoundTrip: TimeSpan.FromSeconds(1)));
-        AssertFinding(ClusterChecks.CheckClockSkew(models), "clock", level, expectedText, level == "ok" ? "" : "NTP");
+        AssertFinding(ClusterChecks.CheckClockSkew(models), level, expectedText, level == "ok" ? "" : "NTP");
         models.Writers.Cluster.Current = models.Cluster.Current with { Registry = "10.0.0.1:4053" };
         Assert.Empty(ClusterChecks.CheckClockSkew(models)); // this host runs the registry
     }

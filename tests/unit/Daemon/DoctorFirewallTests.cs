@@ -83,21 +83,15 @@ public sealed class DoctorFirewallTests : DoctorTestBase
         var findings = await Check(Ruleset("drop"));
         Assert.Collection(
             findings,
-            f =>
-                AssertFinding(
-                    [f],
-                    "firewall",
-                    "warning",
-                    "nft insert rule inet filter input ip daddr 10.1.0.0/16 accept"
-                ),
-            f => AssertFinding([f], "firewall", "warning", "ip6 daddr 2001:db8::/64 accept")
+            f => AssertFinding([f], "warning", "nft insert rule inet filter input ip daddr 10.1.0.0/16 accept"),
+            f => AssertFinding([f], "warning", "ip6 daddr 2001:db8::/64 accept")
         );
 
         var iptables = Ruleset("drop")
             .Replace("'inet'", "'ip6'", StringComparison.Ordinal)
             .Replace("'name':'input'", "'name':'INPUT'", StringComparison.Ordinal);
-        AssertFinding(await Check(iptables), "firewall", "warning", "ip6tables -t filter -I INPUT -d 2001:db8::/64");
-        AssertFinding(await Check(Ruleset("accept")), "firewall", "ok", "no nftables chain drops");
+        AssertFinding(await Check(iptables), "warning", "ip6tables -t filter -I INPUT -d 2001:db8::/64");
+        AssertFinding(await Check(Ruleset("accept")), "ok", "no nftables chain drops");
     }
 
     [Fact]
@@ -105,15 +99,15 @@ public sealed class DoctorFirewallTests : DoctorTestBase
     {
         Assert.Collection(
             await Check(Ruleset("drop"), Nat),
-            f => AssertFinding([f], "firewall", "warning", "input ip daddr 10.1.0.0/16 ct status dnat accept'"),
-            f => AssertFinding([f], "firewall", "warning", "input ip6 daddr 2001:db8::/64 ct status dnat accept'")
+            f => AssertFinding([f], "warning", "input ip daddr 10.1.0.0/16 ct status dnat accept'"),
+            f => AssertFinding([f], "warning", "input ip6 daddr 2001:db8::/64 ct status dnat accept'")
         );
 
         var iptables = Ruleset("drop")
             .Replace("'inet'", "'ip'", StringComparison.Ordinal)
             .Replace("'name':'input'", "'name':'INPUT'", StringComparison.Ordinal);
         const string Rule = "-I INPUT -d 10.1.0.0/16 -m conntrack --ctstate DNAT -j ACCEPT";
-        AssertFinding(await Check(iptables, Nat), "firewall", "warning", Rule);
+        AssertFinding(await Check(iptables, Nat), "warning", Rule);
     }
 
     [Theory]
@@ -138,7 +132,7 @@ public sealed class DoctorFirewallTests : DoctorTestBase
         );
 
         var finding = Assert.Single(findings, f => f.Text.Contains("10.1.0.0/16", StringComparison.Ordinal));
-        AssertFinding([finding], "firewall", "warning", missing);
+        AssertFinding([finding], "warning", missing);
     }
 
     [Theory]
@@ -161,7 +155,7 @@ public sealed class DoctorFirewallTests : DoctorTestBase
             .Replace('\'', '"');
         var view = new RouteScene("parent=eth0 ipvlan_mode=l3s nat=on").View;
         var findings = await FirewallChecks.Run(view, () => Task.FromResult<string?>(ruleset), Machine);
-        AssertFinding(findings, "firewall", level, text);
+        AssertFinding(findings, level, text);
 
         var conditions = await FirewallChecks.RunForForwardedNat(
             view,
@@ -178,7 +172,7 @@ public sealed class DoctorFirewallTests : DoctorTestBase
     public async Task Advice_for_an_owned_table_has_no_command(string flags)
     {
         var findings = await Check(Ruleset("drop").Replace("'flags':[]", $"'flags':{flags}", StringComparison.Ordinal));
-        AssertFinding([findings[0]], "firewall", "warning", "the program that owns table inet filter");
+        AssertFinding([findings[0]], "warning", "the program that owns table inet filter");
         Assert.DoesNotContain("nft", findings[0].Advice, StringComparison.Ordinal);
     }
 
@@ -196,7 +190,7 @@ public sealed class DoctorFirewallTests : DoctorTestBase
             ("input", JumpTo(chain))
         );
         var findings = await Check(ruleset.Replace("'filter'", "'firewalld'", StringComparison.Ordinal));
-        AssertFinding([findings[0]], "firewall", "warning", text);
+        AssertFinding([findings[0]], "warning", text);
     }
 
     [Theory]
@@ -219,14 +213,14 @@ public sealed class DoctorFirewallTests : DoctorTestBase
                 ("input", JumpTo("ufw-after-input")),
             ];
         var findings = await Check(Ruleset("drop", [("input", JumpTo("ufw-before-input")), .. enabled]), option);
-        AssertFinding([findings[0]], "firewall", "warning", text);
+        AssertFinding([findings[0]], "warning", text);
     }
 
     [Theory]
     [InlineData(null)]
     [InlineData("{'nftables': [")]
     public async Task Unreadable_ruleset_is_reported_as_not_checked(string? output) =>
-        AssertFinding(await Check(output), "firewall", "ok", "not checked");
+        AssertFinding(await Check(output), "ok", "not checked");
 
     [Fact]
     public async Task Ruleset_is_not_read_without_an_L3S_network() =>

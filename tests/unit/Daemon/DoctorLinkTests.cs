@@ -16,7 +16,7 @@ public sealed class DoctorLinkTests : DoctorTestBase
     {
         var current = Scene.Kernel.Observe([]);
         var refreshed = LinkChecks.RefreshIfParentIsMissing(Scene.View, current with { Links = [] }, () => current);
-        AssertFinding(LinkChecks.Check(Scene.View, refreshed, Machine), "parent", "ok", "eth0 is up");
+        AssertFinding(LinkChecks.Check(Scene.View, refreshed, Machine), "ok", "eth0 is up");
         Assert.Same(current, LinkChecks.RefreshIfParentIsMissing(Scene.View, current, () => current with { }));
     }
 
@@ -28,15 +28,14 @@ public sealed class DoctorLinkTests : DoctorTestBase
         Assert.Equal([new("h2", I("10.0.0.2"), Link("eth0"), 1500)], targets);
         AssertFinding(
             PathChecks.Evaluate([(targets[0], 1400)]),
-            "path-mtu",
             "error",
             "1500",
             "h2 (10.0.0.2)",
             "1400",
             "ip link set eth0 mtu 1400"
         );
-        AssertFinding(PathChecks.Evaluate([(targets[0], 1500)]), "path-mtu", "ok", "1500 bytes reach h2 over eth0");
-        AssertFinding(PathChecks.Evaluate([(targets[0], 0)]), "path-mtu", "warning", "does not respond to ping");
+        AssertFinding(PathChecks.Evaluate([(targets[0], 1500)]), "ok", "1500 bytes reach h2 over eth0");
+        AssertFinding(PathChecks.Evaluate([(targets[0], 0)]), "warning", "does not respond to ping");
     }
 
     [Fact]
@@ -47,30 +46,15 @@ public sealed class DoctorLinkTests : DoctorTestBase
             TunnelChecks.Evaluate([(peer, result)], 40, new(I("10.1.0.1"), 4055), "eth0");
         AssertFinding(
             Evaluate(TunnelProbeResult.Everything),
-            "tunnel",
             "ok",
             "TCP packets of full size pass through the tunnel to h3",
             "1 of 40 tunnels were tested"
         );
         const string Offload = "ethtool -K eth0 tx-udp_tnl-segmentation off tx-udp_tnl-csum-segmentation off";
-        AssertFinding(
-            Evaluate(TunnelProbeResult.SmallPackets),
-            "tunnel",
-            "error",
-            "to h3 (10.2.0.3) drops or corrupts",
-            Offload
-        );
-        AssertFinding(
-            Evaluate(TunnelProbeResult.PingsOnly),
-            "tunnel",
-            "error",
-            "TCP connections fail",
-            "TCP port 4055",
-            Offload
-        );
+        AssertFinding(Evaluate(TunnelProbeResult.SmallPackets), "error", "to h3 (10.2.0.3) drops or corrupts", Offload);
+        AssertFinding(Evaluate(TunnelProbeResult.PingsOnly), "error", "TCP connections fail", "TCP port 4055", Offload);
         AssertFinding(
             Evaluate(TunnelProbeResult.Nothing),
-            "tunnel",
             "error",
             "UDP port 4055 in both directions between 10.1.0.1 and 10.2.0.3"
         );
@@ -109,7 +93,6 @@ public sealed class DoctorLinkTests : DoctorTestBase
         Assert.Empty(MachineChecks.CheckReversePathFilter(Machine, singleNetwork));
         AssertFinding(
             MachineChecks.CheckReversePathFilter(Machine, WithEndpoint(singleNetwork, 'b', '2')),
-            "rp_filter",
             "warning",
             "conf.default.rp_filter = 1",
             "web-a",
@@ -130,11 +113,11 @@ public sealed class DoctorLinkTests : DoctorTestBase
     public void Parent_that_is_down_missing_or_without_carrier_is_an_error()
     {
         Scene.Kernel.SetCarrier("eth0", running: false);
-        AssertFinding(CheckLinks(), "parent", "error", "no carrier", "cable");
+        AssertFinding(CheckLinks(), "error", "no carrier", "cable");
         Scene.Kernel.SetLink("eth0", up: false);
-        AssertFinding(CheckLinks(), "parent", "error", "is down", "ip link set eth0 up");
+        AssertFinding(CheckLinks(), "error", "is down", "ip link set eth0 up");
         Scene.Kernel.RemoveLink("eth0");
-        AssertFinding(CheckLinks(), "parent", "error", "does not exist");
+        AssertFinding(CheckLinks(), "error", "does not exist");
     }
 
     [Fact]
@@ -155,7 +138,7 @@ public sealed class DoctorLinkTests : DoctorTestBase
         var bridge = eth0 with { Index = 77, Name = Link("br0"), Kind = "bridge" };
         kernel = kernel with { Links = [.. kernel.Links.Replace(eth0, eth0 with { MasterIndex = 77 }), bridge] };
         var findings = LinkChecks.Check(Scene.View, kernel, Machine);
-        AssertFinding(findings, "parent", "error", "a port of br0", "use br0 as the parent.");
+        AssertFinding(findings, "error", "a port of br0", "use br0 as the parent.");
     }
 
     [Theory]
@@ -168,7 +151,6 @@ public sealed class DoctorLinkTests : DoctorTestBase
         var other = parent with { Index = 77, Name = Link("mv0"), Kind = kind, ParentIndex = parent.Index, Alias = "" };
         AssertFinding(
             LinkChecks.Check(Scene.View, kernel with { Links = kernel.Links.Add(other) }, Machine),
-            "parent",
             level,
             "mv0",
             expectedText
@@ -179,7 +161,13 @@ public sealed class DoctorLinkTests : DoctorTestBase
     public void Network_MTU_above_the_parent_MTU_is_an_error()
     {
         var scene = new RouteScene("parent=eth0 ipvlan_mode=l3 mtu=9000");
-        AssertFinding(LinkChecks.Check(scene.View, scene.Kernel.Observe([]), Machine), "mtu", "error", "9000", "1500");
+        AssertNamedFinding(
+            LinkChecks.Check(scene.View, scene.Kernel.Observe([]), Machine),
+            "mtu",
+            "error",
+            "9000",
+            "1500"
+        );
     }
 
     [Theory]
@@ -188,14 +176,14 @@ public sealed class DoctorLinkTests : DoctorTestBase
     public void Disabled_IPv6_is_an_error_for_an_IPv6_network(string scope)
     {
         WriteFile($"/proc/sys/net/ipv6/conf/{scope}/disable_ipv6", "1");
-        AssertFinding(CheckLinks(), "ipv6", "error", $"conf.{scope}.disable_ipv6=0");
+        AssertNamedFinding(CheckLinks(), "ipv6", "error", $"conf.{scope}.disable_ipv6=0");
     }
 
     [Fact]
     public void Host_address_inside_a_network_subnet_is_an_error()
     {
         Scene.Kernel.AddLink("eth1", "10.1.9.1/24");
-        AssertFinding(CheckLinks(), "overlap", "error", "10.1.0.0/16", "10.1.9.0/24", "eth1");
+        AssertNamedFinding(CheckLinks(), "overlap", "error", "10.1.0.0/16", "10.1.9.0/24", "eth1");
     }
 
     [Fact]
@@ -212,7 +200,7 @@ public sealed class DoctorLinkTests : DoctorTestBase
         const string Heading = "Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\tMTU\tWindow\tIRTT";
         const string Elsewhere = "wan0\t00000000\t0100000A\t0003\t0\t0\t0\t00000000\t0\t0\t0";
         WriteFile("/proc/net/route", Heading, Elsewhere, "eth0\t0000000A\t00000000\t0001\t0\t0\t0\t00FFFFFF\t0\t0\t0");
-        AssertFinding(CheckLinks(), "default-route", "warning", "uses wan0, not eth0", "dev eth0 metric");
+        AssertNamedFinding(CheckLinks(), "default-route", "warning", "uses wan0, not eth0", "dev eth0 metric");
         Assert.DoesNotContain(
             LinkChecks.Check(
                 new RouteScene("parent=eth0 ipvlan_mode=l3 default_route=no").View,
@@ -231,7 +219,7 @@ public sealed class DoctorLinkTests : DoctorTestBase
     public void Cloud_VM_gets_an_address_filtering_warning_only_if_it_has_an_ipvlan_network()
     {
         WriteFile("/sys/class/dmi/id/sys_vendor", "Amazon EC2");
-        AssertFinding(MachineChecks.CheckCloud(Machine, Scene.View), "cloud", "warning", "Amazon EC2", "provider");
+        AssertFinding(MachineChecks.CheckCloud(Machine, Scene.View), "warning", "Amazon EC2", "provider");
         Assert.Empty(MachineChecks.CheckCloud(Machine, Domain.Hosts.HostView.Empty));
     }
 }

@@ -21,7 +21,7 @@ public sealed class DoctorPortTests : DoctorTestBase
             CreateEndpoint(2, "10.0.0.77:8601-8602:80-81")
         );
         var findings = NatChecks.CheckHostAddresses(view, Scene.Kernel.Observe([]));
-        AssertFinding(findings, "nat", "warning", "endpoint c2 publishes 10.0.0.77:8601:80/tcp", "does not have");
+        AssertFinding(findings, "warning", "endpoint c2 publishes 10.0.0.77:8601:80/tcp", "does not have");
     }
 
     [Fact]
@@ -29,7 +29,7 @@ public sealed class DoctorPortTests : DoctorTestBase
     {
         var view = CreateView(CreateEndpoint(1, "80:80"), CreateEndpoint(2, "81:80"), CreateEndpoint(3, "80:81"));
         var findings = NatChecks.CheckConflicts(view);
-        AssertFinding(findings, "nat", "warning", "endpoint c3 cannot publish", "endpoint c1 already publishes 80:80");
+        AssertFinding(findings, "warning", "endpoint c3 cannot publish", "endpoint c1 already publishes 80:80");
     }
 
     [Theory]
@@ -44,7 +44,7 @@ public sealed class DoctorPortTests : DoctorTestBase
             Namespace = "prod",
         };
         var view = CreateView(CreateEndpoint(1, "80:80") with { Names = names }, CreateEndpoint(2, "80:80"));
-        AssertFinding(NatChecks.CheckConflicts(view), "nat", "warning", text);
+        AssertFinding(NatChecks.CheckConflicts(view), "warning", text);
     }
 
     [Theory]
@@ -57,7 +57,7 @@ public sealed class DoctorPortTests : DoctorTestBase
         WriteFile("/proc/sys/net/ipv6/conf/all/forwarding", "0");
         WriteFile("/proc/sys/net/ipv6/conf/wan0/accept_ra", acceptRa);
         var view = new RouteScene("parent=eth0 nat=on").View;
-        AssertFinding(NatChecks.CheckForwarding(Machine, view), "nat", "warning", command);
+        AssertFinding(NatChecks.CheckForwarding(Machine, view), "warning", command);
     }
 
     [Theory]

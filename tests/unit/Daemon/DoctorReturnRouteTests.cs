@@ -46,22 +46,16 @@ public sealed class DoctorReturnRouteTests : DoctorTestBase
     [Fact]
     public void Router_that_replies_only_to_the_host_is_a_warning_with_the_missing_route()
     {
-        AssertFinding(
-            Evaluate(Unanswered),
-            "return-route",
-            "warning",
-            "router 10.0.0.254",
-            "10.1.0.0/26 via 192.0.2.1"
-        );
-        AssertFinding(Evaluate(Unanswered, isOnlyHost: true), "return-route", "warning", "10.1.0.0/16 via 192.0.2.1");
-        AssertFinding(Evaluate(TraceSamples.Source), "return-route", "ok", "has a route back");
+        AssertFinding(Evaluate(Unanswered), "warning", "router 10.0.0.254", "10.1.0.0/26 via 192.0.2.1");
+        AssertFinding(Evaluate(Unanswered, isOnlyHost: true), "warning", "10.1.0.0/16 via 192.0.2.1");
+        AssertFinding(Evaluate(TraceSamples.Source), "ok", "has a route back");
     }
 
     [Fact]
     public void Lost_reply_is_attributed_to_the_host_firewall_only_in_L3S_mode()
     {
         var lost = Unanswered with { Seen = Sightings.RequestOut | Sightings.ReplyIn };
-        AssertFinding(
+        AssertNamedFinding(
             Evaluate(lost with { Type = new LinkType.Ipvlan(IpvlanMode.L3S, IpvlanFlag.Bridge) }),
             "firewall",
             "warning",
@@ -69,7 +63,6 @@ public sealed class DoctorReturnRouteTests : DoctorTestBase
         );
         AssertFinding(
             Evaluate(lost with { Type = new LinkType.Ipvlan(IpvlanMode.L3, IpvlanFlag.Bridge) }),
-            "return-route",
             "ok",
             "has a route back"
         );
@@ -79,16 +72,16 @@ public sealed class DoctorReturnRouteTests : DoctorTestBase
     public void Request_that_never_leaves_is_attributed_to_the_firewall_unless_the_router_is_down()
     {
         var held = Unanswered with { Seen = Sightings.None, Probe = new(18, null) };
-        AssertFinding(Evaluate(held), "firewall", "warning", "do not leave this host");
+        AssertNamedFinding(Evaluate(held), "firewall", "warning", "do not leave this host");
         var down = held with { HostRoute = held.HostRoute! with { IsResolved = false } };
-        AssertFinding(Evaluate(down), "return-route", "ok", "not checked");
+        AssertFinding(Evaluate(down), "ok", "not checked");
     }
 
     [Fact]
     public void Inconclusive_probe_is_not_a_warning()
     {
-        AssertFinding(Evaluate(Unanswered with { Probe = new(18, null) }), "return-route", "ok", "does not reply");
-        AssertFinding(Evaluate(Unanswered with { Probe = null }), "return-route", "ok", "cannot send");
+        AssertFinding(Evaluate(Unanswered with { Probe = new(18, null) }), "ok", "does not reply");
+        AssertFinding(Evaluate(Unanswered with { Probe = null }), "ok", "cannot send");
     }
 
     private HealthCondition[] Evaluate(EndState state, bool isOnlyHost = false) =>

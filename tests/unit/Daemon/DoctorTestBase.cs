@@ -82,7 +82,23 @@ public abstract class DoctorTestBase : IDisposable
         File.WriteAllLines(Root + path, lines);
     }
 
+    /// <summary>Runs the table's offline checks with these names on the fake file system.</summary>
+    protected List<HealthCondition> RunChecks(params string[] names)
+    {
+        var checks = HealthChecks.All.Where(c => names.Contains(c.Name) && c.Runs.HasFlag(Runs.Offline)).ToList();
+        var run = CheckRunner.Run(checks, new(Settings(), Scene.View) { Files = Machine }, Runs.Offline);
+        Assert.True(run.IsCompleted, "the checks are synchronous");
+        return [.. run.Result];
+    }
+
+    /// <summary>Asserts that exactly one of the findings that leave their name to the runner has this level.</summary>
     protected static void AssertFinding(
+        IEnumerable<HealthCondition> findings,
+        string level,
+        params string[] fragments
+    ) => AssertNamedFinding(findings, "", level, fragments);
+
+    protected static void AssertNamedFinding(
         IEnumerable<HealthCondition> findings,
         string check,
         string level,

@@ -4,6 +4,7 @@ using IpvlanActors.Daemon.Runtimes.Kubernetes;
 using IpvlanActors.Domain.Hosts;
 using IpvlanActors.Domain.Kernel;
 using IpvlanActors.Runtime;
+using IpvlanActors.Runtime.Health;
 using Microsoft.Data.Sqlite;
 using Xunit;
 
@@ -20,15 +21,15 @@ public sealed class DoctorTests : DoctorTestBase
         WriteFile("/proc/sys/net/ipv4/neigh/default/gc_thresh3", "1024");
         IEnumerable<HealthCondition> findings =
         [
-            .. MachineChecks.CheckKernelLimits(Machine),
+            .. RunChecks("neighbours", "kernel-version", "ipv6-routes"),
             .. MachineChecks.CheckFileSystem(Machine, "/var/lib/ipvland"),
-            .. MachineChecks.CheckClock(Machine),
-            .. MachineChecks.CheckNetworkManagers(Machine),
+            .. RunChecks("clock"),
+            .. RunChecks("systemd-networkd", "NetworkManager"),
             .. MachineChecks.CheckCloud(Machine, Scene.View),
             .. CheckLinks(),
         ];
         Assert.All(findings, f => Assert.Equal(("ok", ""), (f.Level, f.Advice)));
-        Assert.Equal(["journal", "parent"], findings.Select(f => f.Check));
+        Assert.Equal(2, findings.Count()); // the file system and the parent
     }
 
     [Theory]
@@ -40,7 +41,6 @@ public sealed class DoctorTests : DoctorTestBase
         WriteFile(kubelet + "/config.yaml", "");
         AssertFinding(
             KubernetesChecks.Check(Machine, Scene.View, watchesPolicies: false),
-            "kubernetes",
             "warning",
             "NetworkPolicy",
             "networkPolicy=true"
@@ -63,7 +63,7 @@ public sealed class DoctorTests : DoctorTestBase
 
         WriteFile("/proc/net/dev", "  eth0: 0 0\nkube-ipvs0: 0 0");
 
-        AssertFinding(KubernetesChecks.CheckProxyMode(Machine, view), "kubernetes", "warning", "ipvs", "nftables");
+        AssertFinding(KubernetesChecks.CheckProxyMode(Machine, view), "warning", "ipvs", "nftables");
         Assert.Empty(KubernetesChecks.CheckProxyMode(Machine, Scene.View));
     }
 
@@ -85,7 +85,7 @@ public sealed class DoctorTests : DoctorTestBase
         WriteFile("/proc/7/root/c/ipvland", "");
 
         var findings = KubernetesChecks.CheckPlugin(Machine, HostView.Empty);
-        AssertFinding(findings, "kubernetes", "warning", $"plugins in {directory}", $"cni.binDir={directory},");
+        AssertFinding(findings, "warning", $"plugins in {directory}", $"cni.binDir={directory},");
 
         WriteFile($"/proc/7/root{directory}/ipvland", "");
         Assert.Empty(KubernetesChecks.CheckPlugin(Machine, HostView.Empty));
@@ -102,58 +102,63 @@ public sealed class DoctorTests : DoctorTestBase
             $"x /var/lib {type} rw 0 0",
             "tmpfs /var/lib/ipv tmpfs rw 0 0"
         );
-        AssertFinding(
-            MachineChecks.CheckFileSystem(Machine, "/var/lib/ipvland"),
-            "journal",
-            level,
-            expectedText,
-            "ipvland.data"
-        );
+        AssertFinding(MachineChecks.CheckFileSystem(Machine, "/var/lib/ipvland"), level, expectedText, "ipvland.data");
     }
 
     [Fact]
     public void Networkd_is_a_warning_unless_ManageForeignRoutes_is_off()
     {
         WriteFile("/run/systemd/netif/state", "");
-        AssertFinding(
-            MachineChecks.CheckNetworkManagers(Machine),
+        AssertNamedFinding(
+            RunChecks("systemd-networkd", "NetworkManager"),
             "systemd-networkd",
             "warning",
             "ManageForeignRoutes=no"
         );
         WriteFile("/etc/systemd/networkd.conf.d/90-ipvland.conf", "[Network]", "ManageForeignRoutes = no");
-        Assert.Equal("ok", Assert.Single(MachineChecks.CheckNetworkManagers(Machine)).Level);
+        Assert.Equal("ok", Assert.Single(RunChecks("systemd-networkd", "NetworkManager")).Level);
     }
 
     [Fact]
     public void NetworkManager_is_a_warning_unless_the_links_are_unmanaged()
     {
         WriteFile("/run/NetworkManager/no-stub-resolv.conf", "");
-        AssertFinding(MachineChecks.CheckNetworkManagers(Machine), "NetworkManager", "warning", "unmanaged-devices");
+        AssertNamedFinding(
+            RunChecks("systemd-networkd", "NetworkManager"),
+            "NetworkManager",
+            "warning",
+            "unmanaged-devices"
+        );
         WriteFile(
             "/etc/NetworkManager/conf.d/ipvland.conf",
             "[keyfile]",
             "unmanaged-devices=interface-name:di-*;driver:ipvlan"
         );
-        Assert.Equal("ok", Assert.Single(MachineChecks.CheckNetworkManagers(Machine)).Level);
+        Assert.Equal("ok", Assert.Single(RunChecks("systemd-networkd", "NetworkManager")).Level);
     }
 
     [Fact]
     public void Unsynchronized_clock_is_a_warning()
     {
         Directory.CreateDirectory(Root + "/run/systemd/timesync");
-        AssertFinding(MachineChecks.CheckClock(Machine), "clock", "warning", "timedatectl");
+        AssertNamedFinding(RunChecks("clock"), "clock", "warning", "timedatectl");
         WriteFile("/run/systemd/timesync/synchronized", "");
-        Assert.Empty(MachineChecks.CheckClock(Machine));
+        Assert.Empty(RunChecks("clock"));
     }
 
     [Fact]
     public void Kernel_without_path_MTU_discovery_for_tunnels_is_a_warning_once_a_tunnel_exists()
     {
         WriteFile("/proc/sys/kernel/osrelease", "5.4.0-216-generic");
-        Assert.Empty(MachineChecks.CheckKernelLimits(Machine));
+        Assert.Empty(RunChecks("neighbours", "kernel-version", "ipv6-routes"));
         WriteFile("/sys/class/net/ipvland-tunnel/mtu", "1450");
-        AssertFinding(MachineChecks.CheckKernelLimits(Machine), "kernel-version", "warning", "5.4.0", "Linux 5.9");
+        AssertNamedFinding(
+            RunChecks("neighbours", "kernel-version", "ipv6-routes"),
+            "kernel-version",
+            "warning",
+            "5.4.0",
+            "Linux 5.9"
+        );
     }
 
     [Fact]
@@ -161,8 +166,8 @@ public sealed class DoctorTests : DoctorTestBase
     {
         WriteFile("/proc/sys/net/ipv4/neigh/default/gc_thresh3", "8");
         WriteFile("/proc/net/stat/arp_cache", ArpHeader, ArpLine(entries: 5, overflows: 0));
-        AssertFinding(
-            MachineChecks.CheckKernelLimits(Machine),
+        AssertNamedFinding(
+            RunChecks("neighbours", "kernel-version", "ipv6-routes"),
             "neighbours",
             "warning",
             "5 of 8 IPv4",
@@ -180,8 +185,8 @@ public sealed class DoctorTests : DoctorTestBase
             ArpLine(entries: 16, overflows: 0),
             ArpLine(entries: 16, overflows: 18)
         );
-        AssertFinding(
-            MachineChecks.CheckKernelLimits(Machine),
+        AssertNamedFinding(
+            RunChecks("neighbours", "kernel-version", "ipv6-routes"),
             "neighbours",
             "warning",
             "16 of 1024 IPv6",
@@ -189,7 +194,7 @@ public sealed class DoctorTests : DoctorTestBase
             "ipv6.neigh"
         );
         WriteFile("/proc/sys/net/ipv6/neigh/default/gc_thresh3", "8192");
-        Assert.Empty(MachineChecks.CheckKernelLimits(Machine));
+        Assert.Empty(RunChecks("neighbours", "kernel-version", "ipv6-routes"));
     }
 
     [Theory]
@@ -197,38 +202,31 @@ public sealed class DoctorTests : DoctorTestBase
     [InlineData(14, "may be intact")]
     [InlineData(11, "Restore a backup")]
     public void A_restore_is_not_advised_for_an_error_of_the_disk(int code, string advice) =>
-        AssertFinding(
-            [Doctor.DescribeUnreadableJournal("j.db", new SqliteException("", code))],
-            "journal",
-            "error",
-            advice
-        );
+        AssertFinding([JournalChecks.DescribeUnreadable("j.db", new SqliteException("", code))], "error", advice);
 
     [Fact]
     public void A_disk_that_is_nearly_full_is_an_error()
     {
         AssertFinding(
             MachineChecks.CheckDisk("/var/lib/ipvland", 99 << 20),
-            "disk",
             "error",
             "99 MiB left",
             "all changes are rejected"
         );
-        AssertFinding(MachineChecks.CheckDisk("/var/lib/ipvland", 200L << 20), "disk", "ok", "200 MiB");
-        AssertFinding(MachineChecks.CheckDisk("/var/lib/ipvland", 200L << 20, 3), "disk", "error", "3 inodes left");
+        AssertFinding(MachineChecks.CheckDisk("/var/lib/ipvland", 200L << 20), "ok", "200 MiB");
+        AssertFinding(MachineChecks.CheckDisk("/var/lib/ipvland", 200L << 20, 3), "error", "3 inodes left");
     }
 
     [Fact]
     public void Missing_ipvlan_support_is_an_error_with_a_fix()
     {
-        AssertFinding(
-            Doctor.CheckKernel(KernelFeatures.Complete with { IpvlanProblem = "modprobe ipvlan" }),
+        AssertNamedFinding(
+            KernelChecks.CheckLinkTypes(KernelFeatures.Complete with { IpvlanProblem = "modprobe ipvlan" }, Scene.View),
             "kernel",
             "error",
-            "kernel feature is missing",
             "modprobe ipvlan"
         );
-        AssertFinding(Doctor.CheckKernel(KernelFeatures.Complete), "kernel", "ok", "802.1q");
+        AssertFinding(KernelChecks.CheckLinkTypes(KernelFeatures.Complete, Scene.View), "ok", "802.1q");
     }
 
     [Theory]
@@ -241,7 +239,7 @@ public sealed class DoctorTests : DoctorTestBase
         WriteFile("/proc/sys/kernel/osrelease", release);
         Assert.Equal(
             isReported ? ["kernel-version"] : [],
-            MachineChecks.CheckKernelLimits(Machine).Select(f => f.Check)
+            RunChecks("neighbours", "kernel-version", "ipv6-routes").Select(f => f.Check)
         );
     }
 
@@ -255,8 +253,7 @@ public sealed class DoctorTests : DoctorTestBase
         WriteFile("/proc/sys/kernel/osrelease", release);
         Assert.Equal(
             isReported,
-            MachineChecks
-                .CheckKernelLimits(Machine)
+            RunChecks("neighbours", "kernel-version", "ipv6-routes")
                 .Any(f => f.Check == "ipv6-routes" && f.Advice.Contains("route.max_size=", StringComparison.Ordinal))
         );
     }
@@ -270,6 +267,9 @@ public sealed class DoctorTests : DoctorTestBase
         var journal = Assert.Single(report.Findings, f => f is { Check: "journal", Level: "error" });
         Assert.Contains("journal.db cannot be read", journal.Text, StringComparison.Ordinal);
         Assert.Contains("journal verify", journal.Advice, StringComparison.Ordinal);
+        string[] first = ["node", "journal", "kernel"];
+        Assert.Equal(first, report.Findings.Select(f => f.Check).Take(first.Length));
+        Assert.DoesNotContain(report.Findings, f => f.Code == HealthCodes.CheckFailed);
 
         File.WriteAllText(Root + "/wrong.conf", "ipvland.cluster.port = 70000");
         using var output = new StringWriter();

@@ -154,17 +154,37 @@ public sealed class HealthConditionTests : IAsyncLifetime
             $"Host={_daemon.Settings.Data};Database=ipvland;Username=test"
         );
         _daemon.Settings = _daemon.Settings with { Registry = true, Journal = database };
-        await HealthChecks.RefreshDatabase(_daemon);
+        await HealthChecks.Refresh(new(_daemon), group => group == HealthCodes.Database);
         Assert.Contains(HealthCodes.Database, Codes);
         Assert.NotNull(_daemon.DatabaseUnreachableSince);
     }
 
     [Fact]
-    public void Health_check_that_throws_is_reported_as_an_error()
+    public async Task Health_check_that_throws_is_reported_as_an_error()
     {
         _daemon.Settings = _daemon.Settings with { Data = Path.Combine(_daemon.Settings.Data, "missing") };
-        Assert.Empty(HealthChecks.RefreshDisk(_daemon));
+        await HealthChecks.Refresh(new(_daemon), group => group == HealthCodes.Disk);
         Assert.Contains(NodeHealth.Evaluate(Models), c => c is { Code: HealthCodes.CheckFailed, IsError: true });
+    }
+
+    [Fact]
+    public async Task Runner_names_findings_keeps_their_order_and_records_only_the_groups()
+    {
+        var listing = new TaskCompletionSource<IEnumerable<HealthCondition>>();
+        HealthCheck[] checks =
+        [
+            new("late", Runs.InDoctor, _ => [CheckResult.Passed($"{listing.Task.IsCompleted}")]) { After = "slow" },
+            new("slow", Runs.InDoctor, _ => listing.Task),
+            new("listed", Runs.InDoctor, _ => [CheckResult.Passed("c"), CheckResult.Error("own", "d", "")], "test"),
+            new("unlisted", Runs.None, _ => [CheckResult.Warning("e", "")], "test"),
+        ];
+
+        var run = CheckRunner.Run(checks, new(_daemon), Runs.InDoctor);
+        Assert.Equal(["own", "unlisted"], Models.Reported.Get("test").Select(c => c.Code));
+        listing.SetResult([CheckResult.Warning("b", "")]);
+
+        Assert.Equal(["late True", "slow b", "listed c", "own d"], (await run).Select(f => $"{f.Check} {f.Text}"));
+        Assert.DoesNotContain("slow", Codes);
     }
 
     [Fact]
@@ -190,12 +210,8 @@ public sealed class HealthConditionTests : IAsyncLifetime
     [Fact]
     public async Task Doctor_reports_an_error_when_packet_sockets_are_not_permitted()
     {
-        await HealthChecks.RefreshKernel(_daemon, () =>
-            KernelFeatures.Complete with
-            {
-                PacketSocketFailure = "not permitted",
-            }
-        );
+        var features = KernelFeatures.Complete with { PacketSocketFailure = "not permitted" };
+        await HealthChecks.Refresh(new(_daemon) { ProbeKernel = () => features }, group => group == HealthCodes.Kernel);
         Assert.Contains(Doctor.CreateReport([.. NodeHealth.Evaluate(Models)]).Findings, f =>
             f is { Code: HealthCodes.AddressProbeFailed, Level: "error" }
         );

@@ -20,7 +20,7 @@ public class MacvlanOverrideTests()
             EventFilter
                 .Warning(contains: "IPVLAND_BREAK=macvlan is set")
                 .ExpectOne(() => MacvlanOverride.Warn(Sys.Log));
-            Assert.Null(Doctor.ProbeKernel().IpvlanProblem); // Otherwise no network would be ready.
+            Assert.Null(KernelChecks.Probe().IpvlanProblem); // Otherwise no network would be ready.
         }
         finally
         {

@@ -50,7 +50,7 @@ public sealed class RevocationListTests : IAsyncLifetime
         else
             _second.Host.Restore(_backup);
         await _second.Start();
-        var watch = new HealthMonitor(_second.Context, Doctor.ProbeKernel).WatchRevocationList(CancellationToken.None);
+        var watch = new HealthMonitor(_second.Context, KernelChecks.Probe).WatchRevocationList(CancellationToken.None);
         var conditions = _second.Host.ReadModels.Reported;
 
         await using var eve = _second.Client(

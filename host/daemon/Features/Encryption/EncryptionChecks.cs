@@ -45,7 +45,6 @@ internal sealed class EncryptionChecks
             if (host.Key is not { } key)
             {
                 yield return CheckResult.Error(
-                    HealthCodes.Encryption,
                     $"{name} has containers on an encrypted network but no key, so their packets are dropped",
                     $"Run 'ipvlanctl status' on {name}. It needs WireGuard and the current version of ipvland."
                 );
@@ -53,7 +52,6 @@ internal sealed class EncryptionChecks
             else if (!sessions.Contains(key.PublicKey))
             {
                 yield return CheckResult.Error(
-                    HealthCodes.Encryption,
                     $"no WireGuard handshake with {name}, so encrypted networks cannot reach it",
                     link.IsClockSetBack
                         ? "This host's clock was set back, so it needs a new key. It creates one when all hosts are "
@@ -70,10 +68,7 @@ internal sealed class EncryptionChecks
 
         if (working.Count > 0)
         {
-            yield return CheckResult.Passed(
-                HealthCodes.Encryption,
-                $"WireGuard is connected to {string.Join(", ", working)}"
-            );
+            yield return CheckResult.Passed($"WireGuard is connected to {string.Join(", ", working)}");
         }
     }
 

@@ -11,22 +11,24 @@ namespace IpvlanActors.Daemon.Features.Encryption;
 /// <summary>WireGuard between hosts, for networks with <c>encrypted=on</c>.</summary>
 internal sealed class EncryptionFeature : Feature
 {
+    public override IEnumerable<HealthCheck> Checks =>
+        [new(HealthCodes.Encryption, Runs.InDoctor, c => EncryptionChecks.Run(c.Models))];
+
     public override NodeFeature Load(NodeContext node, DaemonSettings settings, NodeParts parts) =>
         new() { Step = c => new EncryptionStep(c.Node, c.Netlink) };
 
     public override void StartJobs(DaemonContext daemon, JobRunner jobs)
     {
-        var (models, checks) = (daemon.Node.Context.ReadModels, new EncryptionChecks());
-        jobs.Start(new("the encryption check", stop => Task.Run(Check, stop)) { Interval = HealthMonitor.Interval });
+        // Unlike doctor, the monitor reports only errors that have lasted, so it needs state for each daemon.
+        var errors = new EncryptionChecks();
+        var check = new HealthCheck(HealthCodes.Encryption, Runs.None, SelectLasting, HealthCodes.Encryption);
+        jobs.Start(new("the encryption check", Refresh) { Interval = HealthMonitor.Interval });
 
-        void Check() =>
-            HealthChecks.Record(models, HealthCodes.Encryption, () =>
-                checks.SelectLasting(EncryptionChecks.Run(models), DateTimeOffset.UtcNow)
-            );
+        Task Refresh(CancellationToken stop) => Task.Run(() => CheckRunner.Run([check], new(daemon)), stop);
+
+        IEnumerable<HealthCondition> SelectLasting(CheckContext c) =>
+            errors.SelectLasting(EncryptionChecks.Run(c.Models), DateTimeOffset.UtcNow);
     }
-
-    public override IEnumerable<HealthCondition> Diagnose(IContainerModels models, ObservedKernel kernel) =>
-        EncryptionChecks.Run(models);
 
     public override void AddMetrics(Meter meter, NodeContext node) =>
         meter.CreateObservableGauge(

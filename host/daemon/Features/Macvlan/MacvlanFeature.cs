@@ -11,17 +11,17 @@ namespace IpvlanActors.Daemon.Features.Macvlan;
 /// <summary>A MAC address for each container, on networks with <c>link=macvlan</c>.</summary>
 internal sealed class MacvlanFeature : Feature
 {
-    private const string Check = "mac-filter";
+    public override IEnumerable<HealthCheck> Checks => [new("mac-filter", Runs.InDoctor, CheckFilters)];
 
     public override NodeFeature Load(NodeContext node, DaemonSettings settings, NodeParts parts) =>
         new() { Conditions = MacConditions.Evaluate };
 
-    public override IEnumerable<HealthCondition> Diagnose(IContainerModels models, ObservedKernel kernel) =>
-        models
-            .View.Current.Networks.Values.Where(n =>
+    private static IEnumerable<HealthCondition> CheckFilters(CheckContext c) =>
+        c
+            .View.Networks.Values.Where(n =>
                 n.Spec is { HasOwnMacs: true, IsIsolated: false, Parents.InContainer: false }
             )
-            .Select(network => CheckFilter(network, models.View.Current, kernel))
+            .Select(network => CheckFilter(network, c.View, c.Kernel))
             .OfType<HealthCondition>();
 
     /// <summary>Finds a switch that passes the parent's frames, but not a container's.</summary>
@@ -41,11 +41,10 @@ internal sealed class MacvlanFeature : Feature
         {
             var answered = Probe(parent, router, mac);
             if (answered.Contains(mac))
-                return CheckResult.Passed(Check, $"{router} replies to containers' MAC addresses on {parent.Name}");
+                return CheckResult.Passed($"{router} replies to containers' MAC addresses on {parent.Name}");
             if (answered.Contains(parent.Mac))
             {
                 return CheckResult.Error(
-                    Check,
                     $"{router} replies to the MAC address of {parent.Name}, but not to {mac}. A switch or hypervisor "
                         + $"drops unknown MAC addresses, so containers in network {spec.Name} cannot reach the LAN",
                     "Allow further addresses on that port (MAC spoofing, or promiscuous mode and forged transmits), "

@@ -31,7 +31,6 @@ internal static class NatChecks
             ? $"{acceptRa}=2 "
             : ""
         select CheckResult.Warning(
-            "nat",
             $"containers in network {network.Spec!.Name} receive no {family.Name()} replies from outside: {cause}, "
                 + "and forwarding is off",
             $"Run 'sysctl -w {keepRouters}net/{setting}=1', add that to a file in /etc/sysctl.d, and allow the "
@@ -52,7 +51,6 @@ internal static class NatChecks
         where port.HostAddress is { IsUnspecified: false, IsLoopback: false }
         where !kernel.Addresses.Any(a => a.Address.Address == port.HostAddress)
         select CheckResult.Warning(
-            "nat",
             $"{PortRules.DescribeOwner(endpoint)} publishes {port}, but this host does not have the address "
                 + $"{port.HostAddress}",
             "Publish the port on one of the host's addresses. If this is a floating address, the port works whenever "
@@ -72,7 +70,6 @@ internal static class NatChecks
             let conflict = PortRules.FindConflict(endpoint.Spec.Published!, endpoint.Sandbox!.Path, older)
             where conflict is not null
             select CheckResult.Warning(
-                "nat",
                 $"{PortRules.DescribeOwner(endpoint)} {conflict.Text.TrimEnd('.')}",
                 "Until then, only the older endpoint receives connections on that port."
             );
@@ -102,7 +99,6 @@ internal static class NatChecks
             from listener in listeners
             where port.Overlaps(new(listener.Protocol, listener.Local.Address, listener.Local.Port, 0))
             select CheckResult.Warning(
-                "nat",
                 $"{PortRules.DescribeOwner(endpoint)} publishes {port.At(listener.Local.Port)}, but a process or a "
                     + "container on Docker's bridge uses that port too, and only one of them receives connections",
                 $"Find it with 'ss -tulpn sport = {listener.Local.Port}' or 'docker ps', and move one to another port."
@@ -118,7 +114,6 @@ internal static class NatChecks
         let network = view.Networks.GetValueOrDefault(endpoint.Network)?.Spec
         where network is { HasNat: true, HasOnlyNat: false } && PolicyOption.GetValue(network) != PolicyOption.Closed
         select CheckResult.Warning(
-            "nat",
             $"{PortRules.DescribeOwner(endpoint)} publishes {endpoint.Spec.Published!.All.First(IsOnLoopback)}, but a "
                 + $"machine on the LAN that adds a route to network {network.Name} reaches all of its ports",
             $"Run 'ipvlanctl network update -o nat=only {network.Name}'"
@@ -139,7 +134,6 @@ internal static class NatChecks
             .Distinct()
             .Select(network =>
                 CheckResult.Warning(
-                    "nat",
                     $"the published ports of network {network} refuse IPv6 clients, because its containers have no "
                         + "IPv6 address",
                     "Create the network again with IPv6, as with Compose's 'enable_ipv6: true'. For IPv4 only, publish "

@@ -9,24 +9,26 @@ namespace IpvlanActors.Daemon.Features.Nat;
 /// <summary>Masquerading and published ports, for networks with the option <c>nat</c>.</summary>
 internal sealed class NatFeature : Feature
 {
+    public override IEnumerable<HealthCheck> Checks =>
+        [
+            new("nat", Runs.Both, c => NatChecks.CheckForwarding(c.Files, c.View), HealthChecks.Machine),
+            new("nat", Runs.InDoctor, c => NatChecks.CheckHostAddresses(c.View, c.Kernel)),
+            new("nat", Runs.InDoctor, c => NatChecks.CheckConflicts(c.View)),
+            new("nat", Runs.InDoctor, CheckListeners),
+            new("nat", Runs.InDoctor, c => NatChecks.CheckLoopbackPorts(c.View)),
+            new("nat", Runs.InDoctor, c => NatChecks.CheckIpv6Clients(c.View, c.Kernel)),
+            // nft 1.0.6 can print invalid JSON for the probes' table, so they follow the listings of the ruleset.
+            new("nat-traffic", Runs.InDoctor, CheckTraffic) { After = FirewallChecks.Check },
+        ];
+
     public override NodeFeature Load(NodeContext node, DaemonSettings settings, NodeParts parts) =>
         new() { Step = c => new NatStep(c.Node, c.Netlink), ReviewNetwork = id => Review(id, node.View.Current) };
 
-    public override IEnumerable<HealthCondition> CheckMachine(MachineFiles files, HostView view) =>
-        NatChecks.CheckForwarding(files, view);
+    private static IEnumerable<HealthCondition> CheckListeners(CheckContext c) =>
+        NatChecks.CheckListeners(c.View, c.Models.DockerContainers.Current, ProcSockets.ReadListeners);
 
-    public override IEnumerable<HealthCondition> Diagnose(IContainerModels models, ObservedKernel kernel) =>
-        [
-            .. NatChecks.CheckHostAddresses(models.View.Current, kernel),
-            .. NatChecks.CheckConflicts(models.View.Current),
-            .. NatChecks.CheckListeners(
-                models.View.Current,
-                models.DockerContainers.Current,
-                ProcSockets.ReadListeners
-            ),
-            .. NatChecks.CheckLoopbackPorts(models.View.Current),
-            .. NatChecks.CheckIpv6Clients(models.View.Current, kernel),
-        ];
+    private static async Task<IEnumerable<HealthCondition>> CheckTraffic(CheckContext c) =>
+        await new NatTrafficChecks(c.View, c.Kernel, c.Files).Run();
 
     private static async Task<IEnumerable<HealthCondition>> Review(NetworkId id, HostView view)
     {

@@ -13,7 +13,6 @@ namespace IpvlanActors.Daemon.Features.Nat;
 /// </summary>
 internal sealed class NatTrafficChecks(HostView view, ObservedKernel kernel, MachineFiles machine)
 {
-    private const string Check = "nat-traffic";
     private const int MaxSubnets = 8;
 
     /// <summary>The traces of concurrent probes would mix.</summary>
@@ -104,23 +103,19 @@ internal sealed class NatTrafficChecks(HostView view, ObservedKernel kernel, Mac
         {
             return probe() switch
             {
-                null => CheckResult.Passed(
-                    Check,
-                    $"TCP {path} not checked: no reply to the host, or a link is missing"
-                ),
-                { IsAnswered: true, IsRefused: true } => CheckResult.Passed(Check, $"TCP {path} {refused}"),
-                { IsAnswered: true } => CheckResult.Passed(Check, $"TCP {path} works"),
+                null => CheckResult.Passed($"TCP {path} not checked: no reply to the host, or a link is missing"),
+                { IsAnswered: true, IsRefused: true } => CheckResult.Passed($"TCP {path} {refused}"),
+                { IsAnswered: true } => CheckResult.Passed($"TCP {path} works"),
                 { DroppedBy: { } rule } => CheckResult.Warning(
-                    Check,
                     $"TCP {path} is dropped by {rule}",
                     "Unless that is intended, accept the network's traffic there. 'nft --handle list ruleset' shows it."
                 ),
-                _ => CheckResult.Warning(Check, $"TCP {path} gets no reply", Advise(CountReversePathDrops() != before)),
+                _ => CheckResult.Warning($"TCP {path} gets no reply", Advise(CountReversePathDrops() != before)),
             };
         }
         catch (Exception e) when (e is IOException or SocketException)
         {
-            return CheckResult.Passed(Check, $"TCP {path} not checked: {e.Message}");
+            return CheckResult.Passed($"TCP {path} not checked: {e.Message}");
         }
     }
 

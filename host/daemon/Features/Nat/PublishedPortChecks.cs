@@ -22,7 +22,6 @@ internal static class PublishedPortChecks
         where ruleset.MayDrop(new(family, "filter", FirewallAdvice.DockerUserChain))
         where !ruleset.JumpsTo(new(family, "filter", "INPUT"), FirewallAdvice.DockerUserChain, subnet.Prefix)
         select CheckResult.Warning(
-            FirewallChecks.Check,
             $"the rules in {FirewallAdvice.DockerUserChain}, such as bans, do not apply to the published ports of "
                 + $"network {network.Spec!.Name}, because it uses L3S mode",
             $"Run '{family}tables -I INPUT -d {subnet.Prefix} {FirewallAdvice.PublishedMatch}-j "
@@ -42,7 +41,6 @@ internal static class PublishedPortChecks
             .Distinct()
         from chain in ruleset.FindForwardBans(network.Parent!.Name).Except(ruleset.FindForwardBans(bypass))
         select CheckResult.Warning(
-            FirewallChecks.Check,
             $"the rules for {network.Parent!.Name} in {chain} do not apply to the published ports of network "
                 + $"{network.Spec!.Name}. With br_netfilter, their packets arrive on {bypass}",
             $"Repeat those rules with the input interface {bypass}."
@@ -56,7 +54,6 @@ internal static class PublishedPortChecks
         where ruleset.MayDropOutbound(new(family, "filter", FirewallAdvice.DockerUserChain), subnet.Prefix)
         where !ruleset.JumpsTo(new(family, "filter", "OUTPUT"), FirewallAdvice.DockerUserChain, subnet.Prefix)
         select CheckResult.Warning(
-            FirewallChecks.Check,
             $"the rules in {FirewallAdvice.DockerUserChain} restrict destinations, but do not apply to connections "
                 + $"from the containers of network {network.Spec!.Name}",
             $"If they should, run '{family}tables -I OUTPUT -s {subnet.Prefix} -j {FirewallAdvice.DockerUserChain}' "
@@ -86,7 +83,6 @@ internal static class PublishedPortChecks
                 )
         from obstacle in FindObstacles(subnet.Prefix, link.Name, ruleset, machine)
         select CheckResult.Warning(
-            FirewallChecks.Check,
             $"{subnet.Prefix.Family.Name()} clients on {link.Name} cannot reach the published ports of network "
                 + $"{network.Spec!.Name}: {obstacle.Cause}",
             $"If they should, {obstacle.Fix}."

@@ -17,7 +17,6 @@ internal static class DockerChecks
         from other in models.Catalogue.Current.Networks
         where other.Key != network.Network && DockerOrigin.GetName(other.Value.Spec) == name
         select CheckResult.Warning(
-            "docker",
             $"Docker network {name} on this host is separate from network {other.Key.Short}, which has the same name",
             DockerOrigin.GetProject(network.Spec!) is { } project
             && name.StartsWith($"{project}_", StringComparison.Ordinal)
@@ -32,7 +31,6 @@ internal static class DockerChecks
         let spec = view.Networks.GetValueOrDefault(endpoint.Network)?.Spec
         where endpoint.IsHandedOver && spec is { HasOwnMacs: true } && MacRules.IsTemporary(endpoint, spec)
         select CheckResult.Warning(
-            "docker",
             $"container {endpoint.Names.GetDisplayName(endpoint.Name)} has the temporary MAC address "
                 + $"{endpoint.Spec.Mac}, because ipvland could not tell which container was starting",
             "Give it a fixed MAC address, or restart it alone to get its usual one."
@@ -44,7 +42,6 @@ internal static class DockerChecks
         where note is not null
         let network = view.Networks.GetValueOrDefault(endpoint.Network)?.Spec?.Name
         select CheckResult.Warning(
-            "docker",
             $"endpoint {endpoint.Names.GetDisplayName(endpoint.Name)} of network {network}: {note}",
             "Omit -p, or use a network that was created with '-o nat=on'. If only the host must reach its containers, "
                 + $"run 'ipvlanctl network update -o host_access=true {network}'."

@@ -15,7 +15,6 @@ internal static class KubernetesChecks
         if (isEnforced || view.Networks.IsEmpty || !KubeletDirectories.Any(machine.Exists))
             yield break;
         yield return CheckResult.Warning(
-            "kubernetes",
             "this is a Kubernetes node, but NetworkPolicy is not enforced on ipvland networks, because "
                 + (watchesPolicies ? "none is named pods" : "networkPolicy is off")
                 + ". Other controllers do not see ipvlan traffic",
@@ -35,7 +34,6 @@ internal static class KubernetesChecks
         )
         {
             yield return CheckResult.Warning(
-                "kubernetes",
                 "kube-proxy's ipvs mode is not supported, and this node has its link kube-ipvs0. Pods cannot reach "
                     + "Services on other nodes, and NetworkPolicies may not apply to Services",
                 "Set kube-proxy's mode to iptables or nftables. Then reboot the node, or run 'ip link del kube-ipvs0' "
@@ -66,7 +64,6 @@ internal static class KubernetesChecks
         if (directories.Exists(d => machine.Exists($"{process}/root{d}/ipvland")))
             yield break;
         yield return CheckResult.Warning(
-            "kubernetes",
             $"containerd looks for CNI plugins in {string.Join(" and ", directories)}, where ipvland's is missing",
             $"Set the chart's value cni.binDir={directories[0]}, or the path of the manifest's volume cni-bin."
         );

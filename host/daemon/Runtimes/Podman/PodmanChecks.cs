@@ -35,7 +35,6 @@ internal static class PodmanChecks
         foreach (var name in names)
         {
             yield return CheckResult.Warning(
-                "podman",
                 $"network {name} was created by Podman on this host, but no longer exists in Podman",
                 $"If nothing else uses it, run 'ipvlanctl network rm {name}'."
             );
@@ -51,7 +50,6 @@ internal static class PodmanChecks
         foreach (var (name, label) in leftovers)
         {
             yield return CheckResult.Warning(
-                "podman",
                 $"network {name} is kept for Podman's network {label[userPrefix.Length..]}, which no longer exists",
                 $"Run 'ipvlanctl network update --label-rm {label} {name}'."
             );
@@ -63,7 +61,6 @@ internal static class PodmanChecks
         foreach (var file in GetConfigFiles(machine).Where(f => OmitsPluginDirectory(machine.ReadLines(f))))
         {
             yield return CheckResult.Warning(
-                "podman",
                 $"{Setting} in {file} omits ipvland's directory, so Podman cannot find the plugin",
                 $"Add \"{PluginDirectories[0]}\" to the list, or \"{PluginDirectories[1]}\" if ipvland was installed "
                     + "from source."
@@ -79,7 +76,6 @@ internal static class PodmanChecks
         from spec in view.Networks.Values.Select(n => n.Spec).OfType<NetworkSpec>()
         where spec.IsIsolated && spec.Labels.GetValueOrDefault(CreatorLabel) == host
         select CheckResult.Warning(
-            "podman",
             $"Podman's network {spec.Name} is isolated from the LAN, because it has no parent or is internal. With "
                 + "Podman's own ipvlan driver it would not be",
             "If that is not intended, re-create it with '-o parent=auto', and with '-o no_default_route=1' instead of "

@@ -169,11 +169,11 @@ public sealed class OnlineCompactionTests : IAsyncLifetime
 
         Assert.Contains(
             "ipvland.journal.keep",
-            Assert.Single(Doctor.CheckJournalSize(large, null)).Advice,
+            Assert.Single(JournalChecks.CheckSize(large, null)).Advice,
             StringComparison.Ordinal
         );
-        Assert.Empty(Doctor.CheckJournalSize(large, TimeSpan.FromDays(30)));
-        Assert.Empty(Doctor.CheckJournalSize(Journal, null));
+        Assert.Empty(JournalChecks.CheckSize(large, TimeSpan.FromDays(30)));
+        Assert.Empty(JournalChecks.CheckSize(Journal, null));
     }
 
     private DaemonContext CreateDaemon(string? keep)

@@ -1,0 +1,65 @@
+using IpvlanActors.Daemon.Machine;
+using IpvlanActors.Netlink;
+using IpvlanActors.Runtime.Networks.Lan;
+
+namespace IpvlanActors.Daemon.Health;
+
+/// <summary>Checks the kernel's features, and gives other checks a netlink connection of their own.</summary>
+internal static class KernelChecks
+{
+    public static IEnumerable<HealthCondition> CheckLinkTypes(KernelFeatures features, HostView view) =>
+        FindMissing(features, view)
+            .DefaultIfEmpty(
+                CheckResult.Passed(
+                    $"{(features.Problems.IsEmpty ? "ipvlan, 802.1q and dummy" : "macvlan")} links are supported"
+                )
+            );
+
+    public static IEnumerable<HealthCondition> CheckPacketSocket(KernelFeatures features)
+    {
+        if (features.PacketSocketFailure is not { } cause)
+            yield break;
+        yield return HealthCondition.Error(
+            HealthCodes.AddressProbeFailed,
+            $"the address probe cannot run ({cause}), so this host cannot take over blocks from other hosts "
+                + "or check addresses on the LAN",
+            "Grant ipvland CAP_NET_RAW, add AF_PACKET to RestrictAddressFamilies in its systemd unit, and restart it."
+        );
+    }
+
+    /// <summary>Returns whether the kernel has everything that this host needs.</summary>
+    public static bool IsSufficient(KernelFeatures features, HostView view) =>
+        features.PacketSocketFailure is null && !FindMissing(features, view).Any();
+
+    private static IEnumerable<HealthCondition> FindMissing(KernelFeatures features, HostView view) =>
+        features
+            .GetProblems(view.Networks.Values.Select(n => n.Spec).OfType<NetworkSpec>())
+            .Select(problem => HealthCondition.Error(HealthCodes.Kernel, problem, "") with { Check = "kernel" });
+
+    public static KernelFeatures Probe()
+    {
+        using var kernel = new LinuxKernel(asMacvlan: MacvlanOverride.IsEnabled);
+        return kernel.Probe();
+    }
+
+    public static ImmutableArray<ParentObstacle> FindObstacles(IReadOnlyCollection<LinkName> parents, LinkType type)
+    {
+        using var kernel = new LinuxKernel(asMacvlan: MacvlanOverride.IsEnabled);
+        return kernel.FindObstacles(parents, type);
+    }
+
+    public static async Task<IEnumerable<HealthCondition>> CheckGateways(HostView view)
+    {
+        using var kernel = new LinuxKernel(asMacvlan: MacvlanOverride.IsEnabled);
+        var routers = DefaultRouters.Read(new("/"));
+        var routed = view.Networks.Values.Where(n => routers.ContainsKey((n.Parent?.Name.Value ?? "", IpFamily.V4)));
+        var problems = await Task.WhenAll(routed.Select(network => LanFit.Check(network, kernel)));
+        return problems.OfType<HealthCondition>().Select(p => CheckResult.Warning(p.Code, p.Text, p.Advice));
+    }
+
+    public static ObservedKernel Observe()
+    {
+        using var kernel = new LinuxKernel();
+        return kernel.Observe([]);
+    }
+}
