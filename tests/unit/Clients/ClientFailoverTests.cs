@@ -49,6 +49,7 @@ public sealed class ClientFailoverTests
             "both hosts are members",
             seconds: 60
         );
+        await Eventually.True(() => first.ReadModels.Catalogue.Current.Hosts.Count == 2, "h2 registers", seconds: 60);
         await dead.Kill();
         await late.Start();
         await Eventually.True(() => late.ReadModels.Catalogue.Current.Hosts.Count == 3, "h3 registers", seconds: 60);
