@@ -6,7 +6,7 @@ public static class NodeHealth
     /// <summary>Returns the current conditions, errors first and likely root causes before their effects.</summary>
     public static IEnumerable<HealthCondition> Evaluate(ReadModels models) =>
         CheckFence(models)
-            .Concat(CheckKernel(models))
+            .Concat(CheckKernel(models.Features.Current, models.View.Current))
             .Concat(models.Reported.All.DistinctBy(c => (c.Severity, c.Text, c.Advice)))
             .Concat(SafetyConditions.Evaluate(models))
             .Concat(DuplicateConditions.Evaluate(models))
@@ -24,9 +24,10 @@ public static class NodeHealth
             .OrderByDescending(c => c.Severity)
             .ThenByDescending(c => c.Code is HealthCodes.Fenced or HealthCodes.Cluster);
 
-    public static IEnumerable<HealthCondition> CheckKernel(ReadModels models) =>
-        models
-            .Features.Current.GetProblems(models.View.Current.Networks.Values.Select(n => n.Spec).OfType<NetworkSpec>())
+    /// <summary>Returns the kernel features that this host's networks lack.</summary>
+    public static IEnumerable<HealthCondition> CheckKernel(KernelFeatures features, HostView view) =>
+        features
+            .GetProblems(view.Networks.Values.Select(n => n.Spec).OfType<NetworkSpec>())
             .Select(problem => HealthCondition.Error(HealthCodes.Kernel, problem, "") with { Check = "kernel" });
 
     /// <summary>Returns <c>fenced</c> (address allocation is suspended), <c>degraded</c> or <c>ready</c>.</summary>

@@ -135,7 +135,7 @@ internal sealed class JournalCommand(TextWriter output, TextWriter error, Progre
         CreatePrinter(parsed).Print(report);
         if (report.IsSound)
             return 0;
-        return HealthChecks.DescribeFullDisk(_directory) is { } disk
+        return DiskChecks.DescribeFullDisk(_directory) is { } disk
             ? Fail($"{disk} Then verify again, because even reading the journal needs space.")
             : FailureExitCode;
     }
@@ -341,7 +341,7 @@ internal sealed class JournalCommand(TextWriter output, TextWriter error, Progre
         }
         catch (SqliteException e)
         {
-            var advice = HealthChecks.DescribeFullDisk(_directory) ?? "Run 'ipvland journal verify'.";
+            var advice = DiskChecks.DescribeFullDisk(_directory) ?? "Run 'ipvland journal verify'.";
             return Fail($"the journal cannot be read: {e.Message} {advice}");
         }
     }

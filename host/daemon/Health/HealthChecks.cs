@@ -68,8 +68,6 @@ internal static class HealthChecks
     public static Task Refresh(CheckContext context, Func<string, bool> isDue) =>
         CheckRunner.Run([.. All.Where(c => c.Group is { } group && isDue(group))], context);
 
-    public static string? DescribeFullDisk(string? data) => DiskChecks.DescribeFullDisk(data);
-
     private static IEnumerable<HealthCheck> OfFeatures(Func<HealthCheck, bool> predicate) =>
         Feature.All.SelectMany(f => f.Checks).Where(predicate);
 

@@ -8,7 +8,8 @@ namespace IpvlanActors.Daemon.Health;
 internal static class KernelChecks
 {
     public static IEnumerable<HealthCondition> CheckLinkTypes(KernelFeatures features, HostView view) =>
-        FindMissing(features, view)
+        NodeHealth
+            .CheckKernel(features, view)
             .DefaultIfEmpty(
                 CheckResult.Passed(
                     $"{(features.Problems.IsEmpty ? "ipvlan, 802.1q and dummy" : "macvlan")} links are supported"
@@ -29,12 +30,7 @@ internal static class KernelChecks
 
     /// <summary>Returns whether the kernel has everything that this host needs.</summary>
     public static bool IsSufficient(KernelFeatures features, HostView view) =>
-        features.PacketSocketFailure is null && !FindMissing(features, view).Any();
-
-    private static IEnumerable<HealthCondition> FindMissing(KernelFeatures features, HostView view) =>
-        features
-            .GetProblems(view.Networks.Values.Select(n => n.Spec).OfType<NetworkSpec>())
-            .Select(problem => HealthCondition.Error(HealthCodes.Kernel, problem, "") with { Check = "kernel" });
+        features.PacketSocketFailure is null && !NodeHealth.CheckKernel(features, view).Any();
 
     public static KernelFeatures Probe()
     {

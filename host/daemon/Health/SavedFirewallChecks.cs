@@ -26,7 +26,6 @@ internal static class SavedFirewallChecks
         )
         {
             yield return CheckResult.Warning(
-                FirewallChecks.Check,
                 $"{DebianFile} contains ipvland's tables and does not flush the ruleset, so reloading it fails once "
                     + "rules or containers have changed",
                 "Make 'flush ruleset' its first line, or delete ipvland's tables from it."
@@ -43,7 +42,6 @@ internal static class SavedFirewallChecks
         where machine.ReadLines(file).Any(line => line.StartsWith(Table, StringComparison.Ordinal))
         let namesLink = machine.ReadLines(file).Any(line => line.Contains(Forward, StringComparison.Ordinal))
         select CheckResult.Warning(
-            FirewallChecks.Check,
             $"{file} contains a copy of '{Table}'. "
                 + (
                     namesLink
