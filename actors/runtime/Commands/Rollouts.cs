@@ -52,13 +52,15 @@ internal static class Rollouts
             TimeSpan.FromTicks(Math.Clamp(remaining.Ticks, 0, Timeout.Ticks)),
             context.Cancellation
         );
-        for (var wanted = rollout.Desired; ; )
+        var wanted = rollout.Desired;
+        List<PendingHost> pending = [];
+        await context.Models.WaitUntil(IsSettled, deadline);
+        return [.. pending];
+
+        bool IsSettled()
         {
-            var (change, isLast) = (rollout.NextChange, deadline.IsCompleted);
-            var pending = rollout.FindPending(part, wanted, networks);
-            if (isLast || pending.TrueForAll(p => p.Host.State != PendingHost.Late))
-                return [.. pending.Select(p => p.Host)];
-            await Task.WhenAny(change, deadline);
+            pending = rollout.FindPending(part, wanted, networks).ConvertAll(p => p.Host);
+            return pending.TrueForAll(host => host.State != PendingHost.Late);
         }
     }
 }

@@ -32,18 +32,25 @@ public sealed class HostViewStore(HostView loaded)
 /// <summary>Notifies waiters that a value has changed. Signaling is cheap when there are no waiters.</summary>
 internal sealed class ChangeSignal
 {
+    private static TaskCompletionSource? _any;
     private TaskCompletionSource? _next;
 
+    /// <summary>Like <see cref="Next"/>, but completes when any value in this process changes.</summary>
+    public static Task Any => GetTask(ref _any);
+
     /// <summary>Completes at the next change. Get it before you read the value, or you may miss a change.</summary>
-    public Task Next
-    {
-        get
-        {
-            var next = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            return (Interlocked.CompareExchange(ref _next, next, null) ?? next).Task;
-        }
-    }
+    public Task Next => GetTask(ref _next);
 
     /// <summary>Wakes all waiters. Call this after writing the value.</summary>
-    public void Raise() => Interlocked.Exchange(ref _next, null)?.SetResult();
+    public void Raise()
+    {
+        Interlocked.Exchange(ref _next, null)?.SetResult();
+        Interlocked.Exchange(ref _any, null)?.SetResult();
+    }
+
+    private static Task GetTask(ref TaskCompletionSource? source)
+    {
+        var next = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        return (Interlocked.CompareExchange(ref source, next, null) ?? next).Task;
+    }
 }

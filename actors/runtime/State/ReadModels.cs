@@ -60,19 +60,17 @@ public sealed record ReadModels(HostViewStore View) : IContainerModels
     public async Task<bool> WaitUntil(Func<bool> condition, TimeSpan timeout) =>
         condition() || await WaitUntil(condition, Task.Delay(timeout));
 
-    /// <summary>Waits for a condition on this host's journal, its networks or its cluster membership.</summary>
+    /// <summary>Waits for a condition on the models, and evaluates it again after any of them has changed.</summary>
+    /// <param name="condition">It must not publish a value, because that would wake it again.</param>
     /// <returns>Whether it came true in time.</returns>
     public async Task<bool> WaitUntil(Func<bool> condition, Task deadline)
     {
         while (!deadline.IsCompleted)
         {
-            Task[] networks = [View.NextChange, Catalogue.NextChange, Compared.NextChange, AttachFailures.NextChange];
-            Task[] membership = [Cluster.NextChange, Registration.NextChange, ClusterConflicts.NextChange];
-            Task[] daemon = [Writers.HasSeeds.NextChange, Writers.Hold.NextChange, Writers.CreationFailures.NextChange];
-            var accepted = Accepted.NextChange;
+            var change = ChangeSignal.Any;
             if (condition())
                 return true;
-            await Task.WhenAny([.. networks, .. membership, .. daemon, accepted, deadline]);
+            await Task.WhenAny(change, deadline);
         }
 
         return condition();

@@ -30,15 +30,6 @@ public sealed class RolloutState(ReadModels models)
         internal set => _isRecent = value;
     }
 
-    /// <summary>Completes when <see cref="FindPending"/> may have a different result.</summary>
-    public Task NextChange =>
-        Task.WhenAny(
-            Applied.NextChange,
-            models.Directory.NextChange,
-            models.Cluster.NextChange,
-            models.Catalogue.NextChange
-        );
-
     /// <summary>Returns the state that a host last published, or null if this host has not received its feed.</summary>
     public AppliedConfiguration? GetApplied(HostId host) =>
         host == models.View.Current.Host.Id ? Applied.Current
