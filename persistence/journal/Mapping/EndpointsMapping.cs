@@ -97,10 +97,10 @@ internal static partial class EndpointsMapping
 
     private static RateLimit ToDomain(this Schema.RateLimit p) => new(p.Rate, p.Burst);
 
-    [MapPropertyFromSource("Unpublished", Use = nameof(ClosesPorts))]
+    [MapProperty("Published", "Unpublished", Use = nameof(ClosesPorts))]
     public static partial Schema.EndpointHandedOver ToProto(EndpointHandedOver e);
 
-    private static bool ClosesPorts(EndpointHandedOver e) => e.Published == PortList.None;
+    private static bool ClosesPorts(PortList? ports) => ports == PortList.None;
 
     public static EndpointHandedOver ToDomain(this Schema.EndpointHandedOver p)
     {

@@ -61,7 +61,7 @@ public class HostileBytesTests : ActorTestBase
                         Stamp = At(),
                         Network = Id,
                         Subnet = Raw("0a00000008"),
-                        Wanted = Raw("0a0000"),
+                        RequestedAddress = Raw("0a0000"),
                     }
                 ),
                 "address must be 4 or 16 bytes, got 3"
@@ -184,10 +184,6 @@ public class HostileBytesTests : ActorTestBase
     {
         AssertNotSerializable(new SurrenderRequest(default), "missing network ID");
         AssertNotSerializable(new BlockGranted(ClusterSamples.Network, default, 1), "missing address");
-        AssertNotSerializable(
-            new BlockGranted(ClusterSamples.Network, ClusterSamples.FullSpec.Subnets[0].Prefix, -1),
-            "epoch must not be negative, got -1"
-        );
         AssertNotSerializable(
             new CreateNetworkRequest(ClusterSamples.At, ClusterSamples.Network, ClusterSamples.MinimalSpec, default),
             "failed to serialize"

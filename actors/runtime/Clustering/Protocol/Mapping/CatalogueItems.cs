@@ -33,7 +33,7 @@ internal static class CatalogueItems
         foreach (var id in to.Hosts.ChangedSince(from.Hosts))
         {
             var current = to.Hosts.GetValueOrDefault(id);
-            changes.Add(new(BuildKey(HostTag, id.ToBytes()), Write(current, h => StateMapping.ToProto(id, h))));
+            changes.Add(new(BuildKey(HostTag, id.ToBytes()), Write(current, h => StateMapping.ToProto(h, id))));
         }
 
         foreach (var (holder, since) in to.Revoked.Except(from.Revoked))
@@ -337,19 +337,11 @@ internal static class CatalogueItems
             changes.Add(
                 new(
                     BuildKey(BlockTag, network.ToBytes(), block.ToBytes()),
-                    to.TryGetValue(block, out var owner) ? ToProto(owner).ToOctets() : null
+                    to.TryGetValue(block, out var owner) ? StateMapping.ToProto(owner).ToOctets() : null
                 )
             );
         }
     }
-
-    private static Wire.BlockItem ToProto(BlockOwner owner) =>
-        new()
-        {
-            Host = owner.Host.ToBytes(),
-            Epoch = CheckCounter(owner.Epoch, "epoch"),
-            Offered = owner.IsOffered,
-        };
 
     private static BlockOwner ToDomain(Wire.BlockItem item) =>
         new(item.Host.ToHostId(), CheckCounter(item.Epoch, "epoch"), item.Offered);

@@ -1,51 +1,29 @@
 using IpvlanActors.Domain.Clustering;
+using Riok.Mapperly.Abstractions;
 using static IpvlanActors.Runtime.Clustering.Protocol.Mapping.ValuesMapping;
 
 namespace IpvlanActors.Runtime.Clustering.Protocol.Mapping;
 
 /// <summary>Maps membership queries and replies to and from protobuf.</summary>
-internal static class MembershipMapping
+[Mapper(AllowNullPropertyAssignment = false)]
+[UseStaticMapper(typeof(ValuesMapping))]
+internal static partial class MembershipMapping
 {
-    public static Wire.MembershipQuestion ToProto(MembershipQuestion m) =>
-        new() { Report = ToProto(m.Report), At = m.At.Ticks };
+    [MapProperty("At.Ticks", "At")]
+    public static partial Wire.MembershipQuestion ToProto(MembershipQuestion m);
 
     public static MembershipQuestion ToDomain(Wire.MembershipQuestion p) => new(ToDomain(p.Report), new(p.At));
 
-    public static Wire.MembershipAnswer ToProto(MembershipAnswer m) =>
-        new()
-        {
-            Report = ToProto(m.Report),
-            At = m.At.Ticks,
-            IsRetired = m.IsRetired,
-            HasMoved = m.HasMoved,
-        };
+    [MapProperty("At.Ticks", "At")]
+    public static partial Wire.MembershipAnswer ToProto(MembershipAnswer m);
 
     public static MembershipAnswer ToDomain(Wire.MembershipAnswer p) =>
         new(ToDomain(p.Report), new(p.At)) { IsRetired = p.IsRetired, HasMoved = p.HasMoved };
 
-    private static Wire.MembershipReport ToProto(MembershipReport m) =>
-        new()
-        {
-            Host = m.Host.ToBytes(),
-            Cluster = m.Cluster.ToBytes(),
-            Term = CheckCounter(m.Term, "term"),
-            Version = CheckCounter(m.Version, "version"),
-            Known = { m.KnownHosts.Select(k => k.ToBytes()) },
-            Reached = CheckCounter(m.ReachableCount, "number of members"),
-            Registry = m.Registry.Value.ToBytes(),
-            Eldest = m.OldestMember,
-            Promise = m.Vote.Value.ToBytes(),
-            IsBare = m.IsPristine,
-            IsAlone = m.IsAlone,
-            Roles = m.Roles,
-            InstanceId = m.InstanceId,
-            CountsYou = m.RecipientIsMember,
-            ListsYou = m.RecipientIsKnown,
-            Voters = { m.Voters.Select(v => v.ToBytes()) },
-            IsAgent = m.IsAgent,
-            IsFull = m.IsFull,
-            Referrals = { m.Referrals },
-        };
+    [MapProperty("Registry.Value", "Registry")]
+    [MapProperty("Vote.Value", "Vote")]
+    [MapperIgnoreSource("IsMember")]
+    private static partial Wire.MembershipReport ToProto(MembershipReport m);
 
     private static MembershipReport ToDomain(Wire.MembershipReport? proto)
     {
@@ -57,17 +35,17 @@ internal static class MembershipMapping
             CheckCounter(p.Version, "version")
         )
         {
-            KnownHosts = [.. p.Known.Select(k => k.ToHostId())],
-            ReachableCount = (int)Math.Min(int.MaxValue, CheckCounter(p.Reached, "number of members")),
+            KnownHosts = [.. p.KnownHosts.Select(k => k.ToHostId())],
+            ReachableCount = (int)Math.Min(int.MaxValue, CheckCounter(p.ReachableCount, "number of members")),
             Registry = new(p.Registry.ToGuid()),
-            OldestMember = p.Eldest,
-            Vote = new(p.Promise.ToGuid()),
-            IsPristine = p.IsBare,
+            OldestMember = p.OldestMember,
+            Vote = new(p.Vote.ToGuid()),
+            IsPristine = p.IsPristine,
             IsAlone = p.IsAlone,
             Roles = p.Roles,
             InstanceId = p.InstanceId,
-            RecipientIsMember = p.CountsYou,
-            RecipientIsKnown = p.ListsYou,
+            RecipientIsMember = p.RecipientIsMember,
+            RecipientIsKnown = p.RecipientIsKnown,
             Voters = [.. p.Voters.Select(v => v.ToHostId())],
             IsAgent = p.IsAgent,
             IsFull = p.IsFull,

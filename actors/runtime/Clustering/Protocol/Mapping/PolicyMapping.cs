@@ -1,65 +1,49 @@
 using System.Runtime.Serialization;
 using IpvlanActors.Domain.Policy;
+using Riok.Mapperly.Abstractions;
 using static IpvlanActors.Runtime.Clustering.Protocol.Mapping.ValuesMapping;
 
 namespace IpvlanActors.Runtime.Clustering.Protocol.Mapping;
 
 /// <summary>Maps policy rules and denials to and from protobuf.</summary>
-internal static class PolicyMapping
+[Mapper(AllowNullPropertyAssignment = false)]
+[UseStaticMapper(typeof(ValuesMapping))]
+internal static partial class PolicyMapping
 {
-    public static Wire.RuleSet? ToProto(RuleSet rules) =>
-        rules.Equals(RuleSet.Empty)
-            ? null
-            : new()
-            {
-                Term = rules.Term,
-                Revision = rules.Revision,
-                Rules = { rules.Rules },
-            };
+    [UserMapping(Default = true)]
+    public static Wire.RuleSet? ToProto(RuleSet rules) => rules.Equals(RuleSet.Empty) ? null : Write(rules);
+
+    private static partial Wire.RuleSet Write(RuleSet rules);
 
     public static RuleSet ToDomain(Wire.RuleSet? p) =>
         p is null
             ? RuleSet.Empty
             : RuleSet.Create(CheckCounter(p.Term, "term"), CheckCounter(p.Revision, "revision"), p.Rules);
 
-    public static Wire.ChangePolicyRequest ToProto(ChangePolicyRequest m) =>
-        new()
-        {
-            Stamp = m.Stamp.ToProto(),
-            Add = { m.Change.Add },
-            Remove = { m.Change.Remove },
-            Prune = m.Change.Prunes,
-        };
+    public static Wire.ChangePolicyRequest ToProto(ChangePolicyRequest m) => Write(m.Change);
+
+    private static partial Wire.ChangePolicyRequest Write(ChangePolicy change);
 
     public static ChangePolicyRequest ToDomain(Wire.ChangePolicyRequest p) =>
-        new(new ChangePolicy(p.Stamp.ToDomain(), [.. p.Add], [.. p.Remove], p.Prune));
+        new(new ChangePolicy(p.Stamp.ToDomain(), [.. p.Add], [.. p.Remove], p.Prunes));
 
     public static Wire.DenialsQuery ToProto(DenialsQuery _) => new() { Detailed = true };
 
     public static DenialsQuery ToDomain(Wire.DenialsQuery _) => new();
 
-    public static Wire.DenialsReply ToProto(DenialsReply m) =>
-        new() { Denials = { m.Denials.Select(ToProto) }, HasMore = m.HasMore };
+    public static partial Wire.DenialsReply ToProto(DenialsReply m);
 
     public static DenialsReply ToDomain(Wire.DenialsReply p) => new([.. p.Denials.Select(ToDomain)], p.HasMore);
 
-    public static Wire.HoldersQuery ToProto(HoldersQuery m) =>
-        new()
-        {
-            Uses =
-            {
-                m.Uses.Select(u => new Wire.AddressUse
-                {
-                    Address = u.Address.ToBytes(),
-                    AtMs = u.At.ToUnixTimeMilliseconds(),
-                }),
-            },
-        };
+    public static partial Wire.HoldersQuery ToProto(HoldersQuery m);
+
+    [MapProperty("At", "AtMs")]
+    private static partial Wire.AddressUse ToProto(AddressUse use);
 
     public static HoldersQuery ToDomain(Wire.HoldersQuery p) =>
         new([.. p.Uses.Select(u => new AddressUse(u.Address.ToIp(), u.AtMs.ToTime()))]);
 
-    public static Wire.HoldersReply ToProto(HoldersReply m) => new() { Holders = { m.Holders.Select(ToProto) } };
+    public static partial Wire.HoldersReply ToProto(HoldersReply m);
 
     public static HoldersReply ToDomain(Wire.HoldersReply p) => new([.. p.Holders.Select(ToDomain)]);
 
@@ -82,32 +66,19 @@ internal static class PolicyMapping
             ? new(entry, p.FromMs.ToTime(), p.HasUntilMs ? p.UntilMs.ToTime() : null)
             : throw new SerializationException("invalid endpoint in the holder of an address");
 
-    private static Wire.Denial ToProto(Denial d)
-    {
-        var proto = new Wire.Denial
-        {
-            Source = d.Source.ToBytes(),
-            Destination = d.Destination.ToBytes(),
-            Port = d.Port.ToString(),
-            Audit = d.IsAudit,
-            Packets = d.Packets,
-            IdleMs = (uint)d.Idle.TotalMilliseconds,
-            Kind = (uint)d.Kind,
-            Summary = d.Summary,
-            SummaryCount = (uint)d.SummaryCount,
-            Recorder = d.Recorder?.Value ?? "",
-        };
-        if (d.Last is { } last)
-            proto.LastMs = last.ToUnixTimeMilliseconds();
-        return proto;
-    }
+    [MapProperty("Idle", "IdleMs")]
+    [MapProperty("Last", "LastMs")]
+    [MapperIgnoreSource("IsSetFull")]
+    private static partial Wire.Denial ToProto(Denial d);
+
+    private static uint ToMilliseconds(TimeSpan time) => (uint)time.TotalMilliseconds;
 
     private static Denial ToDomain(Wire.Denial p) =>
         new(
             p.Source.ToIp(),
             p.Destination.ToIp(),
             PortRange.Parse(p.Port) ?? throw new SerializationException("invalid port in a denial"),
-            p.Audit,
+            p.IsAudit,
             CheckCounter(p.Packets, "packets"),
             TimeSpan.FromMilliseconds(p.IdleMs)
         )

@@ -1,32 +1,26 @@
 using System.Runtime.Serialization;
+using Google.Protobuf.Collections;
+using Riok.Mapperly.Abstractions;
 using static IpvlanActors.Runtime.Clustering.Protocol.Mapping.ValuesMapping;
 
 namespace IpvlanActors.Runtime.Clustering.Protocol.Mapping;
 
 /// <summary>Maps registry requests and replies to and from protobuf.</summary>
-internal static class RegistryMapping
+[Mapper(AllowNullPropertyAssignment = false)]
+[UseStaticMapper(typeof(ValuesMapping))]
+[UseStaticMapper(typeof(SpecMapping))]
+[UseStaticMapper(typeof(OwnershipMapping))]
+internal static partial class RegistryMapping
 {
-    public static Wire.RegisterHostRequest ToProto(RegisterHostRequest m) =>
-        new()
-        {
-            Stamp = m.Stamp.ToProto(),
-            Name = m.Name,
-            Incarnation = CheckCounter(m.Incarnation, "incarnation"),
-            Seen = CheckCounter(m.SeenVersion, "version"),
-            MustConfirm = m.MustConfirm,
-            InstanceId = m.InstanceId.ToBytes(),
-            Machine = m.Machine,
-            Cluster = m.Cluster.ToBytes(),
-            NeedsMerge = m.NeedsMerge,
-            FollowsUpdates = true,
-        };
+    [MapValue("FollowsUpdates", true)]
+    public static partial Wire.RegisterHostRequest ToProto(RegisterHostRequest m);
 
     public static RegisterHostRequest ToDomain(Wire.RegisterHostRequest p) =>
         new(
             p.Stamp.ToDomain(),
             p.Name,
             CheckCounter(p.Incarnation, "incarnation"),
-            CheckCounter(p.Seen, "version"),
+            CheckCounter(p.SeenVersion, "version"),
             p.MustConfirm,
             p.InstanceId.ToGuid()
         )
@@ -36,23 +30,7 @@ internal static class RegistryMapping
             NeedsMerge = p.NeedsMerge,
         };
 
-    public static Wire.CreateNetworkRequest ToProto(CreateNetworkRequest m) =>
-        new()
-        {
-            Stamp = m.Stamp.ToProto(),
-            Network = m.Network.ToBytes(),
-            Spec = m.Spec.ToProto(),
-            Avoid = { m.Avoid.Select(a => a.ToBytes()) },
-            Compared = { m.Compared.Select(id => id.ToBytes()) },
-            Pools =
-            {
-                (m.Pools == DefaultPools.Standard ? [] : m.Pools.All).Select(p => new Wire.SubnetPool
-                {
-                    Base = p.Base.ToBytes(),
-                    Size = (uint)p.Size,
-                }),
-            },
-        };
+    public static partial Wire.CreateNetworkRequest ToProto(CreateNetworkRequest m);
 
     public static CreateNetworkRequest ToDomain(Wire.CreateNetworkRequest p) =>
         new(p.Stamp.ToDomain(), p.Network.ToNetworkId(), p.Spec.ToDomain(), p.Avoid.ToPrefixes())
@@ -60,6 +38,11 @@ internal static class RegistryMapping
             Compared = [.. p.Compared.Select(id => id.ToNetworkId())],
             Pools = p.Pools.Count == 0 ? DefaultPools.Standard : new([.. p.Pools.Select(ToDomain)]),
         };
+
+    private static void Add(DefaultPools pools, RepeatedField<Wire.SubnetPool?> to) =>
+        to.Add((pools == DefaultPools.Standard ? [] : pools.All).Select(ToProto));
+
+    private static partial Wire.SubnetPool ToProto(SubnetPool pool);
 
     private static SubnetPool ToDomain(Wire.SubnetPool p)
     {
@@ -69,13 +52,7 @@ internal static class RegistryMapping
             : throw new SerializationException($"subnets of /{p.Size} do not fit in {basePrefix}");
     }
 
-    public static Wire.RemoveNetworkRequest ToProto(RemoveNetworkRequest m)
-    {
-        var proto = new Wire.RemoveNetworkRequest { Stamp = m.Stamp.ToProto(), Network = m.Network.ToBytes() };
-        if (m.ExpectedRevision is { } revision)
-            proto.ExpectedRevision = revision;
-        return proto;
-    }
+    public static partial Wire.RemoveNetworkRequest ToProto(RemoveNetworkRequest m);
 
     public static RemoveNetworkRequest ToDomain(Wire.RemoveNetworkRequest p) =>
         new(p.Stamp.ToDomain(), p.Network.ToNetworkId())
@@ -83,41 +60,25 @@ internal static class RegistryMapping
             ExpectedRevision = p.HasExpectedRevision ? p.ExpectedRevision : null,
         };
 
-    public static Wire.ClaimBlockRequest ToProto(ClaimBlockRequest m) =>
-        new()
-        {
-            Stamp = m.Stamp.ToProto(),
-            Network = m.Network.ToBytes(),
-            Subnet = m.Subnet.ToBytes(),
-            Wanted = m.RequestedAddress.ToBytes(),
-            Seen = CheckCounter(m.SeenEpoch, "epoch"),
-        };
+    public static partial Wire.ClaimBlockRequest ToProto(ClaimBlockRequest m);
 
     public static ClaimBlockRequest ToDomain(Wire.ClaimBlockRequest p) =>
         new(
             p.Stamp.ToDomain(),
             p.Network.ToNetworkId(),
             p.Subnet.ToPrefix(),
-            p.Wanted.ToIpOrNull(),
-            CheckCounter(p.Seen, "epoch")
+            p.RequestedAddress.ToIpOrNull(),
+            CheckCounter(p.SeenEpoch, "epoch")
         );
 
-    public static Wire.HostKnown ToProto(HostKnown m) =>
-        new()
-        {
-            Host = m.Host.ToBytes(),
-            Version = CheckCounter(m.Version, "version"),
-            Later = CheckCounter(m.LaterIncarnation, "incarnation"),
-            AtUnixMs = m.At?.ToMilliseconds() ?? 0,
-            Cluster = m.Cluster.ToBytes(),
-            Term = CheckCounter(m.Term, "term"),
-        };
+    [MapProperty("At", "AtUnixMs")]
+    public static partial Wire.HostKnown ToProto(HostKnown m);
 
     public static HostKnown ToDomain(Wire.HostKnown p) =>
         new(
             p.Host.ToHostId(),
             CheckCounter(p.Version, "version"),
-            CheckCounter(p.Later, "incarnation"),
+            CheckCounter(p.LaterIncarnation, "incarnation"),
             p.AtUnixMs == 0 ? null : p.AtUnixMs.ToTime()
         )
         {
@@ -125,54 +86,33 @@ internal static class RegistryMapping
             Term = CheckCounter(p.Term, "term"),
         };
 
-    public static Wire.NetworkGranted ToProto(NetworkGranted m) =>
-        new()
-        {
-            Network = m.Network.ToBytes(),
-            Spec = m.Spec.ToProto(),
-            CreatedUnixMs = m.Created.ToMilliseconds(),
-            Version = CheckCounter(m.Version, "version"),
-        };
+    [MapProperty("Created", "CreatedUnixMs")]
+    public static partial Wire.NetworkGranted ToProto(NetworkGranted m);
 
     public static NetworkGranted ToDomain(Wire.NetworkGranted p) =>
         new(p.Network.ToNetworkId(), p.Spec.ToDomain(), p.CreatedUnixMs.ToTime(), CheckCounter(p.Version, "version"));
 
-    public static Wire.NetworkGone ToProto(NetworkGone m) => new() { Network = m.Network.ToBytes() };
+    public static partial Wire.NetworkGone ToProto(NetworkGone m);
 
     public static NetworkGone ToDomain(Wire.NetworkGone p) => new(p.Network.ToNetworkId());
 
-    public static Wire.BlockGranted ToProto(BlockGranted m) =>
-        new()
-        {
-            Network = m.Network.ToBytes(),
-            Block = m.Block.ToBytes(),
-            Epoch = CheckCounter(m.Epoch, "epoch"),
-            Before = m.PreviousOwner?.ToBytes() ?? Google.Protobuf.ByteString.Empty,
-        };
+    public static partial Wire.BlockGranted ToProto(BlockGranted m);
 
     public static BlockGranted ToDomain(Wire.BlockGranted p) =>
         new(p.Network.ToNetworkId(), p.Block.ToPrefix(), CheckCounter(p.Epoch, "epoch"))
         {
-            PreviousOwner = p.Before.IsEmpty ? null : p.Before.ToHostId(),
+            PreviousOwner = p.PreviousOwner.IsEmpty ? null : p.PreviousOwner.ToHostId(),
         };
 
-    public static Wire.RegistryRefused ToProto(RegistryRefused m) =>
-        new() { Reason = m.Reason.ToProto(), IsCopy = m.IsCopy };
+    public static partial Wire.RegistryRefused ToProto(RegistryRefused m);
 
     public static RegistryRefused ToDomain(Wire.RegistryRefused p) => new(p.Reason.ToDomain()) { IsCopy = p.IsCopy };
 
-    public static Wire.SurrenderRequest ToProto(SurrenderRequest m) => new() { Network = m.Network.ToBytes() };
+    public static partial Wire.SurrenderRequest ToProto(SurrenderRequest m);
 
     public static SurrenderRequest ToDomain(Wire.SurrenderRequest p) => new(p.Network.ToNetworkId());
 
-    public static Wire.BlocksSurrendered ToProto(BlocksSurrendered m) =>
-        new()
-        {
-            Network = m.Network.ToBytes(),
-            Host = m.Host.ToBytes(),
-            Refusal = m.Refusal?.ToProto(),
-            Claims = { m.Claims.Select(OwnershipMapping.ToProto) },
-        };
+    public static partial Wire.BlocksSurrendered ToProto(BlocksSurrendered m);
 
     public static BlocksSurrendered ToDomain(Wire.BlocksSurrendered p) =>
         new(p.Network.ToNetworkId(), p.Host.ToHostId(), p.Refusal is null ? null : p.Refusal.ToDomain())

@@ -1,11 +1,14 @@
 using System.Runtime.Serialization;
 using Akka.Cluster;
 using IpvlanActors.Domain.Feeds;
+using Riok.Mapperly.Abstractions;
 
 namespace IpvlanActors.Runtime.Clustering.Protocol.Mapping;
 
 /// <summary>Maps the messages between members and agents to and from protobuf.</summary>
-internal static class RelayMapping
+[Mapper(AllowNullPropertyAssignment = false)]
+[UseStaticMapper(typeof(ValuesMapping))]
+internal static partial class RelayMapping
 {
     public static Wire.RelayRequest ToProto(RelayRequest m) =>
         new()
@@ -51,21 +54,23 @@ internal static class RelayMapping
                 : null
         );
 
-    public static Wire.RelayGone ToProto(RelayGone m) => new() { InstanceId = m.InstanceId };
+    public static partial Wire.RelayGone ToProto(RelayGone m);
 
     public static RelayGone ToDomain(Wire.RelayGone p) => new(p.InstanceId);
 
-    public static Wire.FailureNotice ToProto(FailureNotice m) => new() { Host = m.Host.ToBytes() };
+    public static partial Wire.FailureNotice ToProto(FailureNotice m);
 
     public static FailureNotice ToDomain(Wire.FailureNotice p) => new(p.Host.ToHostId());
 
-    public static Wire.DetourQuestion ToProto(DetourQuestion m) =>
-        new() { Peers = { m.Peers.Select(a => a.ToString()) }, SilenceMs = (uint)m.Silence.TotalMilliseconds };
+    [MapProperty("Silence", "SilenceMs")]
+    public static partial Wire.DetourQuestion ToProto(DetourQuestion m);
+
+    private static uint ToMilliseconds(TimeSpan time) => (uint)time.TotalMilliseconds;
 
     public static DetourQuestion ToDomain(Wire.DetourQuestion p) =>
         new([.. p.Peers.Select(ToAddress)], TimeSpan.FromMilliseconds(p.SilenceMs));
 
-    public static Wire.DetourAnswer ToProto(DetourAnswer m) => new() { Peers = { m.Peers.Select(a => a.ToString()) } };
+    public static partial Wire.DetourAnswer ToProto(DetourAnswer m);
 
     public static DetourAnswer ToDomain(Wire.DetourAnswer p) => new([.. p.Peers.Select(ToAddress)]);
 

@@ -1,11 +1,13 @@
 using System.Runtime.Serialization;
-using Google.Protobuf;
+using Riok.Mapperly.Abstractions;
 using static IpvlanActors.Runtime.Clustering.Protocol.Mapping.ValuesMapping;
 
 namespace IpvlanActors.Runtime.Clustering.Protocol.Mapping;
 
 /// <summary>Maps catalogues and host reports to and from protobuf.</summary>
-internal static class StateMapping
+[Mapper(AllowNullPropertyAssignment = false)]
+[UseStaticMapper(typeof(ValuesMapping))]
+internal static partial class StateMapping
 {
     public static Wire.CatalogueRequest ToProto(CatalogueRequest _) => new();
 
@@ -21,7 +23,7 @@ internal static class StateMapping
             Policy = PolicyMapping.ToProto(m.Catalogue.Policy),
             Tombstones = { m.Catalogue.Tombstones.ToProto() },
             Conflicts = { m.Catalogue.Conflicts.Select(c => c.ToProto()) },
-            Hosts = { m.Catalogue.Hosts.OrderBy(h => h.Key).Select(h => ToProto(h.Key, h.Value)) },
+            Hosts = { m.Catalogue.Hosts.OrderBy(h => h.Key).Select(h => ToProto(h.Value, h.Key)) },
             Networks = { m.Catalogue.Networks.OrderBy(n => n.Key).Select(n => ToProto(n.Key, n.Value)) },
             Credentials =
             {
@@ -64,13 +66,8 @@ internal static class StateMapping
             }
         );
 
-    public static Wire.HostReportRequest ToProto(HostReportRequest m) =>
-        new()
-        {
-            Part = checked((uint)m.Part),
-            Detailed = true,
-            MergingHost = m.MergingHost?.ToBytes() ?? ByteString.Empty,
-        };
+    [MapValue("Detailed", true)]
+    public static partial Wire.HostReportRequest ToProto(HostReportRequest m);
 
     public static HostReportRequest ToDomain(Wire.HostReportRequest p) =>
         new(p.Part <= int.MaxValue ? (int)p.Part : throw new SerializationException($"invalid part number {p.Part}"))
@@ -89,14 +86,7 @@ internal static class StateMapping
     public static HostReportPart ToDomain(Wire.HostReportPart p) =>
         new(p.Host.ToHostId(), FeedMapping.ToDomain(Require(p.Part, "part")).Part) { IsMerging = p.Merging };
 
-    public static Wire.Host ToProto(HostId id, KnownHost host) =>
-        new()
-        {
-            Id = id.ToBytes(),
-            Name = host.Name,
-            Machine = host.Machine,
-            Incarnation = CheckCounter(host.Incarnation, "incarnation"),
-        };
+    public static partial Wire.Host ToProto(KnownHost host, HostId id);
 
     public static KnownHost ToDomain(Wire.Host host) =>
         new(host.Name, CheckCounter(host.Incarnation, "incarnation")) { Machine = host.Machine };
@@ -127,14 +117,8 @@ internal static class StateMapping
             Cooldowns = network.Cooldowns.ToPrefixMap(c => c.Block.ToPrefix(), c => c.ToDomain()),
         };
 
-    public static Wire.Cooldown ToProto(this BlockCooldown cooldown, Prefix block) =>
-        new()
-        {
-            Block = block.ToBytes(),
-            Last = cooldown.Last.ToBytes(),
-            SinceUnixMs = cooldown.Since.ToMilliseconds(),
-            ByForce = cooldown.ByForce,
-        };
+    [MapProperty("Since", "SinceUnixMs")]
+    public static partial Wire.Cooldown ToProto(this BlockCooldown cooldown, Prefix block);
 
     public static BlockCooldown ToDomain(this Wire.Cooldown p) =>
         new(p.Last.ToHostId(), p.SinceUnixMs.ToTime(), p.ByForce);
@@ -143,7 +127,7 @@ internal static class StateMapping
         new()
         {
             Host = owner.Key.ToBytes(),
-            Blocks = { owner.OrderBy(b => b.Key).Select(b => ToProtoBlock(b.Key, b.Value)) },
+            Blocks = { owner.OrderBy(b => b.Key).Select(b => ToProto(b.Value, b.Key)) },
         };
 
     private static PrefixMap<BlockOwner> ReadBlocks(Wire.Network network)
@@ -168,11 +152,10 @@ internal static class StateMapping
         return blocks.ToPrefixMap();
     }
 
-    private static Wire.Block ToProtoBlock(Prefix prefix, BlockOwner owner) =>
-        new()
-        {
-            Prefix = prefix.ToBytes(),
-            Epoch = CheckCounter(owner.Epoch, "epoch"),
-            Offered = owner.IsOffered,
-        };
+    [MapProperty("IsOffered", "Offered")]
+    [MapperIgnoreSource("Host")] // The enclosing message holds it.
+    private static partial Wire.Block ToProto(BlockOwner owner, Prefix prefix);
+
+    [MapProperty("IsOffered", "Offered")]
+    public static partial Wire.BlockItem ToProto(BlockOwner owner);
 }

@@ -5,27 +5,13 @@ using Riok.Mapperly.Abstractions;
 
 namespace IpvlanActors.Runtime.Clustering.Protocol.Mapping;
 
-/// <summary>
-/// Maps the host queries of a trace. Mapperly generates the partial methods, which write. Reading stays hand-written,
-/// because it validates input and must tell absent fields from empty ones.
-/// </summary>
-[Mapper(
-    RequiredMappingStrategy = RequiredMappingStrategy.Target,
-    RequiredEnumMappingStrategy = RequiredMappingStrategy.None,
-    AllowNullPropertyAssignment = false
-)]
+/// <summary>Maps the host queries of a trace to and from protobuf.</summary>
+[Mapper(AllowNullPropertyAssignment = false)]
 [UseStaticMapper(typeof(ValuesMapping))]
 internal static partial class TraceMapping
 {
-    public static Wire.TraceSourceQuery ToProto(TraceSourceQuery query) =>
-        new()
-        {
-            End = Write(query.End),
-            EchoId = query.Plan.EchoId,
-            Mtu = (uint)query.Plan.Mtu,
-            Port = query.Plan.Port,
-            PingsFromHost = query.PingsFromHost,
-        };
+    [MapNestedProperties("Plan")]
+    public static partial Wire.TraceSourceQuery ToProto(TraceSourceQuery query);
 
     public static TraceSourceQuery ToDomain(Wire.TraceSourceQuery proto) =>
         new(
@@ -34,13 +20,7 @@ internal static partial class TraceMapping
             proto.PingsFromHost
         );
 
-    public static Wire.TraceTargetQuery ToProto(TraceTargetQuery query) =>
-        new()
-        {
-            End = Write(query.End),
-            EchoId = query.EchoId,
-            IsAfterProbe = query.IsAfterProbe,
-        };
+    public static partial Wire.TraceTargetQuery ToProto(TraceTargetQuery query);
 
     public static TraceTargetQuery ToDomain(Wire.TraceTargetQuery proto) =>
         new(Read(proto.End), ToUInt16(proto.EchoId, "echo ID"), proto.IsAfterProbe);
@@ -79,6 +59,11 @@ internal static partial class TraceMapping
     [MapProperty(nameof(EndState.Type), nameof(Wire.TraceStateReply.Mode))]
     [MapProperty(nameof(EndState.Type), nameof(Wire.TraceStateReply.Flag))]
     [MapProperty(nameof(EndState.Type), nameof(Wire.TraceStateReply.IsMacvlan), Use = nameof(IsMacvlan))]
+    [MapperIgnoreSource("IsRoutedByHost")]
+    [MapperIgnoreSource("UsesHairpin")]
+    [MapperIgnoreSource("NatUplink")]
+    [MapperIgnoreSource("UsesOtherLink")]
+    [MapperIgnoreSource("CanProbe")]
     private static partial Wire.TraceStateReply Write(EndState state);
 
     private static Wire.IpvlanMode WriteMode(LinkType type) =>
@@ -98,13 +83,9 @@ internal static partial class TraceMapping
         return proto.IsMacvlan ? new LinkType.Macvlan((MacvlanMode)flag) : new LinkType.Ipvlan(mode, flag);
     }
 
-    private static Wire.TracedEndpoint Write(TracedEndpoint end) =>
-        new()
-        {
-            Endpoint = ByteString.CopyFrom(Convert.FromHexString(end.Endpoint.Value)),
-            Address = end.Address.ToBytes(),
-            Peer = end.Peer.ToBytes(),
-        };
+    private static partial Wire.TracedEndpoint Write(TracedEndpoint end);
+
+    private static ByteString ToBytes(EndpointId id) => ByteString.CopyFrom(Convert.FromHexString(id.Value));
 
     private static TracedEndpoint Read(Wire.TracedEndpoint? proto)
     {

@@ -19,35 +19,16 @@ internal static partial class VotingMapping
 
     public static VoterQuestion ToDomain(Wire.VoterQuestion p) => new(ToDomain(p.Leadership), p.DismissedSeat.ToGuid());
 
-    public static Wire.VoterAnswer ToProto(VoterAnswer m)
-    {
-        var (status, replica) = (m.Status, m.Status.Replica);
-        var answer = new Wire.VoterAnswer
-        {
-            Host = status.Host.ToBytes(),
-            GroupCluster = replica.Group.Cluster.ToBytes(),
-            GroupTerm = CheckCounter(replica.Group.Term, "term"),
-            GroupId = replica.Group.Id.ToBytes(),
-            Seat = replica.Seat.ToBytes(),
-            Voters = { replica.Voters.Select(v => new Wire.Seat { Host = v.Host.ToBytes(), Id = v.Id.ToBytes() }) },
-            LastElection = replica.End.Election,
-            LastIndex = replica.End.Index,
-            Failure = replica.Failure,
-            Intent = (int)status.Intent,
-            IsEligible = status.IsEligible && !status.IsExcluded,
-            IsExcluded = status.IsExcluded,
-            HasSlowDisk = status.HasSlowDisk,
-            IsDiskUnmeasured = status.IsDiskUnmeasured,
-            Segment = (status.Rack?.Segment).ToBytes(),
-            Rack = status.Rack?.Name ?? "",
-            KeepsOneVoter = status.KeepsOneVoter,
-            CatalogueVersion = status.CatalogueVersion,
-            Leadership = status.Leadership is { } leadership ? ToProto(leadership) : null,
-        };
-        if (status.UnixTime is { } time)
-            answer.Time = time;
-        return answer;
-    }
+    public static Wire.VoterAnswer ToProto(VoterAnswer m) =>
+        Write(m.Status with { IsEligible = m.Status.IsEligible && !m.Status.IsExcluded });
+
+    [MapNestedProperties("Replica")]
+    [MapProperty("Replica.End.Election", "LastElection")]
+    [MapProperty("Replica.End.Index", "LastIndex")]
+    [MapProperty("Rack.Name", "Rack")]
+    [MapProperty("Rack.Segment", "Segment")]
+    [MapProperty("UnixTime", "Time")]
+    private static partial Wire.VoterAnswer Write(VoterStatus status);
 
     public static VoterAnswer ToDomain(Wire.VoterAnswer p)
     {
@@ -75,8 +56,6 @@ internal static partial class VotingMapping
             }
         );
     }
-
-    private static partial Wire.Leadership ToProto(Leadership leadership);
 
     private static Leadership? ToDomain(Wire.Leadership? p) =>
         p is null
