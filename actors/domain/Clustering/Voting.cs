@@ -20,7 +20,7 @@ public sealed record ReplicaState
     public Guid Seat { get; init; }
 
     /// <summary>The latest voters in this host's log, which may not be committed yet.</summary>
-    public ImmutableArray<Seat> Voters { get; init; } = [];
+    public ValueList<Seat> Voters { get; init; }
 
     /// <summary>
     /// The position of the last entry. Of two logs, the one with the greater position wins elections.
@@ -33,17 +33,9 @@ public sealed record ReplicaState
     /// <summary>
     /// On the leader, the followers that have stopped storing the entries that it sends. Not sent to other hosts.
     /// </summary>
-    public ImmutableArray<HostId> Stalled { get; init; } = [];
+    public ValueList<HostId> Stalled { get; init; }
 
     public bool HasSeat => Seat != default;
-
-    public bool Equals(ReplicaState? other) =>
-        other is not null
-        && (Group, Seat, End, Failure) == (other.Group, other.Seat, other.End, other.Failure)
-        && Voters.SequenceEqual(other.Voters)
-        && Stalled.SequenceEqual(other.Stalled);
-
-    public override int GetHashCode() => HashCode.Combine(Seat, End);
 }
 
 /// <summary>A period in which this host may write the registry's journal.</summary>

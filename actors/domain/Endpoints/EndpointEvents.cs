@@ -20,7 +20,7 @@ public sealed record EndpointCreated(
     EndpointId Endpoint,
     NetworkId Network,
     string Name,
-    ImmutableArray<InterfaceAddress> Addresses
+    ValueList<InterfaceAddress> Addresses
 ) : EndpointEvent(Stamp)
 {
     /// <summary>Whether to provide the default route, or null to use the network's setting.</summary>
@@ -40,21 +40,6 @@ public sealed record EndpointCreated(
     /// <summary>The MAC address of a runtime's macvlan link, or null. A join records it in its options.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Mac { get; init; }
-
-    public bool Equals(EndpointCreated? other) =>
-        other is not null
-        && Stamp == other.Stamp
-        && Endpoint == other.Endpoint
-        && Network == other.Network
-        && Name == other.Name
-        && BringsDefault == other.BringsDefault
-        && Ports == other.Ports
-        && Published == other.Published
-        && Lease == other.Lease
-        && Mac == other.Mac
-        && Addresses.SequenceEqual(other.Addresses);
-
-    public override int GetHashCode() => Endpoint.GetHashCode();
 }
 
 /// <summary>The endpoint should have a link in this namespace. Persisted before the kernel is changed.</summary>

@@ -117,14 +117,7 @@ public sealed record NetworkBound(Stamp Stamp, string Key, bool IsMaker) : HostN
     /// identifies it in the runtime's requests. Empty for other IPAM drivers, and before journal format 4.
     /// </summary>
     [JsonIgnore]
-    public ImmutableArray<Prefix> Pools { get; init; } = [];
-
-    public bool Equals(NetworkBound? other) =>
-        other is not null
-        && (Stamp, Key, IsMaker, IsRemoved) == (other.Stamp, other.Key, other.IsMaker, other.IsRemoved)
-        && Pools.SequenceEqual(other.Pools);
-
-    public override int GetHashCode() => HashCode.Combine(Stamp, Key);
+    public ValueList<Prefix> Pools { get; init; }
 }
 
 public sealed record NetworkUnbound(Stamp Stamp) : HostNetworkEvent(Stamp);

@@ -106,14 +106,5 @@ public sealed record RecordCredential(CredentialIssued Credential, bool IsRenewa
 
 /// <summary>Adds and removes policy rules, given in their stored form.</summary>
 /// <param name="Prunes">Whether to remove every rule that is not added.</param>
-public sealed record ChangePolicy(Stamp Stamp, ImmutableArray<string> Add, ImmutableArray<string> Remove, bool Prunes)
-    : RegistryCommand(Stamp)
-{
-    public bool Equals(ChangePolicy? other) =>
-        base.Equals(other)
-        && Prunes == other.Prunes
-        && Add.SequenceEqual(other.Add)
-        && Remove.SequenceEqual(other.Remove);
-
-    public override int GetHashCode() => Stamp.GetHashCode();
-}
+public sealed record ChangePolicy(Stamp Stamp, ValueList<string> Add, ValueList<string> Remove, bool Prunes)
+    : RegistryCommand(Stamp);

@@ -96,12 +96,7 @@ public sealed record TombstoneRecorded(Stamp Stamp, Tombstone Tombstone) : Regis
 public sealed record VersionsSkipped(Stamp Stamp, long Count) : RegistryEvent(Stamp);
 
 /// <param name="Conflicts">All conflicts that are open from now on.</param>
-public sealed record ConflictsChanged(Stamp Stamp, ImmutableArray<Conflict> Conflicts) : RegistryEvent(Stamp)
-{
-    public bool Equals(ConflictsChanged? other) => base.Equals(other) && Conflicts.SequenceEqual(other.Conflicts);
-
-    public override int GetHashCode() => Stamp.GetHashCode();
-}
+public sealed record ConflictsChanged(Stamp Stamp, ValueList<Conflict> Conflicts) : RegistryEvent(Stamp);
 
 /// <summary>An operator created a token with which hosts can join the cluster.</summary>
 /// <param name="Hash">The token's SHA-256 in hex. The token itself is never stored.</param>
@@ -144,18 +139,9 @@ public sealed record PolicyChanged(
     Stamp Stamp,
     long Term,
     long Revision,
-    ImmutableArray<string> Added,
-    ImmutableArray<string> Removed
-) : RegistryEvent(Stamp)
-{
-    public bool Equals(PolicyChanged? other) =>
-        base.Equals(other)
-        && (Term, Revision) == (other.Term, other.Revision)
-        && Added.SequenceEqual(other.Added)
-        && Removed.SequenceEqual(other.Removed);
-
-    public override int GetHashCode() => Stamp.GetHashCode();
-}
+    ValueList<string> Added,
+    ValueList<string> Removed
+) : RegistryEvent(Stamp);
 
 /// <summary>Replaces the stream's events up to its own sequence number, in a snapshot or after compaction.</summary>
 /// <param name="State">The state after the replaced events.</param>

@@ -14,5 +14,5 @@ internal static partial class RowMapper
     [MapProperty("Endpoint", "EndpointId")]
     public static partial WhoisReportEntry ToRow(EndpointRecord record, string host, HostId hostId);
 
-    internal static IReadOnlyList<string> ToList(Domain.Addressing.ValueList<string> texts) => texts;
+    internal static IReadOnlyList<string> ToList(ValueList<string> texts) => texts;
 }

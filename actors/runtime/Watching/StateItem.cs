@@ -67,17 +67,9 @@ public sealed record StateItem(
 }
 
 /// <summary>
-/// A list that compares by content. A row with any other list would differ after every refresh, and would be sent to
-/// watchers again.
+/// A dictionary that compares by content. A row with any other dictionary would differ after every refresh, and would
+/// be sent to watchers again.
 /// </summary>
-internal sealed class ValueList<T>(IEnumerable<T> items) : ReadOnlyCollection<T>([.. items])
-{
-    public override bool Equals(object? obj) => obj is ValueList<T> other && this.SequenceEqual(other);
-
-    public override int GetHashCode() => Count;
-}
-
-/// <summary>A dictionary that compares by content, for the same reason as <see cref="ValueList{T}"/>.</summary>
 internal sealed class ValueDictionary(ImmutableSortedDictionary<string, string> pairs)
     : ReadOnlyDictionary<string, string>(pairs)
 {

@@ -87,7 +87,7 @@ public sealed class RaftDiskTests
 
         await Assert.ThrowsAsync<IOException>(() => rig.A.Replica.Remove(rig.C.Seat));
 
-        Assert.Equal(3, rig.A.Replica.State.Voters.Length);
+        Assert.Equal(3, rig.A.Replica.State.Voters.Count);
         await rig.A.Write("after");
     }
 

@@ -123,7 +123,7 @@ public sealed class RaftGuardTests
         rig.Delivers = (_, to, request) => to != rig.C || request?.Append is null;
         await rig.A.Replica.Add(rig.C.Id, default);
         await rig.A.Stop();
-        Assert.Equal(2, rig.C.Replica.State.Voters.Length);
+        Assert.Equal(2, rig.C.Replica.State.Voters.Count);
 
         rig.Heal();
 

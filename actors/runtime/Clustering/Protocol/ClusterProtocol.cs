@@ -317,12 +317,7 @@ public sealed record EnrolHostRequest(Stamp Stamp, string Name, string KeyHash, 
     public HostId? NewHost { get; init; }
 }
 
-public sealed record JoinTokenList(ImmutableArray<JoinTokenCreated> Tokens) : IClusterMessage
-{
-    public bool Equals(JoinTokenList? other) => other is not null && Tokens.SequenceEqual(other.Tokens);
-
-    public override int GetHashCode() => Tokens.Length;
-}
+public sealed record JoinTokenList(ValueList<JoinTokenCreated> Tokens) : IClusterMessage;
 
 /// <inheritdoc cref="RecordCredential"/>
 public sealed record RecordCredentialRequest(CredentialIssued Credential, bool IsRenewal)

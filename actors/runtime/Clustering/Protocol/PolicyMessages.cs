@@ -18,7 +18,7 @@ public sealed record ChangePolicyRequest(ChangePolicy Change) : IRegistryRequest
 public sealed record DenialsQuery : IHostQuery<DenialsReply>;
 
 /// <param name="HasMore">Whether the kernel or this reply had no room for some records.</param>
-public sealed record DenialsReply(ImmutableArray<Denial> Denials, bool HasMore) : IClusterMessage
+public sealed record DenialsReply(ValueList<Denial> Denials, bool HasMore) : IClusterMessage
 {
     public const int MaxDenials = 1000;
 
@@ -29,29 +29,15 @@ public sealed record DenialsReply(ImmutableArray<Denial> Denials, bool HasMore) 
         var sent = all.Take(MaxDenials).ToImmutableArray();
         return new(sent, sent.Length < all.Count || records.Any(d => d.IsSetFull));
     }
-
-    public bool Equals(DenialsReply? other) =>
-        other is not null && HasMore == other.HasMore && Denials.SequenceEqual(other.Denials);
-
-    public override int GetHashCode() => Denials.Length;
 }
 
 /// <summary>Searches a host's journal for the endpoints that had addresses at certain times.</summary>
-public sealed record HoldersQuery(ImmutableArray<AddressUse> Uses) : IHostQuery<HoldersReply>
+public sealed record HoldersQuery(ValueList<AddressUse> Uses) : IHostQuery<HoldersReply>
 {
     public const int MaxUses = 20_000;
-
-    public bool Equals(HoldersQuery? other) => other is not null && Uses.SequenceEqual(other.Uses);
-
-    public override int GetHashCode() => Uses.Length;
 }
 
 /// <param name="Holders">
 /// The holders at those times, and the present ones. Endpoints that have not changed since before then are omitted.
 /// </param>
-public sealed record HoldersReply(ImmutableArray<AddressPeriod> Holders) : IClusterMessage
-{
-    public bool Equals(HoldersReply? other) => other is not null && Holders.SequenceEqual(other.Holders);
-
-    public override int GetHashCode() => Holders.Length;
-}
+public sealed record HoldersReply(ValueList<AddressPeriod> Holders) : IClusterMessage;

@@ -31,17 +31,7 @@ public sealed record FailureNotice(HostId Host) : IClusterMessage;
 
 /// <summary>Asks a member which of the peers it reaches. It replies only if there are any.</summary>
 /// <param name="Silence">How recently a peer must have acknowledged the member's data.</param>
-public sealed record DetourQuestion(ImmutableArray<Address> Peers, TimeSpan Silence) : IClusterMessage
-{
-    public bool Equals(DetourQuestion? other) => Silence == other?.Silence && Peers.SequenceEqual(other.Peers);
-
-    public override int GetHashCode() => Silence.GetHashCode();
-}
+public sealed record DetourQuestion(ValueList<Address> Peers, TimeSpan Silence) : IClusterMessage;
 
 /// <summary>Lists the peers to which the sender would forward a connection.</summary>
-public sealed record DetourAnswer(ImmutableArray<Address> Peers) : IClusterMessage
-{
-    public bool Equals(DetourAnswer? other) => other is not null && Peers.SequenceEqual(other.Peers);
-
-    public override int GetHashCode() => Peers.Length;
-}
+public sealed record DetourAnswer(ValueList<Address> Peers) : IClusterMessage;
