@@ -175,7 +175,7 @@ public static class RefusalCodes
     /// <summary>The persistence ID was not found in this host's journal.</summary>
     public const string JournalUnknown = "journal-unknown";
 
-    /// <summary>The daemon does not support this request. It may be older than the client.</summary>
+    /// <summary>The daemon does not support this request. Compare its version with the client's.</summary>
     public const string RequestUnknown = "request-unknown";
 
     /// <summary>The name or ID prefix matches several objects. Use the full ID.</summary>

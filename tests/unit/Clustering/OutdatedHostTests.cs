@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Tests.Unit.Runtime;
@@ -56,14 +57,14 @@ public sealed class OutdatedHostTests
     }
 
     private static Task WaitForAdvice(ClusterHost host, string code) =>
-        Eventually.True(
-            () =>
-                NodeHealth
-                    .Evaluate(host.ReadModels)
-                    .Any(c =>
-                        c.Code == code && $"{c.Text} {c.Advice}".Contains("to 1.2 first", StringComparison.Ordinal)
-                    ),
-            $"{host.Name} reports the outdated host as {code}",
-            seconds: 60
-        );
+        Eventually.NoProblems(() =>
+        {
+            var conditions = NodeHealth
+                .Evaluate(host.ReadModels)
+                .Select(c => $"{c.Code}: {c.Text} {c.Advice}")
+                .ToList();
+            return conditions.Exists(c => Regex.IsMatch(c, $"^{code}: .*to 1.2 first"))
+                ? []
+                : conditions.Prepend($"{host.Name} does not report {code}");
+        });
 }

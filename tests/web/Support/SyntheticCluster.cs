@@ -240,7 +240,7 @@ public sealed class SyntheticCluster : IAsyncLifetime
                     FailureCase(h) == 10 ? "10.0.0.11:4053" : null
                 )
                 {
-                    Version = h == 6 ? "1.0" : "1.1.0",
+                    Version = new(h == 6 ? "1.0" : "1.1.0"),
                 }),
             ],
             "10.0.0.1:4053"

@@ -38,8 +38,7 @@ internal sealed class VoterSurvey(NodeContext node, ActorSystem system, TimeSpan
 
     private TimeSpan Now => node.Clock.GetElapsedTime(_start);
 
-    private IEnumerable<Peer> Others =>
-        _roster.Current.Primaries.Values.Where(p => p.Host != node.Host && !p.IsOutdated);
+    private IEnumerable<Peer> Others => _roster.Current.Primaries.Values.Where(p => p.Host != node.Host);
 
     /// <summary>
     /// Delivers a packet to a host's replica. Needs no membership, so voters can elect during a search.
@@ -82,7 +81,9 @@ internal sealed class VoterSurvey(NodeContext node, ActorSystem system, TimeSpan
     {
         _dueAt = Now + Interval;
         var voters = node.View.Current.Host.Voters;
-        var peers = Others.Where(p => p.IsStaying).ToLookup(p => p.IsAgent && !voters.Contains(p.Host!.Value));
+        var peers = Others
+            .Where(p => p.IsStaying && !p.IsOutdated)
+            .ToLookup(p => p.IsAgent && !voters.Contains(p.Host!.Value));
         var agents = peers[true].Where(p => seeksVoters && MayNeed(p)).Take(VoterPolicy.GroupSize);
         return [.. await Task.WhenAll(peers[false].Concat(agents).Select(peer => Ask(peer, new(null))))];
     }
