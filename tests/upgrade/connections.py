@@ -59,4 +59,7 @@ def use(address, port, denied=None):
     print(f"{rounds} new connections")
 
 
-{"serve": serve, "use": use}[sys.argv[1]](*sys.argv[2:])
+if sys.argv[1] == "serve":
+    serve(*sys.argv[2:])
+else:
+    use(*sys.argv[2:])
