@@ -12,7 +12,13 @@ public sealed record MacRequest(NetworkId Network, EndpointId Endpoint, string? 
 {
     /// <summary>The endpoint's IP address, which stands in for an unknown identity, or null.</summary>
     public Ip? Address { get; init; }
+
+    /// <summary>Whether the join replaces an endpoint with the same name whose container is gone.</summary>
+    public bool MustBeNew { get; init; }
 }
+
+/// <summary>Refuses a fixed MAC address that is in use. An IP address in use has the same code.</summary>
+public sealed record MacTaken(string Text) : Refusal(RefusalCodes.AddressInUse, Text);
 
 /// <summary>
 /// Derives the MAC addresses of containers. Routers reserve leases by them, so the derivation must not change.

@@ -47,8 +47,10 @@ public static class PortRules
     }
 
     /// <summary>Returns why the network cannot publish the ports, or null if it can.</summary>
-    public static Refusal? CheckNetwork(PortList ports, NetworkSpec network, string runtime = "")
+    public static Refusal? CheckNetwork(PortList? ports, NetworkSpec? network, string runtime = "")
     {
+        if (ports is null || network is null)
+            return null;
         if (!network.HasNat)
         {
             return new(
@@ -82,22 +84,31 @@ public static class PortRules
     /// </summary>
     /// <param name="sandbox">The path of the namespace that the new endpoint joins.</param>
     /// <param name="others">The other endpoints on this host.</param>
-    public static Refusal? FindConflict(PortList ports, string sandbox, IEnumerable<EndpointState> others)
+    public static Refusal? FindConflict(PortList ports, string sandbox, IEnumerable<EndpointState> others) =>
+        (
+            from overlap in FindOverlaps(ports, others.Where(e => e.IsJoined), e => e.Spec.Published)
+            where overlap.Port != overlap.Taken || overlap.Owner.Sandbox!.Path != sandbox
+            select new Refusal(
+                RefusalCodes.PortInUse,
+                $"cannot publish port {overlap.Port}: {DescribeOwner(overlap.Owner)} already publishes "
+                    + $"{overlap.Taken}. Use another host port, or remove that endpoint."
+            )
+        ).FirstOrDefault();
+
+    /// <summary>Pairs each port with the owners' ports that overlap it.</summary>
+    internal static IEnumerable<(PublishedPort Port, PublishedPort Taken, T Owner)> FindOverlaps<T>(
+        PortList ports,
+        IEnumerable<T> owners,
+        Func<T, PortList?> getPorts
+    )
     {
         var singles = ports.All.Where(p => p.Following == 0).ToLookup(p => p.HostPort);
         var ranges = ports.All.RemoveAll(p => p.Following == 0);
-        return (
-            from other in others
-            where other.IsJoined
-            from taken in other.Spec.Published?.All ?? []
+        return from owner in owners
+            from taken in getPorts(owner)?.All ?? []
             from port in taken.Following == 0 ? singles[taken.HostPort].Concat(ranges) : ports.All
-            where port.Overlaps(taken) && (port != taken || other.Sandbox!.Path != sandbox)
-            select new Refusal(
-                RefusalCodes.PortInUse,
-                $"cannot publish port {port}: {DescribeOwner(other)} already publishes {taken}. Use another host "
-                    + "port, or remove that endpoint."
-            )
-        ).FirstOrDefault();
+            where port.Overlaps(taken)
+            select (port, taken, owner);
     }
 
     /// <summary>Returns an error if a port would divert the daemon's own traffic, or null.</summary>

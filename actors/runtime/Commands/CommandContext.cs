@@ -2,8 +2,6 @@ using System.Diagnostics;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.Kernel;
-using IpvlanActors.Runtime.Macvlan;
-using IpvlanActors.Runtime.Nat;
 using IpvlanActors.Runtime.Networks;
 using IpvlanActors.Runtime.Networks.Lan;
 using IpvlanActors.Runtime.Runtimes;
@@ -28,16 +26,17 @@ public sealed record CommandContext
     private readonly Func<ImmutableArray<Prefix>> _getHostPrefixes;
 
     /// <param name="getHostPrefixes">Routes and name servers that a default subnet must not overlap.</param>
+    /// <param name="stopped">Completes when the node has stopped.</param>
     internal CommandContext(
         NodeContext node,
         NetworkServices services,
         IActorRef networks,
         Func<ImmutableArray<Prefix>> getHostPrefixes,
-        ILoggingAdapter log
+        ILoggingAdapter log,
+        Task stopped
     )
     {
         (Node, Services, _networks, _getHostPrefixes, Log) = (node, services, networks, getHostPrefixes, log);
-        Ports = new(node, Kernel);
         AddedAddresses = new(node, Kernel);
         NetworkCreation = new(this);
         NetworkUpdates = new(this);
@@ -46,7 +45,7 @@ public sealed record CommandContext
         ExpectedNetworks = new(node, NetworkCreation);
         Cni = new(this, new CniNetworks(this));
         Joins = new(this);
-        Macs = new(this);
+        Admission = new(this, stopped);
     }
 
     /// <summary>The parent of the spans that the command starts.</summary>
@@ -68,8 +67,7 @@ public sealed record CommandContext
 
     /// <summary>The last replay, from which a client's further pages are taken until it is collected.</summary>
     internal WeakReference<Domain.Listings.PastListing> LastReplay { get; } = new(null!);
-    internal PortAdmission Ports { get; }
-    internal MacAdmission Macs { get; }
+    internal JoinAdmission Admission { get; }
     internal AddedAddresses AddedAddresses { get; }
     internal CreateNetworkHandler NetworkCreation { get; }
     internal UpdateNetworkHandler NetworkUpdates { get; }

@@ -27,7 +27,14 @@ internal sealed class CommandDispatcherActor(
     private const int MaxQueued = 1000;
     private const double MaxMemory = ConcurrencyLimit.CommandMemoryThreshold;
 
-    private readonly CommandContext _context = new(node, services, networks, getHostPrefixes, Context.GetLogger());
+    private readonly CommandContext _context = new(
+        node,
+        services,
+        networks,
+        getHostPrefixes,
+        Context.GetLogger(),
+        Context.System.WhenTerminated
+    );
 
     private readonly Dictionary<CommandQueue, ConcurrencyLimit?> _limits = new()
     {

@@ -52,27 +52,19 @@ internal static class EndpointRequestReader
         };
     }
 
-    public static Result<Create> Read(CreateEndpointCommand command, NetworkId network)
+    public static Result<Create> Read(CreateEndpointCommand command, NetworkId network, bool usesDhcp)
     {
         var refusals = new List<Refusal>();
         var ip4 = ReadAddress("address", command.Ip, IpFamily.V4, refusals);
         var ip6 = ReadAddress("address", command.Ip6, IpFamily.V6, refusals);
-        if (ip4 is null && ip6 is null && refusals.Count == 0)
+        if (ip4 is null && ip6 is null && refusals.Count == 0 && !usesDhcp)
         {
             refusals.Add(
                 new(RefusalCodes.NoFamily, "an endpoint requires an address. Use an IPAM driver that assigns one.")
             );
         }
 
-        var create = new Create(network, command.Endpoint, ip4, ip6)
-        {
-            Ports = command.Ports,
-            Spec = command.Spec with
-            {
-                Mac = MacAddresses.Normalize(command.Spec.Mac ?? ""),
-                Published = PortRules.Read(command.Publish, refusals),
-            },
-        };
+        var create = new Create(network, command.Endpoint, ip4, ip6) { Ports = command.Ports };
         return refusals.Count > 0 ? new Refused([.. refusals]) : create;
     }
 

@@ -1,7 +1,9 @@
 using System.Runtime.CompilerServices;
+using IpvlanActors.Domain.Macvlan;
 using IpvlanActors.Domain.Nat;
 using IpvlanActors.Domain.Runtimes;
 using IpvlanActors.Runtime.Clients;
+using IpvlanActors.Runtime.Networks;
 using IpvlanActors.Runtime.Policy;
 using Wire = IpvlanActors.Client.Wire;
 
@@ -136,12 +138,6 @@ public sealed record EndpointReply(EndpointState Endpoint)
 /// </summary>
 internal sealed class JoinEndpointHandler(CommandContext context)
 {
-    /// <summary>
-    /// Connects each container (keyed by namespace inode) to one network at a time, because the routes for its second
-    /// network depend on those of its first.
-    /// </summary>
-    private readonly KeyedLock<ulong> _joins = new();
-
     /// <summary>Joins the container unless an earlier request with the same key did.</summary>
     public Task<Result<EndpointReply>> HandleOnce(JoinEndpointCommand command, CommandContext call) =>
         context.Keys.Run<EndpointReply>(command.Key!, IdempotencyKey.Serialize(command), async key =>
@@ -194,27 +190,42 @@ internal sealed class JoinEndpointHandler(CommandContext context)
         var request = EndpointRequestReader.Read(command, network, id);
         if (request.Refused is { } invalid)
             return invalid;
-        var join = request.Value;
-        if (BandwidthReader.Check(join.Spec.Bandwidth, context.Models.GetSpec(network)) is { } unsupported)
+        var (join, spec) = (request.Value, context.Models.GetSpec(network));
+        if (BandwidthReader.Check(join.Spec.Bandwidth, spec) is { } unsupported)
             return unsupported;
-        if (context.Ports.CheckNetwork(join.Spec.Published, network, join.Names.Runtime) is { } unpublishable)
+        if (PortRules.CheckNetwork(join.Spec.Published, spec, join.Names.Runtime) is { } unpublishable)
             return unpublishable;
         var (sandbox, refusal) = await SandboxLookup.Find(command.Netns, context.Kernel);
         if (sandbox is null)
             return refusal!;
 
-        join = join with { Sandbox = sandbox, LinkPrefixes = linkPrefixes, Trace = call.Trace };
-        var result = await context.Ports.Run(join, () =>
-            _joins.Run(sandbox.Inode, () =>
-                context.Macs.Run(join, admitted =>
-                    context.AddedAddresses.Join(admitted, call.AskEndpoint, () => IdempotencyKey.Of(id.Value).NewId())
-                )
+        var result = await Send(join with { Sandbox = sandbox, LinkPrefixes = linkPrefixes, Trace = call.Trace }, call);
+        if (result.Refused is { } failed)
+            return failed;
+        if (context.Models.GetSpec(network) is { HasDns: true })
+            await context.Models.Dns.WaitFor(result.Value);
+        return await context.AddLinkDetails(new(result.Value));
+    }
+
+    private Task<Result<EndpointState>> Send(Join join, CommandContext call)
+    {
+        var claim = new JoinClaim(join.Network, join.Name, join.Sandbox)
+        {
+            Ports = join.Spec.Published,
+            // Any caller can name a runtime, so only an administrator counts as one.
+            IgnoresSockets = join.Names.Runtime.Length > 0 && Principal.Current.Require(CallerRole.Admin) is null,
+        };
+        var identity = ContainerIdentity.Of(join.Endpoint, join.Name, join.Names, join.Interface);
+        var mac = new MacRequest(join.Network, join.Endpoint, join.Spec.Mac, identity) { MustBeNew = join.MustBeNew };
+        return context.Admission.Run(claim, mac, admitted =>
+            context.AddedAddresses.Join(
+                join with
+                {
+                    Spec = join.Spec with { Mac = admitted.Mac },
+                },
+                call.AskNetwork,
+                () => IdempotencyKey.Of(join.Endpoint.Value).NewId()
             )
         );
-        if (result.Refused is not null)
-            return result;
-        if (context.Models.GetSpec(network) is { HasDns: true })
-            await context.Models.Dns.WaitFor(result.Value.Endpoint);
-        return await context.AddLinkDetails(result.Value);
     }
 }

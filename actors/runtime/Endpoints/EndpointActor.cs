@@ -109,6 +109,9 @@ internal sealed class EndpointActor(NodeContext node, EndpointId endpoint, IActo
             case HandOver handOver:
                 Start(HandOver(handOver));
                 break;
+            case AwaitOutcome:
+                Sender.Tell(Done.Instance);
+                break;
             case SetNames request:
                 Start(Record(new NameEndpoint(node.Now(request.Caller), request.Names)));
                 break;

@@ -46,6 +46,11 @@ public sealed record HandOver(NetworkId Network, EndpointId Endpoint, Sandbox Sa
     public PortList? Published { get; init; }
 }
 
+/// <summary>
+/// Replies once the earlier requests for the named endpoint have ended, and the host's view shows their outcome.
+/// </summary>
+public sealed record AwaitOutcome(NetworkId Network, string Name) : AuditedNetworkRequest<Done>(Network);
+
 /// <summary>Records the names that a container runtime has for the endpoint.</summary>
 public sealed record SetNames(NetworkId Network, EndpointId Endpoint, EndpointNames Names)
     : AuditedNetworkRequest<EndpointState>(Network),

@@ -63,6 +63,13 @@ internal abstract class EntityActor<TDecider, TCommand, TEvent, TState>(string p
     /// <summary>When the operation completes, calls <c>reply</c> with the requester and the result.</summary>
     protected void Run<T>(ActorTask<T> operation, Action<IActorRef, T> reply) => _ = Track(operation, reply);
 
+    /// <summary>Completes after the operations that are running now, and after their <c>reply</c> callbacks.</summary>
+    protected async ActorTask WaitForOperations()
+    {
+        foreach (var operation in _callers.Keys.ToList())
+            await operation;
+    }
+
     /// <summary>Fails the requests whose operations can no longer complete.</summary>
     protected override void PostStop()
     {

@@ -201,6 +201,15 @@ internal sealed class HostNetworkActor
             case Create create:
                 Admit(Create(create), static command => command.Endpoint);
                 break;
+            case AwaitOutcome request:
+                Run(FindActiveEndpoint(request.Name), (replyTo, active) =>
+                {
+                    if (active is { } endpoint)
+                        TellEndpoint(endpoint, request, replyTo);
+                    else
+                        replyTo.Tell(Done.Instance);
+                });
+                break;
 
             case SetNames names when State.Spec is { UsesDhcp: true }:
                 TellEndpoint(names.Endpoint, names, Sender);
@@ -363,6 +372,17 @@ internal sealed class HostNetworkActor
         );
     }
 
+    /// <summary>Waits for the allocations in progress, then returns the named endpoint if it is active.</summary>
+    private async ActorTask<EndpointId?> FindActiveEndpoint(string name)
+    {
+        await WaitForOperations();
+        return PendingState.FindHolderByName(name) is { } endpoint && IsActive(endpoint) ? endpoint : null;
+    }
+
+    /// <summary>Returns whether an endpoint may still change the view. Its actor does so before it stops.</summary>
+    private bool IsActive(EndpointId endpoint) =>
+        !Context.Child(endpoint.Value).IsNobody() || _node.View.UncertainEndpoints.ContainsKey(endpoint);
+
     /// <summary>An existing endpoint with the same name keeps its ID and addresses.</summary>
     private EndpointId ResolveEndpointId(Join join) => PendingState.FindHolderByName(join.Name) ?? join.Endpoint;
 
@@ -438,11 +458,9 @@ internal sealed class HostNetworkActor
             _ = Execute(new ReleaseAddresses(_node.Now(), endpoint));
         }
 
-        // The actor is looked up first, because it updates the view before it stops.
         bool IsOrphan(EndpointId endpoint) =>
             State.Holders.ContainsKey(endpoint)
-            && Context.Child(endpoint.Value).IsNobody()
-            && !_node.View.UncertainEndpoints.ContainsKey(endpoint)
+            && !IsActive(endpoint) // Must precede the read of the view.
             && !_node.View.Current.Endpoints.ContainsKey(endpoint)
             && !Timers.IsTimerActive(endpoint);
     }

@@ -56,19 +56,8 @@ public sealed record ReserveAddressCommand(string Network, IpFamily Family, Ip? 
     /// <inheritdoc cref="Domain.Ipam.AllocateAddresses.Identity"/>
     public string? Identity { get; init; }
 
-    /// <inheritdoc cref="Domain.Ipam.AllocateAddresses.HostName"/>
-    public string? HostName { get; init; }
-
-    /// <inheritdoc cref="Domain.Ipam.AllocateAddresses.Mac"/>
-    public string? Mac { get; init; }
-
     public override Refusal? CheckLimits() =>
-        InputLimits.CheckLength(
-            ("network", Network),
-            ("container name", Identity),
-            ("host name", HostName),
-            ("mac", Mac)
-        );
+        InputLimits.CheckLength(("network", Network), ("container name", Identity));
 
     public override async Task<Result<AddressReply>> Handle(CommandContext context)
     {
@@ -76,14 +65,7 @@ public sealed record ReserveAddressCommand(string Network, IpFamily Family, Ip? 
         if (notFound is not null)
             return notFound;
         await context.AddedAddresses.Search(id);
-        var reserved = await context.AskNetwork(
-            new Reserve(id, Family, RequestedAddress)
-            {
-                Identity = Identity,
-                HostName = HostName,
-                Mac = Mac,
-            }
-        );
+        var reserved = await context.AskNetwork(new Reserve(id, Family, RequestedAddress) { Identity = Identity });
         return reserved.Map(address => new AddressReply(address));
     }
 }

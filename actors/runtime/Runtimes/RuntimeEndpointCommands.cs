@@ -3,19 +3,26 @@ using IpvlanActors.Domain.Nat;
 using IpvlanActors.Runtime.Commands;
 using IpvlanActors.Runtime.Dns;
 using IpvlanActors.Runtime.Endpoints;
+using IpvlanActors.Runtime.Networks;
 
 namespace IpvlanActors.Runtime.Runtimes;
 
 // Commands for container runtimes such as Docker that use their own endpoint IDs and move links themselves.
 
 /// <summary>
-/// Creates an endpoint with exactly these reserved or free addresses, without joining it. Idempotent.
+/// Creates an endpoint with exactly these reserved or free addresses, without joining it. On a network with
+/// <c>addresses=dhcp</c>, it obtains the lease and any missing IPv6 address itself. Idempotent.
 /// </summary>
 public sealed record CreateEndpointCommand(string Network, EndpointId Endpoint, string? Ip, string? Ip6)
     : AdminCommand<EndpointReply>(CommandQueue.Endpoints)
 {
-    /// <summary>The endpoint's options. A MAC address must come from a <c>ReserveMacCommand</c>.</summary>
     public EndpointSpec Spec { get; init; } = EndpointSpec.Default;
+
+    /// <inheritdoc cref="AllocateAddresses.Identity"/>
+    public string? Identity { get; init; }
+
+    /// <inheritdoc cref="AllocateAddresses.HostName"/>
+    public string? HostName { get; init; }
 
     /// <inheritdoc cref="EndpointCreated.Ports"/>
     public string Ports { get; init; } = "";
@@ -27,33 +34,72 @@ public sealed record CreateEndpointCommand(string Network, EndpointId Endpoint, 
 
     public override Refusal? CheckLimits() =>
         InputLimits.CheckLength(("network", Network), ("ip", Ip), ("ip6", Ip6), ("mac", Spec.Mac), ("ports", Ports))
+        ?? InputLimits.CheckLength(("container name", Identity), ("host name", HostName))
         ?? PortRules.CheckLimits(Publish);
 
-    public override Task<Result<EndpointReply>> Handle(CommandContext context) =>
-        context.Ports.WithHostPorts(Publish, chosen => (this with { Publish = chosen }).Create(context));
-
-    private async Task<Result<EndpointReply>> Create(CommandContext context)
+    public override async Task<Result<EndpointReply>> Handle(CommandContext context)
     {
         var (id, notFound) = ReferenceResolver.ResolveNetwork(Network, context.Models);
         if (notFound is not null)
             return notFound;
-        if (
-            Spec.Mac is { Length: > 0 } mac
-            && context.Models.GetSpec(id) is { } spec
-            && MacRules.Check(mac, spec, null) is { } unfit
-        )
-        {
-            return unfit;
-        }
-
-        var request = EndpointRequestReader.Read(this, id);
+        var network = context.Models.GetSpec(id);
+        var request = EndpointRequestReader.Read(this, id, network is { UsesDhcp: true });
         if (request.Refused is { } invalid)
             return invalid;
-        var create = request.Value;
-        if (context.Ports.CheckNetwork(create.Spec.Published, id) is { } refusal)
-            return refusal;
-        await context.AddedAddresses.SearchIfUnreserved(create);
-        return await context.AskEndpoint(create);
+
+        var claim = new JoinClaim(id, Endpoint.Short, Sandbox: null).WithMappings(Publish);
+        var mac = new MacRequest(id, Endpoint, Spec.Mac, Identity) { Address = request.Value.Ip4 ?? request.Value.Ip6 };
+        var result = await context.Admission.Run(claim, mac, async admitted =>
+        {
+            var create = request.Value with { Spec = Spec with { Mac = admitted.Mac, Published = admitted.Ports } };
+            if (network is { UsesDhcp: true })
+                return context.FindEndpoint(Endpoint) ?? await CreateWithLease(create, network, context);
+            await context.AddedAddresses.SearchIfUnreserved(create);
+            return await context.AskNetwork(create);
+        });
+        return result.Map(endpoint => new EndpointReply(endpoint));
+    }
+
+    private async Task<Result<EndpointState>> CreateWithLease(
+        Create create,
+        NetworkSpec network,
+        CommandContext context
+    )
+    {
+        var needsIpv6 = create.Ip6 is null && network.GetSubnets(IpFamily.V6).Any();
+        var unused = new List<Ip>();
+        try
+        {
+            foreach (var family in needsIpv6 ? [IpFamily.V4, IpFamily.V6] : new[] { IpFamily.V4 })
+            {
+                await context.AddedAddresses.Search(create.Network);
+                var (reserved, refusal) = await context.AskNetwork(
+                    new Reserve(create.Network, family, null)
+                    {
+                        Identity = Identity,
+                        HostName = HostName,
+                        Mac = create.Spec.Mac,
+                    }
+                );
+                if (refusal is not null)
+                    return refusal;
+                unused.Add(reserved.Address);
+                create = family == IpFamily.V4 ? create with { Ip4 = unused[^1] } : create with { Ip6 = unused[^1] };
+            }
+
+            var result = await context.AskNetwork(create);
+            if (result.Refused is null)
+                unused.Clear();
+            return result;
+        }
+        finally
+        {
+            // A reservation that cannot be released expires, so a failure here must not hide the first error.
+            Task released = Task.WhenAll(
+                unused.Select(a => context.AskNetwork(new FreeReservation(create.Network, a)))
+            );
+            await released.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
     }
 }
 
@@ -77,7 +123,8 @@ public sealed record HandOverEndpointCommand(EndpointId Endpoint, string Sandbox
         if (context.FindEndpoint(Endpoint) is not { } endpoint)
             return CommandContext.EndpointNotFound(Endpoint);
         var sandbox = new Sandbox(Sandbox, 0, context.Node.BootId);
-        var result = await context.Ports.Run(endpoint, sandbox, () =>
+        var claim = new JoinClaim(endpoint.Network, endpoint.Name, sandbox) { Ports = endpoint.Spec.Published };
+        var result = await context.Admission.Run(claim, mac: null, _ =>
             context.AskNetwork(new HandOver(endpoint.Network, endpoint.Endpoint, sandbox, PicksDefault))
         );
         if (result.Refused is { } refused)
@@ -107,24 +154,14 @@ public sealed record PublishPortsCommand(EndpointId Endpoint, ImmutableArray<str
 {
     public override Refusal? CheckLimits() => PortRules.CheckLimits(Publish);
 
-    public override async Task<Result<Done>> Handle(CommandContext context) =>
-        context.FindEndpoint(Endpoint) is { IsJoined: true, IsHandedOver: true, Spec.Published: null } endpoint
-            ? await context.Ports.WithHostPorts(Publish, chosen => Add(endpoint, chosen, context))
-            : Done.Instance;
-
-    private static async Task<Result<Done>> Add(
-        EndpointState endpoint,
-        ImmutableArray<string> mappings,
-        CommandContext context
-    )
+    public override async Task<Result<Done>> Handle(CommandContext context)
     {
-        var refusals = new List<Refusal>();
-        var ports = PortRules.Read(mappings, refusals);
-        if ((refusals.FirstOrDefault() ?? context.Ports.CheckNetwork(ports, endpoint.Network)) is { } refusal)
-            return refusal;
-        var publishing = endpoint with { Spec = endpoint.Spec with { Published = ports } };
-        var request = new HandOver(endpoint.Network, endpoint.Endpoint, endpoint.Sandbox!) { Published = ports };
-        var result = await context.Ports.Run(publishing, request.Sandbox, () => context.AskNetwork(request));
+        if (context.FindEndpoint(Endpoint) is not { IsJoined: true, IsHandedOver: true, Spec.Published: null } found)
+            return Done.Instance;
+        var claim = new JoinClaim(found.Network, found.Name, found.Sandbox).WithMappings(Publish);
+        var result = await context.Admission.Run(claim, mac: null, admitted =>
+            context.AskNetwork(new HandOver(found.Network, Endpoint, found.Sandbox!) { Published = admitted.Ports })
+        );
         return result.Map(_ => Done.Instance);
     }
 }

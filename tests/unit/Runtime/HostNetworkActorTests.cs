@@ -11,6 +11,7 @@ using IpvlanActors.Domain.Networks;
 using IpvlanActors.Domain.Registry;
 using IpvlanActors.Runtime;
 using IpvlanActors.Runtime.Clustering.Protocol;
+using IpvlanActors.Runtime.Endpoints;
 using IpvlanActors.Runtime.Health;
 using IpvlanActors.Runtime.Kernel;
 using IpvlanActors.Runtime.Networks;
@@ -85,6 +86,24 @@ public sealed class HostNetworkActorTests() : ActorTestBase(GateJournal.Config)
         bool IsListed() => node.View.Current.Endpoints.ContainsKey(Endpoint('1'));
 
         bool IsHeld() => node.View.Current.Networks[Network('1')].Holders.ContainsKey(Endpoint('1'));
+    }
+
+    [Fact]
+    public async Task Outcome_is_reported_only_after_the_endpoint_actor_has_journaled_the_request()
+    {
+        var (node, recovery) = (Node(), new TaskCompletionSource());
+        var network = await Start(node, CreateTestProbe(), Attached, new BlockReceived(At(), P("10.1.0.0/26"), 1));
+        await network.Ask<Done>(new AwaitOutcome(Network('1'), "unknown"), WaitTimeout);
+        Gate.Of(Sys).BeforeReplay = _ => recovery.Task;
+
+        network.Tell(new Create(Network('1'), Endpoint('1'), I("10.1.0.2"), null), CreateTestProbe());
+        var outcome = network.Ask<Done>(new AwaitOutcome(Network('1'), Endpoint('1').Short), WaitTimeout);
+        await network.Ask<InterfaceAddress>(new Reserve(Network('1'), IpFamily.V4, null), WaitTimeout);
+        Assert.False(outcome.IsCompleted);
+
+        recovery.SetResult();
+        await outcome;
+        Assert.Single(node.View.Current.Endpoints);
     }
 
     /// <summary>Each refusal stops the endpoint's actor. A slow write delays the second one until it is gone.</summary>

@@ -1,14 +1,12 @@
 using IpvlanActors.Api.Docker;
-using IpvlanActors.Domain.Ipam;
-using IpvlanActors.Runtime.Runtimes;
 
 namespace IpvlanActors.Daemon.Runtimes.Docker;
 
 /// <summary>
-/// Supplies the addresses on networks with <c>addresses=dhcp</c>. An IPAM driver would have to name the subnet before
+/// Reads Docker's requests for networks with <c>addresses=dhcp</c>. An IPAM driver would have to name the subnet before
 /// any lease exists. Such networks therefore use Docker's null IPAM driver, and CreateEndpoint returns the addresses.
 /// </summary>
-internal sealed class DockerLeases(DockerCommands commands, StartingContainers? starting)
+internal sealed class DockerLeases(StartingContainers? starting)
 {
     public const string NullIpamDriver = "null";
 
@@ -28,50 +26,11 @@ internal sealed class DockerLeases(DockerCommands commands, StartingContainers? 
                 + $"{NullIpamDriver}', and omit --subnet, --gateway, --ip-range and --ipam-opt."
         );
 
-    /// <summary>Reserves a lease and any IPv6 address, and creates the endpoint with them.</summary>
-    /// <param name="container">The result of <see cref="Identify"/>, or null if it has not been called.</param>
-    /// <returns>The addresses that Docker did not supply.</returns>
-    public async Task<ImmutableArray<InterfaceAddress>> CreateEndpoint(
-        CreateEndpointCall call,
-        CreateEndpointCommand command,
-        HostNetworkState network,
-        (string? Identity, string? HostName)? container
-    )
+    /// <exception cref="RefusedException">A driver option is a misspelling of <see cref="NameKey"/>.</exception>
+    public static void CheckOptions(CreateEndpointCall call)
     {
         if (call.Options?.Keys.FirstOrDefault(IsMisspelledNameKey) is { } key)
             throw Refuse($"unknown --driver-opt {key}. Use {NameKey} to set the DHCP host name.");
-        var needsIpv6 = command.Ip6 is null && network.Spec!.GetSubnets(IpFamily.V6).Any();
-        if (network.GetAddresses(command.Endpoint) is { IsEmpty: false } existing) // A retry after a lost response.
-            return existing.RemoveAll(a => !a.Address.IsV4 && !needsIpv6);
-
-        var (identity, hostName) = container ?? await Identify(call);
-        var reserved = new List<InterfaceAddress>();
-        try
-        {
-            var (ip4, ip6) = (await Reserve(IpFamily.V4), needsIpv6 ? await Reserve(IpFamily.V6) : command.Ip6);
-            await commands.SendOrThrow(command with { Ip = ip4, Ip6 = ip6 });
-            return [.. reserved];
-        }
-        catch (RefusedException)
-        {
-            foreach (var address in reserved)
-                await commands.Send(new ReleaseReservationCommand(command.Network, address.Address));
-            throw;
-        }
-
-        async Task<string> Reserve(IpFamily family)
-        {
-            var reply = await commands.SendOrThrow(
-                new ReserveAddressCommand(command.Network, family, null)
-                {
-                    Identity = identity,
-                    HostName = hostName,
-                    Mac = command.Spec.Mac,
-                }
-            );
-            reserved.Add(reply.Address);
-            return reply.Address.Address.ToString();
-        }
     }
 
     /// <summary>Finds out which container an endpoint is for. The values are null if that is not certain.</summary>

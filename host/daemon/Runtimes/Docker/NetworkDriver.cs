@@ -5,7 +5,6 @@ using System.Text.Json.Nodes;
 using IpvlanActors.Domain.Ipam;
 using IpvlanActors.Domain.Macvlan;
 using IpvlanActors.Domain.Runtimes;
-using IpvlanActors.Runtime.Macvlan;
 using IpvlanActors.Runtime.Runtimes;
 using Route = IpvlanActors.Domain.Kernel.Route;
 
@@ -300,17 +299,12 @@ internal sealed class NetworkDriver(
         }
 
         var state = models.View.Current.Networks[network];
+        var (hasNat, usesDhcp) = (state.Spec!.HasNat, state.Spec.UsesDhcp);
         var given = call.Interface?.MacAddress is { Length: > 0 } own ? own : null;
-        var (mac, container) = await ReserveMac(
-            call,
-            given ?? call.Options?.GetValueOrDefault(MacKey).ToString(),
-            state
-        );
-        using var reservation = mac;
-
-        // dockerd rejects a response that repeats a value from its request.
-        var link = given is null && mac.Mac is { } chosen ? new JsonObject { ["MacAddress"] = chosen } : [];
-        var hasNat = state.Spec!.HasNat;
+        var mac = given ?? (call.Options?.GetValueOrDefault(MacKey).ToString() is { Length: > 0 } text ? text : null);
+        if (usesDhcp)
+            DockerLeases.CheckOptions(call);
+        var (identity, hostName) = await Identify(call, state, derivesMac: mac is null && state.Spec.HasOwnMacs);
         var command = new CreateEndpointCommand(
             network.Value,
             ToEndpointId(call.EndpointID),
@@ -318,57 +312,52 @@ internal sealed class NetworkDriver(
             StripPrefixLength(call.Interface?.AddressIPv6)
         )
         {
-            Spec = new() { Mac = mac.Mac, BringsDefault = WantsDefaultRoute(call) },
+            Spec = new() { Mac = mac, BringsDefault = WantsDefaultRoute(call) },
+            Identity = identity,
+            HostName = hostName,
             Ports = hasNat ? "" : DockerJson.PublishedPorts(call.Options),
             Publish = hasNat ? DockerJson.PortsToPublish(call.Options) : [],
         };
-
-        if (state.Spec.UsesDhcp)
-        {
-            foreach (var address in await leases.CreateEndpoint(call, command, state, container))
-                link[address.Address.IsV4 ? "Address" : "AddressIPv6"] = address.ToString();
-            return new() { ["Interface"] = link };
-        }
-
         var reply = await commands.Send(command);
         if (
-            reply.Refused is
-            { Reasons: [{ Code: RefusalCodes.AddressInUse or RefusalCodes.AddressElsewhere } conflict, ..] }
+            !usesDhcp
+            && reply.Refusal
+                is not MacTaken
+                    and { Code: RefusalCodes.AddressInUse or RefusalCodes.AddressElsewhere } conflict
         )
         {
             throw Refuse(conflict.Code, $"{conflict.Text} {GetIpamConflictAdvice(state.Spec.Name)}");
         }
 
-        if (reply is { Refused: { } refused })
-            throw new RefusedException(refused);
+        // dockerd rejects a response that repeats a value from its request.
+        var endpoint = reply.Match(created => created.Endpoint, refused => throw new RefusedException(refused));
+        var link = given is null && endpoint.Spec.Mac is { } chosen ? new JsonObject { ["MacAddress"] = chosen } : [];
+        foreach (var address in endpoint.Addresses.Where(a => usesDhcp && (a.Address.IsV4 || command.Ip6 is null)))
+            link[address.Address.IsV4 ? "Address" : "AddressIPv6"] = address.ToString();
         return new() { ["Interface"] = link };
     }
 
-    /// <returns>The MAC address, and the container if it had to be identified.</returns>
-    private async Task<(MacReservation, (string? Identity, string? HostName)?)> ReserveMac(
+    /// <summary>Identifies the container of a new endpoint, if its MAC address or its lease depends on that.</summary>
+    private async Task<(string? Identity, string? HostName)> Identify(
         CreateEndpointCall call,
-        string? requested,
-        HostNetworkState network
+        HostNetworkState network,
+        bool derivesMac
     )
     {
-        requested = requested is "" ? null : requested;
-        if (requested is null && !network.Spec!.HasOwnMacs)
-            return (new(Mac: null), null);
-        var text = StripPrefixLength(call.Interface?.Address) ?? StripPrefixLength(call.Interface?.AddressIPv6);
-        Ip? address = Ip.TryParse(text, out var ip) ? ip : null;
+        var exists = models.View.Current.Endpoints.ContainsKey(ToEndpointId(call.EndpointID));
+        if (exists || !(derivesMac || network.Spec!.UsesDhcp))
+            return default;
 
         // If ipvland's IPAM driver has identified the container, it remembers that with the reservation.
-        var reservation = address is null ? null : network.FindReservation(ip);
-        var known = network.Remembered.Find(ip) is { } entry && entry.Endpoint == reservation ? entry.Identity : null;
-        (string? Identity, string? HostName)? container =
-            requested is not null ? null
-            : known is null || DockerLeases.ReadName(call) is not null ? await leases.Identify(call)
-            : (known, null);
-        var request = new MacRequest(network.Network, ToEndpointId(call.EndpointID), requested, container?.Identity)
-        {
-            Address = address,
-        };
-        return (await commands.SendOrThrow(new ReserveMacCommand(request)), container);
+        var text = StripPrefixLength(call.Interface?.Address) ?? StripPrefixLength(call.Interface?.AddressIPv6);
+        return
+            derivesMac
+            && Ip.TryParse(text, out var ip)
+            && network.Remembered.Find(ip) is { } known
+            && known.Endpoint == network.FindReservation(ip)
+            && DockerLeases.ReadName(call) is null
+            ? (known.Identity, null)
+            : await leases.Identify(call);
     }
 
     /// <returns>The endpoint's default_route driver option, or null to use the network's setting.</returns>

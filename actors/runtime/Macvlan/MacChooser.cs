@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using IpvlanActors.Domain.Macvlan;
 using IpvlanActors.Runtime.Clustering.Protocol;
 using IpvlanActors.Runtime.Commands;
@@ -6,38 +5,29 @@ using IpvlanActors.Runtime.Networks;
 
 namespace IpvlanActors.Runtime.Macvlan;
 
-/// <summary>Keeps a MAC address for an endpoint until that is journaled.</summary>
-/// <param name="Mac">The address, or null on an ipvlan network.</param>
-public sealed record MacReservation(string? Mac, Action? Release = null) : IDisposable
-{
-    public void Dispose() => Release?.Invoke();
-}
-
 /// <summary>Gives each macvlan endpoint a MAC address that no other endpoint in the cluster has. Thread-safe.</summary>
 /// <remarks>
 /// Each host's journal is the authority for its own endpoints. The directory and the <see cref="MacClaims"/> only name
-/// the hosts to ask. A host reserves an address before it claims it, so the later of two claimants finds the earlier.
+/// the hosts to ask. A join holds an address on its own host before it claims it from the registry's host, so the later
+/// of two claimants finds the earlier.
 /// </remarks>
-internal sealed class MacAdmission
+internal sealed class MacChooser
 {
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan BusyDelay = TimeSpan.FromMilliseconds(50);
 
     private readonly CommandContext _context;
-    private readonly ConcurrentDictionary<string, (EndpointId Endpoint, TimeSpan At)> _reserved = [];
     private readonly MacClaims _claims = new();
 
-    public MacAdmission(CommandContext context)
+    /// <param name="isHeld">Returns whether a join in progress on this host holds an address.</param>
+    public MacChooser(CommandContext context, Func<string, bool> isHeld)
     {
         _context = context;
         context.Node.Queries.Register<MacQuery, MacReply>(
             async (query, _) =>
                 query.Claimant is { } host
                     ? new MacReply("", Claim(query.Mac, host))
-                    : new MacReply(
-                        IsReserved(query.Mac) ? "a starting container" : await FindHolder(query.Mac) ?? "",
-                        []
-                    )
+                    : new MacReply(isHeld(query.Mac) ? "a starting container" : await FindHolder(query.Mac) ?? "", [])
         );
     }
 
@@ -45,48 +35,48 @@ internal sealed class MacAdmission
 
     private TimeSpan Now => _context.Node.Clock.GetElapsedTime(0);
 
-    /// <summary>Runs a join with its MAC address.</summary>
-    public async Task<Result<T>> Run<T>(Join join, Func<Join, Task<Result<T>>> work)
-        where T : notnull
+    /// <param name="name">The endpoint's name. An existing endpoint with that name keeps its address.</param>
+    /// <param name="tryHold">Replaces the address that the join holds, unless another join holds the new one.</param>
+    /// <returns>The address, which is null on an ipvlan network, or a refusal.</returns>
+    public async Task<(string? Mac, Refusal? Refusal)> Choose(
+        MacRequest request,
+        string name,
+        Func<string?, bool> tryHold
+    )
     {
-        if (join.Spec.Mac is null && Models.GetSpec(join.Network) is not { HasOwnMacs: true })
-            return await work(join);
-        var existing = Models.View.Current.Networks.GetValueOrDefault(join.Network)?.FindHolderByName(join.Name);
-        if (join.MustBeNew && existing is { } namesake)
-            await RemoveIfDead(join.Network, namesake);
-        var identity = ContainerIdentity.Of(join.Endpoint, join.Name, join.Names, join.Interface);
-        var reserved = await Reserve(new(join.Network, existing ?? join.Endpoint, join.Spec.Mac, identity));
-        if (reserved.Refused is { } refused)
-            return refused;
-        using var reservation = reserved.Value;
-        return await work(join with { Spec = join.Spec with { Mac = reservation.Mac } });
-    }
-
-    public async Task<Result<MacReservation>> Reserve(MacRequest request)
-    {
+        if (request.Fixed is null && Models.GetSpec(request.Network) is not { HasOwnMacs: true })
+            return default;
         if (Models.View.Current.Networks.GetValueOrDefault(request.Network) is not { Spec: { } spec } network)
-            return AddressAllocator.NotAttached;
+            return (null, AddressAllocator.NotAttached);
         if (request.Fixed is { } text)
         {
             var parent = network.Parent is { } link ? Models.Kernel.Current.Observed.Link(link.Name) : null;
             if (MacRules.Check(text, spec, parent) is { } invalid)
-                return invalid;
+                return (null, invalid);
             request = request with { Fixed = MacAddresses.Normalize(text) };
         }
 
-        if (!spec.HasOwnMacs)
-            return new MacReservation(Mac: null);
-        if (_context.FindEndpoint(request.Endpoint) is not { Spec.Mac: { } kept } endpoint)
-            return await Choose(request, network);
-        return (request.Fixed ?? kept) == kept
-            ? new MacReservation(kept)
-            : new Refusal(
+        var id = network.FindHolderByName(name) ?? request.Endpoint;
+        if (request.MustBeNew && id != request.Endpoint)
+            await RemoveIfDead(request.Network, id);
+        if (_context.FindEndpoint(id) is not { Spec.Mac: { } kept })
+            return await ChooseNew(request, network, tryHold);
+        if ((request.Fixed ?? kept) == kept)
+            return (kept, null);
+        return (
+            null,
+            new(
                 RefusalCodes.EndpointExists,
-                $"endpoint {endpoint.Name} already exists with MAC address {kept}. Remove it first."
-            );
+                $"endpoint {name} already exists with MAC address {kept}. Remove it first."
+            )
+        );
     }
 
-    private async Task<Result<MacReservation>> Choose(MacRequest request, HostNetworkState network)
+    private async Task<(string? Mac, Refusal? Refusal)> ChooseNew(
+        MacRequest request,
+        HostNetworkState network,
+        Func<string?, bool> tryHold
+    )
     {
         // After a reboot, the container's last endpoint still has the address that its removal would remember.
         var previous = network.Remembered.GetAddresses(request.Identity).Select(network.FindHolder);
@@ -97,27 +87,19 @@ internal sealed class MacAdmission
         var cluster = Models.Catalogue.Current.Cluster;
         foreach (var mac in MacRules.GetCandidates(request, network, cluster, _context.Node.Host))
         {
-            var entry = KeyValuePair.Create(mac, (request.Endpoint, At: Now));
-            var reservation = new MacReservation(mac, () => _reserved.TryRemove(entry));
             var holder =
-                IsReserved(mac) || !_reserved.TryAdd(mac, entry.Value)
-                    ? "a starting container on this host. Use another address"
+                !tryHold(mac) ? "a starting container on this host. Use another address"
                 : await FindHolder(mac) is { } local ? $"{local} on this host. Remove it, or use another address"
                 : await FindRemoteHolder(mac);
             if (holder is null)
-                return reservation;
-            reservation.Dispose();
+                return (mac, null);
+            tryHold(null);
             if (request.Fixed is not null)
-                return new Refusal(RefusalCodes.AddressInUse, $"MAC address {mac} is in use by {holder}.");
+                return (null, new MacTaken($"MAC address {mac} is in use by {holder}."));
         }
 
-        return new MacReservation(MacRules.GetUnique(request.Endpoint, network.Spec!));
+        return (MacRules.GetUnique(request.Endpoint, network.Spec!), null);
     }
-
-    /// <summary>Drops a reservation whose caller timed out and could not release it.</summary>
-    private bool IsReserved(string mac) =>
-        _reserved.TryGetValue(mac, out var entry)
-        && (Now - entry.At < MacClaims.Lifetime || !_reserved.TryRemove(KeyValuePair.Create(mac, entry)));
 
     /// <summary>Describes the local endpoint that has the address, or returns null.</summary>
     private async Task<string?> FindHolder(string mac)
