@@ -124,6 +124,18 @@ test_archive_stops_while_a_certificate_has_no_role() {
   expect_upgrade_to_need_roles /usr/local/libexec/ipvland "$ARCHIVE/install"
 }
 
+test_archive_stops_while_a_removed_setting_is_in_use() {
+  unpack
+  install_previous
+  cp -r $FILES/previous/daemon/. /usr/local/libexec/ipvland
+  cp /bin/false /usr/local/libexec/ipvland/ipvlanctl
+  echo 'ipvland.addresses.rest = ""' > $CONFIG
+  expect_failure "Rename 'rest' to 'cooldown'" "$ARCHIVE/install"
+  cmp $FILES/previous/daemon/ipvland /usr/local/libexec/ipvland/ipvland
+  echo 'ipvland.addresses.cooldown = 5s' > $CONFIG
+  "$ARCHIVE/install"
+}
+
 test_debian_package_stops_while_a_certificate_has_no_role() {
   local dpkg=(dpkg --install --no-triggers '--force-confmiss,confold,downgrade,unsafe-io' "$FILES/ipvland.deb")
   "${dpkg[@]}"
