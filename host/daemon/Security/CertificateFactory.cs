@@ -87,20 +87,15 @@ public static class CertificateFactory
         foreach (var right in rights)
             names.AddUri(right);
         request.CertificateExtensions.Add(names.Build());
+        var start = notBefore > authority.NotBefore ? notBefore : authority.NotBefore;
         var end = notAfter < authority.NotAfter ? notAfter : authority.NotAfter;
         var serial = RandomNumberGenerator.GetBytes(SerialBytes);
 
         // The overload that takes the CA's certificate rejects a key of another algorithm, such as a client's RSA key.
         using var signer = key.Oid.Value == authority.PublicKey.Oid.Value ? null : authority.GetECDsaPrivateKey();
         return signer is null
-            ? request.Create(authority, notBefore, end, serial)
-            : request.Create(
-                authority.SubjectName,
-                X509SignatureGenerator.CreateForECDsa(signer),
-                notBefore,
-                end,
-                serial
-            );
+            ? request.Create(authority, start, end, serial)
+            : request.Create(authority.SubjectName, X509SignatureGenerator.CreateForECDsa(signer), start, end, serial);
     }
 
     private static X500DistinguishedName CreateSubject(string name)

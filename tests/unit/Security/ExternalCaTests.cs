@@ -31,6 +31,18 @@ public sealed class ExternalCaTests : IDisposable
     }
 
     [Fact]
+    public void Backdated_certificate_of_a_new_CA_starts_with_that_CA()
+    {
+        var now = DateTimeOffset.UtcNow;
+        using var authority = CertificateFactory.CreateAuthority("new", now, now.AddDays(9));
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+
+        using var signed = CertificateFactory.Sign(authority, new(key), "h1", [], now.AddHours(-1), now.AddDays(1));
+
+        Assert.Equal(authority.NotBefore, signed.NotBefore);
+    }
+
+    [Fact]
     public async Task Intermediate_as_the_only_CA_admits_only_its_own_valid_certificates()
     {
         var own = Load(Middle, Issue(Middle, "CN=h1", Host));
