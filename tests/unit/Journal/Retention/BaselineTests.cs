@@ -57,6 +57,7 @@ public sealed class BaselineTests
             {
                 Machine = "m",
                 FollowsUpdates = true,
+                CanVote = true,
                 InstanceId = other.Value,
             },
             new HostRegistered(at, other, "h2"),
